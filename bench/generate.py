@@ -1,7 +1,7 @@
-"""Writes the manifests that are measured: the same bytes on every machine.
+"""Deterministic manifests for the benchmarks.
 
-`python bench/generate.py FILE` writes 2,000 Deployments in about 2 MB. No two neighbours have the
-same shape, so that a reader which judges equal pods once gains no more than it does in life.
+`python bench/generate.py FILE` writes 2,000 Deployments, about 2 MB. Their pods vary, so that
+caching identical pods helps no more than in a real repository.
 """
 
 from __future__ import annotations
@@ -13,11 +13,11 @@ from pathlib import Path
 
 DEPLOYMENTS = 2000
 NAMESPACES = 20
-FLEET = 10_000
+FLEET_SIZE = 10_000
 SHAPES = 50
 _SEED = 1
 
-SMALL = """\
+SMALL_MANIFEST = """\
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -84,58 +84,58 @@ _PROBE = """\
 """
 
 
-def manifests(count: int = DEPLOYMENTS) -> str:
-    """A YAML stream: a LimitRange for each namespace, then `count` Deployments."""
-    choice = random.Random(_SEED)
+def generate_manifests(count: int = DEPLOYMENTS) -> str:
+    """Return a YAML stream: a LimitRange for each namespace, then `count` Deployments."""
+    rng = random.Random(_SEED)
     namespaces = [f"team-{number}" for number in range(NAMESPACES)]
     documents = [
-        _NAMESPACE.format(namespace=name, request=choice.randrange(16, 128)) for name in namespaces
+        _NAMESPACE.format(namespace=name, request=rng.randrange(16, 128)) for name in namespaces
     ]
     for number in range(count):
-        documents.append(_deployment(number, choice.choice(namespaces), choice))
+        documents.append(_generate_deployment(number, rng.choice(namespaces), rng))
     return "---\n".join(documents)
 
 
-def fleet(count: int = FLEET, shapes: int = SHAPES) -> str:
-    """A YAML stream: `count` Deployments in the same namespaces whose pods have few shapes."""
-    choice = random.Random(_SEED)
-    pods = [_containers(choice) for _ in range(shapes)]
+def generate_fleet(count: int = FLEET_SIZE, shapes: int = SHAPES) -> str:
+    """Return a YAML stream of `count` Deployments that share `shapes` container lists."""
+    rng = random.Random(_SEED)
+    pods = [_generate_containers(rng) for _ in range(shapes)]
     return "---\n".join(
-        _header(number, f"team-{number % NAMESPACES}", choice) + choice.choice(pods)
+        _generate_header(number, f"team-{number % NAMESPACES}", rng) + rng.choice(pods)
         for number in range(count)
     )
 
 
-def _deployment(number: int, namespace: str, choice: random.Random) -> str:
-    return _header(number, namespace, choice) + _containers(choice)
+def _generate_deployment(number: int, namespace: str, rng: random.Random) -> str:
+    return _generate_header(number, namespace, rng) + _generate_containers(rng)
 
 
-def _header(number: int, namespace: str, choice: random.Random) -> str:
+def _generate_header(number: int, namespace: str, rng: random.Random) -> str:
     return _DEPLOYMENT.format(
         name=f"service-{number}",
         namespace=namespace,
-        replicas=choice.randrange(1, 9),
-        grace=choice.choice((10, 30, 60)),
+        replicas=rng.randrange(1, 9),
+        grace=rng.choice((10, 30, 60)),
     )
 
 
-def _containers(choice: random.Random) -> str:
+def _generate_containers(rng: random.Random) -> str:
     lines: list[str] = []
-    if choice.random() < 0.3:
-        lines += ["      initContainers:\n", *_container("migrate", choice)]
-        if choice.random() < 0.5:
+    if rng.random() < 0.3:
+        lines += ["      initContainers:\n", *_generate_container("migrate", rng)]
+        if rng.random() < 0.5:
             lines.append("          restartPolicy: Always\n")
     lines.append("      containers:\n")
-    for container in ("app", "proxy", "metrics")[: choice.choice((1, 1, 2, 3))]:
-        lines += _container(container, choice)
+    for container in ("app", "proxy", "metrics")[: rng.choice((1, 1, 2, 3))]:
+        lines += _generate_container(container, rng)
         lines.append(_PROBE)
     return "".join(lines)
 
 
-def _container(name: str, choice: random.Random) -> Iterator[str]:
-    yield _CONTAINER.format(name=name, tag=choice.randrange(100))
-    cpu, memory = choice.randrange(10, 2000), choice.randrange(32, 4096)
-    shape = choice.choice(("none", "requests", "limits", "both", "equal"))
+def _generate_container(name: str, rng: random.Random) -> Iterator[str]:
+    yield _CONTAINER.format(name=name, tag=rng.randrange(100))
+    cpu, memory = rng.randrange(10, 2000), rng.randrange(32, 4096)
+    shape = rng.choice(("none", "requests", "limits", "both", "equal"))
     if shape == "none":
         return
     yield "          resources:\n"
@@ -149,4 +149,4 @@ def _container(name: str, choice: random.Random) -> Iterator[str]:
 
 
 if __name__ == "__main__":
-    Path(sys.argv[1]).write_text(manifests(), "utf-8")
+    Path(sys.argv[1]).write_text(generate_manifests(), "utf-8")

@@ -1,12 +1,10 @@
-"""Measures how ranking with all bounds and all witnesses grows.
+"""Scaling benchmark for eviction ranking with bounds and witnesses.
 
-`python bench/ranking.py` prints the median of some runs for each number of pods. Exit status 1 if
-1,000 pods take 2 s or more, or if from 1,000 to 8,000 pods the time grows by more than `MARGIN`
-times what n log n grows by: 20.8 times in all, where the square would be 64 times. The time is that
-of the processor, so that other programs disturb it little.
+`python bench/ranking.py` prints the median CPU time for each pod count. It exits with status 1 if
+1,000 pods take 2 s or more, or if the time from 1,000 to 8,000 pods grows by more than `MARGIN`
+times n log n (20.8 times; quadratic would be 64).
 
-Witnesses are rules (`qoslint/model/witness.py`). What every pod uses by one of them takes n log n
-more each, measured beside them for those of one pod.
+Expanding a witness into the usage of every pod costs another n log n and is measured separately.
 """
 
 from __future__ import annotations
@@ -22,11 +20,16 @@ from typing import NamedTuple
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
-from qoslint.kernel.quantity import parse
-from qoslint.kernel.signals import Signal
-from qoslint.model.contenders import Contender, Limits, limits, peak
-from qoslint.model.ranking import ranking
-from qoslint.model.usage import Usage
+from qoslint.analysis.eviction.ranking import build_ranking
+from qoslint.analysis.eviction.usage import (
+    EvictionCandidate,
+    PressureRange,
+    UsageRange,
+    build_peak_scenario,
+    compute_pressure_range,
+)
+from qoslint.k8s.api.quantity import parse_quantity
+from qoslint.k8s.kubelet.thresholds import Signal
 
 COUNTS = (1000, 2000, 4000, 8000)
 BUDGET = 2
@@ -36,64 +39,66 @@ _SEED = 1
 _MI = 2**20
 
 
-def pods(count: int) -> Iterator[Contender]:
-    """Pods with drawn requests, limits and priorities, some critical, some without a limit."""
-    draw = random.Random(_SEED)
+def generate_pods(count: int) -> Iterator[EvictionCandidate]:
+    """Yield pods with random requests, limits and priorities; about 2% are critical."""
+    rng = random.Random(_SEED)
     for _ in range(count):
-        request = draw.choice([0, 64, 128, 256, 512, 1024]) * _MI + draw.randrange(_MI)
-        most = request * draw.choice([1, 1, 2, 4])
-        critical = draw.random() < 0.02
-        priority = 2_000_000_000 if critical else draw.choice([-100, 0, 0, 0, 100, 1000])
-        yield Contender(Usage(1, most), parse(str(request)), priority, critical)
+        request = rng.choice([0, 64, 128, 256, 512, 1024]) * _MI + rng.randrange(_MI)
+        max_usage = request * rng.choice([1, 1, 2, 4])
+        critical = rng.random() < 0.02
+        priority = 2_000_000_000 if critical else rng.choice([-100, 0, 0, 0, 100, 1000])
+        yield EvictionCandidate(
+            UsageRange(1, max_usage), parse_quantity(str(request)), priority, critical
+        )
 
 
-def node(contenders: tuple[Contender, ...]) -> Limits:
-    """A node that the pods fit by their requests, under pressure."""
-    capacity = sum(each.request.nanos for each in contenders) // 10**9
-    return limits(capacity, capacity // 20, Usage(0, capacity // 10))
+def build_node_limits(candidates: tuple[EvictionCandidate, ...]) -> PressureRange:
+    """Return the limits of a node whose capacity equals the pods' total requests."""
+    capacity = sum(candidate.request.nanos for candidate in candidates) // 10**9
+    return compute_pressure_range(capacity, capacity // 20, UsageRange(0, capacity // 10))
 
 
-class Measured(NamedTuple):
-    """Seconds for all pods with their bounds and witnesses, and for one witness in full."""
+class Timings(NamedTuple):
+    """Seconds to rank all pods, and to expand one witness."""
 
-    all: float
-    one: float
+    ranking: float
+    witness: float
 
 
-def measure(count: int) -> Measured:
-    """The medians of some runs."""
-    contenders = tuple(pods(count))
-    limited = node(contenders)
-    every, one = [], []
+def measure(count: int) -> Timings:
+    """Return the median timings for `count` pods."""
+    candidates = tuple(generate_pods(count))
+    node_limits = build_node_limits(candidates)
+    ranking_times, witness_times = [], []
     for _ in range(RUNS):
         started = time.process_time()
-        found = ranking(contenders, Signal.MEMORY, limited, peak())
-        every.append(time.process_time() - started)
-        witnesses = found.rows[count // 2].witnesses
+        result = build_ranking(candidates, Signal.MEMORY, node_limits, build_peak_scenario())
+        ranking_times.append(time.process_time() - started)
+        witnesses = result.rows[count // 2].witnesses
         started = time.process_time()
         for witness in witnesses:
-            witness.scenario(contenders, Signal.MEMORY)
-        one.append((time.process_time() - started) / len(witnesses))
-    return Measured(statistics.median(every), statistics.median(one))
+            witness.to_scenario(candidates, Signal.MEMORY)
+        witness_times.append((time.process_time() - started) / len(witnesses))
+    return Timings(statistics.median(ranking_times), statistics.median(witness_times))
 
 
 def main() -> int:
-    """Print the table and what it misses."""
+    """Print the results; return 1 if a budget is missed."""
     print("| pods | all bounds and witnesses, s | µs per n log2 n | one witness in full, ms |")
     print("|---:|---:|---:|---:|")
-    found = {}
+    by_count = {}
     for count in COUNTS:
-        found[count] = measured = measure(count)
-        unit = measured.all / (count * math.log2(count)) * 1e6
-        row = f"{measured.all:.2f} | {unit:.1f} | {measured.one * 1e3:.1f}"
+        by_count[count] = timings = measure(count)
+        unit = timings.ranking / (count * math.log2(count)) * 1e6
+        row = f"{timings.ranking:.2f} | {unit:.1f} | {timings.witness * 1e3:.1f}"
         print(f"| {count} | {row} |", flush=True)
-    missed = list(_missed(found[COUNTS[0]].all, found[COUNTS[-1]].all))
+    missed = list(_check_budgets(by_count[COUNTS[0]].ranking, by_count[COUNTS[-1]].ranking))
     for line in missed:
         print(line)
     return 1 if missed else 0
 
 
-def _missed(first: float, last: float) -> Iterator[str]:
+def _check_budgets(first: float, last: float) -> Iterator[str]:
     few, many = COUNTS[0], COUNTS[-1]
     if first >= BUDGET:
         yield f"{few} pods took {first:.2f} s, not less than {BUDGET} s"

@@ -1,6 +1,6 @@
-"""Measures the rendering of charts and kustomizations; exit status 1 if a budget is missed.
+"""Helm and Kustomize rendering benchmark; exits with status 1 if a budget is missed.
 
-Whole processes, a cold run (nothing kept from an earlier one) and a warm run in turns, medians.
+Reports the median wall time of whole processes, alternating a cold and a warm cache.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import NamedTuple
 
-from run import CHECK, measure
+from run import CHECK, time_command
 
 RUNS = 5
 CLUSTERS = 60
@@ -108,8 +108,8 @@ patches:
 """
 
 
-def charts(count: int) -> Mapping[str, str]:
-    """Charts of one workload each, by path."""
+def generate_charts(count: int) -> Mapping[str, str]:
+    """Return file contents by path for `count` single-workload charts."""
     files: dict[str, str] = {}
     for number in range(count):
         name = f"service-{number}"
@@ -122,8 +122,8 @@ def charts(count: int) -> Mapping[str, str]:
     return files
 
 
-def clusters(count: int) -> Mapping[str, str]:
-    """Overlays over the same bases, by path."""
+def generate_overlays(count: int) -> Mapping[str, str]:
+    """Return file contents by path for `count` overlays that share their bases."""
     files: dict[str, str] = {}
     names = [f"app-{number}" for number in range(_BASES)]
     for name in names:
@@ -136,39 +136,41 @@ def clusters(count: int) -> Mapping[str, str]:
     return files
 
 
-class Budget(NamedTuple):
-    """What is checked, and the seconds of a first and of a second run."""
+class RenderBenchmark(NamedTuple):
+    """Input files and their budgets in seconds with a cold and a warm cache."""
 
-    what: str
+    name: str
     files: Mapping[str, str]
     cold: float
     warm: float
 
 
-BUDGETS = (
-    Budget("one chart", charts(1), 1.5, 0.7),
-    Budget("20 charts", charts(20), 5, 0.7),
-    Budget(f"{CLUSTERS} clusters over {_BASES} bases", clusters(CLUSTERS), 15, 1.5),
+BENCHMARKS = (
+    RenderBenchmark("one chart", generate_charts(1), 1.5, 0.7),
+    RenderBenchmark("20 charts", generate_charts(20), 5, 0.7),
+    RenderBenchmark(
+        f"{CLUSTERS} clusters over {_BASES} bases", generate_overlays(CLUSTERS), 15, 1.5
+    ),
 )
 
 
-def compare(folder: Path, kept: Path, runs: int) -> tuple[float, float]:
-    """The medians of a first and of a second run over a folder."""
-    command = (*CHECK, "--cache-dir", str(kept), str(folder))
-    measure(command, folder)
+def measure_cold_and_warm(directory: Path, cache_dir: Path, runs: int) -> tuple[float, float]:
+    """Return the median seconds with a cold and with a warm cache."""
+    command = (*CHECK, "--cache-dir", str(cache_dir), str(directory))
+    time_command(command, directory)
     rounds = []
     for _ in range(runs):
-        shutil.rmtree(kept)
-        rounds.append((measure(command, folder), measure(command, folder)))
+        shutil.rmtree(cache_dir)
+        rounds.append((time_command(command, directory), time_command(command, directory)))
     cold, warm = zip(*rounds, strict=True)
     return statistics.median(cold), statistics.median(warm)
 
 
-def row(what: str, seconds: float, budget: float) -> tuple[str, bool]:
-    """A line of the table, and whether the budget is kept."""
-    kept = seconds < budget
-    cells = (what, f"{seconds * 1000:.0f} ms", f"{budget * 1000:.0f} ms")
-    return f"| {' | '.join(cells)} | {'kept' if kept else '**missed**'} |", kept
+def format_row(name: str, seconds: float, budget: float) -> tuple[str, bool]:
+    """Return a table row and whether the budget is met."""
+    passed = seconds < budget
+    cells = (name, f"{seconds * 1000:.0f} ms", f"{budget * 1000:.0f} ms")
+    return f"| {' | '.join(cells)} | {'kept' if passed else '**missed**'} |", passed
 
 
 def main() -> int:
@@ -178,18 +180,21 @@ def main() -> int:
     runs = parser.parse_args().runs
     print("| what | time | budget | |\n|---|---:|---:|---|")
     missed = 0
-    for budget in BUDGETS:
+    for benchmark in BENCHMARKS:
         with tempfile.TemporaryDirectory() as name:
-            folder, kept = Path(name, "repository"), Path(name, "kept")
-            for path, text in budget.files.items():
-                file = folder / path
+            directory, cache_dir = Path(name, "repository"), Path(name, "kept")
+            for path, text in benchmark.files.items():
+                file = directory / path
                 file.parent.mkdir(parents=True, exist_ok=True)
                 file.write_text(text, "utf-8")
-            cold, warm = compare(folder, kept, runs)
-        for which, seconds, most in (("first", cold, budget.cold), ("second", warm, budget.warm)):
-            line, is_kept = row(f"{budget.what}, {which} run", seconds, most)
+            cold, warm = measure_cold_and_warm(directory, cache_dir, runs)
+        for run_name, seconds, max_seconds in (
+            ("first", cold, benchmark.cold),
+            ("second", warm, benchmark.warm),
+        ):
+            line, passed = format_row(f"{benchmark.name}, {run_name} run", seconds, max_seconds)
             print(line, flush=True)
-            missed += not is_kept
+            missed += not passed
     return 1 if missed else 0
 
 

@@ -1,6 +1,7 @@
-"""Measures qoslint beside what it is compared with; exit status 1 if a budget is missed.
+"""Startup and throughput benchmark; exits with status 1 if a budget is missed.
 
-Whole processes, the two of a pair in turns, medians: what slows the machine slows both.
+Reports the median wall time of whole processes. Each command alternates with a reference command,
+so that machine load affects both.
 """
 
 from __future__ import annotations
@@ -16,14 +17,21 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from generate import DEPLOYMENTS, FLEET, SHAPES, SMALL, fleet, manifests
+from generate import (
+    DEPLOYMENTS,
+    FLEET_SIZE,
+    SHAPES,
+    SMALL_MANIFEST,
+    generate_fleet,
+    generate_manifests,
+)
 
 ROOT = Path(__file__).resolve().parent.parent
 RUNS = 9
 
-BARE = (sys.executable, "-c", "pass")
+BARE_INTERPRETER = (sys.executable, "-c", "pass")
 QOSLINT = (sys.executable, "-m", "qoslint")
-# Findings are no failure here: whatever exits with another status than 0 did not do its work.
+# Findings must not fail the command, so that a nonzero status always means an error.
 CHECK = (*QOSLINT, "check", "--fail-on", "never")
 COMPOSE = (
     "import sys\n"
@@ -34,75 +42,104 @@ COMPOSE = (
 )
 
 
-class Pair(NamedTuple):
-    """Two commands, and the budget of the first: seconds, or how often as long as the second."""
+class Benchmark(NamedTuple):
+    """A command, its reference command, and a budget in seconds or as a ratio."""
 
-    what: str
+    name: str
     command: Sequence[str]
-    beside: str
+    reference_name: str
     reference: Sequence[str]
-    seconds: float | None = None
-    times: float | None = None
+    max_seconds: float | None = None
+    max_ratio: float | None = None
 
 
-def pairs(folder: Path) -> list[Pair]:
-    """The budgets, with their files written into the folder."""
-    small, large, many = folder / "small", folder / "large", folder / "many"
-    for place, text in ((small, SMALL), (large, manifests()), (many, fleet())):
-        place.mkdir()
-        (place / "app.yaml").write_text(text, "utf-8")
+def create_benchmarks(directory: Path) -> list[Benchmark]:
+    """Write the input files to `directory` and return the benchmarks."""
+    small, large, many = directory / "small", directory / "large", directory / "many"
+    for subdirectory, text in (
+        (small, SMALL_MANIFEST),
+        (large, generate_manifests()),
+        (many, generate_fleet()),
+    ):
+        subdirectory.mkdir()
+        (subdirectory / "app.yaml").write_text(text, "utf-8")
     size = (large / "app.yaml").stat().st_size / 1e6
     compose = (sys.executable, "-c", COMPOSE, str(large / "app.yaml"))
     return [
-        Pair("`--version`", (*QOSLINT, "--version"), "bare interpreter", BARE, times=6),
-        Pair("`check` of one small file", (*CHECK, str(small)), "bare interpreter", BARE,
-            seconds=0.3),
-        Pair(f"`check` of {DEPLOYMENTS} Deployments, {size:.1f} MB", (*CHECK, str(large)),
-            "`compose_all` of them", compose, seconds=2),
-        Pair(f"all rules on {FLEET} Deployments of {SHAPES} shapes", (*CHECK, str(many)),
-            "without any rule", (*CHECK, "--ignore", "QOS", str(many)), times=1.3),
-    ]  # fmt: skip
+        Benchmark(
+            "`--version`",
+            (*QOSLINT, "--version"),
+            ("bare interpreter"),
+            BARE_INTERPRETER,
+            max_ratio=6,
+        ),
+        Benchmark(
+            ("`check` of one small file"),
+            (*CHECK, str(small)),
+            "bare interpreter",
+            BARE_INTERPRETER,
+            max_seconds=0.3,
+        ),
+        Benchmark(
+            f"`check` of {DEPLOYMENTS} Deployments, {size:.1f} MB",
+            (*CHECK, str(large)),
+            "`compose_all` of them",
+            compose,
+            max_seconds=2,
+        ),
+        Benchmark(
+            f"all rules on {FLEET_SIZE} Deployments of {SHAPES} shapes",
+            (*CHECK, str(many)),
+            "without any rule",
+            (*CHECK, "--ignore", "QOS", str(many)),
+            max_ratio=1.3,
+        ),
+    ]
 
 
-def measure(command: Sequence[str], folder: Path) -> float:
-    """The seconds of one run of the command; one that fails ends the benchmark."""
+def time_command(command: Sequence[str], directory: Path) -> float:
+    """Return the wall time of one run in seconds; exit if the command fails."""
     environment = {**os.environ, "PYTHONPATH": str(ROOT), "NO_COLOR": "1"}
     # Users have bytecode caches; the unmeasured first run writes them.
     environment.pop("PYTHONDONTWRITEBYTECODE", None)
     started = time.perf_counter()
-    done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True)
+    process = subprocess.run(
+        command, cwd=directory, env=environment, capture_output=True, text=True
+    )
     seconds = time.perf_counter() - started
-    if done.returncode:
-        sys.exit(f"{done.stdout[-2000:]}{done.stderr}{' '.join(command)}: {done.returncode}")
+    if process.returncode:
+        sys.exit(
+            f"{process.stdout[-2000:]}{process.stderr}{' '.join(command)}: {process.returncode}"
+        )
     return seconds
 
 
-def compare(pair: Pair, folder: Path, runs: int) -> tuple[float, float]:
-    """The medians of both commands, run in turns after one unmeasured run of each."""
-    commands = (pair.command, pair.reference)
+def run_benchmark(benchmark: Benchmark, directory: Path, runs: int) -> tuple[float, float]:
+    """Return the median seconds of the command and its reference, after a warm-up run."""
+    commands = (benchmark.command, benchmark.reference)
     for command in commands:
-        measure(command, folder)
-    rounds = [[measure(command, folder) for command in commands] for _ in range(runs)]
-    own, other = zip(*rounds, strict=True)
-    return statistics.median(own), statistics.median(other)
+        time_command(command, directory)
+    rounds = [[time_command(command, directory) for command in commands] for _ in range(runs)]
+    elapsed, baseline = zip(*rounds, strict=True)
+    return statistics.median(elapsed), statistics.median(baseline)
 
 
-def row(pair: Pair, own: float, other: float) -> tuple[str, bool]:
-    """A line of the table, and whether the budget is kept."""
-    if pair.times is not None:
-        kept, budget = own <= pair.times * other, f"{pair.times:g} times"
+def format_row(benchmark: Benchmark, elapsed: float, baseline: float) -> tuple[str, bool]:
+    """Return a table row and whether the budget is met."""
+    if benchmark.max_ratio is not None:
+        passed, budget = elapsed <= benchmark.max_ratio * baseline, f"{benchmark.max_ratio:g} times"
     else:
-        assert pair.seconds is not None
-        kept, budget = own < pair.seconds, f"{pair.seconds * 1000:.0f} ms"
+        assert benchmark.max_seconds is not None
+        passed, budget = elapsed < benchmark.max_seconds, f"{benchmark.max_seconds * 1000:.0f} ms"
     cells = [
-        pair.what,
-        f"{own * 1000:.0f} ms",
-        f"{pair.beside}: {other * 1000:.0f} ms",
-        f"{own / other:.1f}",
+        benchmark.name,
+        f"{elapsed * 1000:.0f} ms",
+        f"{benchmark.reference_name}: {baseline * 1000:.0f} ms",
+        f"{elapsed / baseline:.1f}",
         budget,
-        "kept" if kept else "**missed**",
+        "kept" if passed else "**missed**",
     ]
-    return f"| {' | '.join(cells)} |", kept
+    return f"| {' | '.join(cells)} |", passed
 
 
 def main() -> int:
@@ -114,10 +151,10 @@ def main() -> int:
     print("|---|---:|---:|---:|---:|---|")
     missed = 0
     with tempfile.TemporaryDirectory() as name:
-        for pair in pairs(Path(name)):
-            line, kept = row(pair, *compare(pair, Path(name), runs))
+        for benchmark in create_benchmarks(Path(name)):
+            line, passed = format_row(benchmark, *run_benchmark(benchmark, Path(name), runs))
             print(line, flush=True)
-            missed += not kept
+            missed += not passed
     return 1 if missed else 0
 
 

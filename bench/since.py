@@ -1,8 +1,7 @@
-"""Measures `check --since` of a pull-request-sized change; exit status 1 if one takes 2 s or more.
+"""Benchmark of `check --since` on a small change; exits with status 1 at 2 s or more.
 
-FOLDER holds repositories. Each is committed to a Git repository of its own, and three files are
-changed in a clone of that, as the ones are in which pull requests are made and checked. Whole
-processes with a warm cache, beside a check of all that there is, in turns, medians.
+Each repository in the given directory is committed and cloned, and three files are changed in the
+clone. Reports median wall times with a warm cache, alternating with a full check.
 """
 
 from __future__ import annotations
@@ -18,36 +17,36 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from run import CHECK, measure
+from run import CHECK, time_command
 
 RUNS = 5
 BUDGET = 2.0
-_FILES = 3
-_IDENTITY = {
-    f"GIT_{who}_{what}": "bench@qoslint.example"
-    for who in ("AUTHOR", "COMMITTER")
-    for what in ("NAME", "EMAIL")
+_CHANGED_FILES = 3
+_GIT_IDENTITY = {
+    f"GIT_{role}_{field}": "bench@qoslint.example"
+    for role in ("AUTHOR", "COMMITTER")
+    for field in ("NAME", "EMAIL")
 }
 
 
-def cloned(source: Path, folder: Path) -> None:
-    """Commit all of a repository as the first commit of another one, and clone that."""
-    first = folder.with_name("origin")
-    shutil.copytree(source, first, symlinks=True, ignore=shutil.ignore_patterns(".git"))
-    environment = {**os.environ, **_IDENTITY, "GIT_CONFIG_GLOBAL": os.devnull}
+def create_clone(source: Path, directory: Path) -> None:
+    """Commit `source` to a new repository and clone it to `directory`."""
+    origin = directory.with_name("origin")
+    shutil.copytree(source, origin, symlinks=True, ignore=shutil.ignore_patterns(".git"))
+    environment = {**os.environ, **_GIT_IDENTITY, "GIT_CONFIG_GLOBAL": os.devnull}
     for command in (
         ("init", "-q"),
         ("add", "-A", "-f"),
         ("commit", "-q", "-m", "all"),
-        ("clone", "-q", "--no-local", ".", str(folder)),
+        ("clone", "-q", "--no-local", ".", str(directory)),
     ):
-        subprocess.run(["git", *command], cwd=first, env=environment, check=True)
+        subprocess.run(["git", *command], cwd=origin, env=environment, check=True)
 
 
-def change(folder: Path) -> int:
-    """Change memory or an image in some files, the same ones each time; how many there are."""
-    found = sorted(_with_pods(folder))
-    chosen = random.Random(6).sample(found, min(_FILES, len(found)))
+def modify_files(directory: Path) -> int:
+    """Modify a deterministic sample of workload files and return their number."""
+    files = sorted(_find_workload_files(directory))
+    chosen = random.Random(6).sample(files, min(_CHANGED_FILES, len(files)))
     for file in chosen:
         text = file.read_text("utf-8")
         changed = text.replace("Mi", "8Mi", 1) if "Mi" in text else text.replace(":", ": ", 1)
@@ -55,8 +54,8 @@ def change(folder: Path) -> int:
     return len(chosen)
 
 
-def _with_pods(folder: Path) -> Iterator[Path]:
-    for file in folder.rglob("*.y*ml"):
+def _find_workload_files(directory: Path) -> Iterator[Path]:
+    for file in directory.rglob("*.y*ml"):
         if file.is_file() and not file.is_symlink() and ".git" not in file.parts:
             text = file.read_bytes().decode("utf-8", "replace")
             if "\ufffd" not in text and ("memory:" in text or "image:" in text):
@@ -68,24 +67,26 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", type=Path, help="what holds the repositories")
     parser.add_argument("--runs", type=int, default=RUNS, help="measured runs of each kind")
-    asked = parser.parse_args()
+    arguments = parser.parse_args()
     print("| repository | changed | since | all | |\n|---|---:|---:|---:|---|")
     missed = 0
-    for source in sorted(each for each in asked.folder.iterdir() if each.is_dir()):
+    for source in sorted(item for item in arguments.folder.iterdir() if item.is_dir()):
         with tempfile.TemporaryDirectory() as name:
-            folder, kept = Path(name, source.name), Path(name, "kept")
-            cloned(source, folder)
-            changed = change(folder)
-            whole = (*CHECK, "--cache-dir", str(kept))
-            commands = ((*whole, "--since", "HEAD"), whole)
+            directory, cache_dir = Path(name, source.name), Path(name, "kept")
+            create_clone(source, directory)
+            changed = modify_files(directory)
+            full_check = (*CHECK, "--cache-dir", str(cache_dir))
+            commands = ((*full_check, "--since", "HEAD"), full_check)
             for command in commands:
-                measure(command, folder)
-            rounds = [[measure(each, folder) for each in commands] for _ in range(asked.runs)]
-        since, everything = map(statistics.median, zip(*rounds, strict=True))
-        cells = (source.name, str(changed), f"{since * 1000:.0f} ms", f"{everything * 1000:.0f} ms")
-        is_kept = since < BUDGET
-        missed += not is_kept
-        print(f"| {' | '.join(cells)} | {'kept' if is_kept else '**missed**'} |", flush=True)
+                time_command(command, directory)
+            rounds = [
+                [time_command(item, directory) for item in commands] for _ in range(arguments.runs)
+            ]
+        since, full = map(statistics.median, zip(*rounds, strict=True))
+        cells = (source.name, str(changed), f"{since * 1000:.0f} ms", f"{full * 1000:.0f} ms")
+        passed = since < BUDGET
+        missed += not passed
+        print(f"| {' | '.join(cells)} | {'kept' if passed else '**missed**'} |", flush=True)
     return 1 if missed else 0
 
 

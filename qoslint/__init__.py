@@ -1,3 +1,3 @@
-"""qoslint: which QoS class each pod really gets, what is killed first, and why."""
+"""A linter for Kubernetes QoS classes, eviction order and OOM scores."""
 
 __version__ = "0.1.0"

@@ -1,4 +1,4 @@
-"""`python -m qoslint`."""
+"""Entry point of `python -m qoslint`."""
 
 from qoslint.cli.main import main
 

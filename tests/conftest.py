@@ -1,4 +1,4 @@
-"""What all tests share: a scrubbed environment and small repositories."""
+"""Shared fixtures: a scrubbed environment and temporary repositories."""
 
 import itertools
 import textwrap
@@ -6,29 +6,30 @@ import textwrap
 import pytest
 from hypothesis import settings
 
-from qoslint import api
-from qoslint.plugins.load import shipped
-from qoslint.settings.load import find, load
+from qoslint.api import commands
+from qoslint.api.plugin_loader import load_builtin_plugins
+from qoslint.config.loader import load_config
+from qoslint.config.lookup import find_project
 
 settings.register_profile("untimed", deadline=None)
 settings.load_profile("untimed")
 
-SHIPPED = shipped()
-_SCRUBBED = ("CI", "NO_COLOR", "FORCE_COLOR", "COLUMNS", "TZ", "GITHUB_WORKSPACE")
-_NUMBERS = itertools.count()
+BUILTIN_PLUGINS = load_builtin_plugins()
+_SCRUBBED_VARIABLES = ("CI", "NO_COLOR", "FORCE_COLOR", "COLUMNS", "TZ", "GITHUB_WORKSPACE")
+_CACHE_IDS = itertools.count()
 
 
 @pytest.fixture(autouse=True)
 def scrubbed_environment(monkeypatch, tmp_path_factory):
-    for name in _SCRUBBED:
+    for name in _SCRUBBED_VARIABLES:
         monkeypatch.delenv(name, raising=False)
-    # What one test rendered must not help another one.
-    kept = tmp_path_factory.getbasetemp() / f"kept-{next(_NUMBERS)}"
-    monkeypatch.setenv("XDG_CACHE_HOME", str(kept))
+    # Give each test its own render cache.
+    cache_dir = tmp_path_factory.getbasetemp() / f"kept-{next(_CACHE_IDS)}"
+    monkeypatch.setenv("XDG_CACHE_HOME", str(cache_dir))
 
 
 class Repository:
-    """A folder of its own, filled with texts."""
+    """A temporary project directory."""
 
     def __init__(self, root):
         self.root = root
@@ -41,13 +42,13 @@ class Repository:
         return self
 
     def check(self, *paths):
-        found = find([str(self.root / path) for path in paths] or [str(self.root)])
-        report, _ = api.check(found.paths, load(found, SHIPPED))
+        project = find_project([str(self.root / path) for path in paths] or [str(self.root)])
+        report, _ = commands.check(project.paths, load_config(project, BUILTIN_PLUGINS))
         return report
 
     def facts(self, *paths):
-        found = find([str(self.root / path) for path in paths] or [str(self.root)])
-        document, _, _ = api.facts(found.paths, load(found, SHIPPED))
+        project = find_project([str(self.root / path) for path in paths] or [str(self.root)])
+        document, _, _ = commands.facts(project.paths, load_config(project, BUILTIN_PLUGINS))
         return document
 
 

@@ -1,1 +1,1 @@
-"""The checks: one module a rule, named as its page."""
+"""Built-in checks: one module per rule, named after its rule page."""

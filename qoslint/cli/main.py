@@ -1,4 +1,4 @@
-"""The command line: commands by name, and the one place where errors become exit statuses."""
+"""The entry point: dispatches subcommands and turns exceptions into exit statuses."""
 
 from __future__ import annotations
 
@@ -13,27 +13,27 @@ from importlib import import_module
 import click
 
 from qoslint import __version__
-from qoslint.cli.options import say
-from qoslint.errors import QoslintError
+from qoslint.cli.streams import print_stderr
+from qoslint.core.errors import QoslintError
 
 _COMMANDS = {
-    "check": "qoslint.cli.check",
-    "facts": "qoslint.cli.facts",
-    "nodes": "qoslint.cli.nodes",
-    "rank": "qoslint.cli.rank",
-    "diff": "qoslint.cli.diff",
-    "explain": "qoslint.cli.explain",
-    "simulate": "qoslint.cli.simulate",
-    "rules": "qoslint.cli.rules",
-    "test": "qoslint.cli.test",
-    "doctor": "qoslint.cli.doctor",
-    "init": "qoslint.cli.init",
-    "completion": "qoslint.cli.completion",
+    "check": "qoslint.cli.commands.check",
+    "facts": "qoslint.cli.commands.facts",
+    "nodes": "qoslint.cli.commands.nodes",
+    "rank": "qoslint.cli.commands.rank",
+    "diff": "qoslint.cli.commands.diff",
+    "explain": "qoslint.cli.commands.explain",
+    "simulate": "qoslint.cli.commands.simulate",
+    "rules": "qoslint.cli.commands.rules",
+    "test": "qoslint.cli.commands.test",
+    "doctor": "qoslint.cli.commands.doctor",
+    "init": "qoslint.cli.commands.init",
+    "completion": "qoslint.cli.commands.completion",
 }
 
 
-class _Commands(click.Group):
-    """Imports a command's module when it is asked for: `--version` needs none of them."""
+class _LazyGroup(click.Group):
+    """A group that imports commands on demand, so that `--version` imports none."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:
         return list(_COMMANDS)
@@ -46,7 +46,7 @@ class _Commands(click.Group):
 
 
 @click.command(
-    cls=_Commands,
+    cls=_LazyGroup,
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
 )
 @click.option(
@@ -54,69 +54,70 @@ class _Commands(click.Group):
     is_flag=True,
     is_eager=True,
     expose_value=False,
-    callback=lambda context, _, wanted: _print_version(context) if wanted else None,
+    callback=lambda context, _, value: _print_version(context) if value else None,
     help="Print the version, and those of Kubernetes that are computed.",
 )
 def cli() -> None:
-    """Which QoS class each pod really gets, what is refused, what is killed first, and why."""
+    """Check Kubernetes manifests for QoS, admission, eviction and OOM problems."""
 
 
 def _print_version(context: click.Context) -> None:
-    from qoslint.kernel.features import CHECKED, SUPPORTED
+    from qoslint.k8s.api.features import SUPPORTED_VERSIONS, VERIFIED_VERSIONS
 
     click.echo(
-        f"qoslint {__version__}, Kubernetes {SUPPORTED[0]} to {SUPPORTED[-1]} "
-        f"({CHECKED[0]} to {CHECKED[-1]} compared with the real code)"
+        f"qoslint {__version__}, Kubernetes {SUPPORTED_VERSIONS[0]} to {SUPPORTED_VERSIONS[-1]} "
+        f"({VERIFIED_VERSIONS[0]} to {VERIFIED_VERSIONS[-1]} compared with the real code)"
     )
     context.exit()
 
 
 def main(*arguments: str) -> None:
-    """Run the command line and end the process.
+    """Run the command line and exit the process.
 
-    Exit status 0: done. 1: findings at or above --fail-on. 2: the job could not be done. 130 and
-    143: ended from outside, by SIGINT or SIGTERM.
+    Exit status: 0 on success, 1 for findings at or above --fail-on, 2 if the command could not run,
+    130 on SIGINT and 143 on SIGTERM.
     """
     if os.name != "posix":
-        say(f"qoslint: {sys.platform} is not supported, only Linux and macOS: use WSL")
+        print_stderr(f"qoslint: {sys.platform} is not supported, only Linux and macOS: use WSL")
         sys.exit(2)
-    # An end from outside takes temporary folders along, of which one holds a whole revision.
+    # Unwind on SIGTERM so that temporary directories, which may hold a checkout, are removed.
     signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
-    # A run makes millions of objects and no garbage; looking for some costs a third of its time,
-    # and once more when the interpreter ends.
+    # A run allocates millions of long-lived objects. Garbage collection would take a third of the
+    # run time, and run again at exit.
     gc.disable()
-    status = _status(arguments)
+    status = run_command(arguments)
     gc.freeze()
     sys.exit(status)
 
 
-def _status(arguments: Sequence[str]) -> int:
+def run_command(arguments: Sequence[str]) -> int:
+    """Run one command, print any error, and return the exit status."""
     try:
-        status = cli.main(list(arguments) or None, standalone_mode=False)
+        status = cli.main(list(arguments) or None, prog_name="qoslint", standalone_mode=False)
     except click.ClickException as error:
-        _show(error)
+        _print_usage_error(error)
         return 2
     except click.Abort:
         return 130
     except QoslintError as error:
-        say(f"qoslint: {error}")
+        print_stderr(f"qoslint: {error}")
         return 2
     except Exception:
-        for line in _bug_report():
-            say(line)
+        for line in _format_bug_report():
+            print_stderr(line)
         return 2
     return status if isinstance(status, int) else 0
 
 
-def _show(error: click.ClickException) -> None:
-    """What is wrong with the arguments, which a job may have from a stranger."""
-    told = io.StringIO()
-    error.show(told)
-    for line in told.getvalue().splitlines():
-        say(line)
+def _print_usage_error(error: click.ClickException) -> None:
+    """Print a click error with escaping, because CI arguments may be untrusted."""
+    buffer = io.StringIO()
+    error.show(buffer)
+    for line in buffer.getvalue().splitlines():
+        print_stderr(line)
 
 
-def _bug_report() -> Iterator[str]:
+def _format_bug_report() -> Iterator[str]:
     import platform
     import traceback
 

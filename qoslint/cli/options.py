@@ -1,48 +1,97 @@
-"""What several commands share: paths, and where results go."""
+"""Options, shell completion and console output shared by the commands."""
 
 from __future__ import annotations
 
-import contextlib
+import json
 import os
 import sys
+import tempfile
 from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar
 
 import click
 
-from qoslint.cli.completing import files
-from qoslint.errors import UsageError
+from qoslint.api.plugin_loader import load_plugins
+from qoslint.cli.streams import print_stderr
+from qoslint.config.loader import Config, load_config
+from qoslint.config.lookup import ProjectInputs
+from qoslint.config.paths import escapes_repository
+from qoslint.core.errors import UsageError
+from qoslint.core.findings import Coverage, Notice
+from qoslint.core.schema import Json
+from qoslint.engine.plugins.registry import PluginRegistry
+from qoslint.engine.registry import load_pages
+from qoslint.k8s.kubelet.thresholds import Signal
+from qoslint.output.escaping import escape_ci_commands
+from qoslint.output.formats.summary import (
+    describe_coverage_gaps,
+    describe_unread_files,
+    format_notice,
+)
+from qoslint.output.style import ANSI_PALETTE, PLAIN_STYLE, Style
+from qoslint.render.options import RendererMode
 
 if TYPE_CHECKING:
-    from qoslint.finding import Coverage, Notice
-    from qoslint.plugins.collect import Plugins
-    from qoslint.render.renderspec import Renderer
-    from qoslint.report.style import Style
-    from qoslint.schema import Json
-    from qoslint.settings.find import Found
-    from qoslint.settings.settings import Settings
+    import click
+    from click.shell_completion import CompletionItem
 
-SCENARIO = "peak"
-_SCENARIOS = (SCENARIO, "requests", "usage")
+COMPLETION_ENV_VAR = "_QOSLINT_COMPLETE"
+"""The variable through which a shell requests completions; see `click.shell_completion`."""
+
+
+def complete_files(_: click.Context, __: click.Parameter, incomplete: str) -> list[CompletionItem]:
+    """Complete file and directory names."""
+    return _delegate_to_shell(incomplete, "file")
+
+
+def complete_directories(
+    _: click.Context, __: click.Parameter, incomplete: str
+) -> list[CompletionItem]:
+    """Complete directory names."""
+    return _delegate_to_shell(incomplete, "dir")
+
+
+def complete_rule_codes(
+    _: click.Context, __: click.Parameter, incomplete: str
+) -> list[CompletionItem]:
+    """Complete the last rule code of a comma-separated list."""
+    from click.shell_completion import CompletionItem
+
+    before, comma, prefix = incomplete.rpartition(",")
+    return [
+        CompletionItem(f"{before}{comma}{page.code}", help=page.summary)
+        for page in load_pages(load_plugins().rule_packs)
+        if page.code.startswith(prefix.upper())
+    ]
+
+
+def _delegate_to_shell(incomplete: str, kind: str) -> list[CompletionItem]:
+    from click.shell_completion import CompletionItem
+
+    return [CompletionItem(incomplete, type=kind)]
+
+
+DEFAULT_SCENARIO = "peak"
+_SCENARIOS = (DEFAULT_SCENARIO, "requests", "usage")
 
 _Command = TypeVar("_Command", bound=Callable[..., object])
 
 
-def paths_and_config(command: _Command) -> _Command:
-    """The PATH arguments, of which `-` is standard input, and --config."""
-    path = click.argument("paths", nargs=-1, metavar="[PATH]...", shell_complete=files)
+def path_and_config_options(command: _Command) -> _Command:
+    """Add the PATH arguments (`-` is stdin) and --config."""
+    path = click.argument("paths", nargs=-1, metavar="[PATH]...", shell_complete=complete_files)
     command = path(command)
     return click.option(
         "--config",
         metavar="FILE",
-        shell_complete=files,
+        shell_complete=complete_files,
         help="Settings to use instead of .qoslint.yaml or [tool.qoslint].",
     )(command)
 
 
 def rendering_options(command: _Command) -> _Command:
-    """The option --renderer, and those that tell where renders are kept."""
+    """Add --renderer, --cache-dir and --no-cache."""
     renderer = click.option(
         "--renderer",
         type=click.Choice(("auto", "embedded", "path", "none")),
@@ -56,7 +105,7 @@ def rendering_options(command: _Command) -> _Command:
         envvar="QOSLINT_CACHE_DIR",
         show_envvar=True,
         expose_value=False,
-        callback=_remember,
+        callback=_store_in_context,
         help="Where renders are kept, so that the next run need not repeat them; by default "
         "qoslint in $XDG_CACHE_HOME or ~/.cache.",
     )
@@ -64,54 +113,57 @@ def rendering_options(command: _Command) -> _Command:
         "--no-cache",
         is_flag=True,
         expose_value=False,
-        callback=_remember,
+        callback=_store_in_context,
         help="Render everything, and keep nothing.",
     )
     return renderer(cache(no_cache(command)))
 
 
-def _remember(context: click.Context, parameter: click.Parameter, value: object) -> None:
-    """Keep the value for `cache_folder`: no command has another use for it."""
+def _store_in_context(context: click.Context, parameter: click.Parameter, value: object) -> None:
+    """Store an option for `resolve_cache_dir`, so that commands need no parameter for it."""
     context.meta[f"qoslint.{parameter.name}"] = value
 
 
-def load_settings(found: Found, plugins: Plugins, renderer: Renderer | None) -> Settings:
-    """The settings of a run, with what the options say of rendering."""
-    from qoslint.settings.load import load
+def load_cli_config(
+    project: ProjectInputs, plugins: PluginRegistry, renderer: RendererMode | None
+) -> Config:
+    """Load the configuration and apply the renderer and cache options."""
 
-    settings = load(found, plugins)
-    rendering = settings.rendering._replace(cache=cache_folder(found.root))
+    config = load_config(project, plugins)
+    rendering = config.rendering._replace(cache=resolve_cache_dir(project.root))
     if renderer is not None:
         rendering = rendering._replace(renderer=renderer)
-    return settings._replace(rendering=rendering)
+    return config._replace(rendering=rendering)
 
 
-def cache_folder(root: Path) -> Path | None:
-    """Where a run in `root` keeps its renders, if it keeps any.
+def resolve_cache_dir(root: Path) -> Path | None:
+    """Return the render cache directory, or None if caching is off.
 
-    It is never in what is checked: whoever may write there could then say what comes of a chart.
-    Raises UsageError if it was named nevertheless.
+    The cache is never inside `root`, where a commit could forge render results.
+
+    Raises:
+        UsageError: --cache-dir is inside `root`.
     """
     meta = click.get_current_context().meta
     if meta["qoslint.no_cache"]:
         return None
-    named = meta["qoslint.cache_dir"]
-    # A user without a home has no cache; Path.expanduser would end the run.
-    home = os.path.expanduser("~/.cache")  # noqa: PTH111 - leaves the ~ where there is no home
+    explicit_dir = meta["qoslint.cache_dir"]
+    # Path.expanduser raises for a user without a home directory; run without a cache instead.
+    home = os.path.expanduser("~/.cache")  # noqa: PTH111
     homes = [os.environ.get("XDG_CACHE_HOME", ""), home]
-    own = (Path(home, "qoslint") for home in homes if home.startswith("/"))
-    folder = Path(named) if named is not None else next(own, None)
-    if folder is None or not folder.resolve().is_relative_to(root):
-        return folder and folder.resolve()
-    if named is None:
+    default_dirs = (Path(home, "qoslint") for home in homes if home.startswith("/"))
+    directory = Path(explicit_dir) if explicit_dir is not None else next(default_dirs, None)
+    if directory is None or not directory.resolve().is_relative_to(root):
+        return directory and directory.resolve()
+    if explicit_dir is None:
         return None
     raise UsageError(
-        f"the cache folder '{named}' lies in '{root}', which is checked: name one outside"
+        f"the cache folder '{explicit_dir}' lies in '{root}', which is checked: name one outside"
     )
 
 
 def color_option(command: _Command) -> _Command:
-    """The option --color."""
+    """Add --color."""
     return click.option(
         "--color",
         type=click.Choice(("auto", "always", "never")),
@@ -123,24 +175,25 @@ def color_option(command: _Command) -> _Command:
 
 
 def usage_option(command: _Command) -> _Command:
-    """The option --usage."""
+    """Add --usage."""
     return click.option(
         "--usage",
         multiple=True,
         metavar="FILE",
-        shell_complete=files,
+        shell_complete=complete_files,
         help="Measured usage: a usage file, a Prometheus result, KRR's JSON, or what "
         "`kubectl top pod --containers` prints.",
     )(command)
 
 
 def signal_option(command: _Command) -> _Command:
-    """The option --signal."""
-    from qoslint.kernel.signals import Signal
+    """Add --signal."""
 
     return click.option(
         "--signal",
-        type=click.Choice([str(each) for each in Signal if each is not Signal.ALLOCATABLE_MEMORY]),
+        type=click.Choice(
+            [str(signal) for signal in Signal if signal is not Signal.ALLOCATABLE_MEMORY]
+        ),
         default=str(Signal.MEMORY),
         show_default=True,
         help="What the node runs out of.",
@@ -148,27 +201,27 @@ def signal_option(command: _Command) -> _Command:
 
 
 def scenario_option(command: _Command) -> _Command:
-    """The option --scenario of rankings."""
+    """Add --scenario for eviction rankings."""
     return click.option(
         "--scenario",
-        default=SCENARIO,
+        default=DEFAULT_SCENARIO,
         show_default=True,
-        callback=scenario_name,
+        callback=validate_scenario,
         metavar="peak|requests|usage|leak:WORKLOAD",
         help="What the pods use: all that they may, their requests, what --usage says, or that "
         "(else their requests) but for one that uses all its limits allow.",
     )(command)
 
 
-def scenario_name(_: click.Context, __: click.Parameter, value: str | None) -> str | None:
-    """The value of --scenario, if it is one."""
+def validate_scenario(_: click.Context, __: click.Parameter, value: str | None) -> str | None:
+    """Return the value of --scenario, or raise `click.BadParameter`."""
     if value in (None, *_SCENARIOS) or (value.startswith("leak:") and value != "leak:"):
         return value
     raise click.BadParameter(f"{value!r} is none of {', '.join(_SCENARIOS)} and leak:WORKLOAD.")
 
 
 def format_option(command: _Command) -> _Command:
-    """The option --format of what people read, paste or process."""
+    """Add --format with the choices text, json and markdown."""
     return click.option(
         "--format",
         "form",
@@ -178,14 +231,13 @@ def format_option(command: _Command) -> _Command:
     )(command)
 
 
-def style(color: str) -> Style:
-    """The style that --color asks for: NO_COLOR beats FORCE_COLOR, which beats the terminal."""
-    from qoslint.report.style import ANSI, PLAIN_STYLE, Style
+def choose_style(color: str) -> Style:
+    """Choose colors by --color, then NO_COLOR, FORCE_COLOR and terminal detection."""
 
-    return Style(ANSI) if _colored(color) else PLAIN_STYLE
+    return Style(ANSI_PALETTE) if _is_color_enabled(color) else PLAIN_STYLE
 
 
-def _colored(color: str) -> bool:
+def _is_color_enabled(color: str) -> bool:
     if color != "auto":
         return color == "always"
     if os.environ.get("NO_COLOR"):
@@ -193,108 +245,97 @@ def _colored(color: str) -> bool:
     return bool(os.environ.get("FORCE_COLOR")) or (sys.stdout is not None and sys.stdout.isatty())
 
 
-def tell(notices: Iterable[Notice], coverage: Coverage) -> None:
-    """What a result assumes and does not cover, on standard error, nothing of it twice."""
-    from qoslint.report.summary import gaps_phrase, missing_phrase
+def print_notices_and_gaps(notices: Iterable[Notice], coverage: Coverage) -> None:
+    """Print notices to stderr, followed by the coverage gaps they do not mention."""
 
-    told = tell_notices(notices)
-    if gaps := gaps_phrase(coverage, told):
-        unread = sum(coverage.not_understood.values()) - told
-        say(f"qoslint: not checked: {gaps}{'.' if unread else ''}{missing_phrase(unread)}")
+    reported_unread = print_notices(notices)
+    if gaps := describe_coverage_gaps(coverage, reported_unread):
+        unread = sum(coverage.not_understood.values()) - reported_unread
+        print_stderr(
+            f"qoslint: not checked: {gaps}{'.' if unread else ''}{describe_unread_files(unread)}"
+        )
 
 
-def tell_notices(notices: Iterable[Notice]) -> int:
-    """What a result assumes, on standard error, and how many unread files that tells of."""
-    from qoslint.report.summary import missing_phrase, notice_line
+def print_notices(notices: Iterable[Notice]) -> int:
+    """Print notices to stderr and return the number of unread files they mention."""
 
-    told = 0
+    reported_unread = 0
     for notice in notices:
-        told += notice.unread
-        say(f"qoslint: {notice_line(notice)}{missing_phrase(notice.unread)}")
-    return told
+        reported_unread += notice.unread_count
+        print_stderr(
+            f"qoslint: {format_notice(notice)}{describe_unread_files(notice.unread_count)}"
+        )
+    return reported_unread
 
 
-def json_text(document: object) -> str:
-    """A document as JSON, escaped so that no name of a manifest speaks to the terminal."""
-    import json
+def dump_json(document: object) -> str:
+    """Serialize a document as ASCII JSON with all control characters escaped."""
 
     return json.dumps(document, indent=1).replace("\x7f", "\\u007f") + "\n"
 
 
-def say(line: str) -> None:
-    """Write a line for people to standard error, of which no service takes a part for a command.
+def print_text(text: str) -> None:
+    """Print human-readable text to stdout, escaping CI commands.
 
-    Where that cannot be written, the exit status tells alone.
+    Use `write_output` for machine-readable documents.
     """
-    from qoslint.report.visible import inert, visible
 
-    with contextlib.suppress(OSError):
-        click.echo(inert(visible(line)), err=True)
+    write_output(escape_ci_commands(text))
 
 
-def show(text: str) -> None:
-    """Write a text for people to standard output; no service takes a part of it for a command.
-
-    A document for programs is written by `write` as it is.
-    """
-    from qoslint.report.visible import inert
-
-    write(inert(text))
-
-
-def present(document: Json, form: str, color: str, render: Callable[[Json, Style], str]) -> None:
-    """Write a document as JSON, or as the text for people that `render` makes of it."""
-    if form == "json":
-        write(json_text(document))
+def print_document(
+    document: Json, format_name: str, color: str, render: Callable[[Json, Style], str]
+) -> None:
+    """Print a document as JSON, or as text using `render`."""
+    if format_name == "json":
+        write_output(dump_json(document))
     else:
-        show(render(document, style(color)))
+        print_text(render(document, choose_style(color)))
 
 
-def write(text: str, file: str = "-") -> None:
-    """Write a result to standard output (`-`) or, atomically, to a file.
+def write_output(text: str, file: str = "-") -> None:
+    """Write `text` unchanged to stdout (`-`), or atomically to a file.
 
-    Raises UsageError for what cannot be written, such as to a full disk.
+    Raises:
+        UsageError: The write fails, for example on a full disk.
     """
     content = text.encode("utf-8", "backslashreplace")
     if file == "-":
         if sys.stdout is None:
-            return  # closed before the start (`>&-`): nobody reads, and the exit status tells
+            return  # stdout was closed at startup (`>&-`)
         try:
             sys.stdout.buffer.write(content)
             sys.stdout.buffer.flush()
         except BrokenPipeError:
-            # The reader has seen enough; let the interpreter's own flush at exit not fail again.
+            # The reader closed the pipe. Prevent the flush at exit from failing too.
             os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         except OSError as error:
             os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
             raise UsageError(f"cannot write to standard output: {error.strerror}") from error
         return
-    _replace(file, content)
+    _write_atomically(file, content)
 
 
-def _replace(file: str, content: bytes) -> None:
-    import tempfile
-
-    from qoslint.settings.paths import leads_out
+def _write_atomically(file: str, content: bytes) -> None:
 
     target = Path(file)
-    if leads_out(target):
+    if escapes_repository(target):
         raise UsageError(f"cannot write {file!r}: a symbolic link leads out of the repository")
     try:
         if target.exists() and not target.is_file():
-            target.write_bytes(content)  # a device or a pipe, which a file shall not replace
+            target.write_bytes(content)  # do not replace a device or pipe with a file
             return
         with tempfile.NamedTemporaryFile(dir=target.parent, delete=False) as stream:
             stream.write(content)
-        written = Path(stream.name)
-        written.chmod(_mode(target))
-        written.replace(target)
+        temporary = Path(stream.name)
+        temporary.chmod(_get_file_mode(target))
+        temporary.replace(target)
     except OSError as error:
         raise UsageError(f"cannot write {file!r}: {error.strerror}") from error
 
 
-def _mode(target: Path) -> int:
-    """The mode of the file, or that of a new one: other steps of a job may run as another user."""
+def _get_file_mode(target: Path) -> int:
+    """Return the existing or default mode: later CI steps may run as another user."""
     if target.exists():
         return target.stat().st_mode & 0o777
     mask = os.umask(0)

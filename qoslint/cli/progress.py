@@ -1,73 +1,73 @@
-"""What a long run is at, on a terminal."""
+"""The progress line shown on terminals during long runs."""
 
 from __future__ import annotations
 
 import contextlib
 import os
+import signal
 import sys
+import time
 from collections.abc import Iterator
 from types import FrameType
 
-_PATIENCE = 2
-"""Seconds after which people ask themselves whether anything happens."""
-_CLEAR = "\r\x1b[K"
-_STAGES = {
-    "qoslint.render.worklist": "rendering charts and kustomizations",
-    "qoslint.render.discover": "reading files",
-    "qoslint.model.inventory": "looking at objects",
-    "qoslint.model.cluster": "putting clusters together",
-    "qoslint.model.judged": "judging pods",
-    "qoslint.model.noderanking": "ranking pods",
-    "qoslint.model.simulate": "playing the node",
-    "qoslint.engine.run": "running rules",
-    "qoslint.source.places": "finding lines",
+_DELAY_SECONDS = 2
+_CLEAR_LINE = "\r\x1b[K"
+_STAGE_BY_MODULE = {
+    "qoslint.render.discovery.work_list": "rendering charts and kustomizations",
+    "qoslint.render.discovery.scanner": "reading files",
+    "qoslint.model.clusters.inventory": "looking at objects",
+    "qoslint.model.clusters.cluster": "putting clusters together",
+    "qoslint.model.admission.cluster_evaluation": "judging pods",
+    "qoslint.analysis.eviction.node_ranking": "ranking pods",
+    "qoslint.analysis.eviction.simulation": "playing the node",
+    "qoslint.engine.runner": "running rules",
+    "qoslint.source.locations": "finding lines",
 }
-"""By module what is done while it runs."""
 
 
 @contextlib.contextmanager
-def progress() -> Iterator[None]:
-    """Tell on standard error what is done and for how long, from the third second on.
+def show_progress() -> Iterator[None]:
+    """Show the current stage and elapsed time on stderr, starting after two seconds.
 
-    Only if that is a terminal, and never where CI runs it. The stage is read off the stack, by a
-    timer's signal, so that nothing that works has to know of it.
+    Does nothing in CI or if stderr is not a terminal. A timer signal reads the stage from the call
+    stack, so the pipeline needs no instrumentation.
     """
-    if not _is_watched():
+    if not _is_interactive():
         yield
         return
-    import signal
-    import time
 
     started = time.monotonic()
-    told = False
+    has_printed = False
 
-    def tell(_: int, frame: FrameType | None) -> None:
-        nonlocal told
-        told = True
+    def print_stage(_: int, frame: FrameType | None) -> None:
+        nonlocal has_printed
+        has_printed = True
         seconds = int(time.monotonic() - started)
-        # Not through a buffer: the signal may have come while that was being written.
-        os.write(sys.stderr.fileno(), f"{_CLEAR}qoslint: {_stage(frame)}, {seconds} s".encode())
+        # Write unbuffered: the signal may have interrupted a buffered write.
+        os.write(
+            sys.stderr.fileno(), f"{_CLEAR_LINE}qoslint: {_find_stage(frame)}, {seconds} s".encode()
+        )
 
-    before = signal.signal(signal.SIGALRM, tell)
-    signal.setitimer(signal.ITIMER_REAL, _PATIENCE, 1)
+    previous_handler = signal.signal(signal.SIGALRM, print_stage)
+    signal.setitimer(signal.ITIMER_REAL, _DELAY_SECONDS, 1)
     try:
         yield
     finally:
         signal.setitimer(signal.ITIMER_REAL, 0)
-        signal.signal(signal.SIGALRM, before)
-        if told:
-            os.write(sys.stderr.fileno(), _CLEAR.encode())
+        signal.signal(signal.SIGALRM, previous_handler)
+        if has_printed:
+            os.write(sys.stderr.fileno(), _CLEAR_LINE.encode())
 
 
-def _is_watched() -> bool:
+def _is_interactive() -> bool:
     plain = os.environ.get("CI") or os.environ.get("TERM") == "dumb" or sys.platform == "win32"
-    # There is no such stream where it was closed before the start (`2>&-`).
+    # sys.stderr is None if it was closed at startup (`2>&-`).
     return not plain and sys.stderr is not None and sys.stderr.isatty()
 
 
-def _stage(frame: FrameType | None) -> str:
+def _find_stage(frame: FrameType | None) -> str:
     while frame is not None:
-        if stage := _STAGES.get(frame.f_globals.get("__name__", "")):
+        if stage := _STAGE_BY_MODULE.get(frame.f_globals.get("__name__", "")):
             return stage
         frame = frame.f_back
     return "working"

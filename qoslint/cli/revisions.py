@@ -1,4 +1,4 @@
-"""From the revisions of a command line to folders, each with the settings that count there."""
+"""Checkout of the two revisions to compare, each with its configuration."""
 
 from __future__ import annotations
 
@@ -7,255 +7,288 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
-from qoslint.cli.options import cache_folder, load_settings
-from qoslint.errors import QoslintError, SettingsError, UsageError
-from qoslint.finding import Notice, Sign
-from qoslint.model.change.document import WORK_TREE, Revision
-from qoslint.model.wording import some
+from qoslint.api.comparison import RevisionInput
+from qoslint.cli.options import load_cli_config, resolve_cache_dir
+from qoslint.config.baseline_file import read_baseline
+from qoslint.config.loader import Config
+from qoslint.config.lookup import ProjectInputs, find_project
+from qoslint.config.paths import find_git_root, make_absolute
+from qoslint.core.errors import ConfigError, QoslintError, UsageError
+from qoslint.core.findings import FindingKey, Notice
+from qoslint.core.text import join_truncated
+from qoslint.engine.plugins.registry import PluginRegistry
+from qoslint.git.process import Git, find_git
+from qoslint.git.revisions import (
+    INDEX,
+    Commit,
+    find_merge_base,
+    require_no_conflicts,
+    resolve_head,
+    resolve_revision,
+)
+from qoslint.git.snapshots import RevisionSnapshots
+from qoslint.render.options import RendererMode
+from qoslint.results.diff import WORK_TREE, ComparedRevision
+from qoslint.source.worktree import WorkTree
 
-if TYPE_CHECKING:
-    from qoslint.comparison import Revised
-    from qoslint.plugins.collect import Plugins
-    from qoslint.render.renderspec import Renderer
-    from qoslint.revision.commits import Commit
-    from qoslint.revision.folders import Folders
-    from qoslint.revision.git import Git
-    from qoslint.settings.find import Found
-    from qoslint.settings.settings import Settings
-    from qoslint.source.tree import WorkTree
 
-
-class Wanted(NamedTuple):
-    """What is to be compared."""
+class ComparisonRequest(NamedTuple):
+    """The revisions, paths and configuration of a comparison."""
 
     base: str
     head: str | None = None
-    """None for the work tree."""
+    """None for the working tree."""
     paths: tuple[str, ...] = ()
-    config: str | None = None
-    settings_from: str | None = None
+    config_file: str | None = None
+    config_from: str | None = None
     exact: bool = False
-    """Whether `base` itself counts, and not the commit at which `head` left it."""
-    renderer: Renderer | None = None
+    """Whether to compare with `base` itself rather than with the merge base."""
+    renderer: RendererMode | None = None
     staged: bool = False
-    """Whether what would be committed is compared with the last commit, whatever the others say."""
+    """Whether to compare the index with the last commit, ignoring `base` and `head`."""
     baseline: str | None = None
-    """A file of accepted findings, which counts as the settings do."""
-    unrelated: str = "name one from which the other comes"
-    """What to do where the revisions have no commit in common."""
+    """The baseline file, read from the same revision as the configuration."""
+    no_merge_base_hint: str = "name one from which the other comes"
+    """The remedy to suggest if the revisions have unrelated histories."""
 
 
-class _Asked(NamedTuple):
-    """What the command line is about, and where it is."""
-
+class _RepositoryPaths(NamedTuple):
     root: Path
     paths: tuple[str, ...]
     """Relative to the root."""
-    named: Path
-    """Where the files are that it names: what is staged, or the work tree."""
+    argument_root: Path
+    """The directory that --config and --baseline are read from: the index or working tree."""
 
 
 @contextmanager
-def revisions(wanted: Wanted, plugins: Plugins) -> Iterator[tuple[Revised, Revised]]:
-    """Both revisions, each in a folder that is there as long as the context.
+def check_out_revisions(
+    request: ComparisonRequest, plugins: PluginRegistry
+) -> Iterator[tuple[RevisionInput, RevisionInput]]:
+    """Yield the base and head revisions. Temporary checkouts are removed on exit.
 
-    Raises UsageError for what is no revision or repository, with the remedy.
+    Raises:
+        UsageError: A revision or path does not exist, or there is no Git repository.
     """
-    from qoslint.revision.commits import resolve
-    from qoslint.revision.folders import Folders
-    from qoslint.revision.git import find_git
 
-    root, paths = _in_repository(wanted.paths)
+    root, paths = _relativize_paths(request.paths)
     git = find_git(root)
     with ExitStack() as stack:
-        folders = Folders(git, stack, from_work_tree=wanted.head is None)
-        base, newest = _commits(git, wanted)
-        older = folders.of(base)
-        from_commit = wanted.head or wanted.staged
-        newer = folders.of(newest) if from_commit else folders.of_work_tree()
-        _insist(paths, older.root, newer.root)
-        judge = resolve(git, wanted.settings_from) if wanted.settings_from else None
-        judging = folders.of(judge).root if judge else None
-        asked = _Asked(root, paths, newer.root if wanted.staged else root)
-        make_by = partial(_revised, wanted, plugins, asked)
-        make = partial(make_by, judging)
-        named = Revision(newest.name, newest.id) if from_commit else WORK_TREE
-        first = Revision(base.name, base.id)
-        before, after = make(older, first), make(newer, named)
-        if judging:
-            # They judge nothing here, and would when the change is merged.
-            after = after._replace(own=_own(after, partial(make_by, newer.root, newer, named)))
-        elif wanted.config or wanted.baseline:
-            before = before._replace(own=_own(before, partial(make_by, older.root, older, first)))
-        missing = _missing(wanted, root, judge and Revision(*judge), judging)
-        told = (*after.settings.notices, *missing, *_lacking(folders))
-        settings = after.settings._replace(notices=told)
-        yield before, after._replace(settings=settings)
+        checkouts = RevisionSnapshots(git, stack, from_work_tree=request.head is None)
+        base, head = _resolve_commits(git, request)
+        older = checkouts.open_commit(base)
+        from_commit = request.head or request.staged
+        newer = checkouts.open_commit(head) if from_commit else checkouts.open_work_tree()
+        _require_paths_exist(paths, older.root, newer.root)
+        config_revision = (
+            resolve_revision(git, request.config_from) if request.config_from else None
+        )
+        config_root = checkouts.open_commit(config_revision).root if config_revision else None
+        repo = _RepositoryPaths(root, paths, newer.root if request.staged else root)
+        load_with_config = partial(_load_revision, request, plugins, repo)
+        load = partial(load_with_config, config_root)
+        head_revision = ComparedRevision(head.name, head.id) if from_commit else WORK_TREE
+        base_revision = ComparedRevision(base.name, base.id)
+        before, after = load(older, base_revision), load(newer, head_revision)
+        if config_root:
+            # The head's own config is not used for this check, but takes effect after merging.
+            after = after._replace(
+                own_config=_load_own_config(
+                    after, partial(load_with_config, newer.root, newer, head_revision)
+                )
+            )
+        elif request.config_file or request.baseline:
+            before = before._replace(
+                own_config=_load_own_config(
+                    before, partial(load_with_config, older.root, older, base_revision)
+                )
+            )
+        missing = _report_missing_config(
+            request, root, config_revision and ComparedRevision(*config_revision), config_root
+        )
+        notices = (*after.config.notices, *missing, *_report_checkout_gaps(checkouts))
+        config = after.config._replace(notices=notices)
+        yield before, after._replace(config=config)
 
 
-def _commits(git: Git, wanted: Wanted) -> tuple[Commit, Commit]:
-    from qoslint.revision.commits import merge_base, resolve
-    from qoslint.revision.index import INDEX, insist_on_merged, last_commit
+def _resolve_commits(git: Git, request: ComparisonRequest) -> tuple[Commit, Commit]:
 
-    if wanted.staged:
-        insist_on_merged(git)
-        return last_commit(git), INDEX
-    base, name = resolve(git, wanted.base), wanted.head or "HEAD"
-    newest = base if base.name == name else resolve(git, name)
-    return (base if wanted.exact else merge_base(git, base, newest, wanted.unrelated)), newest
+    if request.staged:
+        require_no_conflicts(git)
+        return resolve_head(git), INDEX
+    base, name = resolve_revision(git, request.base), request.head or "HEAD"
+    head = base if base.name == name else resolve_revision(git, name)
+    return (
+        base if request.exact else find_merge_base(git, base, head, request.no_merge_base_hint)
+    ), head
 
 
-def _in_repository(paths: tuple[str, ...]) -> tuple[Path, tuple[str, ...]]:
-    """The top folder of the repository, and the PATHs relative to it; they need not be there."""
-    from qoslint.settings.paths import absolute, git_root
+def _relativize_paths(paths: tuple[str, ...]) -> tuple[Path, tuple[str, ...]]:
+    """Return the repository root and `paths` relative to it. The paths need not exist."""
 
-    named = [absolute(path) for path in paths or (".",)]
-    root = git_root(named[0])
+    resolved = [make_absolute(path) for path in paths or (".",)]
+    root = find_git_root(resolved[0])
     if root is None:
         raise UsageError(
-            f"'{named[0]}' is in no Git repository, so that there is no other revision of it "
+            f"'{resolved[0]}' is in no Git repository, so that there is no other revision of it "
             "to compare with: run qoslint inside a clone"
         )
-    for path in named:
+    for path in resolved:
         if not path.is_relative_to(root):
             raise UsageError(f"'{path}' is outside of '{root}'")
-    return root, tuple(path.relative_to(root).as_posix() for path in named)
+    return root, tuple(path.relative_to(root).as_posix() for path in resolved)
 
 
-def _insist(paths: tuple[str, ...], *folders: Path) -> None:
-    """Raise UsageError for a path that is at no revision: it is most likely misspelt."""
+def _require_paths_exist(paths: tuple[str, ...], *checkouts: Path) -> None:
+    """Raise UsageError for a path that exists in neither revision: it is probably a typo."""
     for path in paths:
-        if not any(os.path.lexists(folder / path) for folder in folders):
+        if not any(os.path.lexists(directory / path) for directory in checkouts):
             raise UsageError(f"'{path}' exists at neither of the revisions that are compared")
 
 
-def _lacking(folders: Folders) -> Iterator[Notice]:
-    """What the commits lack."""
-    if folders.submodules:
-        names = some(tuple(folders.submodules), len(folders.submodules))
-        what = (
+def _report_checkout_gaps(checkouts: RevisionSnapshots) -> Iterator[Notice]:
+    """Yield notices about submodules, omitted files and Git LFS pointers."""
+    if checkouts.submodules:
+        names = join_truncated(tuple(checkouts.submodules), len(checkouts.submodules))
+        effect = (
             "are taken to be at each revision what they are now"
-            if folders.from_work_tree
+            if checkouts.from_work_tree
             else "are not compared"
         )
         yield Notice(
-            f"Of the submodule {names} a commit holds no files: the manifests in it {what}; "
+            f"Of the submodule {names} a commit holds no files: the manifests in it {effect}; "
             "run qoslint in the submodule to compare its own revisions."
         )
-    if folders.left_out:
-        files = "file is" if folders.left_out == 1 else "files are"
+    if checkouts.omitted_count:
+        files = "file is" if checkouts.omitted_count == 1 else "files are"
         yield Notice(
-            f"{folders.left_out:,} {files} left out of what is taken to be the same at each "
+            f"{checkouts.omitted_count:,} {files} left out of what is taken to be the same at each "
             "revision, for all of submodules and all that Git ignores is too much: what is "
             "rendered from it may seem to change."
         )
-    for commit, pointers in folders.pointers.items():
+    for commit, pointers in checkouts.lfs_pointers.items():
         yield Notice(
-            f"At {commit.name}, {some(pointers, len(pointers))} is only a pointer to Git LFS, "
-            "and what it holds is not compared: keep manifests and charts out of LFS."
+            f"At {commit.name}, {join_truncated(pointers, len(pointers))} is only a pointer to "
+            "Git LFS, and what it holds is not compared: keep manifests and charts out of LFS."
         )
 
 
-def _revised(
-    wanted: Wanted,
-    plugins: Plugins,
-    asked: _Asked,
-    judging: Path | None,
+def _load_revision(
+    request: ComparisonRequest,
+    plugins: PluginRegistry,
+    repo: _RepositoryPaths,
+    config_root: Path | None,
     tree: WorkTree,
-    revision: Revision,
-) -> Revised:
-    """A revision in its folder; its renders are kept where those of the work tree are."""
-    from qoslint.comparison import Revised
+    revision: ComparedRevision,
+) -> RevisionInput:
+    """Load the config and baseline for a checkout, sharing the working tree's cache."""
 
-    folder = tree.root
-    there = [str(folder / path) for path in asked.paths if os.path.lexists(folder / path)]
+    directory = tree.root
+    existing_paths = [
+        str(directory / path) for path in repo.paths if os.path.lexists(directory / path)
+    ]
     try:
-        found = _found(wanted, asked, judging, there or [str(folder)])
-        settings = load_settings(found, plugins, wanted.renderer)
-        baseline = _baseline(wanted.baseline, asked, judging)
-    except SettingsError as error:
-        raise SettingsError(f"at {revision.name or 'the work tree'}: {error}") from error
-    rendering = settings.rendering._replace(cache=cache_folder(asked.root))
-    name = _inside(wanted.baseline, asked.root) if wanted.baseline else ""
-    selection = settings.selection._replace(baseline=baseline, baseline_file=name)
-    settings = settings._replace(rendering=rendering, selection=selection)
-    return Revised(revision, settings, found.paths if there else (), tree=tree)
+        project = _locate_config(request, repo, config_root, existing_paths or [str(directory)])
+        config = load_cli_config(project, plugins, request.renderer)
+        baseline = _load_baseline(request.baseline, repo, config_root)
+    except ConfigError as error:
+        raise ConfigError(f"at {revision.name or 'the work tree'}: {error}") from error
+    rendering = config.rendering._replace(cache=resolve_cache_dir(repo.root))
+    name = _relativize_file(request.baseline, repo.root) if request.baseline else ""
+    selection = config.selection._replace(baseline=baseline, baseline_file=name)
+    config = config._replace(rendering=rendering, selection=selection)
+    return RevisionInput(revision, config, project.paths if existing_paths else (), tree=tree)
 
 
-def _own(before: Revised, made: Callable[[], Revised]) -> Settings:
-    """The settings that a revision has itself; what of them is broken accepted nothing."""
+def _load_own_config(revision: RevisionInput, load: Callable[[], RevisionInput]) -> Config:
+    """Load a revision's own config. If that fails, assume it suppresses nothing."""
     try:
-        return made().settings
+        return load().config
     except QoslintError:
-        selection = before.settings.selection._replace(exceptions=(), baseline=None)
-        return before.settings._replace(selection=selection)
+        selection = revision.config.selection._replace(exceptions=(), baseline=None)
+        return revision.config._replace(selection=selection)
 
 
-def _missing(
-    wanted: Wanted, root: Path, judge: Revision | None, judging: Path | None
+def _report_missing_config(
+    request: ComparisonRequest,
+    root: Path,
+    config_revision: ComparedRevision | None,
+    config_root: Path | None,
 ) -> Iterator[Notice]:
-    """What the revision that judges lacks of the files that are to judge."""
+    """Yield a notice if `config_revision` lacks the config file or the baseline."""
     for file, effect in (
-        (wanted.config, "the default settings judge"),
-        (wanted.baseline, "no baseline accepts anything"),
+        (request.config_file, "the default settings judge"),
+        (request.baseline, "no baseline accepts anything"),
     ):
-        if file and judge and judging and not os.path.lexists(_of_revision(file, root, judging)):
-            yield Notice(f"'{file}' is not at {judge.told}: {effect}.")
+        if (
+            file
+            and config_revision
+            and config_root
+            and not os.path.lexists(_map_into_checkout(file, root, config_root))
+        ):
+            yield Notice(f"'{file}' is not at {config_revision.label}: {effect}.")
 
 
-def _found(wanted: Wanted, asked: _Asked, judging: Path | None, there: list[str]) -> Found:
-    """What is asked for at a revision, with the settings of that one or of another."""
-    from qoslint.settings.find import find
+def _locate_config(
+    request: ComparisonRequest,
+    repo: _RepositoryPaths,
+    config_root: Path | None,
+    existing_paths: list[str],
+) -> ProjectInputs:
+    """Locate a revision's paths and config file, which may come from `config_root`."""
 
-    found = find(there)
-    if judging is None and wanted.config is None:
-        return found
-    config = wanted.config and _named(wanted.config, asked, judging)
-    if config and judging and not os.path.lexists(config):
-        if not os.path.lexists(wanted.config or ""):
-            raise UsageError(f"'{wanted.config}' does not exist, at no revision that is asked for")
-        return found._replace(file=None)
-    source = judging or asked.named
-    file = find([str(_nearest(source / path)) for path in asked.paths], config).file
-    return found._replace(file=file and file._replace(root=found.root))
+    project = find_project(existing_paths)
+    if config_root is None and request.config_file is None:
+        return project
+    config_file = request.config_file and _resolve_file_argument(
+        request.config_file, repo, config_root
+    )
+    if config_file and config_root and not os.path.lexists(config_file):
+        if not os.path.lexists(request.config_file or ""):
+            raise UsageError(
+                f"'{request.config_file}' does not exist, at no revision that is asked for"
+            )
+        return project._replace(file=None)
+    source = config_root or repo.argument_root
+    file = find_project(
+        [str(_find_existing_ancestor(source / path)) for path in repo.paths], config_file
+    ).file
+    return project._replace(file=file and file._replace(root=project.root))
 
 
-def _baseline(file: str | None, asked: _Asked, judging: Path | None) -> Mapping[Sign, int] | None:
-    """The baseline of the revision that judges, which accepts nothing if it is not there yet."""
-    from qoslint.settings.baseline import read_baseline
+def _load_baseline(
+    file: str | None, repo: _RepositoryPaths, config_root: Path | None
+) -> Mapping[FindingKey, int] | None:
+    """Load the baseline, or return None if there is none at the config revision."""
 
     if not file:
         return None
-    named = _named(file, asked, judging)
-    if os.path.lexists(file) and not os.path.lexists(named):
+    resolved = _resolve_file_argument(file, repo, config_root)
+    if os.path.lexists(file) and not os.path.lexists(resolved):
         return None
-    return read_baseline(file, Path(named))
+    return read_baseline(file, Path(resolved))
 
 
-def _named(file: str, asked: _Asked, judging: Path | None) -> str:
-    """Where a file is read that the command line names."""
-    if judging:
-        return _of_revision(file, asked.root, judging)
-    named = _of_revision(file, asked.root, asked.named)
-    # One that Git does not know is the same for all commits.
-    return named if os.path.lexists(named) else file
+def _resolve_file_argument(file: str, repo: _RepositoryPaths, config_root: Path | None) -> str:
+    if config_root:
+        return _map_into_checkout(file, repo.root, config_root)
+    resolved = _map_into_checkout(file, repo.root, repo.argument_root)
+    # An untracked file applies to all revisions.
+    return resolved if os.path.lexists(resolved) else file
 
 
-def _of_revision(file: str, root: Path, source: Path) -> str:
-    """The file as another revision has it; what is not in the repository is the same to all."""
-    return str(source / _inside(file, root))
+def _map_into_checkout(file: str, root: Path, source: Path) -> str:
+    """Return the path of `file` in the checkout `source`, unless it is outside `root`."""
+    return str(source / _relativize_file(file, root))
 
 
-def _inside(file: str, root: Path) -> str:
-    """The name of a file in the repository; the whole path of one that is not in it."""
-    from qoslint.settings.paths import absolute
+def _relativize_file(file: str, root: Path) -> str:
+    """Return the path relative to `root`, or the absolute path if it is outside."""
 
-    found = absolute(file)
-    return found.relative_to(root).as_posix() if found.is_relative_to(root) else str(found)
+    path = make_absolute(file)
+    return path.relative_to(root).as_posix() if path.is_relative_to(root) else str(path)
 
 
-def _nearest(path: Path) -> Path:
-    """The path, or the folder nearest to it that there is."""
-    return next(each for each in (path, *path.parents) if os.path.lexists(each))
+def _find_existing_ancestor(path: Path) -> Path:
+    return next(candidate for candidate in (path, *path.parents) if os.path.lexists(candidate))

@@ -1,1 +1,1 @@
-"""The engine: pages, selection, running rules, findings at lines."""
+"""The rule engine: selects and runs rules, and turns violations into findings."""

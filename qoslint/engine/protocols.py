@@ -1,7 +1,7 @@
-"""What a module of a rule defines: exactly one of these functions, and its name says the subject.
+"""Protocols of check modules. A module defines exactly one of these functions.
 
-Each is a generator of problems. The check of a rule that has options takes them as `options`
-behind its subject. Checks hold no state: each may be asked about its subjects in any order.
+Each function is a stateless generator of problems and may see its subjects in any order. If the
+rule has options, the function also takes an `options` argument.
 """
 
 from __future__ import annotations
@@ -9,116 +9,115 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Protocol, runtime_checkable
 
-from qoslint.finding import Problem
-from qoslint.model.change.changes import Changes
-from qoslint.model.change.record import WorkloadChange
-from qoslint.model.effective import Admitted
-from qoslint.model.judged import JudgedCluster
-from qoslint.model.namespace import Namespace
-from qoslint.model.nodeconfiguration import NodeConfiguration
-from qoslint.model.subject import Stated
-from qoslint.model.suppression import JudgedSuppression, NewSuppression
-from qoslint.model.verdict import Verdict
-from qoslint.source.document import Broken
+from qoslint.analysis.declared_objects import DeclaredObject
+from qoslint.analysis.diff.impact import ChangeSet
+from qoslint.analysis.diff.records import WorkloadChange
+from qoslint.core.findings import Problem
+from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, EvaluatedNamespace
+from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.model.admission.pod_evaluation import PodEvaluation
+from qoslint.model.manifests.suppressions import EvaluatedSuppression, NewSuppression
+from qoslint.model.nodes.configuration import NodeConfiguration
+from qoslint.source.document import InvalidDocument
 
 
 @runtime_checkable
 class DocumentCheck(Protocol):
-    """Looks at what could not be read: a file, or one document of it."""
+    """A check of a file or document that could not be parsed."""
 
-    def check_document(self, broken: Broken) -> Iterator[Problem]:
-        """The problems of the file or document."""
+    def check_document(self, document: InvalidDocument) -> Iterator[Problem]:
+        """Yield the problems of the file or document."""
 
 
 @runtime_checkable
 class ObjectCheck(Protocol):
-    """Looks at an object as it is written, of whatever kind, once for all clusters it is in."""
+    """A check of a declared object of any kind, run once for all of its clusters."""
 
-    def check_object(self, stated: Stated) -> Iterator[Problem]:
-        """The problems of the object."""
+    def check_object(self, declared: DeclaredObject) -> Iterator[Problem]:
+        """Yield the problems of the object."""
 
 
 @runtime_checkable
 class WorkloadCheck(Protocol):
-    """Looks at a workload with its names and labels, and at what became of its pods."""
+    """A check of a workload, including its metadata and admission result."""
 
-    def check_workload(self, admitted: Admitted) -> Iterator[Problem]:
-        """The problems of the workload."""
+    def check_workload(self, evaluated: EvaluatedWorkload) -> Iterator[Problem]:
+        """Yield the problems of the workload."""
 
 
 @runtime_checkable
 class PodCheck(Protocol):
-    """Looks at a pod as it will run, without names: once for all workloads of equal pods."""
+    """A check of an effective pod, run once for all workloads with identical pods."""
 
-    def check_pod(self, verdict: Verdict) -> Iterator[Problem]:
-        """The problems of the pod; `HERE` and `OBJECT` stand for the workload."""
+    def check_pod(self, evaluation: PodEvaluation) -> Iterator[Problem]:
+        """Yield the problems of the pod; `HERE` and `OBJECT` refer to each workload."""
 
 
 @runtime_checkable
 class NamespaceCheck(Protocol):
-    """Looks at a namespace of a cluster with everything in it."""
+    """A check of one namespace of a cluster."""
 
-    def check_namespace(self, namespace: Namespace) -> Iterator[Problem]:
-        """The problems of the namespace."""
+    def check_namespace(self, namespace: EvaluatedNamespace) -> Iterator[Problem]:
+        """Yield the problems of the namespace."""
 
 
 @runtime_checkable
 class ClusterCheck(Protocol):
-    """Looks at a cluster with all its workloads."""
+    """A check of a cluster and all of its workloads."""
 
-    def check_cluster(self, cluster: JudgedCluster) -> Iterator[Problem]:
-        """The problems of the cluster."""
+    def check_cluster(self, cluster: EvaluatedCluster) -> Iterator[Problem]:
+        """Yield the problems of the cluster."""
 
 
 @runtime_checkable
 class NodeCheck(Protocol):
-    """Looks at what configures the kubelets of some nodes: a file, or a node profile."""
+    """A check of a kubelet configuration from a file or a node profile."""
 
     def check_node(self, node: NodeConfiguration) -> Iterator[Problem]:
-        """The problems of the configuration."""
+        """Yield the problems of the configuration."""
 
 
 @runtime_checkable
 class RepositoryCheck(Protocol):
-    """Looks at all clusters beside one another."""
+    """A check across all clusters."""
 
-    def check_repository(self, clusters: tuple[JudgedCluster, ...]) -> Iterator[Problem]:
-        """The problems that only several clusters together show."""
+    def check_repository(self, clusters: tuple[EvaluatedCluster, ...]) -> Iterator[Problem]:
+        """Yield the problems that involve several clusters."""
 
 
 @runtime_checkable
 class SuppressionCheck(Protocol):
-    """Looks at what somebody wrote to suppress findings, after all other rules ran."""
+    """A check of a suppression, run after all other rules."""
 
-    def check_suppression(self, judged: JudgedSuppression) -> Iterator[Problem]:
-        """The problems of the suppression; `HERE` stands for where it is written."""
+    def check_suppression(self, evaluated: EvaluatedSuppression) -> Iterator[Problem]:
+        """Yield the problems of the suppression; `HERE` refers to its location."""
 
 
 @runtime_checkable
 class NewSuppressionCheck(Protocol):
-    """Looks at what a change suppresses; nothing suppresses what is found of that."""
+    """A check of a suppression that a change adds; its findings cannot be suppressed."""
 
     def check_new_suppression(self, new: NewSuppression) -> Iterator[Problem]:
-        """The problems of it; `HERE` stands for where it is written."""
+        """Yield the problems of the new suppression; `HERE` refers to its location."""
 
 
 @runtime_checkable
 class ChangeCheck(Protocol):
-    """Looks at a workload of which two revisions make something different."""
+    """A check of a workload that differs between two revisions."""
 
     def check_change(self, change: WorkloadChange) -> Iterator[Problem]:
-        """The problems of the change; places are those of the newer revision."""
+        """Yield the problems of the change, at fields of the head revision."""
 
 
 @runtime_checkable
 class ChangesCheck(Protocol):
-    """Looks at all that differs between two revisions, cause by cause."""
+    """A check of all differences between two revisions, grouped by cause."""
 
-    def check_changes(self, changes: Changes) -> Iterator[Problem]:
-        """The problems that only all changes together show; places as of a change."""
+    def check_changes(self, changes: ChangeSet) -> Iterator[Problem]:
+        """Yield the problems of the changes as a whole, at fields of the head revision."""
 
 
-PROTOCOLS: Mapping[str, type] = {
+CHECK_PROTOCOLS: Mapping[str, type] = {
     "check_document": DocumentCheck,
     "check_object": ObjectCheck,
     "check_workload": WorkloadCheck,
@@ -132,4 +131,4 @@ PROTOCOLS: Mapping[str, type] = {
     "check_change": ChangeCheck,
     "check_changes": ChangesCheck,
 }
-"""The protocols by the name of their function."""
+"""The protocols, keyed by function name."""

@@ -1,4 +1,4 @@
-"""From pages to rules: which pages there are, which are selected, which code checks them."""
+"""Rule selection, and loading of rule pages and their check functions."""
 
 from __future__ import annotations
 
@@ -7,50 +7,93 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property, partial
-from typing import Any, TypeAlias
+from types import MappingProxyType
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
-from qoslint.engine.options import option_errors, resolved
-from qoslint.engine.page import Page, RulePack
-from qoslint.engine.protocols import PROTOCOLS
-from qoslint.engine.selection import Selection
-from qoslint.errors import PluginError, UsageError, nearest
-from qoslint.finding import Problem, RuleInfo, Severity
-from qoslint.model.subject import Options
-from qoslint.span import Path
+from qoslint.analysis.declared_objects import RuleOptions
+from qoslint.core.errors import PluginError, UsageError, format_suggestion
+from qoslint.core.findings import FindingKey, Problem, RuleInfo, Severity
+from qoslint.core.span import FieldPath
+from qoslint.engine.protocols import CHECK_PROTOCOLS
+from qoslint.engine.rule_pages import RulePack, RulePage, resolve_options, validate_options
+
+if TYPE_CHECKING:
+    import datetime
+
+
+class RuleException(NamedTuple):
+    """A `rules.exceptions` entry, which suppresses findings through the day `expires`."""
+
+    rule: str
+    object: str
+    """A `namespace/Kind/name` pattern; `*` matches any characters except a slash."""
+    reason: str
+    container: str | None = None
+    expires: datetime.date | None = None
+
+
+class RuleSelection(NamedTuple):
+    """A rule preset and its overrides. Codes may be prefixes, such as `QOS1`."""
+
+    preset: str = "default"
+    select: tuple[str, ...] = ()
+    """Rules to run instead of the preset's."""
+    extend: tuple[str, ...] = ()
+    """Additional rules to run, such as opt-in ones."""
+    ignore: tuple[str, ...] = ()
+    severity: Mapping[str, Severity] = MappingProxyType({})
+    options: Mapping[str, Mapping[str, object]] = MappingProxyType({})
+    exceptions: tuple[RuleException, ...] = ()
+    strict: tuple[str, ...] = ()
+    """Rules whose findings cannot be suppressed."""
+    baseline: Mapping[FindingKey, int] | None = None
+    """The number of accepted findings per key; None without a baseline."""
+    baseline_file: str = ""
+    """The baseline's file name, for messages."""
+
+    def with_rules_from(self, other: RuleSelection) -> RuleSelection:
+        """Return a copy with the rules of `other`, retaining exceptions and baseline."""
+        return self._replace(
+            preset=other.preset,
+            select=other.select,
+            extend=other.extend,
+            ignore=other.ignore,
+            severity=other.severity,
+            options=other.options,
+            strict=other.strict,
+        )
+
 
 _SENTENCE_END = re.compile(r"[.!?] (?=[A-Z])")
-Check: TypeAlias = Callable[[Any], Iterable[Problem]]
-"""A rule's code: it takes the subject that its name says."""
+CheckFunction: TypeAlias = Callable[[Any], Iterable[Problem]]
+"""A check function; its name determines the type of its argument."""
 
-_PRESETS = {"default": 1, "pedantic": 2, "strict": 3, "opt-in": 4}
+_PRESET_LEVELS = {"default": 1, "pedantic": 2, "strict": 3, "opt-in": 4}
 
 
 @dataclass(frozen=True)
 class Rule:
-    """A selected rule: its page and the severity that the settings leave it with."""
+    """A selected rule with its configured severity and options."""
 
-    page: Page
+    page: RulePage
     severity: Severity
-    options: Options
+    options: RuleOptions
 
     @cached_property
-    def check(self) -> tuple[str, Check]:
-        """The subject's name and the generator; the module is imported on first use.
+    def check(self) -> tuple[str, CheckFunction]:
+        """The check's function name and callable (options bound), imported on first use."""
+        check_name, check = import_check(self.page)
+        return check_name, partial(check, options=self.options) if self.options else check
 
-        The check of a rule that has options is given them behind its subject.
-        """
-        subject, check = check_of(self.page)
-        return subject, partial(check, options=self.options) if self.options else check
-
-    def info(self) -> RuleInfo:
-        """What reports say of the rule."""
+    def describe(self) -> RuleInfo:
+        """Return the rule's metadata for reports."""
         page = self.page
-        sections = page.sections()
+        sections = page.parse_sections()
         return RuleInfo(
             code=page.code,
             name=page.name,
             summary=page.summary,
-            help=first_sentence(sections.get("What to do", "")),
+            help=extract_first_sentence(sections.get("What to do", "")),
             severity=self.severity,
             confidence=page.confidence,
             tags=("kubernetes", "reliability"),
@@ -60,10 +103,11 @@ class Rule:
         )
 
 
-def check_of(page: Page) -> tuple[str, Callable[..., Iterable[Problem]]]:
-    """The subject's name and the generator in the page's check module.
+def import_check(page: RulePage) -> tuple[str, Callable[..., Iterable[Problem]]]:
+    """Import the page's check module and return its function's name and the function.
 
-    Raises PluginError for a module that cannot be imported or has another number of subjects.
+    Raises:
+        PluginError: The import fails, or the module does not define exactly one check.
     """
     if not page.check:
         raise PluginError(f"{page.file}: names no `check`, and its pack has no package of checks")
@@ -74,86 +118,86 @@ def check_of(page: Page) -> tuple[str, Callable[..., Iterable[Problem]]]:
             f"{page.file}: its check {page.check} cannot be imported: "
             f"{type(error).__name__}: {error}"
         ) from error
-    subjects = [name for name in PROTOCOLS if hasattr(module, name)]
-    if len(subjects) != 1:
+    check_names = [name for name in CHECK_PROTOCOLS if hasattr(module, name)]
+    if len(check_names) != 1:
         raise PluginError(
-            f"{page.file}: its check {page.check} must define one of {', '.join(PROTOCOLS)}, "
-            f"and defines {' and '.join(subjects) or 'none'}"
+            f"{page.file}: its check {page.check} must define one of {', '.join(CHECK_PROTOCOLS)}, "
+            f"and defines {' and '.join(check_names) or 'none'}"
         )
-    return subjects[0], getattr(module, subjects[0])
+    return check_names[0], getattr(module, check_names[0])
 
 
-def pages(packs: Iterable[RulePack]) -> Iterator[Page]:
-    """Every page of the packs, by code. Raises PluginError for two pages of one code."""
-    found: dict[str, tuple[Page, RulePack]] = {}
+def load_pages(packs: Iterable[RulePack]) -> Iterator[RulePage]:
+    """Yield all pages sorted by code; raise PluginError for a duplicate code."""
+    by_code: dict[str, tuple[RulePage, RulePack]] = {}
     for pack in packs:
-        for page in pack.read():
-            if page.code in found:
-                other, before = found[page.code]
+        for page in pack.read_pages():
+            if page.code in by_code:
+                other, other_pack = by_code[page.code]
                 raise PluginError(
-                    f"the rule packs {before.name!r} and {pack.name!r} both have a rule "
+                    f"the rule packs {other_pack.name!r} and {pack.name!r} both have a rule "
                     f"{page.code}: {other.file} and {page.file}"
                 )
-            found[page.code] = page, pack
-    yield from (page for _, (page, _) in sorted(found.items()))
+            by_code[page.code] = page, pack
+    yield from (page for _, (page, _) in sorted(by_code.items()))
 
 
-def select(selection: Selection, packs: Iterable[RulePack]) -> tuple[Rule, ...]:
-    """The rules of the packs that a run checks, sorted by code.
+def select_rules(selection: RuleSelection, packs: Iterable[RulePack]) -> tuple[Rule, ...]:
+    """Return the selected rules, sorted by code.
 
-    Codes may be prefixes (`QOS1`). Raises UsageError for one that matches no rule, and for a
-    strict rule that is to be ignored.
+    Raises:
+        UsageError: A code or prefix matches no rule, or a strict rule is ignored.
     """
-    known = list(pages(packs))
-    codes = [page.code for page in known]
-    named = (*selection.select, *selection.extend, *selection.ignore, *selection.severity)
-    for wanted in named:
-        if not any(code.startswith(wanted) for code in codes):
-            raise UsageError(f"there is no rule {wanted!r}{nearest(wanted, codes)}")
+    pages = list(load_pages(packs))
+    codes = [page.code for page in pages]
+    prefixes = (*selection.select, *selection.extend, *selection.ignore, *selection.severity)
+    for prefix in prefixes:
+        if not any(code.startswith(prefix) for code in codes):
+            raise UsageError(f"there is no rule {prefix!r}{format_suggestion(prefix, codes)}")
     for code in codes:
         if code.startswith(selection.strict) and code.startswith(selection.ignore):
             raise UsageError(f"the settings make {code} strict, so that it cannot be ignored")
     return tuple(
-        Rule(page, _severity(page, selection), _options(page, selection))
-        for page in known
+        Rule(page, _resolve_severity(page, selection), _resolve_rule_options(page, selection))
+        for page in pages
         if _is_selected(page, selection) and not page.code.startswith(selection.ignore)
     )
 
 
-def _is_selected(page: Page, selection: Selection) -> bool:
+def _is_selected(page: RulePage, selection: RuleSelection) -> bool:
     if page.code.startswith(selection.extend):
         return True
     if selection.select:
         return page.code.startswith(selection.select)
-    return _PRESETS[page.preset] <= _PRESETS[selection.preset]
+    return _PRESET_LEVELS[page.preset] <= _PRESET_LEVELS[selection.preset]
 
 
-def option_problems(
-    options: Mapping[str, Options], packs: Iterable[RulePack]
-) -> Iterator[tuple[Path, str]]:
-    """What is wrong with options by rule code: where in them, and a clause about it."""
-    known = {page.code: page for page in pages(packs)} if options else {}
-    for code, given in options.items():
-        if code not in known:
-            yield (code,), f"is no rule{nearest(code, known)}"
-        elif not known[code].options:
+def validate_rule_options(
+    options: Mapping[str, RuleOptions], packs: Iterable[RulePack]
+) -> Iterator[tuple[FieldPath, str]]:
+    """Yield (path, message) for each error in `options`, which is keyed by rule code."""
+    pages = {page.code: page for page in load_pages(packs)} if options else {}
+    for code, values in options.items():
+        if code not in pages:
+            yield (code,), f"is no rule{format_suggestion(code, pages)}"
+        elif not pages[code].options:
             yield (code,), "has no options"
         else:
-            for error in option_errors(known[code].options, given):
+            for error in validate_options(pages[code].options, values):
                 yield (code, error.name), error.message
 
 
-def _options(page: Page, selection: Selection) -> Options:
-    return resolved(page.options, selection.options.get(page.code, {}))
+def _resolve_rule_options(page: RulePage, selection: RuleSelection) -> RuleOptions:
+    return resolve_options(page.options, selection.options.get(page.code, {}))
 
 
-def _severity(page: Page, selection: Selection) -> Severity:
+def _resolve_severity(page: RulePage, selection: RuleSelection) -> Severity:
     matching = [code for code in selection.severity if page.code.startswith(code)]
     return selection.severity[max(matching, key=len)] if matching else page.severity
 
 
-def first_sentence(prose: str) -> str:
-    """The first sentence of a section, on one line."""
+def extract_first_sentence(prose: str) -> str:
+    """Return the first sentence of `prose` on one line."""
     line = " ".join(prose.split())
     end = _SENTENCE_END.search(line)
     return line[: end.start() + 1] if end else line

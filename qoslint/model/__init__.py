@@ -1,1 +1,1 @@
-"""What objects mean: workloads, clusters, effective pods, verdicts."""
+"""The model of a project: manifests, nodes, clusters and pod admission."""

@@ -1,1 +1,1 @@
-"""From files to the documents that they stand for: plain files, charts, kustomizations."""
+"""Rendering of plain manifests, Helm charts and kustomizations into documents."""

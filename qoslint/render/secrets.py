@@ -1,4 +1,4 @@
-"""Values that may be secret, found again in what is made of them."""
+"""Detection of secret values in rendered output and error messages."""
 
 from __future__ import annotations
 
@@ -6,29 +6,29 @@ import base64
 import binascii
 from collections.abc import Iterator
 
-_SHORTEST = 8
-"""Characters; what is shorter are words that anything may hold."""
+_MIN_FRAGMENT_LENGTH = 8
+"""Shorter strings are likely to match by coincidence."""
 
 
-def parts(value: str) -> Iterator[str]:
-    """The lines of a value that tell it: as they are written, decoded and encoded."""
-    for form in (value, _decoded(value), base64.b64encode(value.encode()).decode()):
+def iter_secret_fragments(value: str) -> Iterator[str]:
+    """Yield the distinctive lines of a value: as written, base64-decoded and encoded."""
+    for form in (value, _decode_base64(value), base64.b64encode(value.encode()).decode()):
         lines = (line.strip() for line in form.splitlines())
-        yield from (line for line in lines if len(line) >= _SHORTEST)
+        yield from (line for line in lines if len(line) >= _MIN_FRAGMENT_LENGTH)
 
 
-def scalars(value: object) -> Iterator[str]:
-    """All texts and numbers in a value, keys included."""
+def iter_scalars(value: object) -> Iterator[str]:
+    """Yield every string and integer in a value as a string, including keys."""
     if isinstance(value, dict):
         value = [*value, *value.values()]
     if isinstance(value, list):
-        for each in value:
-            yield from scalars(each)
+        for item in value:
+            yield from iter_scalars(item)
     elif isinstance(value, str | int):
         yield str(value)
 
 
-def _decoded(value: str) -> str:
+def _decode_base64(value: str) -> str:
     try:
         return base64.b64decode("".join(value.split()), validate=True).decode()
     except (binascii.Error, ValueError):

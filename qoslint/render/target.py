@@ -1,4 +1,4 @@
-"""Targets: what renders to documents, who asks for it, and how that went."""
+"""Render targets and their results."""
 
 from __future__ import annotations
 
@@ -8,147 +8,146 @@ from enum import StrEnum
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
-from qoslint.finding import Notice
-from qoslint.render.failure import RenderError
-from qoslint.render.helm.records import Chart, Layer
-from qoslint.render.kustomize.overlay import Overlay
-from qoslint.render.plain import Reading, Why
-from qoslint.source.document import Broken, Origin, Remote, Source
+from qoslint.core.findings import Notice
+from qoslint.render.errors import RenderError
+from qoslint.render.parsing import ParsedFile, UnreadReason
+from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
+from qoslint.source.document import InvalidDocument, RemoteDependency, Source, SourceMap
 
 
-class Folder(NamedTuple):
-    """Plain files that are deployed as they are, as far as the patterns name them."""
+class DirectorySpec(NamedTuple):
+    """A directory of plain manifests, filtered by Argo CD's include and exclude globs."""
 
-    folder: str
+    directory: str
     recurse: bool = False
     include: str = "*"
     exclude: str = ""
 
 
-What: TypeAlias = Chart | Overlay | Folder
+TargetSpec: TypeAlias = ChartSpec | Overlay | DirectorySpec
 
-Pass: TypeAlias = Mapping[str, object]
-"""A kustomization over what was rendered, without its `resources`."""
+PostRenderer: TypeAlias = Mapping[str, object]
+"""A kustomization, without `resources`, to apply to rendered output."""
 
 
-class Target(NamedTuple):
-    """Something that renders to documents.
+class RenderTarget(NamedTuple):
+    """A chart, kustomization or directory to render.
 
-    It belongs where the file is that has it rendered: its own Chart.yaml or kustomization, or that
-    of the object that deploys it.
+    `file` and `line` locate its declaration: its own Chart.yaml or kustomization file, or the
+    GitOps object that deploys it.
     """
 
     name: str
-    """As people name it: `overlays/prod`, `Application argocd/web`."""
+    """The display name, such as `overlays/prod` or `Application argocd/web`."""
     file: str
-    what: What
+    spec: TargetSpec
     line: int = 1
     namespace: str | None = None
-    """That of objects which name none."""
+    """The namespace of objects that declare none."""
     variant: str = ""
-    """The environment, where one chart is rendered for several."""
-    passes: tuple[Pass, ...] = ()
-    """Kustomizations that the output goes through, the first first."""
+    """The name of the environment, if the chart has environments."""
+    post_renderers: tuple[PostRenderer, ...] = ()
+    """The kustomizations to apply to the output, in order."""
     variables: Mapping[str, str] | None = None
-    """What Flux puts in place of `${NAME}` in the output; None if it replaces nothing."""
-    knows_variables: bool = True
-    """Whether these are all; else a name that is not among them stays as it is."""
-    has_foreign_values: bool = False
-    """Whether values of it stand in ConfigMaps or Secrets."""
-    doubt: str = ""
-    """Why no cluster may have what asks for it: one sentence without a full stop."""
+    """Flux `postBuild` variables; None disables substitution."""
+    all_variables_known: bool = True
+    """Whether `variables` is complete. If not, other variables are left as written."""
+    has_values_from: bool = False
+    """Whether values come from ConfigMaps or Secrets."""
+    caveat: str = ""
+    """A reason why the target may not be deployed, without a final period; or ""."""
 
     @property
     def id(self) -> str:
-        """Tells it from the others of a run: clusters may deploy different things by one name."""
+        """An identifier that is unique in a run. Names can repeat across clusters."""
         return f"{self.name}, {self.file}:{self.line}"
 
     @property
-    def doubt_of_objects(self) -> str:
-        """Why no cluster may have the objects that it renders to."""
-        is_own = self.file == posixpath.join(self.folder, "Chart.yaml")
-        if self.doubt or self.variant or not is_own or not isinstance(self.what, Chart):
-            return self.doubt
+    def output_caveat(self) -> str:
+        """A reason why the rendered objects may not be deployed, or ""."""
+        is_standalone = self.file == posixpath.join(self.directory, "Chart.yaml")
+        if self.caveat or self.variant or not is_standalone or not isinstance(self.spec, ChartSpec):
+            return self.caveat
         return (
             f"{self.name}, the chart that this comes from, is rendered with nothing but its own "
             "values; name those of its environments under `charts` in the settings"
         )
 
     @property
-    def folder(self) -> str:
-        """What is rendered, the root being empty."""
-        return self.what.folder
+    def directory(self) -> str:
+        """The directory to render; "" is the root."""
+        return self.spec.directory
 
 
-class Missing(NamedTuple):
-    """What an object wants deployed and is not rendered: one sentence without a full stop."""
+class UnresolvedTarget(NamedTuple):
+    """A deployment that cannot be turned into a target. `message` has no final period."""
 
     name: str
     file: str
     line: int
     message: str
-    remote: Remote | None = None
-    """What of it is not in the repository; else it is, and nothing here renders it."""
-    layers: tuple[Layer, ...] = ()
-    """The values at hand that a chart would be rendered with."""
-    asked_by: str = ""
-    """The file that has the object rendered, if that does not stand in `file` as it is."""
+    remote: RemoteDependency | None = None
+    """The dependency that the repository lacks; None for any other problem."""
+    layers: tuple[ValuesLayer, ...] = ()
+    """The locally available values of a remote chart."""
+    parent_file: str = ""
+    """The file of the target that rendered the object, if different from `file`."""
 
     @property
     def files(self) -> tuple[str, ...]:
-        """The files that it concerns."""
-        return (self.asked_by, self.file) if self.asked_by else (self.file,)
+        """The affected files, ending with `file`."""
+        return (self.parent_file, self.file) if self.parent_file else (self.file,)
 
     @property
-    def why(self) -> Why:
-        """The reason, as what cannot be read has one."""
-        return Why.REMOTE if self.remote else Why.UNSUPPORTED
+    def reason(self) -> UnreadReason:
+        """The category of the failure."""
+        return UnreadReason.REMOTE if self.remote else UnreadReason.UNSUPPORTED
 
 
-class Text(NamedTuple):
-    """One text that was rendered; its `id` tells it from all others of a run."""
+class RenderedText(NamedTuple):
+    """A rendered text. `id` is unique in a run."""
 
     id: str
     text: str
 
 
-class Emptied(NamedTuple):
-    """Files that generators name and the repository does not hold, each taken for an empty one."""
+class StubbedFiles(NamedTuple):
+    """Missing input files of Kustomize generators, which were replaced by empty ones."""
 
-    files: int
-    holders: frozenset[int]
-    """The documents of the rendered text, by number, that hold what would be in them."""
+    file_count: int
+    documents: frozenset[int]
+    """The numbers of the rendered documents that lack their data as a result."""
 
 
-class Outcome(NamedTuple):
-    """What became of a target: what it holds, or why that is not known."""
+class RenderResult(NamedTuple):
+    """The documents that a target rendered to, or its errors."""
 
-    target: Target
+    target: RenderTarget
     inputs: tuple[str, ...] = ()
-    """The files that it was rendered from; none if it was not."""
-    readings: tuple[Reading, ...] = ()
-    failures: tuple[Broken, ...] = ()
+    """The input files; empty on failure."""
+    parsed_files: tuple[ParsedFile, ...] = ()
+    failures: tuple[InvalidDocument, ...] = ()
     sources: tuple[Source, ...] = ()
-    """The rendered texts, for what else is looked for in them than pods."""
+    """The rendered texts, which are also searched for GitOps objects."""
     errors: tuple[RenderError, ...] = ()
-    """The same as `failures`, whoever asks for the target."""
-    emptied: Emptied | None = None
+    """The errors behind `failures`, independent of the requesting target."""
+    stubbed: StubbedFiles | None = None
     unread: Mapping[str, StrEnum] = MappingProxyType({})
-    """Why files that are deployed as they are cannot be (wholly) read."""
-    texts: tuple[Text, ...] = ()
-    """The same as `sources` before Flux's variables are filled in."""
-    origin: Origin | None = None
-    """What knows where they were written."""
-    withheld: frozenset[tuple[str, str]] = frozenset()
-    """Kind and name of ConfigMaps and Secrets that are without their data."""
+    """For a directory target, the reason for each file that was not fully read."""
+    texts: tuple[RenderedText, ...] = ()
+    """The texts of `sources` before Flux variable substitution."""
+    source_map: SourceMap | None = None
+    """The source map of a fresh render; None for a reused one."""
+    redacted: frozenset[tuple[str, str]] = frozenset()
+    """The (kind, name) of the ConfigMaps and Secrets whose data the cache omitted."""
 
     @property
     def notices(self) -> Iterator[Notice]:
-        """What was assumed."""
-        if self.emptied is not None:
-            number = self.emptied.files
-            files = "A file" if number == 1 else f"{number} files"
-            are, ones = ("is", "an empty one was") if number == 1 else ("are", "empty ones were")
+        """Notices about assumptions."""
+        if self.stubbed is not None:
+            count = self.stubbed.file_count
+            files = "A file" if count == 1 else f"{count} files"
+            are, ones = ("is", "an empty one was") if count == 1 else ("are", "empty ones were")
             yield Notice(
                 f"{files} that generators of {self.target.name} name {are} not in the repository; "
                 f"{ones} taken: the data of a ConfigMap or Secret decides nothing about pods.",

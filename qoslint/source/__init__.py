@@ -1,1 +1,1 @@
-"""Bytes and YAML: files to documents, and field paths back to lines. Knows no Kubernetes."""
+"""File access, YAML and JSON parsing, and source positions of fields."""

@@ -1,8 +1,8 @@
-"""Comments of a YAML text that start with a mark, and the lines that each is about.
+"""Directive comments in YAML and Helm templates, and the lines they apply to.
 
-A comment is about the line that it ends, or the next line of content if it stands alone, and about
-all that this line opens: the item of a list, the value below a key, the object below its first
-line. What only looks like a comment, in a quoted text or in a block of text, is none.
+A trailing comment applies to its own line, and a standalone comment to the next content line. The
+scope includes whatever starts on that line: a list item, a key's value or a whole object. Text
+inside quoted and block scalars is never a comment.
 """
 
 from __future__ import annotations
@@ -10,162 +10,273 @@ from __future__ import annotations
 import bisect
 import re
 from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
 from typing import NamedTuple
 
-from qoslint.source.stream import Piece, end_of_blank, pieces
-from qoslint.span import Lines, Position, Span
+from ruamel.yaml.events import (
+    CollectionEndEvent,
+    CollectionStartEvent,
+    MappingStartEvent,
+    NodeEvent,
+    ScalarEvent,
+    StreamEndEvent,
+)
 
-_LONGEST = 500
-_MOST_IN_LINE = 20
-"""Marks of a line; a line of megabytes would be read once for each of very many."""
-_MARKER = re.compile(r"(?:---|\.\.\.)(?=[ \t\r\n]|\Z)")
-_LINE = re.compile(r"[^\r\n]*+")
-_CONTROL = re.compile(r"\s*(?:\{\{-?\s*(?:if|else|end|with|range|define|block|/\*|\$)|#|\Z)")
-# It starts at no blank but the first of several: a run of them would take a time of its square.
-_TEMPLATE_END = re.compile(r"(?<!\s)\s*+\*/\s*+-?\}\}.*\Z")
+from qoslint.core.span import LineIndex, Position, Span
+from qoslint.source.loader import MAX_DEPTH, NextEvent, YamlError, read_events
+from qoslint.source.stream import DocumentChunk, skip_blanks_and_comments, split_documents
+
+_OBJECT_KEYS = {"apiVersion", "kind"}
 
 
-class _Mark(NamedTuple):
-    """Where a comment starts, where its text behind the mark starts, and where its line ends."""
+class _CommentScope(NamedTuple):
+    """The offsets of a collection's first and last character.
 
+    A comment on the line of `head` covers the collection. That is its key or, for a list item, its
+    first key or its `name`.
+    """
+
+    head: int
     start: int
-    text: int
-    end: int
-
-
-class Comment(NamedTuple):
-    """A comment: how its text begins behind the mark, where it stands, and what it is about."""
-
-    text: str
-    span: Span
-    first: int
     last: int
 
 
-def comments(text: str, mark: str) -> Iterator[Comment]:
-    """The comments whose first word is the mark, in a text that is YAML.
+class _DocumentOutline(NamedTuple):
+    """The (start, end) offsets of quoted and block scalars, and the comment scopes."""
 
-    Raises YamlError for a text that is none.
-    """
-    found = [*_marks(text, rf"(?<!\S)#[ \t]*+{re.escape(mark)}")]
-    if not found:
+    strings: list[tuple[int, int]]
+    scopes: list[_CommentScope]
+
+
+@dataclass(slots=True)
+class _OpenCollection:
+    start: int
+    is_mapping: bool
+    key_offset: int | None
+    """None unless the collection is a mapping value."""
+    is_item: bool
+    heads: list[int]
+    object_keys: set[str]
+    nodes: int = 0
+    last_key: int = 0
+
+
+def _build_document_outline(text: str) -> _DocumentOutline:
+    return read_events(text, lambda next_event: _read_outline(text, next_event))
+
+
+def _read_outline(text: str, next_event: NextEvent) -> _DocumentOutline:
+    strings: list[tuple[int, int]] = []
+    scopes: list[_CommentScope] = []
+    stack: list[_OpenCollection] = []
+    last = 0
+    while not isinstance(event := next_event(), StreamEndEvent):
+        if isinstance(event, CollectionEndEvent):
+            closed = stack.pop()
+            if event.end_mark.index > event.start_mark.index:  # closing bracket
+                last = event.end_mark.index - 1
+            scopes += (
+                _CommentScope(head, closed.start, last)
+                for head in _get_scope_heads(closed, not stack)
+            )
+            continue
+        if not isinstance(event, NodeEvent):
+            continue
+        start, end = event.start_mark.index, event.end_mark.index
+        parent = stack[-1] if stack else None
+        is_key = parent is not None and parent.is_mapping and parent.nodes % 2 == 0
+        if parent is not None:
+            parent.nodes += 1
+            if is_key:
+                _add_key(parent, start, event)
+        if isinstance(event, CollectionStartEvent):
+            is_value = parent is not None and parent.is_mapping and not is_key
+            key = parent.last_key if parent is not None and is_value else None
+            is_item = parent is not None and not parent.is_mapping
+            is_mapping = isinstance(event, MappingStartEvent)
+            scope_start = start if key is None else key
+            stack.append(_OpenCollection(scope_start, is_mapping, key, is_item, [], set()))
+            if len(stack) > MAX_DEPTH:
+                raise YamlError("nested too deeply", Position(1, 1))
+            last = max(last, start)
+            continue
+        if isinstance(event, ScalarEvent) and event.style:
+            if event.style in ("|", ">"):
+                # Exclude trailing line breaks, and the header line, which may have a comment.
+                end = start + len(text[start:end].rstrip())
+                start = min(text.find("\n", start) % (len(text) + 1), end)
+            strings.append((start, end))
+        last = max(last, end - 1)
+    return _DocumentOutline(strings, scopes)
+
+
+def _add_key(parent: _OpenCollection, start: int, event: NodeEvent) -> None:
+    name = event.value if isinstance(event, ScalarEvent) else ""
+    parent.last_key = start
+    if not parent.heads or name == "name":
+        parent.heads.append(start)
+    if name in _OBJECT_KEYS:
+        parent.object_keys.add(name)
+
+
+def _get_scope_heads(closed: _OpenCollection, is_root: bool) -> list[int]:
+    """Return the offsets at which a comment applies to the whole collection."""
+    if closed.key_offset is not None:
+        return [closed.key_offset]
+    if closed.is_item:
+        return closed.heads
+    return closed.heads[:1] if is_root and closed.object_keys == _OBJECT_KEYS else []
+
+
+_MAX_COMMENT_LENGTH = 500
+_MAX_COMMENTS_PER_LINE = 20
+"""Avoids quadratic time on a very long line with many comments."""
+_DOCUMENT_MARKER = re.compile(r"(?:---|\.\.\.)(?=[ \t\r\n]|\Z)")
+_REST_OF_LINE = re.compile(r"[^\r\n]*+")
+_CONTROL_LINE = re.compile(r"\s*(?:\{\{-?\s*(?:if|else|end|with|range|define|block|/\*|\$)|#|\Z)")
+# The lookbehind avoids quadratic time on a run of whitespace.
+_TEMPLATE_COMMENT_END = re.compile(r"(?<!\s)\s*+\*/\s*+-?\}\}.*\Z")
+
+
+class _CommentMatch(NamedTuple):
+    """Offsets of a comment, of its text after the prefix, and of the end of its line."""
+
+    start: int
+    text_start: int
+    end: int
+
+
+class DirectiveComment(NamedTuple):
+    """A comment's text after the prefix, its span, and the inclusive range it applies to."""
+
+    text: str
+    span: Span
+    first_line: int
+    last_line: int
+
+
+def find_yaml_comments(text: str, prefix: str) -> Iterator[DirectiveComment]:
+    """Yield the comments that start with `prefix`. Raise YamlError for invalid YAML."""
+    matches = [*_scan_comments(text, rf"(?<!\S)#[ \t]*+{re.escape(prefix)}")]
+    if not matches:
         return
-    lines = Lines(text)
-    shape = _shape(text, lines, mark)
-    contents = _contents(text, (each.start for each in found))
-    for each, content in zip(found, contents, strict=True):
-        if not shape.is_text(each.start):
-            yield _comment(text, each, content, lines, shape)
+    lines = LineIndex(text)
+    outline = _build_file_outline(text, lines, prefix)
+    content_offsets = _find_content_offsets(text, (match.start for match in matches))
+    for match, content_offset in zip(matches, content_offsets, strict=True):
+        if not outline.is_in_string(match.start):
+            yield _build_comment(text, match, content_offset, lines, outline)
 
 
-def _marks(text: str, opening: str) -> Iterator[_Mark]:
-    """What begins comments, of each line the first few."""
-    end = left = 0
-    for match in re.finditer(opening, text):
+def _scan_comments(text: str, pattern: str) -> Iterator[_CommentMatch]:
+    end = remaining = 0
+    for match in re.finditer(pattern, text):
         if match.start() >= end:
-            line = _LINE.match(text, match.end())
+            line = _REST_OF_LINE.match(text, match.end())
             assert line is not None
-            end, left = line.end(), _MOST_IN_LINE
-        if left:
-            left -= 1
-            yield _Mark(match.start(), match.end(), end)
+            end, remaining = line.end(), _MAX_COMMENTS_PER_LINE
+        if remaining:
+            remaining -= 1
+            yield _CommentMatch(match.start(), match.end(), end)
 
 
-def _said(text: str, mark: _Mark) -> str:
-    return text[mark.text : min(mark.text + _LONGEST, mark.end)]
+def _get_comment_text(text: str, match: _CommentMatch) -> str:
+    return text[match.text_start : min(match.text_start + _MAX_COMMENT_LENGTH, match.end)]
 
 
-def template_comments(text: str, mark: str) -> Iterator[Comment]:
-    """The same for a template, by its lines alone; `{{/* ... */}}` are comments too.
+def find_template_comments(text: str, prefix: str) -> Iterator[DirectiveComment]:
+    """Yield the `#` and `{{/* */}}` comments of a template that start with `prefix`.
 
-    One that stands alone is about the next line, and about the lines of control before that.
+    A standalone comment applies to all lines up to and including the next content line.
     """
-    lines = Lines(text)
-    opening = rf"(?:(?<!\S)#|\{{\{{-?\s?/\*)[ \t]*+{re.escape(mark)}"
-    for each in _marks(text, opening):
-        start = lines.position(each.start)
-        said = _TEMPLATE_END.sub("", _said(text, each))
-        span = Span(start, lines.position(each.text + len(said)))
+    lines = LineIndex(text)
+    pattern = rf"(?:(?<!\S)#|\{{\{{-?\s?/\*)[ \t]*+{re.escape(prefix)}"
+    for match in _scan_comments(text, pattern):
+        start = lines.position(match.start)
+        body = _TEMPLATE_COMMENT_END.sub("", _get_comment_text(text, match))
+        span = Span(start, lines.position(match.text_start + len(body)))
         if lines.line(start.line)[: start.column - 1].strip():
-            yield Comment(said.strip(), span, start.line, start.line)
+            yield DirectiveComment(body.strip(), span, start.line, start.line)
         else:
-            last = _next_line(lines, start.line)
-            yield Comment(said.strip(), span, start.line, last)
+            last = _find_next_content_line(lines, start.line)
+            yield DirectiveComment(body.strip(), span, start.line, last)
 
 
-def _next_line(lines: Lines, line: int) -> int:
-    """The next line that is no comment and no control; a few lines are looked through."""
+def _find_next_content_line(lines: LineIndex, line: int) -> int:
+    """Skip a limited number of comments and control actions."""
     for number in range(line + 1, line + 20):
-        if not _CONTROL.match(lines.line(number)):
+        if not _CONTROL_LINE.match(lines.line(number)):
             return number
     return line
 
 
-def _comment(text: str, mark: _Mark, content: int, lines: Lines, shape: _Shape) -> Comment:
-    start = lines.position(mark.start)
+def _build_comment(
+    text: str, match: _CommentMatch, content_offset: int, lines: LineIndex, outline: _FileOutline
+) -> DirectiveComment:
+    start = lines.position(match.start)
     line = start.line
     if not lines.line(line)[: start.column - 1].strip():
-        line = lines.position(content).line
-    first, last = shape.opened.get(line, (line, line))
-    return Comment(_said(text, mark).strip(), Span(start, lines.position(mark.end)), first, last)
+        line = lines.position(content_offset).line
+    first, last = outline.scopes.get(line, (line, line))
+    return DirectiveComment(
+        _get_comment_text(text, match).strip(), Span(start, lines.position(match.end)), first, last
+    )
 
 
-def _contents(text: str, starts: Iterable[int]) -> Iterator[int]:
-    """For comments in order where the next content starts; the comment itself if there is none.
+def _find_content_offsets(text: str, starts: Iterable[int]) -> Iterator[int]:
+    """Yield the offset of the content after each comment, or its own offset if none.
 
-    A comment in column 1 may stand above the marker of its document. No line is looked at for each
-    comment above it: there may be very many.
+    A comment in column 1 may precede its document's `---`. `starts` must be sorted, so that the
+    text is scanned only once.
     """
-    content = behind = -1
+    content_offset = after_marker = -1
     for start in starts:
-        if start >= content:
-            content = behind = end_of_blank(text, start)
-            if (marker := _MARKER.match(text, content)) and marker[0] == "---":
-                behind = end_of_blank(text, marker.end())
+        if start >= content_offset:
+            content_offset = after_marker = skip_blanks_and_comments(text, start)
+            if (marker := _DOCUMENT_MARKER.match(text, content_offset)) and marker[0] == "---":
+                after_marker = skip_blanks_and_comments(text, marker.end())
         in_first_column = text[max(start - 1, 0) : start] in ("", "\n", "\r", "\ufeff")
-        found = behind if in_first_column else content
-        yield start if found >= len(text) or _MARKER.match(text, found) else found
+        offset = after_marker if in_first_column else content_offset
+        yield start if offset >= len(text) or _DOCUMENT_MARKER.match(text, offset) else offset
 
 
-class _Shape(NamedTuple):
-    """What the lines of a text open, and where its texts are in which nothing is a comment."""
+class _FileOutline(NamedTuple):
+    """The string ranges and comment scopes of a file."""
 
-    starts: list[int]
-    ends: list[int]
-    opened: Mapping[int, tuple[int, int]]
-    """By line the first and the last line of what it opens."""
+    string_starts: list[int]
+    string_ends: list[int]
+    scopes: Mapping[int, tuple[int, int]]
+    """The first and last line of the scope that each line introduces."""
 
-    def is_text(self, index: int) -> bool:
-        """Whether an index lies in a quoted text or in a block of text."""
-        at = bisect.bisect_right(self.starts, index) - 1
-        return at >= 0 and index < self.ends[at]
+    def is_in_string(self, index: int) -> bool:
+        """Return whether an offset is inside a quoted or block scalar."""
+        candidate = bisect.bisect_right(self.string_starts, index) - 1
+        return candidate >= 0 and index < self.string_ends[candidate]
 
 
-def _shape(text: str, lines: Lines, mark: str) -> _Shape:
-    # Imported here: hardly any text has such comments, and the parser takes long to import.
-    from qoslint.source.outline import outline
+def _build_file_outline(text: str, lines: LineIndex, prefix: str) -> _FileOutline:
 
     starts: list[int] = []
     ends: list[int] = []
-    opened: dict[int, tuple[int, int]] = {}
-    is_near = False
-    for piece in pieces(text):
-        # A comment may be about the next document.
-        was_near, is_near = is_near, mark in piece.text
-        if not (was_near or is_near):
+    scopes: dict[int, tuple[int, int]] = {}
+    has_prefix = False
+    for chunk in split_documents(text):
+        # A comment may apply to the next document.
+        previous_has_prefix, has_prefix = has_prefix, prefix in chunk.text
+        if not (previous_has_prefix or has_prefix):
             continue
-        shift = _start(piece, text, lines)
-        found = outline(piece.text)
-        starts += (start + shift for start, _ in found.texts)
-        ends += (end + shift for _, end in found.texts)
-        for head, start, end in found.wholes:
-            line = lines.position(head + shift).line
-            first, last = lines.position(start + shift).line, lines.position(end + shift).line
-            before = opened.get(line, (first, last))
-            opened[line] = min(first, before[0]), max(last, before[1])
-    return _Shape(starts, ends, opened)
+        offset = _find_chunk_offset(chunk, text, lines)
+        outline = _build_document_outline(chunk.text)
+        starts += (start + offset for start, _ in outline.strings)
+        ends += (end + offset for _, end in outline.strings)
+        for head, start, end in outline.scopes:
+            line = lines.position(head + offset).line
+            first, last = lines.position(start + offset).line, lines.position(end + offset).line
+            previous = scopes.get(line, (first, last))
+            scopes[line] = min(first, previous[0]), max(last, previous[1])
+    return _FileOutline(starts, ends, scopes)
 
 
-def _start(piece: Piece, text: str, lines: Lines) -> int:
-    start = lines.index(Position(piece.line, 1))
+def _find_chunk_offset(chunk: DocumentChunk, text: str, lines: LineIndex) -> int:
+    start = lines.index(Position(chunk.line, 1))
     return start + text.startswith("\ufeff", start)

@@ -1,4 +1,4 @@
-"""The documents of a source: parsed, passed by, or broken."""
+"""Source texts and their documents: parsed, skipped or invalid."""
 
 from __future__ import annotations
 
@@ -8,95 +8,77 @@ from enum import StrEnum
 from functools import lru_cache
 from typing import NamedTuple, Protocol, TypeAlias
 
-from qoslint.finding import Location, Part
-from qoslint.source import loading
-from qoslint.source.allowance import Allowance
-from qoslint.source.loading import YamlError
-from qoslint.source.paths import Paths
-from qoslint.source.stream import Piece, holds_no_pods, kind_of, pieces
-from qoslint.source.tree import Skip
-from qoslint.span import START, Path, Position, Span
+from qoslint.core.findings import FieldPart, Location
+from qoslint.core.span import FILE_START, FieldPath, Position, Span
+from qoslint.source import loader
+from qoslint.source.loader import AliasBudget, YamlError
+from qoslint.source.paths import PathSet
+from qoslint.source.stream import DocumentChunk, is_skippable, scan_kind, split_documents
+from qoslint.source.worktree import SkipReason
 
-__all__ = [
-    "Broken",
-    "Complaint",
-    "Document",
-    "Origin",
-    "Passed",
-    "Remote",
-    "Rendered",
-    "Source",
-    "Wanted",
-    "YamlError",
-    "documents",
-    "lies_under",
-    "load",
-]
-
-MAX_MARKERS = 250_000
+MAX_DOCUMENT_MARKERS = 250_000
 
 
-class Wanted(NamedTuple):
-    """A field of a rendered document whose authored line is wanted."""
+class LocationQuery(NamedTuple):
+    """A field of a rendered document to map to its source."""
 
-    document: Document | Broken
-    path: Path
-    part: Part
+    document: Document | InvalidDocument
+    path: FieldPath
+    part: FieldPart
 
 
-class Origin(Protocol):
-    """What knows where rendered fields were written: by more renders, so many are asked at once."""
+class SourceMap(Protocol):
+    """A map from rendered fields to source locations."""
 
-    def locate(self, wanted: Sequence[Wanted]) -> Sequence[Location]:
-        """The authored place of each field, or of what a person would edit to have it."""
+    def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
+        """Return the location to edit for each field. Batch queries: this may render again."""
         ...
 
-    def likely(self, wanted: Wanted) -> Location:
-        """Where a field most likely stands, told without rendering again."""
+    def guess_location(self, query: LocationQuery) -> Location:
+        """Return the most likely location of a field, without rendering again."""
         ...
 
 
-class Rendered(NamedTuple):
-    """How a text came to be that no file holds."""
+class RenderInfo(NamedTuple):
+    """The provenance of a rendered text."""
 
     target: str
-    """What was rendered, as people name it: `overlays/prod`, `Application argocd/web`."""
-    origin: Origin
+    """The target's display name, such as `overlays/prod` or `Application argocd/web`."""
+    source_map: SourceMap
     inputs: tuple[str, ...] = ()
-    """The files that it was rendered from."""
+    """The files that the render read."""
     namespace: str | None = None
-    """That of objects which name none."""
+    """The default namespace for objects without one."""
     variant: str = ""
-    """The environment, where one chart is rendered for several."""
-    guessed: frozenset[int] = frozenset()
-    """The documents whose data is not what a cluster has, by number."""
-    doubt: str = ""
-    """Why no cluster may have them: one sentence without a full stop."""
+    """The environment name, if the chart is rendered for several."""
+    stubbed_documents: frozenset[int] = frozenset()
+    """Indexes of the documents whose data differs from the deployed data."""
+    uncertainty: str = ""
+    """The reason these objects may not be deployed as rendered (no final period), or ""."""
 
 
 class Source(NamedTuple):
-    """One text that was read or rendered. `id` tells apart the renders of one path.
+    """The text of a file or a render. `id` distinguishes renders with the same path.
 
-    The path of a rendered text is the file that has it rendered: its kustomization, its chart, or
-    the object that deploys it.
+    For a render, `path` is the kustomization, the chart or the file of the deploying object.
     """
 
     id: str
     path: str
     text: str
-    rendered: Rendered | None = None
+    rendered: RenderInfo | None = None
 
 
-def lies_under(source: Source, paths: Paths) -> bool:
-    """Whether the paths hold a text, or a file that it was rendered from."""
-    if paths.hold(source.path):
+def is_source_under(source: Source, paths: PathSet) -> bool:
+    """Return whether `paths` contains the source or any input of its render."""
+    if paths.contains(source.path):
         return True
     rendered = source.rendered
-    return rendered is not None and any(map(paths.hold, rendered.inputs))
+    return rendered is not None and any(map(paths.contains, rendered.inputs))
 
 
-class Complaint(NamedTuple):
-    """What a strict reader refuses in a document that is accepted all the same."""
+class ParseWarning(NamedTuple):
+    """A `LoadWarning` with its span in the source."""
 
     span: Span
     message: str
@@ -104,33 +86,31 @@ class Complaint(NamedTuple):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Document:
-    """A parsed document. `line` is the line of the source, from 1, where its `text` starts."""
+    """A parsed document. `line` is the 1-based line of the source where `text` starts."""
 
     source: Source
     number: int
     line: int
     text: str
     data: object
-    """JSON value: str, int, float, bool, None, list, dict with str keys. Parts may be shared."""
-    notices: tuple[Complaint, ...] = ()
-    plain_block: bool = False
-    """Whether its lines alone tell the positions of its fields."""
+    """The JSON value. Do not mutate it: aliases and caches share its parts."""
+    notices: tuple[ParseWarning, ...] = ()
 
 
-class Remote(NamedTuple):
-    """What something is rendered from and the repository does not hold."""
+class RemoteDependency(NamedTuple):
+    """A render input that is not in the repository."""
 
-    address: str
-    """Equal for what one copy in the repository would answer for."""
+    url: str
+    """Equal for all dependencies that one vendored copy would satisfy."""
     is_chart: bool = False
-    """Whether it is a chart that some registry or chart repository publishes."""
+    """Whether it is a chart from a registry or chart repository."""
 
 
-class Broken(NamedTuple):
-    """A document that cannot be read, and where; `kind` as far as it can be seen.
+class InvalidDocument(NamedTuple):
+    """A document that could not be parsed or rendered. `kind` is None if unknown.
 
-    `reason` is set where the text was never meant to be plain YAML. In the message, `OBJECT` stands
-    for what was to be rendered.
+    `reason` is set if the text is not meant to be plain YAML. In `message`, `OBJECT` is a
+    placeholder for the render target.
     """
 
     source: Source
@@ -139,77 +119,79 @@ class Broken(NamedTuple):
     message: str
     kind: str | None = None
     reason: StrEnum | None = None
-    remote: Remote | None = None
+    remote: RemoteDependency | None = None
 
 
-class Passed(NamedTuple):
-    """A document that was not parsed, since its kind cannot hold pods."""
+class SkippedDocument(NamedTuple):
+    """A document that was not parsed because it cannot contain pods."""
 
     source: Source
     number: int
     kind: str
 
 
-Item: TypeAlias = Document | Broken | Passed
+AnyDocument: TypeAlias = Document | InvalidDocument | SkippedDocument
 
 
-def load(text: str) -> object:
-    """The JSON value that the API server would receive for the first document; raise YamlError."""
-    return loading.load(text).value
+def load_yaml(text: str) -> object:
+    """Return the first document as Kubernetes parses it, or raise YamlError."""
+    return loader.load_document(text).value
 
 
-def documents(
-    source: Source, kinds: Container[str], allowance: Allowance | None = None
-) -> Iterator[Item]:
-    """The documents of a source in order, numbered from 0; those without content do not count.
+def parse_documents(
+    source: Source, kinds: Container[str], alias_budget: AliasBudget | None = None
+) -> Iterator[AnyDocument]:
+    """Yield the nonempty documents of a source, numbered from 0.
 
-    A document is parsed unless its column-1 `kind` is neither in `kinds` nor a list and its text
-    mentions neither a pod template nor resources. `allowance` bounds the aliases of all sources
-    that it is given with.
+    Documents that `is_skippable` accepts for `kinds` are not parsed. Share one `alias_budget`
+    between calls to limit alias expansion across sources.
     """
-    allowance = Allowance() if allowance is None else allowance
-    allowance.earn(source.text)
-    if source.text.count("\n---") + source.text.count("\n...") > MAX_MARKERS:
-        yield Broken(source, 0, START, f"more than {MAX_MARKERS:,} document markers in one file")
+    alias_budget = AliasBudget() if alias_budget is None else alias_budget
+    alias_budget.add_source(source.text)
+    if source.text.count("\n---") + source.text.count("\n...") > MAX_DOCUMENT_MARKERS:
+        yield InvalidDocument(
+            source,
+            0,
+            FILE_START,
+            f"more than {MAX_DOCUMENT_MARKERS:,} document markers in one file",
+        )
         return
-    for number, (piece, kind) in enumerate(_cut(source.text)):
-        if kind is not None and holds_no_pods(piece.text, kind, kinds):
-            yield Passed(source, number, kind)
+    for number, (chunk, kind) in enumerate(_split_with_kinds(source.text)):
+        if kind is not None and is_skippable(chunk.text, kind, kinds):
+            yield SkippedDocument(source, number, kind)
         else:
-            yield _parsed(source, number, piece, kind, allowance)
+            yield _parse_chunk(source, number, chunk, kind, alias_budget)
 
 
-def _parsed(
-    source: Source, number: int, piece: Piece, kind: str | None, allowance: Allowance
-) -> Document | Broken:
+def _parse_chunk(
+    source: Source, number: int, chunk: DocumentChunk, kind: str | None, alias_budget: AliasBudget
+) -> Document | InvalidDocument:
     try:
-        loaded = _loaded(piece.text, allowance.share(piece.text))
+        loaded = _load_cached(chunk.text, alias_budget.get_limit(chunk.text))
     except YamlError as error:
-        span = _character(piece, error.position)
-        if "{{" in piece.text or "{%" in piece.text:
+        span = _get_character_span(chunk, error.position)
+        if "{{" in chunk.text or "{%" in chunk.text:
             message = f"a template, not plain YAML: {error.message}"
-            return Broken(source, number, span, message, kind, Skip.TEMPLATE)
-        return Broken(source, number, span, error.message, kind)
-    allowance.spend(loaded.aliased)
+            return InvalidDocument(source, number, span, message, kind, SkipReason.TEMPLATE)
+        return InvalidDocument(source, number, span, error.message, kind)
+    alias_budget.spend(loaded.aliased_nodes)
     notices = tuple(
-        Complaint(_character(piece, position), message) for position, message in loaded.complaints
+        ParseWarning(_get_character_span(chunk, position), message)
+        for position, message in loaded.warnings
     )
-    return Document(
-        source, number, piece.line, piece.text, loaded.value, notices, loaded.plain_block
-    )
+    return Document(source, number, chunk.line, chunk.text, loaded.value, notices)
 
 
-# Two revisions hold the same texts, and so do the places where a chart is deployed.
-_loaded = lru_cache(maxsize=10_000)(loading.load)
+# The same text recurs across revisions and across releases of a chart.
+_load_cached = lru_cache(maxsize=10_000)(loader.load_document)
 
 
 @lru_cache(maxsize=10_000)
-def _cut(text: str) -> tuple[tuple[Piece, str | None], ...]:
-    """The documents of a text, each with its kind as far as that can be seen."""
-    return tuple((piece, kind_of(piece.text)) for piece in pieces(text))
+def _split_with_kinds(text: str) -> tuple[tuple[DocumentChunk, str | None], ...]:
+    return tuple((chunk, scan_kind(chunk.text)) for chunk in split_documents(text))
 
 
-def _character(piece: Piece, position: Position) -> Span:
-    """The one character at a position of the piece, as a span of the source."""
-    start = Position(position.line + piece.line - 1, position.column)
+def _get_character_span(chunk: DocumentChunk, position: Position) -> Span:
+    """Convert a position in a chunk to a one-character span in the source."""
+    start = Position(position.line + chunk.line - 1, position.column)
     return Span(start, start._replace(column=start.column + 1))

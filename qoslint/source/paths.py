@@ -1,4 +1,4 @@
-"""Paths that files of a tree are told by, and what lies below them; "/" is between components."""
+"""Operations on repository-relative POSIX paths."""
 
 from __future__ import annotations
 
@@ -8,43 +8,43 @@ from functools import lru_cache
 from typing import NamedTuple
 
 
-class Paths(NamedTuple):
-    """Files and folders of which it is asked what they hold; "." and "" are the root."""
+class PathSet(NamedTuple):
+    """A set of files and directories. Both "." and "" mean the root."""
 
-    named: frozenset[str]
+    paths: frozenset[str]
 
     @classmethod
-    def of(cls, paths: Iterable[str]) -> Paths:
-        """The paths, each of which counts once."""
+    def from_paths(cls, paths: Iterable[str]) -> PathSet:
+        """Create a set from an iterable of paths."""
         return cls(frozenset(paths))
 
-    def hold(self, file: str) -> bool:
-        """Whether a file is one of the paths or lies below one."""
-        return file in self.named or self.hold_around(file)
+    def contains(self, file: str) -> bool:
+        """Return whether `file` or one of its parent directories is in the set."""
+        return file in self.paths or self.contains_parent(file)
 
-    def hold_around(self, file: str) -> bool:
-        """Whether a folder around a file is one of the paths, whether the file is or not."""
-        return "." in self.named or any(folder in self.named for folder in above(file))
+    def contains_parent(self, file: str) -> bool:
+        """Return whether any parent directory of `file` is in the set."""
+        return "." in self.paths or any(directory in self.paths for directory in iter_parents(file))
 
 
-def covers(paths: Iterable[str], file: str) -> bool:
-    """Whether a file is one of a few paths or lies below one; of many, ask Paths."""
-    return Paths.of(paths).hold(file)
+def is_under_any(paths: Iterable[str], file: str) -> bool:
+    """Return whether `file` is at or under any path. Use `PathSet` for repeated queries."""
+    return PathSet.from_paths(paths).contains(file)
 
 
 @lru_cache(maxsize=20_000)
-def joined(folder: str, path: str) -> str:
-    """A path that a file in a folder names, from the root, which is empty.
+def join_path(directory: str, path: str) -> str:
+    """Join and normalize paths. The root is "".
 
-    One that leads out of the tree starts with `../` or `/`.
+    A result outside the repository is `..` or starts with `../` or `/`.
     """
-    found = posixpath.normpath(posixpath.join(folder, path))
-    return "" if found == "." else found
+    normalized = posixpath.normpath(posixpath.join(directory, path))
+    return "" if normalized == "." else normalized
 
 
-def above(file: str) -> Iterator[str]:
-    """The folders that hold a file, the innermost first, last the root, which is empty."""
-    folder = file
-    while folder:
-        folder = folder.rpartition("/")[0]
-        yield folder
+def iter_parents(file: str) -> Iterator[str]:
+    """Yield the parent directories of `file`, from the nearest to the root ("")."""
+    directory = file
+    while directory:
+        directory = directory.rpartition("/")[0]
+        yield directory

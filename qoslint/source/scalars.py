@@ -1,9 +1,9 @@
-"""What a YAML scalar means to Kubernetes' YAML reader.
+"""Resolution of YAML scalars as in Kubernetes.
 
-Mirrors sigs.k8s.io/yaml goyaml.v2/resolve.go: resolve, decode.go: scalar and yaml.go:
-convertToJSONableObject. It is YAML 1.1 with Go's idea of numbers: `yes` is true, `010` is 8, `08`
-is 8 too, `0o10` and `1_000` are integers, `1:30` and dates are strings, integers beyond 64 bits
-are floats and floats beyond their range are strings.
+Mirrors sigs.k8s.io/yaml (goyaml.v2/resolve.go: resolve; decode.go: scalar; yaml.go:
+convertToJSONableObject), which is YAML 1.1 with Go's number syntax. `yes` is true, `010` and `08`
+are 8, `0o10` and `1_000` are integers, and `1:30` and dates are strings. Integers beyond 64 bits
+become floats, and out-of-range floats remain strings.
 """
 
 from __future__ import annotations
@@ -17,14 +17,14 @@ from decimal import Decimal
 from functools import lru_cache
 from typing import TypeAlias
 
-Scalar: TypeAlias = str | int | float | bool | None
+YamlScalar: TypeAlias = str | int | float | bool | None
 
 _TAG_PREFIX = "tag:yaml.org,2002:"
 _MIN_INT64 = -(2**63)
 _MAX_INT64 = 2**63 - 1
 _MAX_UINT64 = 2**64 - 1
 
-_WORDS: dict[str, Scalar] = {
+_KEYWORDS: dict[str, YamlScalar] = {
     **dict.fromkeys(("", "~", "null", "Null", "NULL"), None),
     **dict.fromkeys(("y", "Y", "yes", "Yes", "YES", "true", "True", "TRUE"), True),
     **dict.fromkeys(("n", "N", "no", "No", "NO", "false", "False", "FALSE"), False),
@@ -34,13 +34,13 @@ _WORDS: dict[str, Scalar] = {
     **dict.fromkeys((".inf", ".Inf", ".INF", "+.inf", "+.Inf", "+.INF"), math.inf),
     **dict.fromkeys(("-.inf", "-.Inf", "-.INF"), -math.inf),
 }
-HINTS = frozenset("+-.0123456789yYnNtTfFoO~")
-"""Only plain texts with one of these first characters can be anything but a string."""
+NON_STRING_INITIALS = frozenset("+-.0123456789yYnNtTfFoO~")
+"""A plain scalar that starts with any other character is always a string."""
 
 _INTEGER = re.compile(r"([-+]?)(?:0[xX]([0-9a-fA-F]+)|0[bB]([01]+)|0[oO]?([0-7]+)|(0|[1-9][0-9]*))")
 _FLOAT = re.compile(r"[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?")
 _BASE64 = re.compile("[A-Za-z0-9+/]*+={0,2}")
-# Compiled on first use: only tags ask for it.
+# Compiled on first use, because only `!!timestamp` needs it.
 _TIMESTAMP = (
     r"(\d{4})-(\d\d?)-(\d\d?)"
     r"(?:[Tt](\d\d?):(\d\d?):(\d\d?)(?:[.,]\d+)?(?:Z|[-+]\d\d:\d\d)"
@@ -49,49 +49,49 @@ _TIMESTAMP = (
 
 
 class ScalarError(ValueError):
-    """A scalar that its tag does not allow; the message is Kubernetes' own."""
+    """A scalar that does not match its tag, or an invalid mapping key."""
 
 
-def plain(text: str) -> Scalar:
-    """The value of a plain scalar without a tag."""
-    if text and text[0] not in HINTS:
+def resolve_plain_scalar(text: str) -> YamlScalar:
+    """Return the value of an unquoted, untagged scalar."""
+    if text and text[0] not in NON_STRING_INITIALS:
         return text
-    # Long texts do not repeat, and a cache of them would keep their memory.
-    return _plain_cached(text) if len(text) < 64 else _plain(text)
+    # Long strings rarely repeat, so caching them would waste memory.
+    return _resolve_plain_cached(text) if len(text) < 64 else _resolve_plain(text)
 
 
-def _plain(text: str) -> Scalar:
-    if text in _WORDS:
-        return _WORDS[text]
+def _resolve_plain(text: str) -> YamlScalar:
+    if text in _KEYWORDS:
+        return _KEYWORDS[text]
     if text[0] == ".":
-        # Unlike below, underscores stay: Go then refuses the float.
-        return _float(text) if _FLOAT.fullmatch(text) else text
+        # Underscores are not removed in this case, so Go rejects a float that has them.
+        return _parse_float(text) if _FLOAT.fullmatch(text) else text
     if text[0] not in "+-0123456789":
         return text
-    return _number(text)
+    return _parse_number(text)
 
 
-_plain_cached = lru_cache(maxsize=4096)(_plain)
+_resolve_plain_cached = lru_cache(maxsize=4096)(_resolve_plain)
 
 
-def _number(text: str) -> Scalar:
+def _parse_number(text: str) -> YamlScalar:
     digits = text.replace("_", "")
     match = _INTEGER.fullmatch(digits)
-    if match is not None and (value := _integer(match)) is not None:
+    if match is not None and (value := _parse_integer(match)) is not None:
         return value
     if _FLOAT.fullmatch(digits) is None:
         return text
-    number = _float(digits)
+    number = _parse_float(digits)
     return text if isinstance(number, str) else number
 
 
-def _integer(match: re.Match[str]) -> int | None:
-    """None beyond 64 bits; an unsigned 64-bit integer has no sign, not even a plus (ParseUint)."""
+def _parse_integer(match: re.Match[str]) -> int | None:
+    """Return None on overflow. Values above int64 must have no sign (ParseUint)."""
     sign, *groups = match.groups()
     base, digits = next(
         (base, digits) for base, digits in zip((16, 2, 8, 10), groups, strict=True) if digits
     )
-    # Longer digits than any 64-bit number has would only cost time (or Python's own limit).
+    # Avoid converting huge numbers, which is slow and can exceed Python's digit limit.
     digits = digits.lstrip("0") or "0"
     if len(digits) > 64:
         return None
@@ -101,42 +101,39 @@ def _integer(match: re.Match[str]) -> int | None:
     return value if value <= (_MAX_INT64 if sign else _MAX_UINT64) else None
 
 
-def _float(text: str) -> float | str:
-    """A float, or the text itself where Go's ParseFloat reports a range error."""
+def _parse_float(text: str) -> float | str:
+    """Return a float, or `text` if Go's ParseFloat would report a range error."""
     number = float(text)
     return text if math.isinf(number) else number
 
 
-def tagged(tag: str, text: str) -> Scalar:
-    """The value of a scalar with a tag; raise ScalarError.
-
-    Tags other than YAML's own leave a string.
-    """
+def resolve_tagged_scalar(tag: str, text: str) -> YamlScalar:
+    """Return the value of a tagged scalar, or raise ScalarError. Custom tags give strings."""
     name = tag.removeprefix(_TAG_PREFIX)
     if name == tag or name not in ("str", "binary", "bool", "int", "float", "null", "timestamp"):
         return text
     if name == "str":
         return text
     if name == "binary":
-        return _binary(text)
-    value = plain(text)
-    found = _type_name(value)
-    if name == "float" and found == "int" and isinstance(value, int) and value <= _MAX_INT64:
+        return _decode_binary(text)
+    value = resolve_plain_scalar(text)
+    actual_type = _get_type_name(value)
+    if name == "float" and actual_type == "int" and isinstance(value, int) and value <= _MAX_INT64:
         return float(value)
     if name == "timestamp" and _is_timestamp(text):
         return text
-    if name != found:
-        raise ScalarError(f"cannot decode !!{found} `{text[:80]}` as a !!{name}")
+    if name != actual_type:
+        raise ScalarError(f"cannot decode !!{actual_type} `{text[:80]}` as a !!{name}")
     return value
 
 
-def _type_name(value: Scalar) -> str:
+def _get_type_name(value: YamlScalar) -> str:
     if value is None:
         return "null"
     return {bool: "bool", int: "int", float: "float", str: "str"}[type(value)]
 
 
-def _binary(text: str) -> str:
+def _decode_binary(text: str) -> str:
     encoded = text.replace("\r", "").replace("\n", "")
     if len(encoded) % 4 or _BASE64.fullmatch(encoded) is None:
         raise ScalarError("!!binary value contains invalid base64 data")
@@ -144,7 +141,7 @@ def _binary(text: str) -> str:
 
 
 def _replace_one_byte(error: UnicodeError) -> tuple[str, int]:
-    """Go puts U+FFFD for each wrong byte; Python's own handler one for a whole sequence."""
+    """Emit U+FFFD per invalid byte like Go, rather than per sequence like Python."""
     if not isinstance(error, UnicodeDecodeError):
         raise error
     return "\ufffd", error.start + 1
@@ -165,8 +162,8 @@ def _is_timestamp(text: str) -> bool:
     return not time or (time[0] < 24 and time[1] < 60 and time[2] < 60)
 
 
-def key_text(key: object) -> str:
-    """The JSON key that a YAML key becomes; raise ScalarError for what cannot be one."""
+def format_json_key(key: object) -> str:
+    """Convert a YAML key to a JSON key. Raise ScalarError if that is not possible."""
     if isinstance(key, bool):
         return "true" if key else "false"
     if isinstance(key, str):
@@ -174,14 +171,14 @@ def key_text(key: object) -> str:
     if isinstance(key, int) and key <= _MAX_INT64:
         return str(key)
     if isinstance(key, float):
-        return _float_key(key)
+        return _format_float_key(key)
     if isinstance(key, dict | list):
         raise ScalarError("a mapping or sequence cannot be a key")
     raise ScalarError("a null key is refused" if key is None else f"the key {key} is out of range")
 
 
-def _float_key(number: float) -> str:
-    """As Go's strconv.FormatFloat(number, 'g', -1, 64), with YAML's words for the infinities."""
+def _format_float_key(number: float) -> str:
+    """Format like strconv.FormatFloat(number, 'g', -1, 64), but with `.inf` and `.nan`."""
     if math.isnan(number):
         return ".nan"
     if math.isinf(number):

@@ -1,4 +1,4 @@
-"""Conventions of the command line: colours, exit status, and what an editor pipes in."""
+"""Colors, --exit-zero and --stdin-filename."""
 
 import os
 
@@ -10,13 +10,13 @@ kind: Pod
 metadata: {name: a, namespace: shop}
 spec: {containers: [{name: app, image: x, resources: RESOURCES}]}
 """
-REFUSED = POD.replace("RESOURCES", "{requests: {cpu: 2}, limits: {cpu: 1}}")
-QUIET = POD.replace("RESOURCES", "{requests: {memory: 64Mi}}")
+REJECTED_POD = POD.replace("RESOURCES", "{requests: {cpu: 2}, limits: {cpu: 1}}")
+CLEAN_POD = POD.replace("RESOURCES", "{requests: {memory: 64Mi}}")
 
 
 @pytest.fixture
 def root(repository):
-    return repository.write({"a.yaml": REFUSED}).root
+    return repository.write({"a.yaml": REJECTED_POD}).root
 
 
 @pytest.mark.parametrize(
@@ -32,44 +32,46 @@ def root(repository):
         ({"FORCE_COLOR": "1"}, ["--format", "sarif", "--color", "always"], False),
     ],
 )
-def test_colours_are_as_options_and_environment_say(qoslint, root, environment, arguments, colored):
-    done = qoslint("check", *arguments, env={**os.environ, **environment})
-    assert ("\x1b[" in done.stdout) is colored
+def test_color_follows_option_and_environment(qoslint, root, environment, arguments, colored):
+    result = qoslint("check", *arguments, env={**os.environ, **environment})
+    assert ("\x1b[" in result.stdout) is colored
 
 
-def test_a_file_gets_no_colours(qoslint, root):
+def test_file_output_is_never_colored(qoslint, root):
     qoslint("check", "--color", "always", "--output", "text:out.txt")
     assert "\x1b[" not in (root / "out.txt").read_text("utf-8")
 
 
-def test_exit_zero_is_for_findings_alone(qoslint, root):
+def test_exit_zero_does_not_hide_usage_errors(qoslint, root):
     assert qoslint("check").returncode == 1
-    done = qoslint("check", "--exit-zero", "--require-complete")
-    assert done.returncode == 0
-    assert "QOS201" in done.stdout
+    result = qoslint("check", "--exit-zero", "--require-complete")
+    assert result.returncode == 0
+    assert "QOS201" in result.stdout
     assert qoslint("check", "--exit-zero", "missing").returncode == 2
 
 
-def test_an_editor_has_its_text_checked_in_the_place_of_the_file(qoslint, root):
-    done = qoslint("check", "-", "--stdin-filename", "a.yaml", input=QUIET)
-    assert (done.returncode, done.stderr) == (0, "")
-    done = qoslint("check", "-", "--stdin-filename", root / "a.yaml", input=f"# new\n{REFUSED}")
-    assert done.returncode == 1
-    assert "a.yaml:5" in done.stdout
+def test_stdin_filename_replaces_file_content(qoslint, root):
+    result = qoslint("check", "-", "--stdin-filename", "a.yaml", input=CLEAN_POD)
+    assert (result.returncode, result.stderr) == (0, "")
+    result = qoslint(
+        "check", "-", "--stdin-filename", root / "a.yaml", input=f"# new\n{REJECTED_POD}"
+    )
+    assert result.returncode == 1
+    assert "a.yaml:5" in result.stdout
 
 
-def test_what_decides_about_an_unsaved_file_is_read_as_the_settings_say(qoslint, repository):
-    ranged = """\
+def test_stdin_filename_uses_configured_cluster(qoslint, repository):
+    limit_range = """\
         apiVersion: v1
         kind: LimitRange
         metadata: {name: d, namespace: shop}
         spec: {limits: [{type: Container, max: {memory: 32Mi}}]}
         """
-    settings = "clusters: [{name: prod, paths: [.]}]\n"
-    repository.write({"a.yaml": QUIET, "b.yaml": ranged, ".qoslint.yaml": settings})
-    done = qoslint("check", "-", "--stdin-filename", "a.yaml", input=QUIET)
-    assert done.returncode == 1
-    assert "QOS202" in done.stdout
+    config = "clusters: [{name: prod, paths: [.]}]\n"
+    repository.write({"a.yaml": CLEAN_POD, "b.yaml": limit_range, ".qoslint.yaml": config})
+    result = qoslint("check", "-", "--stdin-filename", "a.yaml", input=CLEAN_POD)
+    assert result.returncode == 1
+    assert "QOS202" in result.stdout
 
 
 @pytest.mark.parametrize(
@@ -81,7 +83,7 @@ def test_what_decides_about_an_unsaved_file_is_read_as_the_settings_say(qoslint,
         (["-", "--fix", "--stdin-filename", "a.yaml"], "standard input cannot be changed"),
     ],
 )
-def test_what_cannot_be_meant_is_told(qoslint, root, arguments, message):
-    done = qoslint("check", *arguments, input=QUIET)
-    assert done.returncode == 2
-    assert message in done.stderr
+def test_rejects_invalid_stdin_filename_usage(qoslint, root, arguments, message):
+    result = qoslint("check", *arguments, input=CLEAN_POD)
+    assert result.returncode == 2
+    assert message in result.stderr

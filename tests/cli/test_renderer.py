@@ -1,8 +1,10 @@
-"""What renders, by the settings and by --renderer."""
+"""Renderer selection by configuration and --renderer."""
 
 import json
 
 import pytest
+
+pytestmark = pytest.mark.slow
 
 POD = """
 apiVersion: v1
@@ -20,7 +22,7 @@ NODE = "nodes: [{name: n1, capacity: {memory: 8Gi, cpu: 4}}]\n"
 
 
 @pytest.mark.parametrize(
-    ("settings", "arguments", "name"),
+    ("config", "arguments", "name"),
     [
         ("", [], "built-bare"),
         ("renderer: none", [], "bare"),
@@ -28,10 +30,10 @@ NODE = "nodes: [{name: n1, capacity: {memory: 8Gi, cpu: 4}}]\n"
         ("renderer: embedded", ["--renderer", "none"], "bare"),
     ],
 )
-def test_the_option_counts_more_than_the_settings(qoslint, repository, settings, arguments, name):
-    repository.write({**OVERLAY, ".qoslint.yaml": settings})
-    done = qoslint("facts", *arguments)
-    (cluster,) = json.loads(done.stdout)["clusters"]
+def test_option_overrides_config(qoslint, repository, config, arguments, name):
+    repository.write({**OVERLAY, ".qoslint.yaml": config})
+    result = qoslint("facts", *arguments)
+    (cluster,) = json.loads(result.stdout)["clusters"]
     assert [pod["name"] for pod in cluster["pods"]] == [name]
 
 
@@ -47,27 +49,27 @@ def test_the_option_counts_more_than_the_settings(qoslint, repository, settings,
 )
 def test_every_command_that_renders_has_the_option(qoslint, repository, command):
     repository.write({**OVERLAY, ".qoslint.yaml": NODE})
-    done = qoslint(*command, "--renderer", "none")
-    assert done.returncode == 0
-    assert "bare" in done.stdout
-    assert "built-bare" not in done.stdout
-    assert "Nothing that was built includes" in done.stdout + done.stderr
+    result = qoslint(*command, "--renderer", "none")
+    assert result.returncode == 0
+    assert "bare" in result.stdout
+    assert "built-bare" not in result.stdout
+    assert "Nothing that was built includes" in result.stdout + result.stderr
 
 
-def test_an_unknown_one_is_one_line(qoslint):
-    done = qoslint("check", "--renderer", "docker")
-    assert done.returncode == 2
-    assert "'docker' is not one of 'auto', 'embedded', 'path', 'none'" in done.stderr
+def test_rejects_unknown_renderer(qoslint):
+    result = qoslint("check", "--renderer", "docker")
+    assert result.returncode == 2
+    assert "'docker' is not one of 'auto', 'embedded', 'path', 'none'" in result.stderr
 
 
-def test_a_program_that_is_not_there_is_a_finding_at_what_it_would_render(
-    qoslint, repository, tmp_path
-):
+def test_missing_program_is_reported_at_render_target(qoslint, repository, tmp_path):
     repository.write(OVERLAY)
-    done = qoslint(
+    result = qoslint(
         *("check", "--renderer", "path", "--format", "json"),
         env={"PATH": str(tmp_path)},
     )
-    (finding,) = [each for each in json.loads(done.stdout)["findings"] if each["rule"] == "QOS901"]
+    (finding,) = [
+        entry for entry in json.loads(result.stdout)["findings"] if entry["rule"] == "QOS901"
+    ]
     assert finding["at"]["file"] == "prod/kustomization.yaml"
     assert "no engine builds kustomizations here" in finding["message"]

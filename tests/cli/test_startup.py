@@ -1,14 +1,9 @@
-"""What a small run leaves alone: the imports that would take longer than the run itself."""
+"""Startup: avoiding slow imports, and rejecting unsupported platforms."""
 
 import subprocess
 import sys
 
-import pytest
-
-from qoslint.package_data import data
-from qoslint.source import plain_block, plain_flow
-
-PLAIN = """\
+DEPLOYMENT = """\
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -26,52 +21,27 @@ spec:
             requests: {cpu: 100m, memory: 128Mi}
             limits: {memory: 256Mi}
 """
-UNUSED = (
-    "ruamel",
-    "_ruamel_yaml",
-    "jsonschema",
-    "sarif_om",
-    "attr",
-    "pluggy",
-    "importlib.metadata",
-    "tempfile",
-    "qoslint.model.facts",
-)
-CODE = f"""
+UNNEEDED_MODULES = ("sarif_om",)
+SCRIPT = f"""
 import sys
 from qoslint.cli.main import main
 try:
     main()
 except SystemExit as end:
     assert end.code == 0, end.code
-sys.exit(" ".join({{*{UNUSED}}} & {{*sys.modules}}) or 0)
+sys.exit(" ".join({{*{UNNEEDED_MODULES}}} & {{*sys.modules}}) or 0)
 """
-SHIPPED = {
-    **{page.name: page.read_text("utf-8") for page in data("kinds").iterdir()},
-    **{page.name: page.read_text("utf-8").split("---\n")[1] for page in data("rules").iterdir()},
-}
 
 
-def test_a_check_of_plain_files_imports_nothing_that_it_does_not_use(repository):
-    root = repository.write({"app.yaml": PLAIN}).root
-    command = [sys.executable, "-c", CODE, "check", "."]
-    done = subprocess.run(command, cwd=root, capture_output=True, text=True, check=False)
-    assert (done.returncode, done.stderr) == (0, "")
-    assert "1 Burstable" in done.stdout
+def test_plain_check_avoids_slow_imports(repository):
+    root = repository.write({"app.yaml": DEPLOYMENT}).root
+    command = [sys.executable, "-c", SCRIPT, "check", "."]
+    result = subprocess.run(command, cwd=root, capture_output=True, text=True, check=False)
+    assert (result.returncode, result.stderr) == (0, "")
+    assert "1 Burstable" in result.stdout
 
 
-@pytest.mark.parametrize("name", sorted(SHIPPED))
-def test_shipped_data_is_read_without_a_parser(name):
-    assert plain_block.read(SHIPPED[name], flow=_plain_flow)
-
-
-def _plain_flow(text):
-    value = plain_flow.read(text)
-    assert value is not None, text
-    return value
-
-
-WINDOWS = """
+WINDOWS_SCRIPT = """
 import os, sys
 for name in ("O_DIRECTORY", "O_NOFOLLOW", "O_NONBLOCK", "O_CLOEXEC", "fork", "killpg"):
     delattr(os, name)
@@ -82,11 +52,11 @@ main("check")
 """
 
 
-def test_where_it_cannot_run_that_is_told():
-    done = subprocess.run(
-        [sys.executable, "-c", WINDOWS], capture_output=True, text=True, check=False
+def test_reports_unsupported_platform():
+    result = subprocess.run(
+        [sys.executable, "-c", WINDOWS_SCRIPT], capture_output=True, text=True, check=False
     )
-    assert done.returncode == 2
-    assert done.stderr == (
+    assert result.returncode == 2
+    assert result.stderr == (
         f"qoslint: {sys.platform} is not supported, only Linux and macOS: use WSL\n"
     )

@@ -1,10 +1,10 @@
-"""What is piped into a command."""
+"""Reading manifests from standard input."""
 
 import json
 
 import pytest
 
-from qoslint.schema import check
+from qoslint.core.schema import validate_json
 
 STREAM = """\
 ---
@@ -35,10 +35,10 @@ spec:
     # Source: of this image
     - {name: main, image: image, resources: {requests: {cpu: 2}, limits: {cpu: 1}}}
 """
-QUIET = STREAM.replace("cpu: 2", "cpu: 1, memory: 1Gi").replace(
+CLEAN_STREAM = STREAM.replace("cpu: 2", "cpu: 1, memory: 1Gi").replace(
     "{cpu: 1}}", "{cpu: 1, memory: 1Gi}}"
 )
-POD = """\
+POD_TEMPLATE = """\
 apiVersion: v1
 kind: Pod
 metadata: {name: web}
@@ -63,7 +63,7 @@ spec:
       valuesObject:
         resources: {limits: {cpu: 1}, requests: {cpu: 2}}
 """
-LIMITS = """\
+LIMIT_RANGE = """\
 apiVersion: v1
 kind: LimitRange
 metadata: {name: limits}
@@ -71,17 +71,17 @@ spec: {limits: [{type: Container, max: {memory: 512Mi}}]}
 """
 
 
-def findings(done):
+def parse_findings(process):
     return [
         (item["at"]["file"], item["at"]["line"], item["rule"], item["clusters"])
-        for item in json.loads(done.stdout)["findings"]
+        for item in json.loads(process.stdout)["findings"]
     ]
 
 
 def test_a_finding_names_the_line_and_the_template(qoslint):
-    done = qoslint("check", "-", "--select", "QOS201", input=STREAM)
-    assert done.returncode == 1
-    first, second = done.stdout.split("\n\n")[:2]
+    process = qoslint("check", "-", "--select", "QOS201", input=STREAM)
+    assert process.returncode == 1
+    first, second = process.stdout.split("\n\n")[:2]
     assert first.splitlines() == [
         "<stdin>:19:34: error QOS201 request-above-limit",
         "  The API server refuses Deployment default/web because of container 'main': "
@@ -99,151 +99,157 @@ def test_a_finding_names_the_line_and_the_template(qoslint):
     assert "rendered from" not in second
 
 
-def test_json_has_the_template_as_a_related_place(qoslint):
-    done = qoslint("check", "-", "--select", "QOS201", "--format", "json", input=STREAM)
-    document = json.loads(done.stdout)
-    assert list(check(document, "report")) == []
-    related = [[each["message"] for each in item["related"]] for item in document["findings"]]
+def test_json_has_template_as_related_location(qoslint):
+    process = qoslint("check", "-", "--select", "QOS201", "--format", "json", input=STREAM)
+    document = json.loads(process.stdout)
+    assert list(validate_json(document, "report")) == []
+    related = [[entry["message"] for entry in item["related"]] for item in document["findings"]]
     assert related == [["rendered from web/templates/deployment.yaml", "the limit"], ["the limit"]]
     assert document["coverage"]["files"] == 1
 
 
 def test_sarif_names_standard_input_by_a_valid_uri(qoslint):
-    done = qoslint("check", "-", "--select", "QOS201", "--format", "sarif", input=STREAM)
-    log = json.loads(done.stdout)
-    assert list(check(log, "sarif-profile")) == []
+    process = qoslint("check", "-", "--select", "QOS201", "--format", "sarif", input=STREAM)
+    log = json.loads(process.stdout)
+    assert list(validate_json(log, "sarif-profile")) == []
     result = log["runs"][0]["results"][0]
-    (place,) = result["locations"]
-    assert place["physicalLocation"]["artifactLocation"]["uri"] == "%3Cstdin%3E"
+    (location,) = result["locations"]
+    assert location["physicalLocation"]["artifactLocation"]["uri"] == "%3Cstdin%3E"
     related = result["relatedLocations"][0]
     assert related["message"]["text"] == "rendered from web/templates/deployment.yaml"
     assert related["physicalLocation"]["region"]["startLine"] == 7
     assert "fixes" not in result
 
 
-def test_what_stands_beside_it_decides_and_is_not_checked(qoslint, repository):
-    repository.write({"platform/limits.yaml": LIMITS, "platform/pod.yaml": STREAM})
-    done = qoslint("check", "-", "--format", "json", "--fail-on", "never", input=QUIET)
-    assert [rule for _, _, rule, _ in findings(done) if rule.startswith("QOS2")] == []
-    assert "Only standard input was read" in json.loads(done.stdout)["notices"][0]["message"]
-    done = qoslint("check", "-", "platform", "--select", "QOS2", "--format", "json", input=QUIET)
-    assert findings(done) == [
+def test_other_paths_are_context_only(qoslint, repository):
+    repository.write({"platform/limits.yaml": LIMIT_RANGE, "platform/pod.yaml": STREAM})
+    process = qoslint("check", "-", "--format", "json", "--fail-on", "never", input=CLEAN_STREAM)
+    assert [rule for _, _, rule, _ in parse_findings(process) if rule.startswith("QOS2")] == []
+    assert "Only standard input was read" in json.loads(process.stdout)["notices"][0]["message"]
+    process = qoslint(
+        "check", "-", "platform", "--select", "QOS2", "--format", "json", input=CLEAN_STREAM
+    )
+    assert parse_findings(process) == [
         ("<stdin>", 19, "QOS203", ["default"]),
         ("<stdin>", 27, "QOS203", ["default"]),
     ]
-    assert json.loads(done.stdout)["notices"] == []
-    assert json.loads(done.stdout)["coverage"]["files"] == 1
+    assert json.loads(process.stdout)["notices"] == []
+    assert json.loads(process.stdout)["coverage"]["files"] == 1
 
 
-def test_settings_are_those_of_the_current_folder(qoslint, repository):
+def test_uses_config_of_current_directory(qoslint, repository):
     repository.write(
         {
             "team/.qoslint.yaml": "clusters: [{name: a, paths: [a]}, {name: b, paths: [b]}]",
-            "team/a/limits.yaml": LIMITS,
+            "team/a/limits.yaml": LIMIT_RANGE,
             "team/b/none.yaml": "",
             "team/deeper/none.yaml": "",
-            "other/limits.yaml": LIMITS,
+            "other/limits.yaml": LIMIT_RANGE,
             ".qoslint.yaml": "rules: {select: [QOS1]}",
         }
     )
     (repository.root / ".git").mkdir()
     arguments = ("check", "-", "--format", "json", "--fail-on", "never")
-    done = qoslint(*arguments, input=QUIET, cwd=repository.root / "team/deeper")
-    refused = [each for each in findings(done) if each[2] == "QOS203"]
-    assert refused == [("<stdin>", 19, "QOS203", ["a"]), ("<stdin>", 27, "QOS203", ["a"])]
-    done = qoslint(*arguments, "../../other", input=QUIET, cwd=repository.root / "team/deeper")
-    refused = [each for each in findings(done) if each[2] == "QOS203"]
-    assert [clusters for *_, clusters in refused] == [["a", "b"], ["a", "b"]]
+    process = qoslint(*arguments, input=CLEAN_STREAM, cwd=repository.root / "team/deeper")
+    rejections = [entry for entry in parse_findings(process) if entry[2] == "QOS203"]
+    assert rejections == [("<stdin>", 19, "QOS203", ["a"]), ("<stdin>", 27, "QOS203", ["a"])]
+    process = qoslint(
+        *arguments, "../../other", input=CLEAN_STREAM, cwd=repository.root / "team/deeper"
+    )
+    rejections = [entry for entry in parse_findings(process) if entry[2] == "QOS203"]
+    assert [clusters for *_, clusters in rejections] == [["a", "b"], ["a", "b"]]
 
 
-def test_all_that_there_is_may_stand_beside_it(qoslint, repository):
+def test_whole_repository_can_be_context(qoslint, repository):
     repository.write(
         {
             ".qoslint.yaml": "clusters: [{name: a, paths: [a]}, {name: b, paths: [b]}]",
-            "a/limits.yaml": LIMITS,
+            "a/limits.yaml": LIMIT_RANGE,
             "b/same.yaml": STREAM,
         }
     )
-    done = qoslint("check", "-", ".", "--format", "json", "--fail-on", "never", input=QUIET)
-    assert [each for each in findings(done) if each[2].startswith("QOS2")] == [
+    process = qoslint(
+        "check", "-", ".", "--format", "json", "--fail-on", "never", input=CLEAN_STREAM
+    )
+    assert [entry for entry in parse_findings(process) if entry[2].startswith("QOS2")] == [
         ("<stdin>", 19, "QOS203", ["a", "b"]),
         ("<stdin>", 27, "QOS203", ["a", "b"]),
     ]
-    assert json.loads(done.stdout)["notices"] == []
+    assert json.loads(process.stdout)["notices"] == []
 
 
-def test_the_root_may_be_a_chart_which_is_not_rendered_then(qoslint, repository):
+def test_chart_at_root_is_not_rendered(qoslint, repository):
     repository.write({"Chart.yaml": "apiVersion: v2\nname: x\nversion: 1.0.0\n"})
-    done = qoslint("check", "-", "--format", "json", "--fail-on", "never", input=QUIET)
-    assert {file for file, *_ in findings(done)} <= {"<stdin>"}
+    process = qoslint("check", "-", "--format", "json", "--fail-on", "never", input=CLEAN_STREAM)
+    assert {file for file, *_ in parse_findings(process)} <= {"<stdin>"}
 
 
 @pytest.mark.parametrize(
-    ("arguments", "seen"),
+    ("arguments", "expected"),
     [
         (["facts", "-"], '"file": "<stdin>"'),
         (["explain", "web", "-"], "<stdin>:19"),
         (["rank", "-"], "no node"),
     ],
 )
-def test_other_commands_read_it_too(qoslint, arguments, seen):
-    done = qoslint(*arguments, input=QUIET)
-    assert done.returncode == (2 if arguments[0] == "rank" else 0)
-    assert seen in done.stdout + done.stderr
+def test_other_commands_read_stdin(qoslint, arguments, expected):
+    process = qoslint(*arguments, input=CLEAN_STREAM)
+    assert process.returncode == (2 if arguments[0] == "rank" else 0)
+    assert expected in process.stdout + process.stderr
 
 
 @pytest.mark.parametrize("content", ["", "Error: no chart\n"])
 def test_a_stream_without_objects_is_an_error(qoslint, content):
-    done = qoslint("check", "-", input=content)
-    assert (done.returncode, done.stdout) == (2, "")
-    assert done.stderr == (
+    process = qoslint("check", "-", input=content)
+    assert (process.returncode, process.stdout) == (2, "")
+    assert process.stderr == (
         "qoslint: there is nothing to check in standard input (see --allow-empty)\n"
     )
 
 
-def test_it_cannot_be_fixed(qoslint):
-    done = qoslint("check", "-", "--fix", input=STREAM)
-    assert (done.returncode, done.stderr) == (
+def test_stdin_cannot_be_fixed(qoslint):
+    process = qoslint("check", "-", "--fix", input=STREAM)
+    assert (process.returncode, process.stderr) == (
         2,
         "qoslint: --fix changes files; standard input cannot be changed\n",
     )
 
 
-def test_it_may_be_as_long_as_a_file(qoslint):
-    done = qoslint("check", "-", input=" " * (20 * 1024 * 1024 + 1))
-    assert (done.returncode, done.stderr) == (
+def test_stdin_has_file_size_limit(qoslint):
+    process = qoslint("check", "-", input=" " * (20 * 1024 * 1024 + 1))
+    assert (process.returncode, process.stderr) == (
         2,
         "qoslint: standard input is larger than 20 MiB\n",
     )
 
 
 def test_a_stream_that_does_not_parse_is_a_finding(qoslint):
-    done = qoslint("check", "-", input="kind: Pod\napiVersion: v1\nspec: [\n")
-    assert done.returncode == 1
-    assert done.stdout.startswith("<stdin>:")
-    assert "QOS901" in done.stdout
+    process = qoslint("check", "-", input="kind: Pod\napiVersion: v1\nspec: [\n")
+    assert process.returncode == 1
+    assert process.stdout.startswith("<stdin>:")
+    assert "QOS901" in process.stdout
 
 
-def test_a_comment_of_a_stranger_is_one_word_of_a_note(qoslint):
+def test_source_comment_is_escaped(qoslint):
     stream = STREAM.replace("web/templates/deployment.yaml", "\x1b[31m](http://evil)\u202e")
-    for form in ("text", "sarif"):
-        done = qoslint("check", "-", "--select", "QOS201", "--format", form, input=stream)
-        assert "\x1b" not in done.stdout
-        assert "\u202e" not in done.stdout
+    for format_name in ("text", "sarif"):
+        process = qoslint("check", "-", "--select", "QOS201", "--format", format_name, input=stream)
+        assert "\x1b" not in process.stdout
+        assert "\u202e" not in process.stdout
 
 
-def test_an_application_that_is_piped_in_is_followed_into_the_repository(qoslint, repository):
+def test_piped_application_renders_repository_chart(qoslint, repository):
     repository.write(
         {
             "charts/web/Chart.yaml": "apiVersion: v2\nname: web\nversion: 1.0.0\n",
-            "charts/web/templates/pod.yaml": POD,
+            "charts/web/templates/pod.yaml": POD_TEMPLATE,
             "charts/web/values.yaml": "resources: {}\n",
         }
     )
-    done = qoslint(
+    process = qoslint(
         *("check", "-", "--select", "QOS201", "--format", "json"),
         input=APPLICATION,
     )
-    (finding,) = json.loads(done.stdout)["findings"]
+    (finding,) = json.loads(process.stdout)["findings"]
     assert (finding["at"]["file"], finding["at"]["line"]) == ("<stdin>", 13)
     assert finding["related"][0]["message"] == "rendered from apps/templates/web.yaml"

@@ -1,4 +1,4 @@
-"""The snapshot, installed and run by pre-commit and by prek in real commits."""
+"""The Git hooks, installed and run by pre-commit and prek in real commits."""
 
 import os
 import re
@@ -8,6 +8,8 @@ import sys
 from pathlib import Path
 
 import pytest
+
+pytestmark = pytest.mark.slow
 
 ROOT = Path(__file__).parent.parent.parent
 README = (ROOT / "README.md").read_text("utf-8")
@@ -28,8 +30,8 @@ POD = """
         - {name: app, image: app, RESOURCES}
     """
 GOOD = "resources: {requests: {cpu: 100m, memory: 100Mi}, limits: {memory: 200Mi}}"
-REFUSED = "resources: {requests: {cpu: 100m, memory: 100Mi}, limits: {memory: 50Mi}}"
-NONE = "imagePullPolicy: Always"
+REJECTED = "resources: {requests: {cpu: 100m, memory: 100Mi}, limits: {memory: 50Mi}}"
+NO_RESOURCES = "imagePullPolicy: Always"
 CHART = {
     "chart/Chart.yaml": "apiVersion: v2\nname: web\nversion: 0.1.0\n",
     "chart/templates/pod.yaml": POD.replace("NAME", "charted").replace(
@@ -39,23 +41,27 @@ CHART = {
 }
 
 
-def pod(name="web", resources=GOOD):
+def make_pod(name="web", resources=GOOD):
     return POD.replace("NAME", name).replace("RESOURCES", resources)
 
 
-def program(name):
-    """A tool beside this Python, or where the environment says that it is."""
-    places = (str(Path(sys.executable).parent), os.environ.get("QOSLINT_TOOLS"), os.environ["PATH"])
-    found = shutil.which(name, path=os.pathsep.join(filter(None, places)))
-    if found is None:
+def find_program(name):
+    """Find a program next to Python, in QOSLINT_TOOLS or on PATH, or skip the test."""
+    search_path = (
+        str(Path(sys.executable).parent),
+        os.environ.get("QOSLINT_TOOLS"),
+        os.environ["PATH"],
+    )
+    executable = shutil.which(name, path=os.pathsep.join(filter(None, search_path)))
+    if executable is None:
         pytest.skip(f"{name} is not installed")
-    return found
+    return executable
 
 
-def run(*command, folder):
+def run(*command, directory):
     return subprocess.run(
         command,
-        cwd=folder,
+        cwd=directory,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         encoding="utf-8",
@@ -64,31 +70,31 @@ def run(*command, folder):
 
 
 @pytest.fixture(scope="session")
-def store(tmp_path_factory):
-    """Where the tools keep what they installed, for all tests."""
+def hook_cache(tmp_path_factory):
+    """Return the directory in which all tests share installed hook environments."""
     return tmp_path_factory.mktemp("store")
 
 
 @pytest.fixture(params=["pre-commit", "prek"])
-def tool(request, store, snapshot, monkeypatch):
-    """A tool that runs hooks."""
-    monkeypatch.setenv("PRE_COMMIT_HOME", str(store / "pre-commit"))
-    monkeypatch.setenv("PREK_HOME", str(store / "prek"))
-    monkeypatch.setenv("XDG_CACHE_HOME", str(store / "cache"))
+def hook_tool(request, hook_cache, source_snapshot, monkeypatch):
+    """Return the path of pre-commit or prek."""
+    monkeypatch.setenv("PRE_COMMIT_HOME", str(hook_cache / "pre-commit"))
+    monkeypatch.setenv("PREK_HOME", str(hook_cache / "prek"))
+    monkeypatch.setenv("XDG_CACHE_HOME", str(hook_cache / "cache"))
     monkeypatch.delenv("PYTHONPATH", raising=False)
-    return program(request.param)
+    return find_program(request.param)
 
 
-class Hooked:
-    """A repository with the hook, and what a commit in it says."""
+class HookedRepository:
+    """A repository whose commits run a qoslint hook."""
 
     def __init__(self, clone, tool):
         self.clone = clone
         self.tool = tool
 
-    def hook(self, snapshot, name, arguments=""):
-        """Install the hook as the README says."""
-        revision = run("git", "rev-parse", "HEAD", folder=snapshot).stdout.strip()
+    def install_hook(self, snapshot, name, arguments=""):
+        """Install the hook using the README's configuration."""
+        revision = run("git", "rev-parse", "HEAD", directory=snapshot).stdout.strip()
         (text,) = re.findall(r"```yaml\n(repos:.*?)```", README, re.DOTALL)
         for old, new in (
             ("https://github.com/OWNER/qoslint", f"file://{snapshot}"),
@@ -98,171 +104,173 @@ class Hooked:
             assert old in text
             text = text.replace(old, new)
         self.clone.write({".pre-commit-config.yaml": text})
-        done = run(self.tool, "install", folder=self.clone.folder)
-        assert done.returncode == 0, done.stdout
+        result = run(self.tool, "install", directory=self.clone.directory)
+        assert result.returncode == 0, result.stdout
 
     def commit(self, *arguments):
-        """Whether a commit is made, and what is said."""
+        """Run `git commit` and return (whether it committed, output)."""
         before = self.clone.git("rev-parse", "HEAD", check=False).stdout
-        done = run("git", "commit", "-m", "A change.", *arguments, folder=self.clone.folder)
-        made = self.clone.git("rev-parse", "HEAD", check=False).stdout != before
-        assert made is (done.returncode == 0), done.stdout
-        return made, done.stdout
+        result = run("git", "commit", "-m", "A change.", *arguments, directory=self.clone.directory)
+        committed = self.clone.git("rev-parse", "HEAD", check=False).stdout != before
+        assert committed is (result.returncode == 0), result.stdout
+        return committed, result.stdout
 
 
 @pytest.fixture
-def hooked(clone, tool, snapshot):
-    """A repository with the hook for whole repositories, and nothing in it."""
-    made = Hooked(clone, tool)
-    made.hook(snapshot, "qoslint")
-    return made
+def hooked_repo(clone, hook_tool, source_snapshot):
+    """Create an empty repository with the `qoslint` hook installed."""
+    repo = HookedRepository(clone, hook_tool)
+    repo.install_hook(source_snapshot, "qoslint")
+    return repo
 
 
-def test_a_repository_is_tried_with_both_hooks(clone, tool, snapshot):
-    clone.commit({"pod.yaml": pod()})
-    tried = (tool, "try-repo", str(snapshot), "--all-files")
-    done = run(*tried, folder=clone.folder)
-    assert done.returncode == 0, done.stdout
-    assert done.stdout.count("Passed") == 2
-    clone.commit({"pod.yaml": pod(resources=REFUSED)})
-    done = run(*tried, folder=clone.folder)
-    assert done.returncode == 1, done.stdout
-    assert done.stdout.count("pod.yaml:6:") == done.stdout.count("QOS201") == 2
+def test_try_repo_runs_both_hooks(clone, hook_tool, source_snapshot):
+    clone.commit({"pod.yaml": make_pod()})
+    command = (hook_tool, "try-repo", str(source_snapshot), "--all-files")
+    result = run(*command, directory=clone.directory)
+    assert result.returncode == 0, result.stdout
+    assert result.stdout.count("Passed") == 2
+    clone.commit({"pod.yaml": make_pod(resources=REJECTED)})
+    result = run(*command, directory=clone.directory)
+    assert result.returncode == 1, result.stdout
+    assert result.stdout.count("pod.yaml:6:") == result.stdout.count("QOS201") == 2
 
 
-def test_the_first_commit_is_checked_whole(hooked):
-    hooked.clone.write({"pod.yaml": pod(resources=REFUSED)})
-    hooked.clone.git("add", "--all")
-    made, said = hooked.commit()
-    assert not made
-    assert "QOS201" in said
-    hooked.clone.write({"pod.yaml": pod()})
-    hooked.clone.git("add", "--all")
-    assert hooked.commit()[0]
+def test_first_commit_is_checked_in_full(hooked_repo):
+    hooked_repo.clone.write({"pod.yaml": make_pod(resources=REJECTED)})
+    hooked_repo.clone.git("add", "--all")
+    committed, output = hooked_repo.commit()
+    assert not committed
+    assert "QOS201" in output
+    hooked_repo.clone.write({"pod.yaml": make_pod()})
+    hooked_repo.clone.git("add", "--all")
+    assert hooked_repo.commit()[0]
 
 
-def test_only_what_a_commit_causes_or_touches_is_told(hooked):
-    hooked.clone.commit({"old.yaml": pod("old", REFUSED), "pod.yaml": pod()})
-    hooked.clone.write({"pod.yaml": pod(resources=GOOD.replace("200Mi", "300Mi"))})
-    hooked.clone.git("add", "--all")
-    made, said = hooked.commit()
-    assert made
-    assert "QOS201" not in said
+def test_omits_preexisting_findings(hooked_repo):
+    hooked_repo.clone.commit({"old.yaml": make_pod("old", REJECTED), "pod.yaml": make_pod()})
+    hooked_repo.clone.write({"pod.yaml": make_pod(resources=GOOD.replace("200Mi", "300Mi"))})
+    hooked_repo.clone.git("add", "--all")
+    committed, output = hooked_repo.commit()
+    assert committed
+    assert "QOS201" not in output
 
 
-def test_what_decides_about_no_pod_is_not_looked_at(hooked):
-    hooked.clone.commit({"old.yaml": pod("old", REFUSED)})
-    hooked.clone.write({"main.go": "package main\n"})
-    hooked.clone.git("add", "--all")
-    made, said = hooked.commit()
-    assert made
-    assert "nothing that is staged decides about pods" in said
-    made, said = hooked.commit("--amend")
-    assert made
-    assert "QOS" not in said
+def test_skips_commit_of_unrelated_files(hooked_repo):
+    hooked_repo.clone.commit({"old.yaml": make_pod("old", REJECTED)})
+    hooked_repo.clone.write({"main.go": "package main\n"})
+    hooked_repo.clone.git("add", "--all")
+    committed, output = hooked_repo.commit()
+    assert committed
+    assert "nothing that is staged decides about pods" in output
+    committed, output = hooked_repo.commit("--amend")
+    assert committed
+    assert "QOS" not in output
 
 
-def test_what_is_staged_counts_and_not_the_work_tree(hooked):
-    hooked.clone.commit({"pod.yaml": pod(), "other.yaml": pod("other")})
-    hooked.clone.write({"pod.yaml": pod(resources=REFUSED)})
-    hooked.clone.git("add", "--all")
-    hooked.clone.write({"pod.yaml": pod(), "other.yaml": pod("other", NONE)})
-    hooked.clone.write({"untracked.yaml": pod("untracked", REFUSED)})
-    made, said = hooked.commit()
-    assert not made
-    assert "QOS201" in said
-    assert "shop/web" in said
-    assert "shop/other" not in said
-    assert "shop/untracked" not in said
-    assert "memory: 200Mi" in (hooked.clone.folder / "pod.yaml").read_text("utf-8")
+def test_checks_index_instead_of_working_tree(hooked_repo):
+    hooked_repo.clone.commit({"pod.yaml": make_pod(), "other.yaml": make_pod("other")})
+    hooked_repo.clone.write({"pod.yaml": make_pod(resources=REJECTED)})
+    hooked_repo.clone.git("add", "--all")
+    hooked_repo.clone.write({"pod.yaml": make_pod(), "other.yaml": make_pod("other", NO_RESOURCES)})
+    hooked_repo.clone.write({"untracked.yaml": make_pod("untracked", REJECTED)})
+    committed, output = hooked_repo.commit()
+    assert not committed
+    assert "QOS201" in output
+    assert "shop/web" in output
+    assert "shop/other" not in output
+    assert "shop/untracked" not in output
+    assert "memory: 200Mi" in (hooked_repo.clone.directory / "pod.yaml").read_text("utf-8")
 
 
-def test_what_is_committed_without_being_staged_counts(hooked):
-    """`git commit --all` and `git commit FILE` have an index of their own."""
-    hooked.clone.commit({"pod.yaml": pod(), "other.yaml": pod("other")})
-    hooked.clone.write({"pod.yaml": pod(resources=REFUSED)})
-    made, said = hooked.commit("--all")
-    assert not made
-    assert "QOS201" in said
-    assert "shop/web" in said
-    hooked.clone.write({"other.yaml": pod("other", GOOD.replace("200Mi", "300Mi"))})
-    made, said = hooked.commit("other.yaml")
-    assert made
-    assert "shop/web" not in said
+def test_checks_temporary_commit_index(hooked_repo):
+    """`git commit --all` and `git commit FILE` use a temporary index."""
+    hooked_repo.clone.commit({"pod.yaml": make_pod(), "other.yaml": make_pod("other")})
+    hooked_repo.clone.write({"pod.yaml": make_pod(resources=REJECTED)})
+    committed, output = hooked_repo.commit("--all")
+    assert not committed
+    assert "QOS201" in output
+    assert "shop/web" in output
+    hooked_repo.clone.write({"other.yaml": make_pod("other", GOOD.replace("200Mi", "300Mi"))})
+    committed, output = hooked_repo.commit("other.yaml")
+    assert committed
+    assert "shop/web" not in output
 
 
-def test_a_commit_that_only_deletes_a_limit_range_tells_what_that_changes(hooked):
-    hooked.clone.commit({"pod.yaml": pod(resources=NONE), "limits.yaml": LIMITS})
-    hooked.clone.git("rm", "--quiet", "limits.yaml")
-    made, said = hooked.commit()
-    assert made
-    assert "QOS001 Pod shop/web becomes BestEffort from Guaranteed: LimitRange shop/limits" in said
+def test_reports_effect_of_deleted_limit_range(hooked_repo):
+    hooked_repo.clone.commit({"pod.yaml": make_pod(resources=NO_RESOURCES), "limits.yaml": LIMITS})
+    hooked_repo.clone.git("rm", "--quiet", "limits.yaml")
+    committed, output = hooked_repo.commit()
+    assert committed
+    assert (
+        "QOS001 Pod shop/web becomes BestEffort from Guaranteed: LimitRange shop/limits" in output
+    )
 
 
-def test_own_arguments_can_make_that_stop_the_commit(clone, tool, snapshot):
-    hooked = Hooked(clone, tool)
-    hooked.hook(snapshot, "qoslint", ", args: [--fail-on, warning]")
-    clone.commit({"pod.yaml": pod(resources=NONE), "limits.yaml": LIMITS})
+def test_fail_on_argument_blocks_commit(clone, hook_tool, source_snapshot):
+    hooked_repo = HookedRepository(clone, hook_tool)
+    hooked_repo.install_hook(source_snapshot, "qoslint", ", args: [--fail-on, warning]")
+    clone.commit({"pod.yaml": make_pod(resources=NO_RESOURCES), "limits.yaml": LIMITS})
     clone.git("rm", "--quiet", "limits.yaml")
-    made, said = hooked.commit()
-    assert not made
-    assert "QOS001" in said
+    committed, output = hooked_repo.commit()
+    assert not committed
+    assert "QOS001" in output
 
 
-def test_a_commit_that_only_edits_helpers_of_a_chart_tells_what_that_changes(hooked):
-    hooked.clone.commit(CHART)
+def test_reports_effect_of_edited_chart_helper(hooked_repo):
+    hooked_repo.clone.commit(CHART)
     helpers = "chart/templates/_helpers.tpl"
-    hooked.clone.write({helpers: CHART[helpers].replace("200Mi", "50Mi")})
-    hooked.clone.git("add", "--all")
-    made, said = hooked.commit()
-    assert not made
-    assert "QOS201" in said
-    assert "charted" in said
+    hooked_repo.clone.write({helpers: CHART[helpers].replace("200Mi", "50Mi")})
+    hooked_repo.clone.git("add", "--all")
+    committed, output = hooked_repo.commit()
+    assert not committed
+    assert "QOS201" in output
+    assert "charted" in output
 
 
-def test_a_push_is_checked_since_where_it_began(hooked):
-    first = hooked.clone.commit({"old.yaml": pod("old", REFUSED)})
-    second = hooked.clone.commit({"pod.yaml": pod(resources=REFUSED)})
+def test_push_checks_pushed_range(hooked_repo):
+    first = hooked_repo.clone.commit({"old.yaml": make_pod("old", REJECTED)})
+    second = hooked_repo.clone.commit({"pod.yaml": make_pod(resources=REJECTED)})
     refs = ("run", "--from-ref", first, "--to-ref", second)
-    done = run(hooked.tool, *refs, folder=hooked.clone.folder)
-    assert done.returncode == 1, done.stdout
-    assert "shop/web" in done.stdout
-    assert "shop/old" not in done.stdout
+    result = run(hooked_repo.tool, *refs, directory=hooked_repo.clone.directory)
+    assert result.returncode == 1, result.stdout
+    assert "shop/web" in result.stdout
+    assert "shop/old" not in result.stdout
 
 
-def test_changed_files_are_checked_in_the_light_of_all_others(clone, tool, snapshot):
-    hooked = Hooked(clone, tool)
-    hooked.hook(snapshot, "qoslint-files")
-    clone.commit({"old.yaml": pod("old", REFUSED), "limits.yaml": LIMITS})
-    clone.write({"-n.yaml": pod("dashed", NONE)})
+def test_files_hook_uses_other_files_as_context(clone, hook_tool, source_snapshot):
+    hooked_repo = HookedRepository(clone, hook_tool)
+    hooked_repo.install_hook(source_snapshot, "qoslint-files")
+    clone.commit({"old.yaml": make_pod("old", REJECTED), "limits.yaml": LIMITS})
+    clone.write({"-n.yaml": make_pod("dashed", NO_RESOURCES)})
     clone.git("add", "--all")
-    assert hooked.commit()[0], "the LimitRange gives it requests"
-    clone.write({"pod.yaml": pod(resources=REFUSED)})
+    assert hooked_repo.commit()[0], "the LimitRange gives it requests"
+    clone.write({"pod.yaml": make_pod(resources=REJECTED)})
     clone.git("add", "--all")
-    made, said = hooked.commit()
-    assert not made
-    assert "shop/web" in said
-    assert "shop/old" not in said
+    committed, output = hooked_repo.commit()
+    assert not committed
+    assert "shop/web" in output
+    assert "shop/old" not in output
 
 
-def test_the_hook_for_changed_files_does_not_run_without_any(clone, tool, snapshot):
-    hooked = Hooked(clone, tool)
-    hooked.hook(snapshot, "qoslint-files")
-    clone.commit({"old.yaml": pod("old", REFUSED)})
+def test_files_hook_is_skipped_without_matching_files(clone, hook_tool, source_snapshot):
+    hooked_repo = HookedRepository(clone, hook_tool)
+    hooked_repo.install_hook(source_snapshot, "qoslint-files")
+    clone.commit({"old.yaml": make_pod("old", REJECTED)})
     clone.write({"main.go": "package main\n"})
     clone.git("add", "--all")
-    made, said = hooked.commit()
-    assert made
-    assert "Skipped" in said
+    committed, output = hooked_repo.commit()
+    assert committed
+    assert "Skipped" in output
 
 
 @pytest.mark.parametrize("example", ["gitops", "shop"])
-def test_an_example_is_checked_whole_when_nothing_is_staged(hooked, example):
-    shutil.copytree(ROOT / "examples" / example, hooked.clone.folder, dirs_exist_ok=True)
-    hooked.clone.commit()
-    done = run(hooked.tool, "run", "--all-files", folder=hooked.clone.folder)
-    own = ("env", f"PYTHONPATH={ROOT}", sys.executable, "-m", "qoslint")
-    check = (*own, "check", "--format", "concise")
-    every = run(*check, folder=hooked.clone.folder)
-    assert done.returncode == every.returncode == 1
-    assert set(every.stdout.splitlines()) <= {line.strip() for line in done.stdout.splitlines()}
+def test_checks_whole_example_when_nothing_is_staged(hooked_repo, example):
+    shutil.copytree(ROOT / "examples" / example, hooked_repo.clone.directory, dirs_exist_ok=True)
+    hooked_repo.clone.commit()
+    result = run(hooked_repo.tool, "run", "--all-files", directory=hooked_repo.clone.directory)
+    qoslint = ("env", f"PYTHONPATH={ROOT}", sys.executable, "-m", "qoslint")
+    check = (*qoslint, "check", "--format", "concise")
+    direct = run(*check, directory=hooked_repo.clone.directory)
+    assert result.returncode == direct.returncode == 1
+    assert set(direct.stdout.splitlines()) <= {line.strip() for line in result.stdout.splitlines()}

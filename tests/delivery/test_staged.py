@@ -7,6 +7,8 @@ import sys
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 LIMITS = """
     apiVersion: v1
     kind: LimitRange
@@ -17,7 +19,7 @@ LIMITS = """
     """
 
 
-def pod(name="web", limit="200Mi"):
+def make_pod(name="web", limit="200Mi"):
     return f"""
         apiVersion: v1
         kind: Pod
@@ -30,69 +32,69 @@ def pod(name="web", limit="200Mi"):
         """
 
 
-REFUSED = pod(limit="50Mi")
+REJECTED = make_pod(limit="50Mi")
 
 
 @pytest.fixture
-def check(clone):
-    """Runs `qoslint check --format concise`: the exit status and what is said."""
+def run_check(clone):
+    """Return a function that runs `qoslint check` and gives (exit status, output)."""
 
     def run(*arguments, **environment):
-        done = subprocess.run(
+        result = subprocess.run(
             [sys.executable, "-m", "qoslint", "check", "--format", "concise", *arguments],
-            cwd=clone.folder,
+            cwd=clone.directory,
             env={**os.environ, **environment},
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             encoding="utf-8",
             check=False,
         )
-        return done.returncode, done.stdout
+        return result.returncode, result.stdout
 
     return run
 
 
-def test_what_is_staged_is_checked_as_it_would_be_committed(clone, check):
-    clone.commit({"pod.yaml": pod(), "old.yaml": pod("old", "50Mi")})
-    clone.write({"pod.yaml": REFUSED})
+def test_checks_staged_contents(clone, run_check):
+    clone.commit({"pod.yaml": make_pod(), "old.yaml": make_pod("old", "50Mi")})
+    clone.write({"pod.yaml": REJECTED})
     clone.git("add", "--all")
-    clone.write({"pod.yaml": pod(), "untracked.yaml": pod("untracked", "50Mi")})
+    clone.write({"pod.yaml": make_pod(), "untracked.yaml": make_pod("untracked", "50Mi")})
     clone.git("rm", "--cached", "--quiet", "old.yaml")
-    status, said = check("--staged")
+    status, output = run_check("--staged")
     assert status == 1
-    assert "pod.yaml:8:" in said
-    assert "QOS201" in said
-    assert "shop/web" in said
-    assert "shop/old" not in said
-    assert "shop/untracked" not in said
+    assert "pod.yaml:8:" in output
+    assert "QOS201" in output
+    assert "shop/web" in output
+    assert "shop/old" not in output
+    assert "shop/untracked" not in output
 
 
-def test_a_staged_deletion_tells_what_it_changes(clone, check):
-    bare = pod().replace("              resources:", "              #")
+def test_reports_effect_of_staged_deletion(clone, run_check):
+    bare = make_pod().replace("              resources:", "              #")
     clone.commit({"limits.yaml": LIMITS, "pod.yaml": bare})
     clone.git("rm", "--quiet", "limits.yaml")
-    status, said = check("--staged", "--fail-on", "warning")
+    status, output = run_check("--staged", "--fail-on", "warning")
     assert status == 1
-    assert "QOS001 Pod shop/web becomes BestEffort from Guaranteed" in said
+    assert "QOS001 Pod shop/web becomes BestEffort from Guaranteed" in output
 
 
-def test_before_the_first_commit_all_that_is_staged_is_new(clone, check):
-    clone.write({"pod.yaml": REFUSED, "other.yaml": pod("other", "50Mi")})
+def test_all_staged_files_are_new_before_first_commit(clone, run_check):
+    clone.write({"pod.yaml": REJECTED, "other.yaml": make_pod("other", "50Mi")})
     clone.git("add", "pod.yaml")
-    status, said = check("--staged")
+    status, output = run_check("--staged")
     assert status == 1
-    assert "shop/web" in said
-    assert "shop/other" not in said
+    assert "shop/web" in output
+    assert "shop/other" not in output
 
 
-def test_deleting_the_last_manifest_is_fine(clone, check):
-    clone.commit({"pod.yaml": REFUSED})
+def test_deleting_last_manifest_passes(clone, run_check):
+    clone.commit({"pod.yaml": REJECTED})
     clone.git("rm", "--quiet", "pod.yaml")
-    assert check("--staged")[0] == 0
+    assert run_check("--staged")[0] == 0
 
 
 @pytest.mark.parametrize(
-    ("file", "decides"),
+    ("file", "relevant"),
     [
         ("main.go", False),
         ("docs/README.md", False),
@@ -103,123 +105,125 @@ def test_deleting_the_last_manifest_is_fine(clone, check):
         ("overlay/.env", True),
     ],
 )
-def test_only_what_can_decide_about_pods_is_looked_at(clone, check, file, decides):
+def test_skips_files_that_cannot_affect_pods(clone, run_check, file, relevant):
     clone.commit(
         {
             "chart/Chart.yaml": "apiVersion: v2\nname: web\nversion: 0.1.0\n",
             "overlay/kustomization.yaml": "resources: [pod.yaml]\n",
-            "overlay/pod.yaml": pod(),
+            "overlay/pod.yaml": make_pod(),
         }
     )
     clone.write({file: "nothing: special\n"})
     clone.git("add", "--all")
-    status, said = check("--staged")
+    status, output = run_check("--staged")
     assert status == 0
-    assert ("nothing that is staged decides about pods" in said) is not decides
+    assert ("nothing that is staged decides about pods" in output) is not relevant
 
 
-def test_with_nothing_staged_everything_is_checked_unless_a_commit_is_made(clone, check):
-    clone.commit({"pod.yaml": REFUSED})
-    assert check("--staged")[0] == 1
-    assert check("--staged", GIT_INDEX_FILE=".git/index")[0] == 0
+def test_nothing_staged_checks_everything_except_during_commit(clone, run_check):
+    clone.commit({"pod.yaml": REJECTED})
+    assert run_check("--staged")[0] == 1
+    assert run_check("--staged", GIT_INDEX_FILE=".git/index")[0] == 0
 
 
-def test_the_index_of_the_commit_counts(clone, check):
-    clone.commit({"pod.yaml": pod()})
-    index = str(clone.folder / ".git" / "index.other")
-    clone.write({"pod.yaml": REFUSED})
+def test_honors_git_index_file(clone, run_check):
+    clone.commit({"pod.yaml": make_pod()})
+    index = str(clone.directory / ".git" / "index.other")
+    clone.write({"pod.yaml": REJECTED})
     clone.git("read-tree", "HEAD", GIT_INDEX_FILE=index)
     clone.git("add", "--all", GIT_INDEX_FILE=index)
-    assert check("--staged", GIT_INDEX_FILE=index)[0] == 1
-    assert check("--staged", GIT_INDEX_FILE=str(clone.folder / ".git" / "index"))[0] == 0
+    assert run_check("--staged", GIT_INDEX_FILE=index)[0] == 1
+    assert run_check("--staged", GIT_INDEX_FILE=str(clone.directory / ".git" / "index"))[0] == 0
 
 
-def test_a_push_names_the_revision_since_which(clone, check):
-    clone.commit({"old.yaml": pod("old", "50Mi")})
+def test_push_compares_with_from_ref(clone, run_check):
+    clone.commit({"old.yaml": make_pod("old", "50Mi")})
     first = clone.git("rev-parse", "HEAD")
-    clone.commit({"pod.yaml": REFUSED})
-    status, said = check("--staged", PRE_COMMIT_FROM_REF=first)
+    clone.commit({"pod.yaml": REJECTED})
+    status, output = run_check("--staged", PRE_COMMIT_FROM_REF=first)
     assert status == 1
-    assert "shop/web" in said
-    assert "shop/old" not in said
+    assert "shop/web" in output
+    assert "shop/old" not in output
 
 
-def test_an_unresolved_merge_is_told(clone, check):
-    clone.commit({"pod.yaml": pod()})
+def test_unresolved_merge_is_an_error(clone, run_check):
+    clone.commit({"pod.yaml": make_pod()})
     clone.git("checkout", "--quiet", "-b", "other")
-    clone.commit({"pod.yaml": REFUSED})
+    clone.commit({"pod.yaml": REJECTED})
     clone.git("checkout", "--quiet", "main")
-    clone.commit({"pod.yaml": pod(limit="300Mi")})
+    clone.commit({"pod.yaml": make_pod(limit="300Mi")})
     clone.git("merge", "other", check=False)
-    status, said = check("--staged")
+    status, output = run_check("--staged")
     assert status == 2
-    assert "the index has conflicts: resolve them and stage the result" in said
+    assert "the index has conflicts: resolve them and stage the result" in output
 
 
-@pytest.mark.parametrize("more", [("--since", "HEAD"), ("--fix",)])
-def test_what_goes_not_with_it_is_told(clone, check, more):
-    clone.commit({"pod.yaml": pod()})
-    clone.write({"pod.yaml": REFUSED})
+@pytest.mark.parametrize("options", [("--since", "HEAD"), ("--fix",)])
+def test_rejects_incompatible_options(clone, run_check, options):
+    clone.commit({"pod.yaml": make_pod()})
+    clone.write({"pod.yaml": REJECTED})
     clone.git("add", "--all")
-    status, said = check("--staged", *more)
+    status, output = run_check("--staged", *options)
     assert status == 2
-    assert "--s" in said
+    assert "--s" in output
 
 
-def test_context_decides_about_what_is_checked_and_is_not_checked(clone, check):
-    bare = pod().replace("              resources:", "              #")
-    clone.write({"a/pod.yaml": bare, "b/limits.yaml": LIMITS, "b/old.yaml": pod("old", "50Mi")})
-    status, alone = check("a/pod.yaml")
-    assert "QOS103" in alone
-    status, said = check("--context", ".", "--", "a/pod.yaml")
+def test_context_applies_but_is_not_checked(clone, run_check):
+    bare = make_pod().replace("              resources:", "              #")
+    clone.write(
+        {"a/pod.yaml": bare, "b/limits.yaml": LIMITS, "b/old.yaml": make_pod("old", "50Mi")}
+    )
+    status, without_context = run_check("a/pod.yaml")
+    assert "QOS103" in without_context
+    status, output = run_check("--context", ".", "--", "a/pod.yaml")
     assert status == 0
-    assert "QOS103" not in said
-    assert "shop/old" not in said
+    assert "QOS103" not in output
+    assert "shop/old" not in output
 
 
-def test_declared_clusters_say_themselves_what_decides(clone, check):
-    bare = pod().replace("              resources:", "              #")
-    settings = "clusters: [{name: prod, paths: [a]}]\n"
-    clone.write({"a/pod.yaml": bare, "b/limits.yaml": LIMITS, ".qoslint.yaml": settings})
-    assert "QOS103" in check("--context", ".", "--", "a/pod.yaml")[1]
+def test_declared_clusters_override_context(clone, run_check):
+    bare = make_pod().replace("              resources:", "              #")
+    config = "clusters: [{name: prod, paths: [a]}]\n"
+    clone.write({"a/pod.yaml": bare, "b/limits.yaml": LIMITS, ".qoslint.yaml": config})
+    assert "QOS103" in run_check("--context", ".", "--", "a/pod.yaml")[1]
 
 
-def test_a_push_of_another_branch_than_the_one_checked_out_is_checked_as_it_is(clone, check):
-    clone.commit({"old.yaml": pod("old")})
+def test_push_checks_pushed_branch_instead_of_checkout(clone, run_check):
+    clone.commit({"old.yaml": make_pod("old")})
     first = clone.git("rev-parse", "HEAD")
     clone.git("checkout", "--quiet", "-b", "other")
-    clone.commit({"pod.yaml": REFUSED})
+    clone.commit({"pod.yaml": REJECTED})
     pushed = clone.git("rev-parse", "HEAD")
     clone.git("checkout", "--quiet", "main")
-    clone.write({"untracked.yaml": pod("untracked", "50Mi")})
-    status, said = check("--staged", PRE_COMMIT_FROM_REF=first, PRE_COMMIT_TO_REF=pushed)
+    clone.write({"untracked.yaml": make_pod("untracked", "50Mi")})
+    status, output = run_check("--staged", PRE_COMMIT_FROM_REF=first, PRE_COMMIT_TO_REF=pushed)
     assert status == 1
-    assert "shop/web" in said
-    assert "shop/untracked" not in said
-    status, said = check("--staged", PRE_COMMIT_FROM_REF=first, PRE_COMMIT_TO_REF=first)
+    assert "shop/web" in output
+    assert "shop/untracked" not in output
+    status, output = run_check("--staged", PRE_COMMIT_FROM_REF=first, PRE_COMMIT_TO_REF=first)
     assert status == 1
-    assert "shop/untracked" in said
+    assert "shop/untracked" in output
 
 
-def test_a_push_lacks_what_is_only_staged(clone, check):
-    clone.commit({"old.yaml": pod("old")})
+def test_push_ignores_staged_changes(clone, run_check):
+    clone.commit({"old.yaml": make_pod("old")})
     first = clone.git("rev-parse", "HEAD")
-    clone.commit({"pod.yaml": REFUSED})
-    clone.write({"pod.yaml": pod()})
+    clone.commit({"pod.yaml": REJECTED})
+    clone.write({"pod.yaml": make_pod()})
     clone.git("add", "--all")
-    status, said = check("--staged", PRE_COMMIT_FROM_REF=first, PRE_COMMIT_TO_REF="HEAD")
+    status, output = run_check("--staged", PRE_COMMIT_FROM_REF=first, PRE_COMMIT_TO_REF="HEAD")
     assert status == 1
-    assert "shop/web" in said
+    assert "shop/web" in output
 
 
-def everything(folder):
-    """What there is below a folder: names, contents and times."""
+def snapshot_directory(directory):
+    """Map each path under a directory to its modification time and contents."""
     return {
-        str(path.relative_to(folder)): (
+        str(path.relative_to(directory)): (
             path.stat().st_mtime_ns,
             path.is_file() and path.read_bytes(),
         )
-        for path in folder.rglob("*")
+        for path in directory.rglob("*")
     }
 
 
@@ -227,64 +231,64 @@ def everything(folder):
     "arguments",
     [("--staged",), ("--since", "HEAD"), ("--since", "HEAD~1", "--settings-from", "HEAD")],
 )
-def test_nothing_is_written_into_the_repository(clone, check, arguments):
-    clone.commit({"other.yaml": pod("other")})
-    clone.commit({"folder/pod.yaml": pod()})
-    clone.write({"folder/pod.yaml": REFUSED})
+def test_does_not_write_to_git_directory(clone, run_check, arguments):
+    clone.commit({"other.yaml": make_pod("other")})
+    clone.commit({"folder/pod.yaml": make_pod()})
+    clone.write({"folder/pod.yaml": REJECTED})
     clone.git("add", "--all")
-    os.utime(clone.folder / "other.yaml", (1, 1))  # what Git would like to refresh its index for
-    before = everything(clone.folder / ".git")
-    assert check(*arguments)[0] == 1
-    assert everything(clone.folder / ".git") == before
+    os.utime(clone.directory / "other.yaml", (1, 1))  # Invite an index refresh.
+    before = snapshot_directory(clone.directory / ".git")
+    assert run_check(*arguments)[0] == 1
+    assert snapshot_directory(clone.directory / ".git") == before
 
 
-def test_nothing_is_written_into_a_repository_before_its_first_commit(clone, check):
-    clone.write({"folder/pod.yaml": REFUSED})
+def test_does_not_write_to_git_directory_before_first_commit(clone, run_check):
+    clone.write({"folder/pod.yaml": REJECTED})
     clone.git("add", "--all")
-    before = everything(clone.folder / ".git")
-    assert check("--staged")[0] == 1
-    assert everything(clone.folder / ".git") == before
+    before = snapshot_directory(clone.directory / ".git")
+    assert run_check("--staged")[0] == 1
+    assert snapshot_directory(clone.directory / ".git") == before
 
 
-def test_what_is_only_intended_to_be_added_is_not_committed(clone, check):
-    clone.commit({"old.yaml": pod("old")})
-    clone.write({"kustomization.yaml": "resources: [old.yaml, pod.yaml]\n", "pod.yaml": pod()})
+def test_ignores_intent_to_add_files(clone, run_check):
+    clone.commit({"old.yaml": make_pod("old")})
+    clone.write({"kustomization.yaml": "resources: [old.yaml, pod.yaml]\n", "pod.yaml": make_pod()})
     clone.git("add", "kustomization.yaml")
     clone.git("add", "--intent-to-add", "pod.yaml")
-    assert "the kustomization names 'pod.yaml', which does not exist" in check("--staged")[1]
+    assert "the kustomization names 'pod.yaml', which does not exist" in run_check("--staged")[1]
 
 
-@pytest.mark.parametrize("form", ["sha1", "sha256"])
-def test_the_index_is_read_in_each_form_of_objects(workspace, clone, check, form):
+@pytest.mark.parametrize("object_format", ["sha1", "sha256"])
+def test_supports_both_object_formats(workspace, clone, run_check, object_format):
     shutil.rmtree(workspace / ".git")
-    clone.git("init", "--quiet", f"--object-format={form}")
-    clone.write({"pod.yaml": REFUSED})
+    clone.git("init", "--quiet", f"--object-format={object_format}")
+    clone.write({"pod.yaml": REJECTED})
     clone.git("add", "--all")
-    assert check("--staged")[0] == 1
+    assert run_check("--staged")[0] == 1
     clone.git("commit", "--quiet", "--message", "First.")
     clone.git("rm", "--quiet", "pod.yaml")
-    assert check("--staged")[0] == 0
+    assert run_check("--staged")[0] == 0
 
 
-def test_what_the_command_line_names_counts_as_it_is_staged(clone, check):
-    clone.write({"pod.yaml": REFUSED, "conf/strict.yaml": "rules: {severity: {QOS201: note}}\n"})
-    assert check("--write-baseline", "known.json")[0] == 0
+def test_reads_config_and_baseline_from_index(clone, run_check):
+    clone.write({"pod.yaml": REJECTED, "conf/strict.yaml": "rules: {severity: {QOS201: note}}\n"})
+    assert run_check("--write-baseline", "known.json")[0] == 0
     clone.git("add", "--all")
     clone.write({"known.json": "broken", "conf/strict.yaml": "broken"})
-    status, said = check("--staged", "--baseline", "known.json")
-    assert status == 0, said
-    assert "the baseline accepts 1 error: QOS201" in said
-    status, said = check("--staged", "--config", "conf/strict.yaml")
-    assert status == 0, said
-    assert "note: QOS201" in said
+    status, output = run_check("--staged", "--baseline", "known.json")
+    assert status == 0, output
+    assert "the baseline accepts 1 error: QOS201" in output
+    status, output = run_check("--staged", "--config", "conf/strict.yaml")
+    assert status == 0, output
+    assert "note: QOS201" in output
 
 
-def test_what_git_does_not_know_is_named_where_it_is(clone, check, tmp_path):
-    clone.write({"pod.yaml": REFUSED})
+def test_reads_untracked_config_from_disk(clone, run_check, tmp_path):
+    clone.write({"pod.yaml": REJECTED})
     clone.git("add", "--all")
     clone.write({"untracked.yaml": "rules: {severity: {QOS201: note}}\n"})
     (tmp_path / "elsewhere.yaml").write_text("rules: {severity: {QOS201: note}}\n")
-    for named in ("untracked.yaml", str(tmp_path / "elsewhere.yaml")):
-        status, said = check("--staged", "--config", named)
-        assert status == 0, said
-        assert "note: QOS201" in said
+    for config_path in ("untracked.yaml", str(tmp_path / "elsewhere.yaml")):
+        status, output = run_check("--staged", "--config", config_path)
+        assert status == 0, output
+        assert "note: QOS201" in output

@@ -1,4 +1,4 @@
-"""The workflows, the action and the schemas, as those who read them judge them."""
+"""Static validation of the workflows, the action, the hooks and the schemas."""
 
 import json
 import os
@@ -12,41 +12,46 @@ import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
-from qoslint.settings.find import YAML_NAME
-from qoslint.source.document import load
+from qoslint.config.lookup import CONFIG_FILE_NAME
+from qoslint.source.document import load_yaml
 
 ROOT = Path(__file__).parent.parent.parent
 WORKFLOWS = sorted(
     path.relative_to(ROOT).as_posix()
-    for folder in (".github/workflows", "docs/workflows")
-    for path in (ROOT / folder).glob("*.yml")
+    for directory in (".github/workflows", "docs/workflows")
+    for path in (ROOT / directory).glob("*.yml")
 )
-ACTION = load((ROOT / "action.yml").read_text("utf-8"))
+ACTION = load_yaml((ROOT / "action.yml").read_text("utf-8"))
 SCHEMAS = {
     path.name: json.loads(path.read_text("utf-8")) for path in (ROOT / "schemas").glob("*.json")
 }
 
 
-def run(name, *arguments):
-    """Runs a tool beside this Python, or where the environment says that it is."""
-    places = (str(Path(sys.executable).parent), os.environ.get("QOSLINT_TOOLS"), os.environ["PATH"])
-    found = shutil.which(name, path=os.pathsep.join(filter(None, places)))
-    if found is None:
-        pytest.skip(f"{name} is not installed")
-    done = subprocess.run(
-        [found, *arguments], cwd=ROOT, capture_output=True, text=True, check=False
+def run_tool(name, *arguments):
+    """Run a tool and assert that it succeeds; skip the test if it is not installed."""
+    search_path = (
+        str(Path(sys.executable).parent),
+        os.environ.get("QOSLINT_TOOLS"),
+        os.environ["PATH"],
     )
-    assert done.returncode == 0, done.stdout + done.stderr
+    executable = shutil.which(name, path=os.pathsep.join(filter(None, search_path)))
+    if executable is None:
+        pytest.skip(f"{name} is not installed")
+    result = subprocess.run(
+        [executable, *arguments], cwd=ROOT, capture_output=True, text=True, check=False
+    )
+    assert result.returncode == 0, result.stdout + result.stderr
 
 
-def test_zizmor_finds_nothing_even_as_a_pedant():
-    run("zizmor", "--offline", "--persona=pedantic", "action.yml", ".github", *WORKFLOWS)
+@pytest.mark.slow
+def test_zizmor_pedantic_audit_passes():
+    run_tool("zizmor", "--offline", "--persona=pedantic", "action.yml", ".github", *WORKFLOWS)
 
 
-def test_the_audit_in_ci_reads_every_example():
+def test_ci_audits_every_example_workflow():
     text = (ROOT / ".github/workflows/ci.yml").read_text("utf-8")
     audited = re.search(r"inputs: >-\n(.*?)\n +persona", text, re.DOTALL)[1].split()
-    examples = [each for each in WORKFLOWS if each.startswith("docs/")]
+    examples = [path for path in WORKFLOWS if path.startswith("docs/")]
     assert audited == ["action.yml", ".github", *examples]
 
 
@@ -58,19 +63,20 @@ def test_the_audit_in_ci_reads_every_example():
         ("vendor.dependabot", [".github/dependabot.yml"]),
     ],
 )
-def test_the_schemas_of_github_are_kept(schema, files):
-    run("check-jsonschema", "--builtin-schema", schema, *files)
+@pytest.mark.slow
+def test_files_match_github_schemas(schema, files):
+    run_tool("check-jsonschema", "--builtin-schema", schema, *files)
 
 
-def steps(file):
-    """The steps of all jobs of a workflow."""
-    workflow = load((ROOT / file).read_text("utf-8"))
+def load_steps(file):
+    """Return the steps of all jobs in a workflow."""
+    workflow = load_yaml((ROOT / file).read_text("utf-8"))
     return [step for job in workflow["jobs"].values() for step in job["steps"]]
 
 
 @pytest.mark.parametrize("file", WORKFLOWS)
-def test_workflows_give_the_action_inputs_that_it_has(file):
-    uses = [step for step in steps(file) if step.get("uses") in ("./", "OWNER/qoslint@v0.1.0")]
+def test_workflows_use_existing_action_inputs(file):
+    uses = [step for step in load_steps(file) if step.get("uses") in ("./", "OWNER/qoslint@v0.1.0")]
     assert uses or file == ".github/workflows/release.yml"
     assert [
         name for step in uses for name in step.get("with", {}) if name not in ACTION["inputs"]
@@ -78,40 +84,42 @@ def test_workflows_give_the_action_inputs_that_it_has(file):
 
 
 @pytest.mark.parametrize("file", WORKFLOWS)
-def test_every_action_of_others_is_pinned_and_no_checkout_keeps_the_token(file):
+def test_actions_are_pinned_and_credentials_not_persisted(file):
     used = re.findall(r"uses: (?!\./|OWNER/)(\S+)(.*)", (ROOT / file).read_text("utf-8"))
     assert used
     for action, comment in used:
         assert re.fullmatch(r"[\w./-]+@[0-9a-f]{40}", action)
         assert re.fullmatch(r" # v\d+\.\d+\.\d+", comment)
-    checkouts = [step for step in steps(file) if "actions/checkout" in step.get("uses", "")]
+    checkouts = [step for step in load_steps(file) if "actions/checkout" in step.get("uses", "")]
     assert all(step["with"]["persist-credentials"] is False for step in checkouts)
 
 
-def test_one_version_of_an_action_is_used_everywhere():
+def test_each_action_uses_one_version():
     texts = [(ROOT / file).read_text("utf-8") for file in ("action.yml", *WORKFLOWS)]
     used = set(re.findall(r"uses: ([\w./-]+)@([0-9a-f]{40})", "\n".join(texts)))
     assert len(used) == len(dict(used))
 
 
-def test_the_action_calls_options_that_exist():
+def test_action_uses_existing_options():
     script = "\n".join(step.get("run", "") for step in ACTION["runs"]["steps"])
     options = CliRunner().invoke(cli, ["check", "--help"]).output
     options += CliRunner().invoke(cli, ["diff", "--help"]).output
-    own = {"--quiet", "--disable-pip-version-check", "--verify"}
-    called = set(re.findall(r"(?<=[ (])--[a-z-]+", script)) - own
+    other_tool_options = {"--quiet", "--disable-pip-version-check", "--verify"}
+    called = set(re.findall(r"(?<=[ (])--[a-z-]+", script)) - other_tool_options
     assert {"--since", "--settings-from", "--format", "--path"} <= called
-    assert [each for each in called if each not in options] == []
-    # Inputs reach the scripts as variables; one in their text would be a way to inject commands.
+    assert [option for option in called if option not in options] == []
+    # Inputs must be passed as variables: interpolating them would allow command injection.
     assert "${{" not in script
 
 
-def test_hooks_call_options_that_exist():
+def test_hooks_use_existing_options():
     options = CliRunner().invoke(cli, ["check", "--help"]).output
-    for hook in load((ROOT / ".pre-commit-hooks.yaml").read_text("utf-8")):
+    for hook in load_yaml((ROOT / ".pre-commit-hooks.yaml").read_text("utf-8")):
         program, command, *arguments = hook["entry"].split()
         assert (program, command) == ("qoslint", "check")
-        assert [each for each in arguments if each.startswith("--") and each not in options] == []
+        assert [
+            option for option in arguments if option.startswith("--") and option not in options
+        ] == []
 
 
 @pytest.mark.parametrize(
@@ -136,38 +144,38 @@ def test_hooks_call_options_that_exist():
         ("my-kustomization", False),
     ],
 )
-def test_the_pattern_of_changed_files_covers_what_renders_read(file, matches):
-    whole, changed = load((ROOT / ".pre-commit-hooks.yaml").read_text("utf-8"))
+def test_files_pattern_matches_render_inputs(file, matches):
+    whole, changed = load_yaml((ROOT / ".pre-commit-hooks.yaml").read_text("utf-8"))
     assert "files" not in whole, "what a commit deletes matches no pattern"
     assert bool(re.search(changed["files"], file)) is matches
 
 
-def test_each_schema_has_an_id_of_its_own_that_ends_in_its_name():
+def test_schema_ids_match_file_names():
     assert {name: schema["$id"] for name, schema in SCHEMAS.items()} == {
         name: f"https://qoslint.dev/schemas/{name}" for name in SCHEMAS
     }
 
 
-def references(value):
-    """Every `$ref` in a schema."""
+def iter_references(value):
+    """Yield every `$ref` in a schema."""
     if isinstance(value, dict):
         yield from (item for key, item in value.items() if key == "$ref")
     if isinstance(value, dict | list):
         for item in value.values() if isinstance(value, dict) else value:
-            yield from references(item)
+            yield from iter_references(item)
 
 
-def test_what_a_schema_refers_to_is_beside_it():
+def test_schema_references_resolve():
     for name, schema in SCHEMAS.items():
-        for reference in references(schema):
+        for reference in iter_references(schema):
             file, _, pointer = reference.partition("#")
-            found = SCHEMAS[file or name]
+            target = SCHEMAS[file or name]
             for part in filter(None, pointer.split("/")):
-                found = found[part]
+                target = target[part]
 
 
-def test_the_entry_for_schema_store_names_the_schema_of_the_settings():
+def test_schema_store_entry_points_to_config_schema():
     entry = json.loads((ROOT / "docs/schemastore.json").read_text("utf-8"))
     assert entry["url"] == SCHEMAS["settings.schema.json"]["$id"]
-    assert entry["fileMatch"] == [YAML_NAME]
+    assert entry["fileMatch"] == [CONFIG_FILE_NAME]
     assert entry.keys() == {"name", "description", "fileMatch", "url"}

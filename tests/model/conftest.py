@@ -1,4 +1,4 @@
-"""Small repositories on disk, and what the model makes of them."""
+"""Fixtures that write small repositories and build the model from them."""
 
 from __future__ import annotations
 
@@ -9,85 +9,86 @@ from pathlib import Path
 
 import pytest
 
-from qoslint.finding import Notice
-from qoslint.model.cluster import Cluster, assemble
-from qoslint.model.clusterspec import ClusterSpec
-from qoslint.model.inventory import Inventory
-from qoslint.model.kinds import known_kinds, shipped_kinds
-from qoslint.model.objects import KubeObject, objects
-from qoslint.model.sought import sought
-from qoslint.model.workloads import Workload, workloads
-from qoslint.render.discover import discover
-from qoslint.render.discovery import Discovery
-from qoslint.render.renderspec import Environment, Renderer, RenderSpec
-from qoslint.render.shared import Shared
-from qoslint.source.document import Document, Source, documents
-from qoslint.source.tree import WorkTree
+from qoslint.core.findings import Notice
+from qoslint.model.clusters.cluster import Cluster, assemble_clusters
+from qoslint.model.clusters.inventory import Inventory
+from qoslint.model.clusters.spec import ClusterSpec, build_kind_filter
+from qoslint.model.manifests.kinds import build_kind_registry, load_builtin_kinds
+from qoslint.model.manifests.objects import KubeObject, iter_objects
+from qoslint.model.manifests.workloads import Workload, extract_workloads
+from qoslint.render.discovery.result import Discovery
+from qoslint.render.discovery.scanner import discover_documents
+from qoslint.render.options import ChartEnvironment, RendererMode, RenderOptions
+from qoslint.render.pipeline.runner import SharedRenders
+from qoslint.source.document import Document, Source, parse_documents
+from qoslint.source.worktree import WorkTree
 
-KINDS = known_kinds(shipped_kinds())
-SOUGHT = sought(KINDS, ())
+KINDS = build_kind_registry(load_builtin_kinds())
+KIND_FILTER = build_kind_filter(KINDS, ())
 CORPUS = Path(__file__).parents[3] / "shared" / "corpus" / "repos"
 
 POD_SPEC = "{containers: [{name: c, image: i}]}"
 TEMPLATE = f"{{metadata: {{labels: {{a: b}}}}, spec: {POD_SPEC}}}"
-# A spec that has what a PodSpec has, and is none.
-LIKE = "{containers: [{name: c}], resources: {requests: {cpu: 1}}}"
+# Has the fields of a PodSpec but is not one.
+POD_LOOKALIKE = "{containers: [{name: c}], resources: {requests: {cpu: 1}}}"
 
 
 class EveryKind:
-    """Stands for a table that knows every kind, so that every document is parsed."""
+    """A kind filter that accepts every kind."""
 
     def __contains__(self, kind: object) -> bool:
         return True
 
 
 class Repository:
-    """A folder of files, and the questions that tests ask about it."""
+    """A test repository on disk."""
 
-    def __init__(self, root: Path, renderer: Renderer = "auto") -> None:
+    def __init__(self, root: Path, renderer: RendererMode = "auto") -> None:
         self.root = root
         self.renderer = renderer
-        self.charts: dict[str, tuple[Environment, ...]] = {}
-        self.given: bytes | None = None
+        self.charts: dict[str, tuple[ChartEnvironment, ...]] = {}
+        self.stdin: bytes | None = None
 
     def write(self, path: str, *texts: str) -> None:
-        """Write a file, its folders too; each text is a document without common indentation."""
+        """Write each dedented text as a YAML document of one file, creating directories."""
         target = self.root / path
         target.parent.mkdir(parents=True, exist_ok=True)
         target.write_text("---\n".join(map(textwrap.dedent, texts)), encoding="utf-8")
 
     def discover(self, *paths: str) -> Discovery:
-        spec = RenderSpec(renderer=self.renderer, charts=self.charts)
-        tree = WorkTree(self.root, given=self.given)
-        return discover(tree, paths or ["."], SOUGHT, spec, Shared())
+        spec = RenderOptions(renderer=self.renderer, charts=self.charts)
+        tree = WorkTree(self.root, stdin=self.stdin)
+        return discover_documents(tree, paths or ["."], KIND_FILTER, spec, SharedRenders())
 
     @functools.cached_property
     def discovery(self) -> Discovery:
-        """What is there, for a repository that does not change."""
+        """The cached discovery result, for a repository that does not change."""
         return self.discover()
 
     def assemble(
         self, *specs: ClusterSpec, paths: Sequence[str] = (".",)
     ) -> tuple[dict[str, Cluster], Sequence[Notice]]:
-        """The clusters by name, by default those of a repository without settings."""
+        """Return the clusters by name and the notices. Without specs, infer the clusters."""
         inventory = Inventory(self.discover(*paths), KINDS)
-        clusters, notices = assemble(
+        clusters, notices = assemble_clusters(
             specs or [ClusterSpec(complete=False, declared=False)], inventory
         )
         assert len({cluster.name for cluster in clusters}) == len(clusters)
         return {cluster.name: cluster for cluster in clusters}, notices
 
-    def category(self, path: str, *paths: str) -> str:
-        """What became of a file: `read`, or the reason why not; exactly one of them."""
+    def categorize(self, path: str, *paths: str) -> str:
+        """Return the file's only category: "read", or the reason why it was not read."""
         discovery = self.discover(*paths)
-        found = ["read"] * discovery.read.count(path)
-        for name, others in (
+        categories = ["read"] * discovery.read.count(path)
+        for name, by_reason in (
             ("skipped", discovery.skipped),
             ("not understood", discovery.not_understood),
         ):
-            found += [f"{name}: {reason}" for reason, paths in others.items() if path in paths]
-        assert len(found) == 1, found
-        return found[0]
+            categories += [
+                f"{name}: {reason}" for reason, paths in by_reason.items() if path in paths
+            ]
+        assert len(categories) == 1, categories
+        return categories[0]
 
 
 @pytest.fixture
@@ -97,61 +98,63 @@ def repository(tmp_path):
 
 @pytest.fixture
 def unrendered(repository):
-    """Charts and kustomizations are only looked at."""
+    """Disable the rendering of charts and kustomizations."""
     repository.renderer = "none"
 
 
 @pytest.fixture(scope="session")
 def corpus():
-    """What there is in real repositories, which are not part of this one."""
+    """Return the external corpus of real repositories, or skip the test."""
     if not CORPUS.is_dir():
         pytest.skip(f"{CORPUS} is not there")
     return Repository(CORPUS, "none")
 
 
 @pytest.fixture
-def objects_of():
-    """Gives the objects of a YAML text."""
+def parse_objects():
+    """Return a function that parses YAML into objects."""
 
     def read(text: str) -> list[KubeObject]:
         source = Source("a.yaml", "a.yaml", textwrap.dedent(text))
-        found = list(documents(source, EveryKind()))
-        assert found
-        return [each for item in found if isinstance(item, Document) for each in objects(item)]
+        parsed = list(parse_documents(source, EveryKind()))
+        assert parsed
+        return [obj for item in parsed if isinstance(item, Document) for obj in iter_objects(item)]
 
     return read
 
 
 @pytest.fixture
-def workloads_of(objects_of):
-    """Gives the workloads of a YAML text, by the shipped kinds."""
+def parse_workloads(parse_objects):
+    """Return a function that parses YAML into workloads."""
 
     def read(text: str) -> list[Workload]:
-        return [found for thing in objects_of(text) for found in workloads(thing, KINDS)]
+        return [
+            workload for obj in parse_objects(text) for workload in extract_workloads(obj, KINDS)
+        ]
 
     return read
 
 
 @pytest.fixture
-def made(workloads_of):
-    """Gives the workloads of an object; <P> is a PodSpec, <T> a template, <L> looks like a pod."""
+def make_workloads(parse_workloads):
+    """Return a workload factory. <P> is a PodSpec, <T> a template and <L> a lookalike."""
 
     def read(api_version, kind, spec):
-        spec = spec.replace("<T>", TEMPLATE).replace("<P>", POD_SPEC).replace("<L>", LIKE)
+        spec = spec.replace("<T>", TEMPLATE).replace("<P>", POD_SPEC).replace("<L>", POD_LOOKALIKE)
         head = f"apiVersion: {api_version}\nkind: {kind}\nmetadata: {{name: w}}\n"
-        return workloads_of(f"{head}spec: {spec}\n")
+        return parse_workloads(f"{head}spec: {spec}\n")
 
     return read
 
 
 @pytest.fixture
 def deployment():
-    """Makes a Deployment that the API server accepts."""
+    """Return a factory for valid Deployment manifests."""
 
     def write(name: str = "api", namespace: str | None = None, cpu: str = "1") -> str:
-        where = f", namespace: {namespace}" if namespace else ""
+        namespace_field = f", namespace: {namespace}" if namespace else ""
         return (
-            f"apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: {name}{where}}}\n"
+            f"apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: {name}{namespace_field}}}\n"
             f"spec:\n  selector: {{matchLabels: {{app: {name}}}}}\n"
             f"  template:\n    metadata: {{labels: {{app: {name}}}}}\n"
             f"    spec:\n      containers:\n"
@@ -163,12 +166,12 @@ def deployment():
 
 @pytest.fixture
 def limit_range():
-    """Makes a LimitRange with a default limit."""
+    """Return a factory for LimitRange manifests with a default CPU limit."""
 
     def write(name: str = "limits", namespace: str | None = None, cpu: str = "1") -> str:
-        where = f", namespace: {namespace}" if namespace else ""
+        namespace_field = f", namespace: {namespace}" if namespace else ""
         return (
-            f"apiVersion: v1\nkind: LimitRange\nmetadata: {{name: {name}{where}}}\n"
+            f"apiVersion: v1\nkind: LimitRange\nmetadata: {{name: {name}{namespace_field}}}\n"
             f"spec: {{limits: [{{type: Container, default: {{cpu: '{cpu}'}}}}]}}\n"
         )
 
@@ -177,7 +180,7 @@ def limit_range():
 
 @pytest.fixture
 def priority_class():
-    """Makes a PriorityClass."""
+    """Return a factory for PriorityClass manifests."""
 
     def write(name: str, value: int) -> str:
         return (

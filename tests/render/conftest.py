@@ -1,4 +1,4 @@
-"""Charts of our own to render, and the engines to render them with."""
+"""Sample charts and Helm renderers."""
 
 import gzip
 import io
@@ -9,17 +9,17 @@ from pathlib import Path
 
 import pytest
 
-from qoslint.render.helm import program
-from qoslint.render.helm.engine import engine as find_engine
-from qoslint.render.helm.records import Engine
+from qoslint.render.helm import renderers
+from qoslint.render.helm.renderers import find_helm_renderer
+from qoslint.render.records import HelmRenderer
 
 CHARTS = Path(__file__).with_name("charts")
-BINARIES = "QOSLINT_GENUINE"
-"""Names a folder with genuine Helm binaries, one a file."""
+BINARIES_VARIABLE = "QOSLINT_GENUINE"
+"""The environment variable that names a directory of official Helm binaries."""
 
 
-def pack(source: Path, archive: Path) -> None:
-    """A chart as `helm package` packs it."""
+def package_chart(source: Path, archive: Path) -> None:
+    """Archive a chart like `helm package`."""
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w") as tar:
         for file in sorted(path for path in source.rglob("*") if path.is_file()):
@@ -30,8 +30,8 @@ def pack(source: Path, archive: Path) -> None:
     archive.write_bytes(gzip.compress(buffer.getvalue(), mtime=0))
 
 
-def write(root: Path, files: dict[str, str]) -> Path:
-    """A folder with these texts."""
+def write_files(root: Path, files: dict[str, str]) -> Path:
+    """Write the files under `root` and return it."""
     for name, text in files.items():
         path = root / name
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -43,22 +43,25 @@ def write(root: Path, files: dict[str, str]) -> Path:
 def checkout(tmp_path):
     """A checkout with the chart `everything`, one of its subcharts packed."""
     shutil.copytree(CHARTS / "everything", tmp_path / "everything")
-    pack(CHARTS / "packed", tmp_path / "everything/charts/packed-2.1.4.tgz")
+    package_chart(CHARTS / "packed", tmp_path / "everything/charts/packed-2.1.4.tgz")
     return tmp_path
 
 
 @pytest.fixture(scope="session")
-def embedded():
-    """The SDK that is installed."""
-    found = find_engine("embedded", Path("/nowhere"))
-    assert isinstance(found, Engine)
-    return found
+def embedded_helm():
+    """The renderer that uses the installed Helm SDK."""
+    renderer = find_helm_renderer("embedded", Path("/nowhere"))
+    assert isinstance(renderer, HelmRenderer)
+    return renderer
 
 
-def genuine():
-    """The genuine binaries, each an engine; none where none are named."""
-    folder = os.environ.get(BINARIES)
-    found = sorted(Path(folder).glob("helm-*")) if folder else []
+def find_helm_binaries():
+    """Return a renderer for each official Helm binary that is available."""
+    directory = os.environ.get(BINARIES_VARIABLE)
+    paths = sorted(Path(directory).glob("helm-*")) if directory else []
     return [
-        Engine("path", program.version((str(path),), Path("/")), (str(path),)) for path in found
+        HelmRenderer(
+            "path", renderers.query_executable_version((str(path),), Path("/")), (str(path),)
+        )
+        for path in paths
     ]

@@ -1,4 +1,4 @@
-"""A run of the command line, with a record of what it and its children start, open and reach."""
+"""Recording of the processes, files and connections of a qoslint run."""
 
 import json
 import os
@@ -10,10 +10,10 @@ from pathlib import Path
 from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parents[2]
-CALLS = "execve,execveat,open,openat,openat2,creat,connect,sendto,mkdir,mkdirat,rename,unlink"
+SYSCALLS = "execve,execveat,open,openat,openat2,creat,connect,sendto,mkdir,mkdirat,rename,unlink"
 _STRING = re.compile(r'"((?:[^"\\]|\\.)*)"')
-_MADE = re.compile(r"O_WRONLY|O_RDWR|O_CREAT")
-_AUDIT = """
+_WRITE_FLAGS = re.compile(r"O_WRONLY|O_RDWR|O_CREAT")
+_AUDIT_SCRIPT = """
 import json, os, sys
 record = os.open(sys.argv.pop(1), os.O_WRONLY | os.O_APPEND)
 def hook(event, arguments):
@@ -35,43 +35,43 @@ runpy.run_module("qoslint", run_name="__main__", alter_sys=True)
 """
 
 
-class Run(NamedTuple):
-    """How it ended, and what was done. Of opened paths only those that were there."""
+class RecordedRun(NamedTuple):
+    """The result and side effects of a run. strace records only successful calls."""
 
     status: int
     report: dict
     errors: str
     started: list
     opened: set
-    made: set
-    reached: list
+    written: set
+    connections: list
 
 
-def strace():
-    """The program that records, None where it is not installed or may not trace."""
-    found = shutil.which("strace")
-    if found is None:
+def find_strace():
+    """Return the path of strace, or None if it is missing or not allowed to trace."""
+    program = shutil.which("strace")
+    if program is None:
         return None
-    tried = subprocess.run([found, "-f", "true"], capture_output=True, check=False)
-    return found if tried.returncode == 0 else None
+    probe = subprocess.run([program, "-f", "true"], capture_output=True, check=False)
+    return program if probe.returncode == 0 else None
 
 
-def run(how, root, scratch):
-    """`qoslint check` with an empty PATH and a dead proxy."""
+def record_check(method, root, scratch):
+    """Record `qoslint check`, run with an empty PATH and an unreachable proxy."""
     record = scratch / "record"
     record.touch()
     temporary = scratch / "tmp"
     home = scratch / "home"
-    for folder in (temporary, home):
-        folder.mkdir()
+    for directory in (temporary, home):
+        directory.mkdir()
     command = [sys.executable, "-m", "qoslint"]
-    if how == "strace":
-        command = [strace(), "-f", "-qq", "-s", "4096", "-e", f"trace={CALLS}"]
+    if method == "strace":
+        command = [find_strace(), "-f", "-qq", "-s", "4096", "-e", f"trace={SYSCALLS}"]
         command = [*command, "-o", record, sys.executable, "-m", "qoslint"]
     else:
-        command = [sys.executable, "-c", _AUDIT, record]
-    dead = "http://127.0.0.1:9"
-    done = subprocess.run(
+        command = [sys.executable, "-c", _AUDIT_SCRIPT, record]
+    dead_proxy = "http://127.0.0.1:9"
+    process = subprocess.run(
         [*map(str, command), "check", "--format", "json"],
         cwd=root,
         capture_output=True,
@@ -84,31 +84,33 @@ def run(how, root, scratch):
             "PYTHONPATH": str(ROOT),
             "TMPDIR": str(temporary),
             "PYTHONDONTWRITEBYTECODE": "1",
-            "http_proxy": dead,
-            "https_proxy": dead,
+            "http_proxy": dead_proxy,
+            "https_proxy": dead_proxy,
             "CANARY": "canary-of-the-environment",
         },
     )
-    read = _traced if how == "strace" else _audited
-    report = json.loads(done.stdout) if done.returncode in (0, 1) else {}
-    left = sorted(path.name for path in temporary.iterdir())
-    assert left == [], left
-    return Run(done.returncode, report, done.stderr, *read(record.read_text("utf-8", "replace")))
+    parse_log = _parse_strace_log if method == "strace" else _parse_audit_log
+    report = json.loads(process.stdout) if process.returncode in (0, 1) else {}
+    leftovers = sorted(path.name for path in temporary.iterdir())
+    assert leftovers == [], leftovers
+    return RecordedRun(
+        process.returncode, report, process.stderr, *parse_log(record.read_text("utf-8", "replace"))
+    )
 
 
-def _audited(text):
-    found = {"started": [], "opened": set(), "made": set(), "reached": []}
+def _parse_audit_log(text):
+    events = {"started": [], "opened": set(), "made": set(), "reached": []}
     for line in text.splitlines():
-        kind, [what] = json.loads(line)
+        kind, [argument] = json.loads(line)
         if kind in ("opened", "made"):
-            found[kind].add(os.path.normpath(what))
+            events[kind].add(os.path.normpath(argument))
         else:
-            found[kind].append(what)
-    return found.values()
+            events[kind].append(argument)
+    return events.values()
 
 
-def _traced(text):
-    started, opened, made, reached = [], set(), set(), []
+def _parse_strace_log(text):
+    started, opened, written, connections = [], set(), set(), []
     for line in text.splitlines():
         call, _, rest = line.partition(" ")[2].lstrip().partition("(")
         paths = _STRING.findall(rest)
@@ -118,9 +120,9 @@ def _traced(text):
             started.append(paths[0])
         elif call in ("connect", "sendto"):
             if "AF_INET" in rest:
-                reached.append(rest)
-        elif call.startswith("open") and not _MADE.search(rest):
+                connections.append(rest)
+        elif call.startswith("open") and not _WRITE_FLAGS.search(rest):
             opened.add(os.path.normpath(paths[0]))
-        elif not call.startswith("open") or _MADE.search(rest):
-            made.add(os.path.normpath(paths[0]))
-    return started, opened, made, reached
+        elif not call.startswith("open") or _WRITE_FLAGS.search(rest):
+            written.add(os.path.normpath(paths[0]))
+    return started, opened, written, connections

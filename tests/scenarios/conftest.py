@@ -1,4 +1,4 @@
-"""Small repositories that mark what must be told of them."""
+"""Fixtures that run qoslint on small repositories."""
 
 import json
 import os
@@ -9,12 +9,11 @@ import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
-from qoslint.schema import check as follows
-
-from .two_findings import SETTINGS
+from qoslint.core.schema import validate_json
+from tests.scenarios.suppression_helpers import CONFIG
 
 _MARK = re.compile(r"#\s*~\s*(QOS\d{3}(?:,\s*QOS\d{3})*)$")
-_SETTINGS = """
+_CASE_CONFIG = """
 clusters:
   - name: c
     paths: [app.yaml]
@@ -27,8 +26,8 @@ _CASE_MARK = re.compile(r"\s*# ~ (QOS\d{3} \d+-\d+(, QOS\d{3} \d+-\d+)*)$")
 
 
 @pytest.fixture
-def marked_and_found(repository):
-    """Gives what the texts mark with `# ~ CODE`, and what is found in them: file, line, code."""
+def check_marked(repository):
+    """Return a function giving the marked (`# ~ CODE`) and actual (file, line, code) sets."""
 
     def check(files):
         marked = {
@@ -39,18 +38,18 @@ def marked_and_found(repository):
             for code in mark[1].split(",")
         }
         report = repository.write(files).check()
-        found = {
+        actual = {
             (finding.location.file, finding.location.span.start.line, finding.rule)
             for finding in report.findings
         }
         assert marked, "nothing is marked"
-        return marked, found
+        return marked, actual
 
     return check
 
 
 @pytest.fixture
-def case(repository):
+def check_case(repository):
     def run(text, kubernetes="1.36", complete="true"):
         expected = set()
         lines = []
@@ -61,11 +60,11 @@ def case(repository):
             lines.append(_CASE_MARK.sub("", line))
         repository.write(
             {
-                ".qoslint.yaml": _SETTINGS.format(kubernetes=kubernetes, complete=complete),
+                ".qoslint.yaml": _CASE_CONFIG.format(kubernetes=kubernetes, complete=complete),
                 "app.yaml": "\n".join(lines) + "\n",
             }
         )
-        found = {
+        actual = {
             (
                 finding.rule,
                 finding.location.file,
@@ -75,7 +74,7 @@ def case(repository):
             )
             for finding in repository.check().findings
         }
-        assert found == expected
+        assert actual == expected
         (cluster,) = repository.facts()["clusters"]
         (pod,) = cluster["pods"]
         return pod
@@ -84,99 +83,99 @@ def case(repository):
 
 
 @pytest.fixture
-def command(repository):
-    """Gives what a command prints of the texts."""
+def run_command(repository):
+    """Return a function that runs a command on files and gives its stdout."""
 
     def run(name, files, *arguments):
         repository.write(files)
-        done = CliRunner().invoke(cli, [name, str(repository.root), *arguments])
-        assert done.exit_code == 0, done.output
-        return done.stdout
+        result = CliRunner().invoke(cli, [name, str(repository.root), *arguments])
+        assert result.exit_code == 0, result.output
+        return result.stdout
 
     return run
 
 
 @pytest.fixture
-def printed(command):
-    """Gives what a command prints of the texts, as one line."""
+def run_text(run_command):
+    """Return a function like `run_command` that collapses whitespace."""
 
     def run(name, files, *arguments):
-        return " ".join(command(name, files, *arguments).split())
+        return " ".join(run_command(name, files, *arguments).split())
 
     return run
 
 
 @pytest.fixture
-def answered(command):
-    """Gives the document that a command prints of the texts; it follows its schema."""
+def run_json(run_command):
+    """Return a function like `run_command` that gives schema-validated JSON."""
 
     def run(name, files, *arguments):
-        document = json.loads(command(name, files, *arguments, "--format", "json"))
-        assert list(follows(document, _SCHEMAS[name])) == []
+        document = json.loads(run_command(name, files, *arguments, "--format", "json"))
+        assert list(validate_json(document, _SCHEMAS[name])) == []
         return document
 
     return run
 
 
 @pytest.fixture
-def told(repository):
-    """Gives what is told of files: `CODE file:line`, and by what how many findings are accepted."""
+def check_files(repository):
+    """Return a function giving `CODE file:line` findings and the kinds of suppression used."""
 
     def check(files, *paths):
-        report = repository.write({**SETTINGS, **files}).check(*paths)
+        report = repository.write({**CONFIG, **files}).check(*paths)
         assert not report.failed_checks
-        found = [
-            f"{each.rule} {each.location.file}:{each.location.span.start.line}"
-            for each in report.findings
+        actual = [
+            f"{finding.rule} {finding.location.file}:{finding.location.span.start.line}"
+            for finding in report.findings
         ]
-        return found, [each.by for each in report.suppressed]
+        return actual, [finding.suppressed_by for finding in report.suppressed]
 
     return check
 
 
 @pytest.fixture
 def history(repository, monkeypatch):
-    """A Git repository of its own, whose commits are the same on every machine."""
+    """Create an isolated Git repository with reproducible commit IDs."""
     monkeypatch.setenv("GIT_CONFIG_GLOBAL", os.devnull)
     monkeypatch.setenv("GIT_CONFIG_NOSYSTEM", "1")
-    made = History(repository)
-    made.git("init", "--quiet", "--initial-branch=main")
+    git_history = GitHistory(repository)
+    git_history.git("init", "--quiet", "--initial-branch=main")
     monkeypatch.chdir(repository.root)
-    return made
+    return git_history
 
 
 @pytest.fixture
-def suppressed(history):
-    """Gives what QOS007 tells of the last commit: file, line and message."""
+def list_new_suppressions(history):
+    """Return a function giving (file, line, message) for the last commit's QOS007 findings."""
 
     def run(*arguments, since="HEAD~1"):
-        done = history.run("check", "--since", since, *arguments, "--format", "json")
-        assert done.exit_code in (0, 1), done.output or done.exception
-        report = json.loads(done.stdout)
+        result = history.run("check", "--since", since, *arguments, "--format", "json")
+        assert result.exit_code in (0, 1), result.output or result.exception
+        report = json.loads(result.stdout)
         return [
-            (each["at"]["file"], each["at"]["line"], each["message"])
-            for each in report["findings"]
-            if each["rule"] == "QOS007"
+            (finding["at"]["file"], finding["at"]["line"], finding["message"])
+            for finding in report["findings"]
+            if finding["rule"] == "QOS007"
         ]
 
     return run
 
 
-class History:
-    """Commits of small texts, and what `qoslint` says of their differences."""
+class GitHistory:
+    """A Git repository with helpers to commit files and compare revisions."""
 
     def __init__(self, repository):
         self.repository = repository
         self.root = repository.root
 
     def git(self, *arguments):
-        who = {"NAME": "Ada", "EMAIL": "ada@example.org", "DATE": "2026-01-02T03:04:05Z"}
+        identity = {"NAME": "Ada", "EMAIL": "ada@example.org", "DATE": "2026-01-02T03:04:05Z"}
         environment = {
             f"GIT_{role}_{key}": value
             for role in ("AUTHOR", "COMMITTER")
-            for key, value in who.items()
+            for key, value in identity.items()
         }
-        done = subprocess.run(
+        result = subprocess.run(
             ["git", *arguments],
             cwd=self.root,
             env={**os.environ, **environment},
@@ -184,13 +183,13 @@ class History:
             text=True,
             check=False,
         )
-        assert done.returncode == 0, done.stderr
-        return done.stdout
+        assert result.returncode == 0, result.stderr
+        return result.stdout
 
-    def commit(self, files, *gone):
-        """The texts written, the files that are gone deleted, and all of it committed."""
+    def commit(self, files, *deleted):
+        """Write `files`, remove `deleted` and commit."""
         self.repository.write(files)
-        for name in gone:
+        for name in deleted:
             (self.root / name).unlink()
         self.git("add", "--all")
         self.git("commit", "--quiet", "--allow-empty", "--message", "change")
@@ -200,16 +199,16 @@ class History:
         return CliRunner().invoke(cli, arguments)
 
     def status(self, *arguments):
-        done = CliRunner().invoke(cli, arguments, standalone_mode=False)
-        assert done.exception is None
-        return done.return_value
+        result = CliRunner().invoke(cli, arguments, standalone_mode=False)
+        assert result.exception is None
+        return result.return_value
 
     def diff(self, *arguments):
-        done = self.run("diff", *arguments)
-        assert done.exit_code == 0, done.output
-        return done.stdout
+        result = self.run("diff", *arguments)
+        assert result.exit_code == 0, result.output
+        return result.stdout
 
     def changes(self, *arguments):
         document = json.loads(self.diff(*arguments, "--format", "json"))
-        assert list(follows(document, "changes")) == []
+        assert list(validate_json(document, "changes")) == []
         return document

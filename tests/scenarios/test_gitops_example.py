@@ -1,4 +1,4 @@
-"""The repository of `examples/gitops`, through the command line: each finding at its line."""
+"""Findings and their locations in `examples/gitops`, through the CLI."""
 
 import json
 import os
@@ -12,12 +12,12 @@ from qoslint.cli.main import cli
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "gitops"
 
-FOUND = {
-    # A base that both clusters build, told once.
+EXPECTED = {
+    # A base that both clusters build is reported once.
     ("QOS102", "apps/queue/base/broker.yaml", "- name: recover", ("branch", "central")),
-    # A base that only one cluster cannot do with.
+    # A base that fails in only one cluster.
     ("QOS301", "apps/queue/base/worker.yaml", "priorityClassName: background", ("branch",)),
-    # A JSON patch, and one that is merged.
+    # A JSON patch and a strategic merge patch.
     ("QOS801", "apps/queue/overlays/branch/broker-memory.yaml", "value: 9Gi", ("branch",)),
     (
         "QOS402",
@@ -25,7 +25,7 @@ FOUND = {
         "requests: {memory: 512Mi}",
         ("central",),
     ),
-    # The values of one environment, and those of all.
+    # Environment values and default values.
     ("QOS701", "charts/web/values-prod.yaml", "memory: 1500m", ("central",)),
     (
         "QOS201",
@@ -35,9 +35,9 @@ FOUND = {
     ),
     ("QOS906", "charts/web/values.yaml", "requests: {memory: 32Mi}", ("central",)),
     ("QOS205", "charts/web/values.yaml", "resources: {}", ("central",)),
-    # No key of the values arrives there.
+    # No values key affects this field.
     ("QOS402", "charts/web/templates/_containers.tpl", "resources:", ("central",)),
-    # What is not rendered, and what its values say all the same.
+    # An unrendered chart, whose values are still checked.
     ("QOS902", "clusters/branch/metrics.yaml", "chart: metrics-agent", ()),
     ("QOS907", "clusters/branch/metrics.yaml", "priorityClassName: node-agents", ("branch",)),
     (
@@ -51,57 +51,63 @@ FOUND = {
 
 @pytest.fixture(scope="module")
 def outputs(tmp_path_factory):
-    """What a check prints, as JSON and for people."""
-    folder = tmp_path_factory.mktemp("example")
-    shutil.copytree(EXAMPLE, folder / "gitops")
-    before = Path.cwd()
-    os.chdir(folder)
+    """Return the JSON report and the text output of `check`."""
+    directory = tmp_path_factory.mktemp("example")
+    shutil.copytree(EXAMPLE, directory / "gitops")
+    previous_cwd = Path.cwd()
+    os.chdir(directory)
     try:
-        done = [
+        results = [
             CliRunner().invoke(cli, ["check", "gitops", "--format", name], standalone_mode=False)
             for name in ("json", "text")
         ]
     finally:
-        os.chdir(before)
+        os.chdir(previous_cwd)
     # As the README says.
-    assert [each.return_value for each in done] == [1, 1], done[0].output
-    return json.loads(done[0].stdout), done[1].stdout
+    assert [entry.return_value for entry in results] == [1, 1], results[0].output
+    return json.loads(results[0].stdout), results[1].stdout
 
 
-def test_each_finding_is_on_the_line_that_must_change(outputs):
+@pytest.mark.slow
+def test_findings_point_at_line_to_edit(outputs):
     report, _ = outputs
-    found = [
-        (each["rule"], each["at"]["file"], line(each), tuple(sorted(each["clusters"])))
-        for each in report["findings"]
+    actual = [
+        (
+            entry["rule"],
+            entry["at"]["file"],
+            read_source_line(entry),
+            tuple(sorted(entry["clusters"])),
+        )
+        for entry in report["findings"]
     ]
-    assert sorted(found) == sorted(FOUND)
+    assert sorted(actual) == sorted(EXPECTED)
 
 
-def test_what_contradicts_a_value_is_shown_beside_it(outputs):
+def test_conflicting_value_is_related_location(outputs):
     report, _ = outputs
-    [refused] = [each for each in report["findings"] if each["rule"] == "QOS201"]
-    assert [(each["at"]["file"], line(each)) for each in refused["related"]] == [
+    [rejected] = [entry for entry in report["findings"] if entry["rule"] == "QOS201"]
+    assert [(entry["at"]["file"], read_source_line(entry)) for entry in rejected["related"]] == [
         ("charts/web/values-staging.yaml", "memory: 128Mi")
     ]
-    [filled] = [each for each in report["findings"] if each["rule"] == "QOS205"]
-    assert [each["at"]["file"] for each in filled["related"]] == [
+    [defaulted] = [entry for entry in report["findings"] if entry["rule"] == "QOS205"]
+    assert [entry["at"]["file"] for entry in defaulted["related"]] == [
         "platform/central/shop-staging.yaml"
     ]
 
 
-def test_a_finding_names_its_cluster(outputs):
+def test_finding_names_its_clusters(outputs):
     _, text = outputs
-    [unknown] = [each for each in text.split("\n\n") if " QOS301 " in each]
+    [unknown] = [entry for entry in text.split("\n\n") if " QOS301 " in entry]
     assert "\n  cluster: branch\n" in unknown
-    [shared] = [each for each in text.split("\n\n") if " QOS102 " in each]
+    [shared] = [entry for entry in text.split("\n\n") if " QOS102 " in entry]
     assert "\n  clusters: central, branch\n" in shared
 
 
-def test_the_summary_says_what_was_not_checked_and_why(outputs):
+def test_summary_explains_unchecked_targets(outputs):
     report, text = outputs
     assert report["coverage"]["targets"] == 9
     assert list(report["coverage"]["unrendered"].values()) == [1]
-    assert [each["message"] for each in report["notices"]] == [
+    assert [entry["message"] for entry in report["notices"]] == [
         "1 of 9 targets went unchecked for a source that is not in the repository (QOS902): "
         "HelmRelease flux-system/metrics."
     ]
@@ -109,7 +115,7 @@ def test_the_summary_says_what_was_not_checked_and_why(outputs):
     assert text.endswith("\nNot checked: 1 target not rendered.\n")
 
 
-def line(finding):
+def read_source_line(finding):
     location = finding["at"]
     text = (EXAMPLE / location["file"]).read_text("utf-8").split("\n")
     return text[location["line"] - 1].strip()

@@ -1,4 +1,4 @@
-"""Windows has neither cgroups nor oom_score_adj: no command gives any."""
+"""Windows pods and nodes have no cgroups or oom_score_adj."""
 
 FILES = {
     ".qoslint.yaml": """
@@ -25,7 +25,7 @@ spec:
 }
 
 
-def test_facts_and_check_agree_on_where_a_pod_has_a_score(repository):
+def test_facts_and_check_omit_oom_scores_on_windows(repository):
     repository.write(FILES)
     (cluster,) = repository.facts()["clusters"]
     facts = {pod["name"]: list(pod["containers"][0]["oomScoreAdj"]) for pod in cluster["pods"]}

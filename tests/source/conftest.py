@@ -1,4 +1,4 @@
-"""Fixtures of the reader's tests: documents, and answers of Kubernetes' own YAML reader."""
+"""Fixtures for parsing and editing documents, and for Kubernetes test vectors."""
 
 from __future__ import annotations
 
@@ -10,16 +10,15 @@ from pathlib import Path
 
 import pytest
 
-from qoslint.source.change import Value
-from qoslint.source.document import Document, Source, documents
-from qoslint.source.edits import replaced, replacements
-from qoslint.source.event_values import load_events
-from qoslint.source.removal import Cut
-from qoslint.span import Lines
-from qoslint.span import Path as FieldPath
+from qoslint.core.span import FieldPath, LineIndex
+from qoslint.source.document import Document, Source, parse_documents
+from qoslint.source.edit.changes import NewValue
+from qoslint.source.edit.replacements import apply_splices, compute_replacements
+from qoslint.source.edit.splices import Splice
+from qoslint.source.loader import load_events
 
-TESTS = Path(__file__).parents[1]
-FULL_SET = TESTS.parents[1] / "shared" / "vectors"
+TESTS_DIR = Path(__file__).parents[1]
+FULL_VECTORS_DIR = TESTS_DIR.parents[1] / "shared" / "vectors"
 
 
 def agrees_with_events(value: object, text: str) -> bool:
@@ -27,30 +26,30 @@ def agrees_with_events(value: object, text: str) -> bool:
     if value is None:
         return False
     by_events = load_events(text)
-    assert by_events.complaints == ()
+    assert by_events.warnings == ()
     assert json.dumps(value) == json.dumps(by_events.value)
     return True
 
 
 @pytest.fixture
-def document() -> Callable[..., Document]:
-    """The only document of a text."""
+def parse_document() -> Callable[..., Document]:
+    """Return a function that parses a single-document text."""
 
-    def parsed(text: str, path: str = "a.yaml") -> Document:
-        (found,) = documents(Source(path, path, text), kinds=())
-        assert isinstance(found, Document), found
-        return found
+    def parse(text: str, path: str = "a.yaml") -> Document:
+        (document,) = parse_documents(Source(path, path, text), kinds=())
+        assert isinstance(document, Document), document
+        return document
 
-    return parsed
+    return parse
 
 
 @pytest.fixture(scope="session")
 def vector_lines() -> Callable[[str], Iterator[str]]:
-    """The rows of a kind, as JSON text; from QOSLINT_VECTORS, a full set, or the tests' copies."""
-    full_set = FULL_SET if FULL_SET.is_dir() else TESTS / "kernel" / "vectors"
+    """Return a reader of JSON rows from QOSLINT_VECTORS, the full set or the bundled subset."""
+    full_set = FULL_VECTORS_DIR if FULL_VECTORS_DIR.is_dir() else TESTS_DIR / "k8s" / "vectors"
     directory = Path(os.environ.get("QOSLINT_VECTORS") or full_set)
 
-    def lines(kind: str) -> Iterator[str]:
+    def read_lines(kind: str) -> Iterator[str]:
         files = sorted(directory.glob(f"[0-9]*/{kind}.jsonl.gz"))
         if not files:
             pytest.skip(f"no {kind} vectors under {directory}")
@@ -58,19 +57,22 @@ def vector_lines() -> Callable[[str], Iterator[str]]:
             with gzip.open(file, "rt", encoding="utf-8") as rows:
                 yield from rows
 
-    return lines
+    return read_lines
 
 
 @pytest.fixture(scope="session")
-def edited() -> Callable[..., str | None]:
-    """The text with the edits made to its last document; None if there is no sure way."""
+def apply_edits() -> Callable[..., str | None]:
+    """Return a function that edits the last document of a text, or gives None if unsafe."""
 
-    def edit(text: str, *edits: tuple[FieldPath, Value]) -> str | None:
-        *_, document = documents(Source("a.yaml", "a.yaml", text), kinds=())
+    def edit(text: str, *edits: tuple[FieldPath, NewValue]) -> str | None:
+        *_, document = parse_documents(Source("a.yaml", "a.yaml", text), kinds=())
         assert isinstance(document, Document), document
-        (found,) = replacements(document, [edits])
-        lines = Lines(text)
-        cuts = [Cut(*map(lines.index, it.span), it.text) for it in found]
-        return replaced(text, cuts) if cuts else None
+        (replacements,) = compute_replacements(document, [edits])
+        lines = LineIndex(text)
+        splices = [
+            Splice(*map(lines.index, replacement.span), replacement.text)
+            for replacement in replacements
+        ]
+        return apply_splices(text, splices) if splices else None
 
     return edit

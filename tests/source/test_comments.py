@@ -1,13 +1,16 @@
-"""Comments with a mark, and the lines that each is about."""
+"""Directive comments and the lines they apply to."""
 
 import pytest
 
-from qoslint.source.comments import comments, template_comments
-from qoslint.source.document import YamlError
+from qoslint.source.comments import find_template_comments, find_yaml_comments
+from qoslint.source.loader import YamlError
 
 
-def about(text, read=comments):
-    return {each.text: (each.first, each.last) for each in read(text, "m:")}
+def find_scopes(text, find_comments=find_yaml_comments):
+    return {
+        comment.text: (comment.first_line, comment.last_line)
+        for comment in find_comments(text, "m:")
+    }
 
 
 @pytest.mark.parametrize(
@@ -40,19 +43,19 @@ def about(text, read=comments):
         ("a: 1 # an m: x\n", {}),
     ],
 )
-def test_a_comment_is_about_what_its_line_opens(text, expected):
-    assert about(text) == expected
+def test_comment_covers_block_started_by_its_line(text, expected):
+    assert find_scopes(text) == expected
 
 
-def test_a_comment_has_its_place():
-    (found,) = comments("a: 1\nbé: 2  # m: x \n", "m:")
-    assert found.span == ((2, 8), (2, 15))
+def test_comment_span():
+    (comment,) = find_yaml_comments("a: 1\nbé: 2  # m: x \n", "m:")
+    assert comment.span == ((2, 8), (2, 15))
 
 
 @pytest.mark.parametrize("text", ["a: [ # m: x\n", "[" * 300 + " # m: x\n" + "]" * 300])
-def test_what_is_no_yaml_is_refused(text):
+def test_invalid_yaml_is_rejected(text):
     with pytest.raises(YamlError):
-        about(text)
+        find_scopes(text)
 
 
 @pytest.mark.parametrize(
@@ -65,8 +68,8 @@ def test_what_is_no_yaml_is_refused(text):
         ("# m: x\n", {"x": (1, 1)}),
     ],
 )
-def test_a_comment_of_a_template_is_about_its_line_or_the_next(text, expected):
-    assert about(text, template_comments) == expected
+def test_template_comment_covers_its_line_or_the_next(text, expected):
+    assert find_scopes(text, find_template_comments) == expected
 
 
 @pytest.mark.parametrize(
@@ -77,16 +80,20 @@ def test_a_comment_of_a_template_is_about_its_line_or_the_next(text, expected):
         "a: 1\n" + "  # m: x\n" * 100_000 + "---\n" + "# n\n" * 100_000,
     ],
 )
-def test_very_many_comments_take_no_time(text):
-    assert len([*comments(text, "m:")]) == text.count("m:")
-    assert len([*template_comments(text, "m:")]) == text.count("m:")
+@pytest.mark.slow
+def test_handles_many_comments(text):
+    assert len([*find_yaml_comments(text, "m:")]) == text.count("m:")
+    assert len([*find_template_comments(text, "m:")]) == text.count("m:")
 
 
-@pytest.mark.parametrize("read", [comments, template_comments])
-@pytest.mark.parametrize("end", ["", " " * 100_000, " */" * 30_000])
-def test_of_very_many_comments_in_a_line_the_first_are_read_and_the_start_of_each(read, end):
-    many = 30_000
-    texts = [each.text for each in read(f"a: 1\n{'# m: ' * many}{end}\n# m: last{end}\n", "m:")]
-    assert 0 < len(texts) < many
-    assert all(len(each) <= 500 for each in texts)
+@pytest.mark.parametrize("find_comments", [find_yaml_comments, find_template_comments])
+@pytest.mark.parametrize("suffix", ["", " " * 100_000, " */" * 30_000])
+def test_comments_per_line_and_their_length_are_limited(find_comments, suffix):
+    count = 30_000
+    texts = [
+        comment.text
+        for comment in find_comments(f"a: 1\n{'# m: ' * count}{suffix}\n# m: last{suffix}\n", "m:")
+    ]
+    assert 0 < len(texts) < count
+    assert all(len(comment) <= 500 for comment in texts)
     assert texts[-1].startswith("last")

@@ -1,22 +1,30 @@
-"""A source to its documents."""
+"""Splitting, skipping and parsing of the documents in a source."""
 
 import pytest
 
-from qoslint.source.allowance import OF_DOCUMENT, OF_RUN, Allowance
-from qoslint.source.document import MAX_MARKERS, Broken, Document, Passed, Source, documents, load
-from qoslint.source.tree import Skip
-from qoslint.span import Position, Span
+from qoslint.core.span import Position, Span
+from qoslint.source.document import (
+    MAX_DOCUMENT_MARKERS,
+    Document,
+    InvalidDocument,
+    SkippedDocument,
+    Source,
+    load_yaml,
+    parse_documents,
+)
+from qoslint.source.loader import ALIAS_NODES_PER_DOCUMENT, ALIAS_NODES_PER_RUN, AliasBudget
+from qoslint.source.worktree import SkipReason
 
 KINDS = frozenset({"Pod"})
 
 
-def read(text, kinds=KINDS):
-    return list(documents(Source("a.yaml", "a.yaml", text), kinds))
+def parse(text, kinds=KINDS):
+    return list(parse_documents(Source("a.yaml", "a.yaml", text), kinds))
 
 
-def shapes(text):
-    """Number, first line and value of each document."""
-    return [(item.number, item.line, item.data) for item in read(text)]
+def summarize_documents(text):
+    """Return the number, first line and data of each document."""
+    return [(item.number, item.line, item.data) for item in parse(text)]
 
 
 class TestSplitting:
@@ -39,40 +47,42 @@ class TestSplitting:
             ("# only\n---\n...\n---\n", []),
         ],
     )
-    def test_a_stream_is_cut_at_its_markers(self, text, expected):
+    def test_splits_at_document_markers(self, text, expected):
         if expected is None:
-            assert [type(item) for item in read(text)] == [Broken]
+            assert [type(item) for item in parse(text)] == [InvalidDocument]
         else:
-            assert shapes(text) == expected
+            assert summarize_documents(text) == expected
 
-    def test_a_broken_document_costs_only_itself(self):
-        before, broken, after = read("a: 1\n---\nb: c: d\n---\ne: 2\n")
+    def test_invalid_document_does_not_affect_others(self):
+        before, invalid, after = parse("a: 1\n---\nb: c: d\n---\ne: 2\n")
         assert (before.data, after.data) == ({"a": 1}, {"e": 2})
-        assert broken.span == Span(Position(3, 5), Position(3, 6))
-        assert broken.message == "mapping values are not allowed in this context"
+        assert invalid.span == Span(Position(3, 5), Position(3, 6))
+        assert invalid.message == "mapping values are not allowed in this context"
 
-    def test_an_anchor_ends_with_its_document(self):
-        _, broken = read("a: &x 1\n---\nb: *x\n")
-        assert broken.message == "unknown anchor 'x' referenced"
+    def test_anchors_are_scoped_to_one_document(self):
+        _, invalid = parse("a: &x 1\n---\nb: *x\n")
+        assert invalid.message == "unknown anchor 'x' referenced"
 
     def test_a_file_with_too_many_markers_is_not_read(self):
-        (broken,) = read("---\n" * (MAX_MARKERS + 2))
-        assert broken.message == "more than 250,000 document markers in one file"
+        (invalid,) = parse("---\n" * (MAX_DOCUMENT_MARKERS + 2))
+        assert invalid.message == "more than 250,000 document markers in one file"
 
 
-class TestPassing:
+class TestSkipping:
     def test_a_kind_without_pods_is_not_parsed(self):
-        assert read("kind: ConfigMap\ndata: {a: [}\n") == [
-            Passed(Source("a.yaml", "a.yaml", "kind: ConfigMap\ndata: {a: [}\n"), 0, "ConfigMap")
+        assert parse("kind: ConfigMap\ndata: {a: [}\n") == [
+            SkippedDocument(
+                Source("a.yaml", "a.yaml", "kind: ConfigMap\ndata: {a: [}\n"), 0, "ConfigMap"
+            )
         ]
 
     @pytest.mark.parametrize(
         "spec",
         ["managedResources: {}", "resourcesPerNode: 1", "template: {}", "containers: []"],
     )
-    def test_words_that_make_no_pod_template_do_not_count(self, spec):
+    def test_partial_keyword_matches_are_skipped(self, spec):
         text = f"kind: Thing\nspec: {{{spec}}}\n"
-        assert read(text) == [Passed(Source("a.yaml", "a.yaml", text), 0, "Thing")]
+        assert parse(text) == [SkippedDocument(Source("a.yaml", "a.yaml", text), 0, "Thing")]
 
     @pytest.mark.parametrize(
         "text",
@@ -92,8 +102,8 @@ class TestPassing:
             "  kind: ConfigMap\n",
         ],
     )
-    def test_whatever_may_hold_pods_is_parsed(self, text):
-        assert [type(item) for item in read(text)] == [Document]
+    def test_possible_workloads_are_parsed(self, text):
+        assert [type(item) for item in parse(text)] == [Document]
 
     @pytest.mark.parametrize(
         "text",
@@ -105,8 +115,8 @@ class TestPassing:
             "kind: &a ConfigMap\n",
         ],
     )
-    def test_a_kind_that_may_be_another_is_parsed(self, text):
-        assert Passed not in [type(item) for item in read(text)]
+    def test_ambiguous_kind_is_parsed(self, text):
+        assert SkippedDocument not in [type(item) for item in parse(text)]
 
 
 class TestTemplates:
@@ -118,90 +128,92 @@ class TestTemplates:
             "{% if x %}\nkind: Pod\n{% endif %}\n",
         ],
     )
-    def test_a_template_is_named(self, text):
-        (broken,) = read(text)
-        assert broken.reason is Skip.TEMPLATE
-        assert broken.message.startswith("a template, not plain YAML: ")
+    def test_template_is_detected(self, text):
+        (invalid,) = parse(text)
+        assert invalid.reason is SkipReason.TEMPLATE
+        assert invalid.message.startswith("a template, not plain YAML: ")
 
-    def test_quoted_braces_are_ordinary(self):
-        (document,) = read("kind: Pod\nname: '{{ .Values.name }}'\nargs: [$(X)]\nenv: ${Y}\n")
+    def test_quoted_braces_are_valid_yaml(self):
+        (document,) = parse("kind: Pod\nname: '{{ .Values.name }}'\nargs: [$(X)]\nenv: ${Y}\n")
         assert (document.data["args"], document.data["env"]) == (["$(X)"], "${Y}")
 
-    def test_ordinary_breakage_is_no_template(self):
-        (broken,) = read("kind: Pod\na: b: c\n")
-        assert (broken.reason, broken.kind) == (None, "Pod")
+    def test_syntax_error_is_not_a_template(self):
+        (invalid,) = parse("kind: Pod\na: b: c\n")
+        assert (invalid.reason, invalid.kind) == (None, "Pod")
 
 
-def test_notices_stand_at_their_line_of_the_file():
-    _, document = read("a: 1\n---\nb: 1\nc: 2\nb: 3\n")
+def test_warnings_use_file_line_numbers():
+    _, document = parse("a: 1\n---\nb: 1\nc: 2\nb: 3\n")
     assert document.data == {"b": 3, "c": 2}
     assert [(notice.span.start, notice.message) for notice in document.notices] == [
         (Position(5, 1), 'key "b" already set in map')
     ]
 
 
-def test_load_reads_the_first_document():
-    assert load("a: 1\n---\nb: 2\n") == {"a": 1}
+def test_load_yaml_returns_first_document():
+    assert load_yaml("a: 1\n---\nb: 2\n") == {"a": 1}
 
 
 class TestAliases:
-    """`x` has 501 values: aliases to it add 1,002 for each two."""
+    """Each alias to `x` adds 501 nodes."""
 
     TEXT = f"x: &x [{', '.join(['y'] * 500)}]\n"
 
-    def expanded(self, times, more=""):
-        return f"{self.TEXT}z: [{', '.join(['*x'] * times)}]\n{more}"
+    def build_text(self, count, suffix=""):
+        return f"{self.TEXT}z: [{', '.join(['*x'] * count)}]\n{suffix}"
 
-    def test_a_document_may_expand_to_as_much_as_its_length_and_some_more(self):
-        times = (OF_DOCUMENT + len(self.expanded(20))) // 501
-        (whole,) = read(self.expanded(times))
-        assert len(whole.data["z"]) == times
-        (broken,) = read(self.expanded(times + 1))
-        assert broken.message.startswith("aliases expand to more than 11,")
-        assert broken.message.endswith(" values")
-        (longer,) = read(self.expanded(times + 1, "#" * 501))
+    def test_limit_grows_with_document_length(self):
+        count = (ALIAS_NODES_PER_DOCUMENT + len(self.build_text(20))) // 501
+        (valid,) = parse(self.build_text(count))
+        assert len(valid.data["z"]) == count
+        (invalid,) = parse(self.build_text(count + 1))
+        assert invalid.message.startswith("aliases expand to more than 11,")
+        assert invalid.message.endswith(" values")
+        (longer,) = parse(self.build_text(count + 1, "#" * 501))
         assert isinstance(longer, Document)
 
     def test_aliases_in_one_line_are_counted_too(self):
         flow = f"a: [&x [{', '.join(['y'] * 500)}], {', '.join(['*x'] * 100)}]\n"
-        (broken,) = read(flow)
-        assert broken.message.startswith("aliases expand to more than ")
+        (invalid,) = parse(flow)
+        assert invalid.message.startswith("aliases expand to more than ")
 
     def test_merged_mappings_are_counted(self):
         keys = ", ".join(f"k{number}: 1" for number in range(200))
-        (broken,) = read(f"a: &a {{{keys}}}\n" + "".join(f"b{n}:\n  <<: *a\n" for n in range(200)))
-        assert broken.message.startswith("aliases expand to more than ")
+        (invalid,) = parse(
+            f"a: &a {{{keys}}}\n" + "".join(f"b{n}:\n  <<: *a\n" for n in range(200))
+        )
+        assert invalid.message.startswith("aliases expand to more than ")
 
-    def test_the_documents_of_a_run_share_an_allowance(self):
-        text = self.expanded(20)
-        allowance = Allowance()
+    def test_budget_is_shared_across_documents(self):
+        text = self.build_text(20)
+        budget = AliasBudget()
         source = Source("a.yaml", "a.yaml", text)
-        found = [next(documents(source, KINDS, allowance)) for _ in range(30)]
-        assert [type(item) for item in found[:10]] == [Document] * 10
-        assert Broken in {type(item) for item in found}
-        added = sum(20 * 501 for item in found if isinstance(item, Document))
-        assert OF_RUN < added <= OF_RUN + 30 * len(text)
+        results = [next(parse_documents(source, KINDS, budget)) for _ in range(30)]
+        assert [type(item) for item in results[:10]] == [Document] * 10
+        assert InvalidDocument in {type(item) for item in results}
+        added = sum(20 * 501 for item in results if isinstance(item, Document))
+        assert ALIAS_NODES_PER_RUN < added <= ALIAS_NODES_PER_RUN + 30 * len(text)
 
-    def test_a_text_of_ordinary_aliases_never_meets_the_bound(self):
-        allowance = Allowance()
+    def test_typical_aliases_never_exhaust_budget(self):
+        budget = AliasBudget()
         text = "a: &a {x: 1, y: 2}\n" + "".join(f"b{n}:\n  <<: *a\n" for n in range(50))
         source = Source("a.yaml", "a.yaml", text)
-        found = [next(documents(source, KINDS, allowance)) for _ in range(1000)]
-        assert {type(item) for item in found} == {Document}
+        results = [next(parse_documents(source, KINDS, budget)) for _ in range(1000)]
+        assert {type(item) for item in results} == {Document}
 
 
 @pytest.mark.parametrize("line", ["%TAG !a! x\n", "%TAG !a! x\r", "%TAG !a! x\r\n"])
-def test_a_document_has_no_more_than_a_hundred_directives(line):
+def test_rejects_more_than_100_directives(line):
     head = "".join(line.replace("a", f"a{number}") for number in range(100))
-    (document,) = read(f"{head}--- {{a: '{'%' * 200}'}}\n")
+    (document,) = parse(f"{head}--- {{a: '{'%' * 200}'}}\n")
     assert document.data == {"a": "%" * 200}
-    (broken,) = read(f"%TAG !b! x\n{head}--- a\n")
-    assert broken.message == "more than 100 directives in one document"
+    (invalid,) = parse(f"%TAG !b! x\n{head}--- a\n")
+    assert invalid.message == "more than 100 directives in one document"
 
 
-def test_a_long_name_is_shortened_in_messages():
+def test_long_names_are_truncated_in_messages():
     name = "n" * 900
-    (broken,) = read(f"a: *{name}\n")
-    assert len(broken.message) < 200
-    (document,) = read(f"{{{name}: 1, {name}: 2}}")
+    (invalid,) = parse(f"a: *{name}\n")
+    assert len(invalid.message) < 200
+    (document,) = parse(f"{{{name}: 1, {name}: 2}}")
     assert len(document.notices[0].message) < 200

@@ -1,8 +1,13 @@
 """What qoslint is given."""
 
+
+
+
+
 from importlib.resources import files
 
-from qoslint.plugins.hooks import RulePack, hookimpl
+from qoslint.engine.rule_pages import RulePack
+from qoslint.engine.plugins.hooks import hookimpl
 
 
 @hookimpl

@@ -1,9 +1,13 @@
 """The format `csv`: a line for each finding."""
 
+
+
+
+
 import csv
 import io
 
-from qoslint.report.visible import visible
+from qoslint.output.escaping import escape_hidden
 
 
 def render(report, texts, style):
@@ -14,5 +18,5 @@ def render(report, texts, style):
     for finding in report.findings:
         location = finding.location
         cells = [location.file, location.span.start.line, finding.severity, finding.rule, finding.message]
-        table.writerow([visible(str(cell)) for cell in cells])
+        table.writerow([escape_hidden(str(cell)) for cell in cells])
     return text.getvalue()

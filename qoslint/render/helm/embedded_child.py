@@ -1,10 +1,10 @@
-"""A program of its own: renders charts with Helm's SDK, in a process that may end at any time.
+"""Worker script that renders charts with the Helm SDK.
 
-Started by the path of this file, with the folder that holds `helm_python`, so that nothing of
-qoslint is loaded. Requests come as one JSON value, answers go as one JSON value a line, the version
-first. What Helm's own logger writes is told apart by a line of a zero byte before each request.
+It is run by file path, so qoslint is not imported. Its argument is the directory containing
+`helm_python`. It reads a JSON list of requests and writes JSON lines: the version, then one
+response per request. On stderr, a line with a NUL byte precedes each request's log.
 
-Only functions that work offline are called; the tests hold the list.
+It calls only SDK functions that work offline, which the tests enforce.
 """
 
 from __future__ import annotations
@@ -18,14 +18,14 @@ from types import ModuleType
 from typing import Any
 
 
-def _answer(value: object) -> None:
+def _write_response(value: object) -> None:
     sys.stdout.write(json.dumps(value) + "\n")
     sys.stdout.flush()
 
 
-def _render(native: ModuleType, request: dict[str, Any]) -> dict[str, Any]:
-    """One chart, loaded anew: rendering changes what a handle holds."""
-    handle = native.HANDLE(native.call_handle("helm_chart_load", request["folder"]))
+def _render_chart(native: ModuleType, request: dict[str, Any]) -> dict[str, Any]:
+    """Load and render a chart. Rendering mutates the handle, so it cannot be reused."""
+    handle = native.HANDLE(native.call_handle("helm_chart_load", request["directory"]))
     try:
         options = {
             "name": request["release"],
@@ -34,30 +34,30 @@ def _render(native: ModuleType, request: dict[str, Any]) -> dict[str, Any]:
             "api_versions": request["api_versions"],
         }
         rendered = native.call_string("helm_render", handle, request["values"], json.dumps(options))
-        # Only now are the subcharts that are switched off gone.
+        # Read CRDs after rendering, which removes the disabled subcharts.
         crds = native.call_string("helm_chart_crds", handle) if request["crds"] else "[]"
     finally:
         native.call_status("helm_chart_free", handle)
     return {
         "templates": json.loads(rendered),
-        "crds": {each["filename"]: each["data"] for each in json.loads(crds) or ()},
+        "crds": {crd["filename"]: crd["data"] for crd in json.loads(crds) or ()},
     }
 
 
 def main() -> None:
-    """Answer what standard input asks."""
+    """Process the requests on standard input."""
     sys.path.append(sys.argv[1])
     native = importlib.import_module("helm_python._native")
     errors = importlib.import_module("helm_python.errors")
-    _answer({"version": native.helm_sdk_version()})
+    _write_response({"version": native.helm_sdk_version()})
     for request in json.load(sys.stdin.buffer):
         os.write(2, b"\0\n")
-        started = time.process_time()
+        start_time = time.process_time()
         try:
-            answer = _render(native, request)
+            response = _render_chart(native, request)
         except errors.HelmError as error:
-            answer = {"error": str(error)}
-        _answer({**answer, "seconds": time.process_time() - started})
+            response = {"error": str(error)}
+        _write_response({**response, "seconds": time.process_time() - start_time})
 
 
 if __name__ == "__main__":

@@ -1,7 +1,4 @@
-"""Ranges of versions, as Helm reads those of `kubeVersion` and of dependencies.
-
-The grammar and the answers are those of `github.com/Masterminds/semver/v3`.
-"""
+"""Version ranges for `kubeVersion` and dependencies (github.com/Masterminds/semver/v3)."""
 
 from __future__ import annotations
 
@@ -9,111 +6,127 @@ import re
 from typing import NamedTuple
 
 _NUMBER = r"(?:0|[1-9][0-9]*)"
-_REST = r"(?:-([0-9A-Za-z.-]+))?(?:\+[0-9A-Za-z.-]+)?"
-_VERSION = re.compile(rf"v?({_NUMBER})(?:\.({_NUMBER}))?(?:\.({_NUMBER}))?{_REST}")
+_SUFFIX = r"(?:-([0-9A-Za-z.-]+))?(?:\+[0-9A-Za-z.-]+)?"
+_VERSION = re.compile(rf"v?({_NUMBER})(?:\.({_NUMBER}))?(?:\.({_NUMBER}))?{_SUFFIX}")
 _PART = r"([0-9]+|[xX*])"
-_ONE = re.compile(
-    rf"\s*(=|!=|>|<|>=|=>|<=|=<|~|~>|\^|)\s*(v?{_PART}(?:\.{_PART})?(?:\.{_PART})?{_REST})"
+_CONSTRAINT = re.compile(
+    rf"\s*(=|!=|>|<|>=|=>|<=|=<|~|~>|\^|)\s*(v?{_PART}(?:\.{_PART})?(?:\.{_PART})?{_SUFFIX})"
     r"(?:\s*,(?=.)|\s|$)"
 )
-_HYPHEN = re.compile(r"\s*(\S+)\s+-\s+(\S+)\s*")
+_HYPHEN_RANGE = re.compile(r"\s*(\S+)\s+-\s+(\S+)\s*")
 
-_LONGEST = 256
+_MAX_LENGTH = 256
 
 
-class Version(NamedTuple):
-    """A version; one with a pre-release is below the same without."""
+class SemanticVersion(NamedTuple):
+    """A semantic version. A prerelease sorts before its release."""
 
     major: int
     minor: int
     patch: int
-    pre: str = ""
+    prerelease: str = ""
 
     @property
-    def order(self) -> tuple[object, ...]:
-        """What versions are compared by."""
+    def sort_key(self) -> tuple[object, ...]:
+        """The key that orders versions by precedence."""
         identifiers = tuple(
-            (0, int(each), "") if each.isdigit() else (1, 0, each) for each in self.pre.split(".")
+            (0, int(part), "") if part.isdigit() else (1, 0, part)
+            for part in self.prerelease.split(".")
         )
-        return (self.major, self.minor, self.patch, not self.pre, identifiers)
+        return (self.major, self.minor, self.patch, not self.prerelease, identifiers)
 
 
 class _Constraint(NamedTuple):
     operator: str
-    version: Version
-    given: int
-    """How many of major, minor and patch are stated."""
+    version: SemanticVersion
+    precision: int
+    """The number of components specified, from 0 to 3."""
 
 
-def parse_version(text: str) -> Version | None:
-    """The version that a text states, missing parts 0; None for what is none."""
-    match = _VERSION.fullmatch(text.strip()) if len(text) <= _LONGEST else None
+def parse_semver(text: str) -> SemanticVersion | None:
+    """Parse a version, defaulting missing components to 0. Return None if it is invalid."""
+    match = _VERSION.fullmatch(text.strip()) if len(text) <= _MAX_LENGTH else None
     if match is None:
         return None
-    major, minor, patch, pre = match.groups()
-    return Version(int(major), int(minor or 0), int(patch or 0), pre or "")
+    major, minor, patch, prerelease = match.groups()
+    return SemanticVersion(int(major), int(minor or 0), int(patch or 0), prerelease or "")
 
 
-def satisfies(version: str, ranges: str) -> bool | None:
-    """Whether a version is in the ranges; None if either of them cannot be read."""
-    read = parse_version(version)
-    alternatives = [_all_of(part) for part in ranges[:_LONGEST].split("||")]
-    if read is None or any(each is None for each in alternatives):
+def is_version_in_range(version: str, ranges: str) -> bool | None:
+    """Return whether `version` satisfies `ranges`, or None if either is invalid."""
+    parsed = parse_semver(version)
+    alternatives = [_parse_constraints(part) for part in ranges[:_MAX_LENGTH].split("||")]
+    if parsed is None or any(constraints is None for constraints in alternatives):
         return None
-    return any(all(_holds(one, read) for one in each or ()) for each in alternatives)
+    return any(
+        all(_is_satisfied(constraint, parsed) for constraint in constraints or ())
+        for constraints in alternatives
+    )
 
 
-def _all_of(text: str) -> list[_Constraint] | None:
-    between = _HYPHEN.fullmatch(text)
-    if between is not None:
-        text = f">={between[1]} <={between[2]}"
-    found: list[_Constraint] = []
+def _parse_constraints(text: str) -> list[_Constraint] | None:
+    hyphen_range = _HYPHEN_RANGE.fullmatch(text)
+    if hyphen_range is not None:
+        text = f">={hyphen_range[1]} <={hyphen_range[2]}"
+    constraints: list[_Constraint] = []
     position = 0
-    while match := _ONE.match(text, position):
-        found.append(_constraint(match))
+    while match := _CONSTRAINT.match(text, position):
+        constraints.append(_parse_constraint(match))
         position = match.end()
-    return found if found and position == len(text) else None
+    return constraints if constraints and position == len(text) else None
 
 
-def _constraint(match: re.Match[str]) -> _Constraint:
-    operator, _, *parts, pre = match.groups()
-    stated: list[int] = []
+def _parse_constraint(match: re.Match[str]) -> _Constraint:
+    operator, _, *parts, prerelease = match.groups()
+    numbers: list[int] = []
     for part in parts:
         if part is None or not part.isdigit():
             break
-        stated.append(int(part))
-    major, minor, patch = (*stated, 0, 0, 0)[:3]
-    version = Version(major, minor, patch, (pre or "") if len(stated) == len(parts) else "")
-    return _Constraint(operator, version, len(stated))
+        numbers.append(int(part))
+    major, minor, patch = (*numbers, 0, 0, 0)[:3]
+    version = SemanticVersion(
+        major, minor, patch, (prerelease or "") if len(numbers) == len(parts) else ""
+    )
+    return _Constraint(operator, version, len(numbers))
 
 
-def _holds(constraint: _Constraint, version: Version) -> bool:
-    operator, bound, given = constraint
-    if version.pre and not bound.pre:
-        # A pre-release is only meant by a range that names one.
+def _is_satisfied(constraint: _Constraint, version: SemanticVersion) -> bool:
+    operator, bound, precision = constraint
+    if version.prerelease and not bound.prerelease:
+        # A prerelease only matches a constraint that has a prerelease.
         return False
-    below = version.order < bound.order
+    is_lower = version.sort_key < bound.sort_key
     match operator:
         case "!=":
-            return version[:given] != bound[:given] if given < 3 else version != bound
+            return version[:precision] != bound[:precision] if precision < 3 else version != bound
         case ">":
-            return version.order > bound.order if given == 3 else version[:given] > bound[:given]
+            return (
+                version.sort_key > bound.sort_key
+                if precision == 3
+                else version[:precision] > bound[:precision]
+            )
         case "<":
-            return below
+            return is_lower
         case ">=" | "=>":
-            return not below
+            return not is_lower
         case "<=" | "=<":
-            return version.order <= bound.order if given == 3 else version[:given] <= bound[:given]
+            return (
+                version.sort_key <= bound.sort_key
+                if precision == 3
+                else version[:precision] <= bound[:precision]
+            )
         case "^":
-            return given > 0 and not below and _same_caret(bound, given, version)
+            return (
+                precision > 0 and not is_lower and _is_caret_compatible(bound, precision, version)
+            )
         case "~" | "~>":
-            return not below and version[: min(given, 2)] == bound[: min(given, 2)]
+            return not is_lower and version[: min(precision, 2)] == bound[: min(precision, 2)]
         case _:
-            return version[:given] == bound[:given] and (given < 3 or version == bound)
+            return version[:precision] == bound[:precision] and (precision < 3 or version == bound)
 
 
-def _same_caret(bound: Version, given: int, version: Version) -> bool:
-    """Whether all up to the first stated number that is not 0 is the same."""
+def _is_caret_compatible(bound: SemanticVersion, precision: int, version: SemanticVersion) -> bool:
+    """Compare components up to and including the first nonzero one of `bound`."""
     numbers = bound[:3]
-    fixed = next((at for at in range(given) if numbers[at]), given - 1) + 1
+    fixed = next((index for index in range(precision) if numbers[index]), precision - 1) + 1
     return version[:fixed] == numbers[:fixed]

@@ -1,4 +1,4 @@
-"""Helm's `--set` notation, applied into values that exist: `pkg/strvals/parser.go`."""
+"""Parser for Helm's `--set` syntax (pkg/strvals/parser.go)."""
 
 from __future__ import annotations
 
@@ -6,62 +6,64 @@ import re
 from collections.abc import Callable
 from typing import TypeAlias
 
-MOST_NESTED = 30
-MOST_INDEX = 65536
+MAX_NESTING = 30
+MAX_INDEX = 65536
 
-Values: TypeAlias = dict[str, object]
-_Typed: TypeAlias = Callable[[str], object]
+MutableValues: TypeAlias = dict[str, object]
+_Converter: TypeAlias = Callable[[str], object]
 
 _INTEGER = re.compile(r"[+-]?[0-9]+")
-_FIXED = {"true": True, "false": False, "null": None}
+_KEYWORDS = {"true": True, "false": False, "null": None}
 
 
 class Int64(int):
-    """A number that was given by name: an int64 to templates, where files give a float64."""
+    """An integer from `--set`. Templates see an int64, whereas files produce a float64."""
 
 
-class NotationError(ValueError):
-    """A name or value that Helm cannot read."""
+class SetSyntaxError(ValueError):
+    """An invalid `--set` name or value."""
 
 
-class _Reader:
-    """Runs through a text, character by character."""
-
+class _SetScanner:
     def __init__(self, text: str) -> None:
         self.text = text
-        self.at = 0
+        self.offset = 0
 
-    def until(self, stops: str) -> tuple[str, str]:
-        """What stands before the next of the stops, and which it is; empty at the end."""
-        found: list[str] = []
-        while self.at < len(self.text):
-            character = self.text[self.at]
-            self.at += 1
+    def read_until(self, stops: str) -> tuple[str, str]:
+        """Return the unescaped text up to a stop character, and that character ("" at the end)."""
+        characters: list[str] = []
+        while self.offset < len(self.text):
+            character = self.text[self.offset]
+            self.offset += 1
             if character in stops:
-                return "".join(found), character
+                return "".join(characters), character
             if character == "\\":
-                character = self.text[self.at : self.at + 1]
-                self.at += 1
-            found.append(character)
-        return "".join(found), ""
+                character = self.text[self.offset : self.offset + 1]
+                self.offset += 1
+            characters.append(character)
+        return "".join(characters), ""
 
-    def rest(self) -> str:
-        return self.text[self.at :]
-
-
-def apply(values: Values, name: str, value: str, typed: _Typed) -> None:
-    """Set one value by its name; raise NotationError. `typed` makes the value of a text."""
-    reader = _Reader(f"{name}={value}")
-    _key(reader, values, 0, typed)
-    if reader.rest():
-        raise NotationError(f"{reader.rest()!r} is left over")
+    def peek_rest(self) -> str:
+        return self.text[self.offset :]
 
 
-def typed(text: str) -> object:
-    """What `--set` makes of a text (`typedVal`)."""
+def parse_into(values: MutableValues, name: str, value: str, convert: _Converter) -> None:
+    """Apply `name=value` to `values` in place, passing each scalar through `convert`.
+
+    Raises:
+        SetSyntaxError: The syntax is invalid or conflicts with the existing values.
+    """
+    scanner = _SetScanner(f"{name}={value}")
+    _parse_key(scanner, values, 0, convert)
+    if scanner.peek_rest():
+        raise SetSyntaxError(f"{scanner.peek_rest()!r} is left over")
+
+
+def typed_val(text: str) -> object:
+    """Convert a `--set` string to a boolean, null or integer if possible (`typedVal`)."""
     lower = text.lower()
-    if lower in _FIXED:
-        return _FIXED[lower]
+    if lower in _KEYWORDS:
+        return _KEYWORDS[lower]
     if text == "0" or (not text.startswith("0") and _INTEGER.fullmatch(text)):
         number = int(text) if len(text) <= 20 else 1 << 64
         if -(1 << 63) <= number < 1 << 63:
@@ -69,97 +71,97 @@ def typed(text: str) -> object:
     return text
 
 
-def escaped(text: str) -> str:
-    """A text that is one value in the notation, whatever it holds."""
+def escape_literal(text: str) -> str:
+    """Escape text so that it is parsed as a single verbatim value."""
     return re.sub(r"([\\,{])", r"\\\1", text)
 
 
-def one_value(text: str) -> str:
-    """A value with its commas escaped, but for a list; what Argo CD does with `parameters`."""
+def escape_commas(text: str) -> str:
+    """Escape commas unless the value is a list, as Argo CD does for `parameters`."""
     if text.startswith("{") and text.endswith("}"):
         return text
     return re.sub(r"([^\\]),", r"\1\\,", text)
 
 
-def _key(reader: _Reader, data: Values, nested: int, typed: _Typed) -> None:
-    name, stop = reader.until("=[,.")
+def _parse_key(scanner: _SetScanner, data: MutableValues, depth: int, convert: _Converter) -> None:
+    name, stop = scanner.read_until("=[,.")
     match stop:
         case "[":
-            index = _index(reader)
-            items = _list(data[name]) if name in data else []
-            _put(data, name, _item(reader, items, index, nested, typed))
+            index = _parse_index(scanner)
+            items = _require_list(data[name]) if name in data else []
+            _set_key(data, name, _parse_list_item(scanner, items, index, depth, convert))
         case "=":
-            _put(data, name, _value(reader, typed))
+            _set_key(data, name, _parse_value(scanner, convert))
         case ".":
-            if nested + 1 > MOST_NESTED:
-                raise NotationError(f"it nests more than {MOST_NESTED} names")
-            inner = data.get(name, {})
-            if not isinstance(inner, dict):
-                raise NotationError(f"{name!r} is no mapping")
-            _key(reader, inner, nested + 1, typed)
-            if not inner:
-                raise NotationError(f"{name!r} has no value")
-            _put(data, name, inner)
+            if depth + 1 > MAX_NESTING:
+                raise SetSyntaxError(f"it nests more than {MAX_NESTING} names")
+            child = data.get(name, {})
+            if not isinstance(child, dict):
+                raise SetSyntaxError(f"{name!r} is no mapping")
+            _parse_key(scanner, child, depth + 1, convert)
+            if not child:
+                raise SetSyntaxError(f"{name!r} has no value")
+            _set_key(data, name, child)
         case _:
-            raise NotationError(f"{name!r} has no value")
+            raise SetSyntaxError(f"{name!r} has no value")
 
 
-def _put(data: Values, name: str, value: object) -> None:
+def _set_key(data: MutableValues, name: str, value: object) -> None:
     if name:
         data[name] = value
 
 
-def _list(value: object) -> list[object]:
+def _require_list(value: object) -> list[object]:
     if not isinstance(value, list):
-        raise NotationError("an index leads into what is no list")
+        raise SetSyntaxError("an index leads into what is no list")
     return value
 
 
-def _index(reader: _Reader) -> int:
-    text, stop = reader.until("]")
-    if not stop or not text.isdecimal() or int(text[:9]) > MOST_INDEX:
-        raise NotationError(f"{text!r} is no index from 0 to {MOST_INDEX}")
+def _parse_index(scanner: _SetScanner) -> int:
+    text, stop = scanner.read_until("]")
+    if not stop or not text.isdecimal() or int(text[:9]) > MAX_INDEX:
+        raise SetSyntaxError(f"{text!r} is no index from 0 to {MAX_INDEX}")
     return int(text)
 
 
-def _item(
-    reader: _Reader, items: list[object], index: int, nested: int, typed: _Typed
+def _parse_list_item(
+    scanner: _SetScanner, items: list[object], index: int, depth: int, convert: _Converter
 ) -> list[object]:
-    text, stop = reader.until("[.=")
+    text, stop = scanner.read_until("[.=")
     if text:
-        raise NotationError(f"{text!r} behind an index")
+        raise SetSyntaxError(f"{text!r} behind an index")
     old = items[index] if index < len(items) else None
     value: object
     match stop:
         case "=":
-            value = _value(reader, typed)
+            value = _parse_value(scanner, convert)
         case "[":
-            inside = [] if old is None else _list(old)
-            value = _item(reader, inside, _index(reader), nested, typed)
+            nested_items = [] if old is None else _require_list(old)
+            value = _parse_list_item(scanner, nested_items, _parse_index(scanner), depth, convert)
         case ".":
-            inner: Values = old if isinstance(old, dict) else {}
-            _key(reader, inner, nested, typed)
-            value = inner
+            child: MutableValues = old if isinstance(old, dict) else {}
+            _parse_key(scanner, child, depth, convert)
+            value = child
         case _:
-            raise NotationError("an index has no value")
+            raise SetSyntaxError("an index has no value")
     items.extend([None] * (index + 1 - len(items)))
     items[index] = value
     return items
 
 
-def _value(reader: _Reader, typed: _Typed) -> object:
-    if not reader.rest():
+def _parse_value(scanner: _SetScanner, convert: _Converter) -> object:
+    if not scanner.peek_rest():
         return ""
-    if reader.text[reader.at] != "{":
-        return typed(reader.until(",")[0])
-    reader.at += 1
-    found: list[object] = []
+    if scanner.text[scanner.offset] != "{":
+        return convert(scanner.read_until(",")[0])
+    scanner.offset += 1
+    items: list[object] = []
     while True:
-        text, stop = reader.until(",}")
+        text, stop = scanner.read_until(",}")
         if not stop:
-            raise NotationError("a list must end with '}'")
-        found.append(typed(text))
+            raise SetSyntaxError("a list must end with '}'")
+        items.append(convert(text))
         if stop == "}":
-            if reader.rest().startswith(","):
-                reader.at += 1
-            return found
+            if scanner.peek_rest().startswith(","):
+                scanner.offset += 1
+            return items

@@ -1,4 +1,4 @@
-"""The values of a release: what it is given, and that merged with what its charts say."""
+"""Merging of Helm values from layers, parameters and chart defaults."""
 
 from __future__ import annotations
 
@@ -6,50 +6,54 @@ import copy
 from collections.abc import Mapping, Sequence
 from typing import TypeAlias
 
-from qoslint.render.failure import RenderError
+from qoslint.core.span import get_at_path
+from qoslint.render.errors import RenderError
 from qoslint.render.helm import strvals
-from qoslint.render.helm.records import Layer, Parameter
-from qoslint.render.helm.tree import Dependency, Node
-from qoslint.source.document import YamlError, load
-from qoslint.span import value_at
+from qoslint.render.helm.charts import ChartDependency, ChartTree
+from qoslint.render.records import HelmParameter, ValuesLayer
+from qoslint.source.document import load_yaml
+from qoslint.source.loader import YamlError
 
-Values: TypeAlias = Mapping[str, object]
+HelmValues: TypeAlias = Mapping[str, object]
 
 
-def of_release(layers: Sequence[Layer], parameters: Sequence[Parameter], folder: str) -> Values:
-    """What a release is given: its layers, and its parameters applied into them.
+def build_release_values(
+    layers: Sequence[ValuesLayer], parameters: Sequence[HelmParameter], directory: str
+) -> HelmValues:
+    """Merge the layers and apply the parameters.
 
-    `folder`, the chart's, is named where a parameter that stands nowhere cannot be set.
+    Raises:
+        RenderError: A layer or parameter is invalid. `directory` is the fallback location.
     """
-    given = copy.deepcopy(of_layers(layers)) if parameters else of_layers(layers)
+    release_values = copy.deepcopy(merge_layers(layers)) if parameters else merge_layers(layers)
     for parameter in parameters:
         text = parameter.value
-        text = strvals.escaped(text) if parameter.literal else strvals.one_value(text)
-        typed = str if parameter.force_string or parameter.literal else strvals.typed
+        text = strvals.escape_literal(text) if parameter.literal else strvals.escape_commas(text)
+        convert = str if parameter.force_string or parameter.literal else strvals.typed_val
         try:
-            strvals.apply(given, parameter.name, text, typed)
-        except strvals.NotationError as error:
+            strvals.parse_into(release_values, parameter.name, text, convert)
+        except strvals.SetSyntaxError as error:
             message = f"the parameter {parameter.name!r} cannot be set: {error}"
-            at = parameter.at
-            if at is None:
-                raise RenderError(message, layers[-1].file if layers else folder) from error
-            raise RenderError(message, at.file, at.span.start.line) from error
-    return given
+            location = parameter.location
+            if location is None:
+                raise RenderError(message, layers[-1].file if layers else directory) from error
+            raise RenderError(message, location.file, location.span.start.line) from error
+    return release_values
 
 
-def of_layers(layers: Sequence[Layer]) -> dict[str, object]:
-    """What the layers say together; raise RenderError for one that cannot be read."""
+def merge_layers(layers: Sequence[ValuesLayer]) -> dict[str, object]:
+    """Merge layers in order. Raise RenderError if one is invalid."""
     merged: dict[str, object] = {}
     for layer in layers:
-        merged = over(merged, of_layer(layer))
+        merged = merge_maps(merged, parse_layer(layer))
     return merged
 
 
-def of_layer(layer: Layer) -> Values:
-    """The mapping that a layer holds; nothing at all is an empty one."""
-    value = value_at(_load(layer.text, layer), layer.path)
+def parse_layer(layer: ValuesLayer) -> HelmValues:
+    """Return a layer's values, or {} if it is empty. Raise RenderError if it is invalid."""
+    value = get_at_path(_parse_yaml(layer.text, layer), layer.path)
     if isinstance(value, str):
-        value = _load(value, layer)
+        value = _parse_yaml(value, layer)
     if value is None:
         return {}
     if not isinstance(value, dict):
@@ -57,84 +61,86 @@ def of_layer(layer: Layer) -> Values:
     return value
 
 
-def over(below: Values, above: Values) -> dict[str, object]:
-    """Mappings are merged, all else is replaced (Helm's `MergeMaps`); null stays, as a removal."""
-    merged = dict(below)
-    for key, value in above.items():
+def merge_maps(base: HelmValues, overrides: HelmValues) -> dict[str, object]:
+    """Merge mappings recursively and replace other values, keeping nulls (`MergeMaps`)."""
+    merged = dict(base)
+    for key, value in overrides.items():
         old = merged.get(key)
         if isinstance(value, dict) and isinstance(old, dict):
-            value = over(old, value)
+            value = merge_maps(old, value)
         merged[key] = value
     return merged
 
 
-def _load(text: str, layer: Layer) -> object:
+def _parse_yaml(text: str, layer: ValuesLayer) -> object:
     if not text.strip():
         return None
     try:
-        return load(text)
+        return load_yaml(text)
     except YamlError as error:
         line = layer.line + error.position.line - 1
         raise RenderError(f"values cannot be read: {error.message}", layer.file, line) from error
 
 
-def merged(node: Node, given: Values) -> dict[str, object]:
-    """The chart's own values below what it is given, and so in each subchart (`CoalesceValues`).
+def coalesce_values(node: ChartTree, release_values: HelmValues) -> dict[str, object]:
+    """Merge release values over the defaults of a chart and its subcharts (`CoalesceValues`).
 
-    A null that is given removes the chart's own value. What subcharts export is left out.
+    A null removes the default. `import-values` is not applied.
     """
-    found = _coalesced(own(node), given)
+    result = _coalesce_maps(load_chart_defaults(node), release_values)
     for subchart in node.subcharts:
-        inner = found.get(subchart.name)
-        if inner is None or isinstance(inner, dict):
-            inner = dict(inner or {})
-            shared = found.get("global")
-            if isinstance(shared, dict):
-                inner["global"] = over(_mapping(inner.get("global")), shared)
-            found[subchart.name] = merged(subchart, inner)
-    return found
+        subchart_values = result.get(subchart.name)
+        if subchart_values is None or isinstance(subchart_values, dict):
+            subchart_values = dict(subchart_values or {})
+            global_values = result.get("global")
+            if isinstance(global_values, dict):
+                subchart_values["global"] = merge_maps(
+                    _as_mapping(subchart_values.get("global")), global_values
+                )
+            result[subchart.name] = coalesce_values(subchart, subchart_values)
+    return result
 
 
-def own(node: Node) -> Values:
-    """What a chart's values.yaml says; nothing if it cannot be read, which Helm will tell."""
+def load_chart_defaults(node: ChartTree) -> HelmValues:
+    """Parse a chart's values.yaml. Return {} if it is invalid, since Helm reports that."""
     try:
-        value = load(node.files.get("values.yaml", b"").decode())
+        value = load_yaml(node.files.get("values.yaml", b"").decode())
     except (YamlError, UnicodeDecodeError):
         return {}
     return value if isinstance(value, dict) else {}
 
 
-def is_enabled(dependency: Dependency, all_values: Values) -> bool:
-    """Whether a subchart is part of the release (`processDependencyTags`, `-Conditions`)."""
+def is_dependency_enabled(dependency: ChartDependency, all_values: HelmValues) -> bool:
+    """Evaluate `condition` and `tags` (`processDependencyConditions`, `processDependencyTags`)."""
     for path in dependency.condition.strip().split(","):
-        value = field_of(all_values, path)
+        value = path_value(all_values, path)
         if isinstance(value, bool):
             return value
-    tags = _mapping(all_values.get("tags"))
-    chosen = [tags[tag] for tag in dependency.tags if isinstance(tags.get(tag), bool)]
-    return any(chosen) or not chosen
+    tags = _as_mapping(all_values.get("tags"))
+    tag_values = [tags[tag] for tag in dependency.tags if isinstance(tags.get(tag), bool)]
+    return any(tag_values) or not tag_values
 
 
-def field_of(mapping: Values, dotted: str) -> object:
-    """What stands at a path of keys joined by dots; None if nothing does (`PathValue`)."""
+def path_value(mapping: HelmValues, dotted: str) -> object:
+    """Return the value at a dotted path, or None if it is missing (`PathValue`)."""
     value: object = mapping
     for key in dotted.split("."):
         value = value.get(key) if isinstance(value, dict) else None
     return value
 
 
-def _coalesced(below: Values, above: Values) -> dict[str, object]:
-    found = dict(below)
-    for key, value in above.items():
-        old = found.get(key)
+def _coalesce_maps(base: HelmValues, overrides: HelmValues) -> dict[str, object]:
+    result = dict(base)
+    for key, value in overrides.items():
+        old = result.get(key)
         if value is None:
-            found.pop(key, None)
+            result.pop(key, None)
         elif isinstance(value, dict) and isinstance(old, dict):
-            found[key] = _coalesced(old, value)
+            result[key] = _coalesce_maps(old, value)
         else:
-            found[key] = value
-    return found
+            result[key] = value
+    return result
 
 
-def _mapping(value: object) -> Values:
+def _as_mapping(value: object) -> HelmValues:
     return value if isinstance(value, dict) else {}

@@ -1,1 +1,1 @@
-"""Kustomizations: what they read, what they build to, and where each built field is authored."""
+"""Kustomization inputs and sandboxed builds."""

@@ -1,122 +1,264 @@
-"""Building a kustomization: the rendered stream, and the authored document behind each object."""
+"""Kustomize builds, with the source document of each object and readable errors."""
 
 from __future__ import annotations
 
 import json
 import os
+import posixpath
+import re
 import tempfile
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from qoslint.render.failure import RenderError
-from qoslint.render.kustomize import annotated
-from qoslint.render.kustomize.copying import Copy
-from qoslint.render.kustomize.engine import Engine, start
-from qoslint.render.kustomize.failures import failure, kustomization
-from qoslint.render.kustomize.files import text
-from qoslint.render.kustomize.helm_command import RECORD, Inflated, recorded
-from qoslint.render.kustomize.inputs import Inputs, Kustomized, inputs
-from qoslint.render.kustomize.named import As
-from qoslint.render.kustomize.origins import Authored, authored, match
-from qoslint.render.kustomize.overlay import Built, DocumentOrigin, Overlay
-from qoslint.render.kustomize.refusals import refuse_bombs, refuse_links
-from qoslint.workers import LIMITS, Limits
+from qoslint.core.process import DEFAULT_LIMITS, ProcessLimits, ProcessResult
+from qoslint.render.errors import RenderError
+from qoslint.render.kustomize import documents as kustomize_documents
+from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
+from qoslint.render.kustomize.helm_command import (
+    RECORD_DIR_VARIABLE,
+    InflatedTemplate,
+    read_inflated_templates,
+)
+from qoslint.render.kustomize.inputs import (
+    BuildInputs,
+    KustomizationLoader,
+    collect_build_inputs,
+    find_value_line,
+)
+from qoslint.render.kustomize.kustomization import InputRole, iter_path_references
+from qoslint.render.kustomize.origins import SourceObject, iter_source_objects, match_origins
+from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
+from qoslint.render.kustomize.renderers import KustomizeRenderer, run_kustomize
+from qoslint.render.kustomize.sandbox import BuildSandbox, reject_alias_bombs, reject_symlinks
+from qoslint.render.records import BuiltOverlay, DocumentOrigin, Overlay
+
+_MAX_MESSAGE_LENGTH = 400
+_RECURSION_CONTEXT = re.compile(r"recursed accumulation of path '([^']*)': ")
+_TARGET_CONTEXT = re.compile(r"couldn't make target for path '([^']*)': ")
+_QUOTED_CONFIG = re.compile(r" with config: `[^`]*(?:`|\Z)| from \[patch: .*", re.DOTALL)
+"""Quoted input is removed from messages because it may contain secrets."""
+_MISSING_FILE = re.compile(
+    r"evalsymlink failure on '([^']*)'.*no such file or directory", re.DOTALL
+)
+_QUOTED_LITERAL = re.compile(r"(?:literal|env) source.*?: (?:invalid|line) .*", re.DOTALL)
+_QUOTED_VALUE = re.compile(r": node contents:.*|(?<= is out of bounds) for value .*", re.DOTALL)
+_QUOTED_OBJECT = re.compile(r"map\[string\]interface \{\}\{.*\}", re.DOTALL)
+_QUOTED_HELM_COMMAND = re.compile(r"\s*: unable to run: '.*", re.DOTALL)
+_ACCUMULATION_CONTEXT = re.compile(r"(?:accumulating resources: )+")
+_WORD = re.compile(r"[^\s'\"\[\]():=,`]+")
+_SYNTAX_ERROR = re.compile(r"yaml: line (\d{1,9}): .* in File: (\S+)")
+_FILE_AND_DIRECTORY_ERROR = re.compile(
+    r"accumulation err='(.*?)': must build at directory: .*", re.DOTALL
+)
+_ERROR_PREFIX = re.compile(r"^error: ", re.MULTILINE | re.IGNORECASE)
+_TRAILING_PUNCTUATION = re.compile(r"[\s.;]+\Z")
+
+
+def parse_build_error(result: ProcessResult, checkout: Path, overlay: Overlay) -> RenderError:
+    """Convert a failed build to a one-line error at the responsible line."""
+    directory = overlay.directory
+    if result.exceeded is not None:
+        reason = f"the build was ended: it {result.exceeded}"
+        return RenderError(reason, find_kustomization_file(checkout, directory))
+    stderr = _sanitize_stderr(result)
+    failed_directory = directory
+    for pattern in (_RECURSION_CONTEXT, _TARGET_CONTEXT):
+        for match in pattern.finditer(stderr):
+            failed_directory = _make_relative(match[1], checkout, failed_directory)
+        stderr = stderr[max((match.end() for match in pattern.finditer(stderr)), default=0) :]
+    stderr = _FILE_AND_DIRECTORY_ERROR.sub(r"\1", stderr).replace(f"{checkout.resolve()}/", "")
+    stderr = _ACCUMULATION_CONTEXT.sub("", stderr)
+    file = find_kustomization_file(checkout, failed_directory)
+    position = _locate_syntax_error(stderr, checkout, file) or (
+        file,
+        _find_error_line(stderr, checkout, file),
+    )
+    missing = _MISSING_FILE.search(stderr)
+    message = f"the kustomization names '{missing[1]}', which does not exist" if missing else stderr
+    # An inflated chart may have hit a resource limit, which is not reproducible.
+    cacheable = result.status > 0 and overlay.helm_command is None
+    return RenderError(
+        " ".join(message.split())[:_MAX_MESSAGE_LENGTH], *position, cacheable=cacheable
+    )
+
+
+def _sanitize_stderr(result: ProcessResult) -> str:
+    """Return the error without preceding warnings and quoted input."""
+    stderr = result.stderr.decode("utf-8", "replace")
+    for pattern in (_QUOTED_CONFIG, _QUOTED_VALUE, _QUOTED_HELM_COMMAND):
+        stderr = pattern.sub("", stderr)
+    stderr = _QUOTED_LITERAL.sub("a line or literal of a generator is no key=value", stderr)
+    stderr = _QUOTED_OBJECT.sub("an object", stderr)
+    start = _ERROR_PREFIX.search(stderr)
+    stderr = _TRAILING_PUNCTUATION.sub("", stderr[start.end() if start else 0 :])
+    return stderr or f"the build ended with status {result.status} and said nothing"
+
+
+def find_kustomization_file(checkout: Path, directory: str) -> str:
+    """Return the path of a directory's kustomization, defaulting to kustomization.yaml."""
+    for name in sorted(KUSTOMIZATION_FILE_NAMES, reverse=True):
+        path = posixpath.join(directory, name)
+        if (checkout / path).is_file():
+            return path
+    return posixpath.join(directory, "kustomization.yaml")
+
+
+def _make_relative(path: str, checkout: Path, default: str) -> str:
+    try:
+        relative = Path(path).relative_to(checkout.resolve()).as_posix()
+    except ValueError:
+        return default
+    return "" if relative == "." else relative
+
+
+def _locate_syntax_error(stderr: str, checkout: Path, file: str) -> tuple[str, int] | None:
+    match = _SYNTAX_ERROR.search(stderr)
+    resource_file = (
+        posixpath.normpath(posixpath.join(posixpath.dirname(file), match[2])) if match else ""
+    )
+    content = (
+        read_checkout_file(checkout, resource_file)
+        if match and not resource_file.startswith(("/", "../"))
+        else None
+    )
+    if match is None or content is None:
+        return None
+    return resource_file, min(int(match[1]), content.count("\n") + 1)
+
+
+def _find_error_line(stderr: str, checkout: Path, file: str) -> int:
+    """Return the line of the entry that the error mentions, or 1."""
+    content = read_checkout_file(checkout, file)
+    directory = posixpath.dirname(file)
+    words = {posixpath.normpath(word) for word in _WORD.findall(stderr)}
+    for document in parse_valid_documents(file, content or "")[:1]:
+        entries = iter_path_references(document.data) if isinstance(document.data, dict) else ()
+        for reference in entries:
+            path = posixpath.normpath(reference.value)
+            if path in words or posixpath.normpath(posixpath.join(directory, path)) in words:
+                return find_value_line(document, reference.field)
+    return 1
+
 
 HELM_GENERATOR = "HelmChartInflationGenerator"
-_PATCHES = "PatchTransformer"
+_PATCH_TRANSFORMER = "PatchTransformer"
 _MANAGED_BY = "managedByLabel"
 _INFLATED = "\0"
-"""Stands for the file of all that comes of charts: no file has that name."""
+"""Placeholder file name for objects from charts. No real file can have it."""
 
 
-class Stream(NamedTuple):
-    """A stream, and the folder that the paths in its annotations are relative to."""
+class KustomizeOutput(NamedTuple):
+    """Raw build output. Annotated paths are relative to the `wrapper` directory."""
 
     text: str
     wrapper: str
-    inflated: Sequence[Inflated] = ()
-    """What came of charts."""
+    inflated: Sequence[InflatedTemplate] = ()
 
 
-def build(checkout: Path, overlay: Overlay, engine: Engine, limits: Limits = LIMITS) -> Built:
-    """Build a kustomization of the checkout, in which nothing is written; raise RenderError.
+def build_overlay(
+    checkout: Path,
+    overlay: Overlay,
+    renderer: KustomizeRenderer,
+    limits: ProcessLimits = DEFAULT_LIMITS,
+) -> BuiltOverlay:
+    """Build an overlay without modifying the checkout.
 
-    What would lead out of the checkout or to the network is refused before anything is started. The
-    build sees no other file than its own inputs: what it reads is what its key tells.
+    The build runs on a copy of its inputs, so it can only read files that its cache key covers.
+
+    Raises:
+        RenderError: An input is remote, unsafe or outside the checkout, or Kustomize fails.
     """
-    read = inputs_of(checkout, overlay)
-    if read.errors:
-        raise read.errors[0]
-    refuse_links(checkout, read)
-    refuse_bombs(checkout, read)
-    with Copy(checkout, overlay, read) as copy:
-        return _built(copy.root, overlay, read, stream(copy.root, overlay, engine, limits))
+    inputs = collect_overlay_inputs(checkout, overlay)
+    if inputs.errors:
+        raise inputs.errors[0]
+    reject_symlinks(checkout, inputs)
+    reject_alias_bombs(checkout, inputs)
+    with BuildSandbox(checkout, overlay, inputs) as sandbox:
+        return _resolve_output(
+            sandbox.root, overlay, inputs, run_build(sandbox.root, overlay, renderer, limits)
+        )
 
 
-def inputs_of(checkout: Path, overlay: Overlay) -> Inputs:
-    """What the build of an overlay reads in a checkout."""
-    return inputs(overlay.folder, _kustomized(checkout), overlay.additions)
+def collect_overlay_inputs(checkout: Path, overlay: Overlay) -> BuildInputs:
+    """Return the files and charts that building `overlay` reads."""
+    return collect_build_inputs(overlay.directory, _create_loader(checkout), overlay.additions)
 
 
-def _kustomized(checkout: Path) -> Kustomized:
-    return Kustomized(lambda file: text(checkout, file))
+def _create_loader(checkout: Path) -> KustomizationLoader:
+    return KustomizationLoader(lambda file: read_checkout_file(checkout, file))
 
 
-def _built(checkout: Path, overlay: Overlay, read: Inputs, told: Stream) -> Built:
-    found = _told_again(checkout, read, list(annotated.documents(told.text)), told.wrapper)
-    joined = annotated.SEPARATOR.join(each.text for each in found)
+def _resolve_output(
+    checkout: Path, overlay: Overlay, inputs: BuildInputs, output: KustomizeOutput
+) -> BuiltOverlay:
+    documents = _recover_lost_origins(
+        checkout, inputs, list(kustomize_documents.split_build_output(output.text)), output.wrapper
+    )
+    joined = kustomize_documents.DOCUMENT_SEPARATOR.join(document.text for document in documents)
     root = checkout.resolve()
-    own = kustomization(checkout, overlay.folder)
-    # A patch may write an annotation that names any file, also one outside.
+    kustomization_file = find_kustomization_file(checkout, overlay.directory)
+    # A patch can forge the annotation to name any file, even outside the checkout.
     files = [
-        file if (file := _relative(told.wrapper, each, root)) in read.files else own
-        for each in found
+        file
+        if (file := _resolve_origin_file(output.wrapper, document, root)) in inputs.files
+        else kustomization_file
+        for document in documents
     ]
-    return Built(joined, tuple(_origins(checkout, found, files, told)))
+    return BuiltOverlay(joined, tuple(_find_origins(checkout, documents, files, output)))
 
 
-def _told_again(
-    checkout: Path, read: Inputs, found: Sequence[annotated.Annotated], wrapper: str
-) -> Sequence[annotated.Annotated]:
-    """The documents; one that a patch gave other annotations seems to be made by the patch.
+def _recover_lost_origins(
+    checkout: Path,
+    inputs: BuildInputs,
+    documents: Sequence[kustomize_documents.BuiltDocument],
+    wrapper: str,
+) -> Sequence[kustomize_documents.BuiltDocument]:
+    """Restore the origin of objects whose annotations a patch replaced.
 
-    Its file is the only one that states an object of that kind and name.
+    Kustomize attributes them to the patch. Use the only file that declares that kind and name.
     """
-    lost = [number for number, each in enumerate(found) if each.generator == _PATCHES]
+    lost = [index for index, item in enumerate(documents) if item.generator == _PATCH_TRANSFORMER]
     if not lost:
-        return found
-    stated: defaultdict[tuple[str, str, str], set[str]] = defaultdict(set)
-    for file, what in read.files.items():
-        for each in _authored(checkout, file) if what is As.BASE else ():
-            stated[each.identity.group, each.identity.kind, each.identity.name].add(file)
-    told = list(found)
-    for number in lost:
-        identity = annotated.identity(found[number].text)
-        files = stated.get((identity.group, identity.kind, identity.name), set())
+        return documents
+    files_by_name: defaultdict[tuple[str, str, str], set[str]] = defaultdict(set)
+    for file, role in inputs.files.items():
+        for item in _read_source_objects(checkout, file) if role is InputRole.BASE else ():
+            files_by_name[item.identity.group, item.identity.kind, item.identity.name].add(file)
+    recovered = list(documents)
+    for index in lost:
+        identity = kustomize_documents.scan_built_id(documents[index].text)
+        files = files_by_name.get((identity.group, identity.kind, identity.name), set())
         if len(files) == 1:
             path = os.path.relpath(checkout.resolve() / next(iter(files)), wrapper)
-            told[number] = found[number]._replace(path=path)
-    return told
+            recovered[index] = documents[index]._replace(path=path)
+    return recovered
 
 
-def _origins(
-    checkout: Path, found: Sequence[annotated.Annotated], said: Sequence[str], told: Stream
+def _find_origins(
+    checkout: Path,
+    documents: Sequence[kustomize_documents.BuiltDocument],
+    annotated_files: Sequence[str],
+    output: KustomizeOutput,
 ) -> Iterator[DocumentOrigin]:
     root = checkout.resolve()
     files = [
-        _INFLATED if each.generator == HELM_GENERATOR else file
-        for each, file in zip(found, said, strict=True)
+        _INFLATED if item.generator == HELM_GENERATOR else file
+        for item, file in zip(documents, annotated_files, strict=True)
     ]
-    written = {file for file, each in zip(files, found, strict=True) if each.path}
-    inside = {file: _authored(checkout, file) for file in sorted(written)}
-    templates = [(each, object_) for each in told.inflated for object_ in authored(each.text)]
-    inside[_INFLATED] = tuple(
-        each._replace(number=number) for number, (_, each) in enumerate(templates)
+    manifest_files = {file for file, item in zip(files, documents, strict=True) if item.path}
+    objects_by_file = {
+        file: _read_source_objects(checkout, file) for file in sorted(manifest_files)
+    }
+    templates = [(item, obj) for item in output.inflated for obj in iter_source_objects(item.text)]
+    objects_by_file[_INFLATED] = tuple(
+        item._replace(number=index) for index, (_, item) in enumerate(templates)
     )
-    matched = match(files, [annotated.identity(each.text) for each in found], inside)
-    for origin, file in zip(matched, said, strict=True):
+    matched = match_origins(
+        files, [kustomize_documents.scan_built_id(item.text) for item in documents], objects_by_file
+    )
+    for origin, file in zip(matched, annotated_files, strict=True):
         if origin.file != _INFLATED:
             yield origin
         elif origin.number is None:
@@ -127,50 +269,55 @@ def _origins(
             yield DocumentOrigin(path.as_posix())
 
 
-def _relative(wrapper: str, document: annotated.Annotated, root: Path) -> str:
-    """The file that a document tells, relative to the root."""
+def _resolve_origin_file(
+    wrapper: str, document: kustomize_documents.BuiltDocument, root: Path
+) -> str:
     path = Path(wrapper, document.path or document.configured_in)
     return Path(os.path.relpath(path, root)).as_posix()
 
 
-def _authored(checkout: Path, file: str) -> tuple[Authored, ...]:
-    content = text(checkout, file)
-    return () if content is None else tuple(authored(content))
+def _read_source_objects(checkout: Path, file: str) -> tuple[SourceObject, ...]:
+    content = read_checkout_file(checkout, file)
+    return () if content is None else tuple(iter_source_objects(content))
 
 
-def stream(checkout: Path, overlay: Overlay, engine: Engine, limits: Limits) -> Stream:
-    """What the engine writes, each object annotated with its origin relative to the checkout."""
-    with tempfile.TemporaryDirectory(prefix="qoslint-") as private:
-        # Kustomize resolves links, and so must what its paths are relative to.
-        wrapper = Path(private).resolve()
-        inner = os.path.relpath(checkout.resolve() / overlay.folder, wrapper)
-        content = {"resources": [inner], **_kept(checkout, overlay)}
+def run_build(
+    checkout: Path, overlay: Overlay, renderer: KustomizeRenderer, limits: ProcessLimits
+) -> KustomizeOutput:
+    """Run Kustomize through a wrapper that enables origin annotations; raise RenderError."""
+    with tempfile.TemporaryDirectory(prefix="qoslint-") as temp_dir:
+        # Kustomize resolves symlinks, so the base of its relative paths must be resolved too.
+        wrapper = Path(temp_dir).resolve()
+        overlay_path = os.path.relpath(checkout.resolve() / overlay.directory, wrapper)
+        content = {"resources": [overlay_path], **_build_wrapper_fields(checkout, overlay)}
         (wrapper / "kustomization.yaml").write_text(json.dumps(content), "utf-8")
-        record = wrapper / "helm"
-        record.mkdir()
-        arguments = (*_options(overlay), str(wrapper))
+        record_dir = wrapper / "helm"
+        record_dir.mkdir()
+        arguments = (*_build_flags(overlay), str(wrapper))
         try:
-            ended = start(engine, arguments, wrapper, limits, {RECORD: str(record)})
+            result = run_kustomize(
+                renderer, arguments, wrapper, limits, {RECORD_DIR_VARIABLE: str(record_dir)}
+            )
         except OSError as error:
-            file = kustomization(checkout, overlay.folder)
-            raise RenderError(f"{engine.command[0]} does not start: {error}", file) from error
-        if ended.status != 0:
-            raise failure(ended, checkout, overlay)
-        inflated = recorded(record)
-    return Stream(ended.output.decode("utf-8", "replace"), str(wrapper), inflated)
+            file = find_kustomization_file(checkout, overlay.directory)
+            raise RenderError(f"{renderer.command[0]} does not start: {error}", file) from error
+        if result.status != 0:
+            raise parse_build_error(result, checkout, overlay)
+        inflated = read_inflated_templates(record_dir)
+    return KustomizeOutput(result.stdout.decode("utf-8", "replace"), str(wrapper), inflated)
 
 
-def _kept(checkout: Path, overlay: Overlay) -> dict[str, object]:
-    """What counts only in the kustomization that is built itself, and the annotations of origin."""
-    _, document = _kustomized(checkout).kustomization(overlay.folder)
-    own = document.data if document is not None and isinstance(document.data, dict) else {}
-    metadata = own.get("buildMetadata")
+def _build_wrapper_fields(checkout: Path, overlay: Overlay) -> dict[str, object]:
+    """Enable origin annotations, and copy the fields that only apply at the top level."""
+    _, document = _create_loader(checkout).load(overlay.directory)
+    content = document.data if document is not None and isinstance(document.data, dict) else {}
+    metadata = content.get("buildMetadata")
     labels = [_MANAGED_BY] if isinstance(metadata, list) and _MANAGED_BY in metadata else []
-    order = {"sortOptions": own["sortOptions"]} if own.get("sortOptions") else {}
+    order = {"sortOptions": content["sortOptions"]} if content.get("sortOptions") else {}
     return {"buildMetadata": ["originAnnotations", *labels], **order}
 
 
-def _options(overlay: Overlay) -> tuple[str, ...]:
+def _build_flags(overlay: Overlay) -> tuple[str, ...]:
     options = []
     if overlay.load_restrictor_none:
         options.append("--load-restrictor=LoadRestrictionsNone")

@@ -1,4 +1,4 @@
-"""What runs when Kustomize starts `helm`: see `helm_command`."""
+"""The process that Kustomize runs in place of `helm`. See `helm_command`."""
 
 from __future__ import annotations
 
@@ -10,36 +10,36 @@ from argparse import ArgumentParser, Namespace
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from qoslint.render.failure import RenderError
-from qoslint.render.helm.hooks import events
-from qoslint.render.helm.records import Chart, Engine, Layer, Template
-from qoslint.render.helm.render import render_charts
-from qoslint.render.kustomize.helm_command import RECORD
-from qoslint.source.document import YamlError, load
-from qoslint.source.stream import pieces
-from qoslint.workers import LIMITS
+from qoslint.core.process import DEFAULT_LIMITS
+from qoslint.render.errors import RenderError
+from qoslint.render.helm.rendering import get_hook_events, render_charts
+from qoslint.render.kustomize.helm_command import RECORD_DIR_VARIABLE
+from qoslint.render.records import ChartSpec, HelmRenderer, RenderedTemplate, ValuesLayer
+from qoslint.source.document import load_yaml
+from qoslint.source.loader import YamlError
+from qoslint.source.stream import split_documents
 
-_RELEASE = "release-name"
-"""What `helm template` calls a release without a name."""
+_DEFAULT_RELEASE = "release-name"
+"""The default of `helm template`."""
 
 
 def main(arguments: Sequence[str]) -> None:
-    """Answer one call; the settings of the run come before what Kustomize says."""
-    settings = json.loads(Path(arguments[0]).read_text("utf-8"))
+    """Handle one call. The first argument is the config file; the rest are Helm arguments."""
+    config = json.loads(Path(arguments[0]).read_text("utf-8"))
     match arguments[1:]:
         case ["version", *options]:
-            # Kustomize below 5.8 takes version 3 alone, and asks with another option.
-            sys.stdout.write("v3.19.0\n" if "-c" in options else f"v{settings['engine'][1]}\n")
+            # Kustomize before 5.8 passes -c and accepts only Helm 3.
+            sys.stdout.write("v3.19.0\n" if "-c" in options else f"v{config['engine'][1]}\n")
         case ["template", *options]:
-            _template(settings, _parsed(options))
+            _run_template(config, _parse_arguments(options))
         case ["pull", *_]:
             sys.exit("the chart is not vendored, and it is never fetched")
         case _:
             sys.exit(f"helm {' '.join(arguments[1:2])} is not answered")
 
 
-def _parsed(options: Sequence[str]) -> Namespace:
-    """The call (api/types/helmchartargs.go AsHelmArgs)."""
+def _parse_arguments(options: Sequence[str]) -> Namespace:
+    """Parse the options of `helm template` (api/types/helmchartargs.go AsHelmArgs)."""
     parser = ArgumentParser(prog="helm template", allow_abbrev=False)
     parser.add_argument("names", nargs="*")
     parser.add_argument("--namespace", default="default")
@@ -52,55 +52,59 @@ def _parsed(options: Sequence[str]) -> Namespace:
     return parser.parse_intermixed_args(list(options))
 
 
-def _template(settings: dict[str, object], call: Namespace) -> None:
-    *release, chart = call.names
+def _run_template(config: dict[str, object], arguments: Namespace) -> None:
+    *release, chart = arguments.names
     chart = Path(chart)
     if not (chart / "Chart.yaml").is_file():
         sys.exit(f"there is no chart in {chart.name}")
-    asked = Chart(
+    spec = ChartSpec(
         "",
-        release[0] if release else _RELEASE,
-        call.namespace,
-        call.kube_version.removeprefix("v") or str(settings["kubernetes"]),
-        tuple(Layer(file, Path(file).read_text("utf-8")) for file in call.values),
-        api_versions=tuple(call.api_versions),
-        skip_crds=not call.include_crds,
-        skip_tests=call.skip_tests,
+        release[0] if release else _DEFAULT_RELEASE,
+        arguments.namespace,
+        arguments.kube_version.removeprefix("v") or str(config["kubernetes"]),
+        tuple(ValuesLayer(file, Path(file).read_text("utf-8")) for file in arguments.values),
+        api_versions=tuple(arguments.api_versions),
+        skip_crds=not arguments.include_crds,
+        skip_tests=arguments.skip_tests,
     )
-    engine = settings["engine"]
-    assert isinstance(engine, list)
-    name, version, command = engine
-    limits = LIMITS._replace(seconds=int(str(settings["seconds"])))
-    (answer,) = render_charts(chart, [asked], Engine(name, version, tuple(command)), limits)
-    if isinstance(answer, RenderError):
-        sys.exit(f"{chart.name}/{answer.file}:{answer.line}: {answer.message}")
-    templates = answer.templates
-    if call.no_hooks:
-        templates = tuple(each._replace(text=_without_hooks(each.text)) for each in templates)
-    _record(chart, templates)
-    sys.stdout.write("".join(_stream(templates)))
+    renderer = config["engine"]
+    assert isinstance(renderer, list)
+    name, version, command = renderer
+    limits = DEFAULT_LIMITS._replace(seconds=int(str(config["seconds"])))
+    (result,) = render_charts(chart, [spec], HelmRenderer(name, version, tuple(command)), limits)
+    if isinstance(result, RenderError):
+        sys.exit(f"{chart.name}/{result.file}:{result.line}: {result.message}")
+    templates = result.templates
+    if arguments.no_hooks:
+        templates = tuple(
+            template._replace(text=_strip_hooks(template.text)) for template in templates
+        )
+    _record_templates(chart, templates)
+    sys.stdout.write("".join(_format_output(templates)))
 
 
-def _stream(templates: Sequence[Template]) -> Iterator[str]:
-    for each in templates:
-        yield f"---\n# Source: {each.name}\n{each.text.removeprefix('---')}\n"
+def _format_output(templates: Sequence[RenderedTemplate]) -> Iterator[str]:
+    for template in templates:
+        yield f"---\n# Source: {template.name}\n{template.text.removeprefix('---')}\n"
 
 
-def _without_hooks(text: str) -> str:
-    return "\n".join(f"---\n{piece.text}" for piece in pieces(text) if not _is_hook(piece.text))
+def _strip_hooks(text: str) -> str:
+    return "\n".join(
+        f"---\n{chunk.text}" for chunk in split_documents(text) if not _is_hook(chunk.text)
+    )
 
 
 def _is_hook(text: str) -> bool:
     try:
-        return bool(events(load(text)))
+        return bool(get_hook_events(load_yaml(text)))
     except YamlError:
         return False
 
 
-def _record(chart: Path, templates: Sequence[Template]) -> None:
-    folder = os.environ.get(RECORD)
-    if folder:
-        descriptor, _ = tempfile.mkstemp(dir=folder, suffix=".json")
-        told = [(each.file, each.text) for each in templates]
+def _record_templates(chart: Path, templates: Sequence[RenderedTemplate]) -> None:
+    directory = os.environ.get(RECORD_DIR_VARIABLE)
+    if directory:
+        descriptor, _ = tempfile.mkstemp(dir=directory, suffix=".json")
+        outputs = [(template.file, template.text) for template in templates]
         with open(descriptor, "w", encoding="utf-8") as file:  # noqa: PTH123 - a descriptor
-            json.dump({"chart": str(chart), "templates": told}, file)
+            json.dump({"chart": str(chart), "templates": outputs}, file)

@@ -1,7 +1,7 @@
-"""A program that answers Kustomize as `helm` does, with the engine that renders all charts.
+"""A `helm` shim that lets Kustomize inflate charts with qoslint's Helm renderer.
 
-Kustomize starts `helm` itself to inflate charts: `version`, `template`, and `pull` for a chart that
-is not vendored, which is never fetched (api/internal/builtins HelmChartInflationGenerator.go).
+Kustomize calls `version`, `template` and, for a chart that is not vendored, `pull`, which the shim
+rejects (api/internal/builtins HelmChartInflationGenerator.go).
 """
 
 from __future__ import annotations
@@ -12,51 +12,61 @@ import sys
 from pathlib import Path
 from typing import NamedTuple
 
-from qoslint.render.helm.records import Engine
-from qoslint.source.document import YamlError, load
+from qoslint.render.records import HelmRenderer
+from qoslint.source.document import load_yaml
+from qoslint.source.loader import YamlError
 
-RECORD = "QOSLINT_HELM_RECORD"
-"""Names the folder in which the program tells what came from which template."""
+RECORD_DIR_VARIABLE = "QOSLINT_HELM_RECORD"
+"""The environment variable for the directory where the shim records template output."""
 
-_PACKAGES = Path(__file__).resolve().parents[3]
-_START = "import sys; sys.path.insert(0, sys.argv[1]); from {} import main; main(sys.argv[2:])"
+_IMPORT_ROOT = Path(__file__).resolve().parents[3]
+_BOOTSTRAP = "import sys; sys.path.insert(0, sys.argv[1]); from {} import main; main(sys.argv[2:])"
 
 
-class Inflated(NamedTuple):
-    """What one template of a chart rendered to; `file` is relative to the folder of the chart."""
+class InflatedTemplate(NamedTuple):
+    """The output of one template. `file` is relative to the `chart` directory."""
 
     chart: Path
     file: str
     text: str
 
 
-def write_helm_command(folder: Path, engine: Engine, kubernetes: str, seconds: int = 20) -> Path:
-    """Write the program into a folder of the run; what comes of it is what Overlay takes.
+def write_helm_command(
+    directory: Path, renderer: HelmRenderer, kubernetes: str, seconds: int = 20
+) -> Path:
+    """Write the shim to `directory` and return its path, for `Overlay.helm_command`.
 
-    `kubernetes` is what charts are told unless a kustomization says another version. `seconds` must
-    be less than the whole build may take, so that the renderer never outlives it.
+    `kubernetes` is the default version passed to charts. `seconds` must be below the build's time
+    limit, so that Helm never outlives the build.
     """
-    settings = folder / "helm.json"
-    settings.write_text(
-        json.dumps({"engine": engine, "kubernetes": kubernetes, "seconds": seconds}), "utf-8"
+    config_file = directory / "helm.json"
+    config_file.write_text(
+        json.dumps({"engine": renderer, "kubernetes": kubernetes, "seconds": seconds}), "utf-8"
     )
     module = f"{__package__}.helm_child"
-    command = [sys.executable, "-I", "-c", _START.format(module), str(_PACKAGES), str(settings)]
-    script = folder / "helm"
+    command = [
+        sys.executable,
+        "-I",
+        "-c",
+        _BOOTSTRAP.format(module),
+        str(_IMPORT_ROOT),
+        str(config_file),
+    ]
+    script = directory / "helm"
     script.write_text(f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n', "utf-8")
     script.chmod(0o700)
     return script
 
 
-def recorded(folder: Path) -> list[Inflated]:
-    """What the program told of one build."""
-    found: list[Inflated] = []
-    for path in sorted(folder.iterdir()):
+def read_inflated_templates(directory: Path) -> list[InflatedTemplate]:
+    """Return the templates that the shim recorded during one build."""
+    templates: list[InflatedTemplate] = []
+    for path in sorted(directory.iterdir()):
         try:
-            said = load(path.read_text("utf-8"))
+            record = load_yaml(path.read_text("utf-8"))
         except (OSError, YamlError):
             continue
-        if isinstance(said, dict):
-            chart = Path(str(said.get("chart")))
-            found += [Inflated(chart, *each) for each in said.get("templates", ())]
-    return found
+        if isinstance(record, dict):
+            chart = Path(str(record.get("chart")))
+            templates += [InflatedTemplate(chart, *entry) for entry in record.get("templates", ())]
+    return templates

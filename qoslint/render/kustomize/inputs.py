@@ -1,4 +1,4 @@
-"""What a build would read, told without building, and what it must not reach for."""
+"""Static discovery and validation of the files that a Kustomize build reads."""
 
 from __future__ import annotations
 
@@ -9,323 +9,347 @@ from functools import lru_cache
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
-from qoslint.finding import Part
-from qoslint.render.failure import RenderError
-from qoslint.render.kustomization import is_kustomization
-from qoslint.render.kustomize.files import parsed
-from qoslint.render.kustomize.named import (
-    PLUGINS,
-    As,
-    Named,
-    NamedChart,
-    charts,
-    configured,
-    named,
-    respelled,
+from qoslint.core.fields import list_items
+from qoslint.core.findings import FieldPart
+from qoslint.core.span import FieldPath
+from qoslint.render.errors import RenderError
+from qoslint.render.kustomize.documents import parse_valid_documents
+from qoslint.render.kustomize.kustomization import (
+    PLUGIN_FIELDS,
+    ChartEntry,
+    InputRole,
+    PathReference,
+    convert_plugin_config,
+    find_miscased_fields,
+    iter_chart_entries,
+    iter_path_references,
 )
-from qoslint.render.reach import Kustomizations, items
-from qoslint.render.sources import published
-from qoslint.source.document import Document, Remote
-from qoslint.source.locate import locate
-from qoslint.source.paths import joined
-from qoslint.span import Path
+from qoslint.render.kustomize.references import Kustomizations, is_kustomization
+from qoslint.render.records import build_chart_remote
+from qoslint.source.document import Document, RemoteDependency
+from qoslint.source.locations import locate_field
+from qoslint.source.paths import join_path
 
-Read: TypeAlias = Callable[[str], str | None]
-"""The text of a file by its path from the root, None if there is no such file."""
+TextReader: TypeAlias = Callable[[str], str | None]
+"""A function from a root-relative path to its text, or to None if it is missing."""
 
 _REMOTE = re.compile(
     r"(?:git::)?(?:[a-z][a-z0-9+.-]*://|[\w-]+@|github\.com[:/]|gh:)", re.IGNORECASE
 )
-"""What Kustomize takes for an address, not a path (api/internal/git/repospec.go extractHost)."""
+"""Matches the references that Kustomize fetches (api/internal/git/repospec.go extractHost)."""
 
-_NOTHING: Mapping[str, object] = MappingProxyType({})
-_MOST_FILES = 20_000
-_DEEPEST = 64
-_NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
-"""In the order in which Kustomize looks (api/konfig/general.go)."""
+_NO_ADDITIONS: Mapping[str, object] = MappingProxyType({})
+_MAX_FILES = 20_000
+_MAX_DEPTH = 64
+_FILE_NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
+"""In Kustomize's search order (api/konfig/general.go)."""
 
-_MAY_BE_FOLDERS = (As.BASE, As.COMPONENT, As.CONFIG)
-_Where: TypeAlias = Callable[[Path], tuple[str, int]]
-_FOLDERS = ("resources", "bases", "components", "generators", "transformers", "validators")
+_DIRECTORY_ROLES = (InputRole.BASE, InputRole.COMPONENT, InputRole.PLUGIN_CONFIG)
+_Locator: TypeAlias = Callable[[FieldPath], tuple[str, int]]
+_INCLUDE_FIELDS = ("resources", "bases", "components", "generators", "transformers", "validators")
 
 
-class Inputs(NamedTuple):
-    """What the build of a kustomization reads, and why it would not come to its end.
+class BuildInputs(NamedTuple):
+    """The inputs of a build, and the errors that prevent it.
 
-    All paths are relative to the root. `files` may name some that do not exist: the build says so.
-    Each comes with what it is read as. Of `charts` the whole folder is read.
+    Paths are relative to the root. `files` may include missing files, which the build reports.
+    `charts` are directories that are read in full.
     """
 
-    files: Mapping[str, As]
+    files: Mapping[str, InputRole]
     kustomizations: Mapping[str, Document]
-    """By folder what its kustomization file holds, from the one that is built on down."""
+    """Parsed kustomizations by directory, starting with the one being built."""
     charts: tuple[str, ...]
     errors: tuple[RenderError, ...]
 
 
-class Kustomized:
-    """The kustomization of each folder that was asked for: of a base each of its overlays asks.
+class KustomizationLoader:
+    """A cache of kustomizations by directory, including negative lookups."""
 
-    Most that is asked for is a file, and holds none.
-    """
-
-    def __init__(self, read: Read) -> None:
-        """Nothing is known yet."""
+    def __init__(self, read: TextReader) -> None:
+        """Create an empty cache."""
         self.read = read
-        self._known: dict[str, tuple[str, Document | None]] = {}
+        self._cache: dict[str, tuple[str, Document | None]] = {}
 
-    def kustomization(self, folder: str) -> tuple[str, Document | None]:
-        """The kustomization file of a folder and what it holds, None if there is none to read."""
-        if folder not in self._known:
-            self._known[folder] = self._found(folder)
-        return self._known[folder]
+    def load(self, directory: str) -> tuple[str, Document | None]:
+        """Return the kustomization's path and document (None if missing or invalid)."""
+        if directory not in self._cache:
+            self._cache[directory] = self._load_uncached(directory)
+        return self._cache[directory]
 
-    def _found(self, folder: str) -> tuple[str, Document | None]:
-        paths = [f"{folder}/{name}" if folder else name for name in _NAMES]
+    def _load_uncached(self, directory: str) -> tuple[str, Document | None]:
+        paths = [f"{directory}/{name}" if directory else name for name in _FILE_NAMES]
         for path in paths:
             text = self.read(path)
             if text is not None:
-                return path, _first_document(path, text)
+                return path, _parse_first_document(path, text)
         return paths[0], None
 
 
-def inputs(
-    folder: str, kustomized: Kustomized, additions: Mapping[str, object] = _NOTHING
-) -> Inputs:
-    """What the build of a folder reads, with what a GitOps controller adds to its kustomization."""
-    walk = _Walk(kustomized)
-    walk.folder(folder, additions)
-    return Inputs(walk.files, walk.kustomizations, tuple(walk.charts), tuple(walk.errors))
+def collect_build_inputs(
+    directory: str, loader: KustomizationLoader, additions: Mapping[str, object] = _NO_ADDITIONS
+) -> BuildInputs:
+    """Return the inputs for building `directory` with a GitOps controller's `additions`."""
+    collector = _InputCollector(loader)
+    collector.visit_directory(directory, additions)
+    return BuildInputs(
+        collector.files, collector.kustomizations, tuple(collector.charts), tuple(collector.errors)
+    )
 
 
-def roots(kustomizations: Kustomizations) -> tuple[str, ...]:
-    """The folders to build: those that no other kustomization includes and that are no component.
+def find_root_kustomizations(kustomizations: Kustomizations) -> tuple[str, ...]:
+    """Return the directories to build: those neither included elsewhere nor components.
 
-    Of a circle that nothing outside includes it is the first, so that it is not passed in silence.
+    One member of each unreachable cycle is also returned, so that the cycle gets reported.
     """
     includes = {
-        folder: {
+        directory: {
             path
-            for key in _FOLDERS
-            for item in items(content.get(key))
-            if isinstance(item, str) and (path := joined(folder, item)) in kustomizations
+            for key in _INCLUDE_FIELDS
+            for item in list_items(content.get(key))
+            if isinstance(item, str) and (path := join_path(directory, item)) in kustomizations
         }
-        for folder, content in kustomizations.items()
+        for directory, content in kustomizations.items()
     }
     included = set().union(*includes.values()) if includes else set()
-    found = [
-        folder
-        for folder in sorted(kustomizations)
-        if folder not in included and not _is_component(kustomizations[folder])
+    roots = [
+        directory
+        for directory in sorted(kustomizations)
+        if directory not in included and not _is_component(kustomizations[directory])
     ]
-    seen = _reached(found, includes)
-    for folder in sorted(kustomizations):
-        if folder in included and folder not in seen:
-            inner = _reached([folder], includes)
-            if folder in set().union(*(includes[each] for each in inner)):
-                found.append(folder)
-            seen |= inner
-    return tuple(found)
+    seen = _find_reachable(roots, includes)
+    for directory in sorted(kustomizations):
+        if directory in included and directory not in seen:
+            reachable = _find_reachable([directory], includes)
+            if directory in set().union(*(includes[member] for member in reachable)):
+                roots.append(directory)
+            seen |= reachable
+    return tuple(roots)
 
 
-def is_remote(value: str) -> bool:
-    """Whether Kustomize would fetch what is named so."""
+def is_remote_reference(value: str) -> bool:
+    """Return whether Kustomize would fetch `value` from the network."""
     return _REMOTE.match(value) is not None
 
 
-def _around(value: str) -> str:
-    """The folder of a remote file, else the repository of a remote folder."""
+def _get_remote_base(value: str) -> str:
+    """Return the parent URL of a remote file, or the repository of a remote directory."""
     path, _, _ = value.partition("?")
-    around, name = posixpath.split(path)
+    parent, name = posixpath.split(path)
     if posixpath.splitext(name)[1]:
-        return around
+        return parent
     scheme, separator, rest = path.partition("://")
     return scheme + separator + rest.partition("//")[0]
 
 
-def line(document: Document, field: Path) -> int:
-    """The line of a field's value."""
-    return locate(document, field, Part.VALUE)[0].start.line
+def find_value_line(document: Document, field: FieldPath) -> int:
+    """Return the line on which a field's value starts."""
+    return locate_field(document, field, FieldPart.VALUE)[0].start.line
 
 
 def _is_component(content: Mapping[str, object]) -> bool:
     return content.get("kind") == "Component"
 
 
-def _reached(starts: Iterable[str], includes: Mapping[str, set[str]]) -> set[str]:
-    waiting = list(starts)
-    seen = set(waiting)
-    while waiting:
-        new = includes[waiting.pop()] - seen
-        seen |= new
-        waiting.extend(new)
+def _find_reachable(starts: Iterable[str], includes: Mapping[str, set[str]]) -> set[str]:
+    pending = list(starts)
+    seen = set(pending)
+    while pending:
+        unvisited = includes[pending.pop()] - seen
+        seen |= unvisited
+        pending.extend(unvisited)
     return seen
 
 
-class _Said(NamedTuple):
-    """What a kustomization names, its charts, and configurations of plugins that it holds."""
-
-    named: tuple[Named, ...]
-    charts: tuple[NamedChart, ...]
-    configurations: tuple[tuple[Path, str], ...]
-    respelled: tuple[tuple[Path, str], ...]
+class _ParsedKustomization(NamedTuple):
+    references: tuple[PathReference, ...]
+    charts: tuple[ChartEntry, ...]
+    inline_configs: tuple[tuple[FieldPath, str], ...]
+    miscased: tuple[tuple[FieldPath, str], ...]
 
 
 @lru_cache(maxsize=4096)
-def _said_in(document: Document) -> _Said:
-    """A base is walked through for each overlay that it has."""
-    return _said(_mapping(document.data))
+def _parse_cached(document: Document) -> _ParsedKustomization:
+    """Parse a kustomization once, although a base is visited for each of its overlays."""
+    return _parse_kustomization(_as_mapping(document.data))
 
 
-def _said(content: Mapping[str, object]) -> _Said:
+def _parse_kustomization(content: Mapping[str, object]) -> _ParsedKustomization:
     inline = tuple(
-        ((key, number), text)
-        for key in PLUGINS
-        for number, text in enumerate(items(content.get(key)))
+        ((key, index), text)
+        for key in PLUGIN_FIELDS
+        for index, text in enumerate(list_items(content.get(key)))
         if isinstance(text, str) and "\n" in text
     )
-    return _Said(tuple(named(content)), tuple(charts(content)), inline, tuple(respelled(content)))
+    return _ParsedKustomization(
+        tuple(iter_path_references(content)),
+        tuple(iter_chart_entries(content)),
+        inline,
+        tuple(find_miscased_fields(content)),
+    )
 
 
-class _Walk:
-    """One walk from a kustomization down."""
+class _InputCollector:
+    """A recursive traversal of one kustomization's inputs."""
 
-    def __init__(self, kustomized: Kustomized) -> None:
-        self._read = kustomized.read
-        self._kustomization = kustomized.kustomization
-        self._above: list[str] = []
-        self.files: dict[str, As] = {}
+    def __init__(self, loader: KustomizationLoader) -> None:
+        self._read = loader.read
+        self._load = loader.load
+        self._ancestors: list[str] = []
+        self.files: dict[str, InputRole] = {}
         self.kustomizations: dict[str, Document] = {}
         self.charts: dict[str, None] = {}
         self.errors: list[RenderError] = []
 
-    def folder(self, folder: str, additions: Mapping[str, object]) -> None:
-        """Walk through a folder. One without a kustomization is left to the build."""
-        path, document = self._kustomization(folder)
+    def visit_directory(self, directory: str, additions: Mapping[str, object]) -> None:
+        """Collect a directory's inputs. The build reports a missing kustomization."""
+        path, document = self._load(directory)
         if document is not None:
-            self.files[path] = As.KUSTOMIZATION
-            self.kustomizations[folder] = document
-        self._above.append(folder)
+            self.files[path] = InputRole.KUSTOMIZATION
+            self.kustomizations[directory] = document
+        self._ancestors.append(directory)
         if document is not None:
-            said = _said_in(document)
-            self._content(folder, said, lambda field: (path, line(document, field)))
+            parsed = _parse_cached(document)
+            self._visit_kustomization(
+                directory, parsed, lambda field: (path, find_value_line(document, field))
+            )
         if additions:
-            # What is added stands in no file of the folder.
-            self._content(folder, _said(additions), lambda _: (path, 1))
-        self._above.pop()
+            # Additions have no line in the kustomization file.
+            self._visit_kustomization(
+                directory, _parse_kustomization(additions), lambda _: (path, 1)
+            )
+        self._ancestors.pop()
 
-    def _content(self, folder: str, said: _Said, where: _Where) -> None:
-        for field, name in said.respelled:
-            self._refuse(
+    def _visit_kustomization(
+        self, directory: str, parsed: _ParsedKustomization, locate: _Locator
+    ) -> None:
+        for field, name in parsed.miscased:
+            self._add_error(
                 f"the kustomization has a field '{field[-1]}', which Kustomize takes for '{name}';"
                 f" only that spelling is followed here: write '{name}'",
-                where(field),
+                locate(field),
             )
-        for each in said.named:
-            if len(self.files) < _MOST_FILES:
-                self._named(folder, each, where)
-        for chart in said.charts:
-            self._chart(folder, chart, where)
-        for field, text in said.configurations:
-            self._configured(folder, text, where, field)
+        for reference in parsed.references:
+            if len(self.files) < _MAX_FILES:
+                self._visit_reference(directory, reference, locate)
+        for chart in parsed.charts:
+            self._visit_chart(directory, chart, locate)
+        for field, text in parsed.inline_configs:
+            self._visit_plugin_config(directory, text, locate, field)
 
-    def _named(self, folder: str, each: Named, where: _Where) -> None:
-        path = joined(folder, each.value)
-        if is_remote(each.value) and self._read(path) is None:
-            self._refuse(
-                f"the kustomization names the remote {each.what} {each.value}; it is never fetched:"
-                " copy it into the repository and name its path",
-                where(each.field),
-                Remote(_around(each.value)),
+    def _visit_reference(self, directory: str, reference: PathReference, locate: _Locator) -> None:
+        path = join_path(directory, reference.value)
+        if is_remote_reference(reference.value) and self._read(path) is None:
+            self._add_error(
+                f"the kustomization names the remote {reference.role} {reference.value}; it is "
+                "never fetched: copy it into the repository and name its path",
+                locate(reference.field),
+                RemoteDependency(_get_remote_base(reference.value)),
             )
         elif "\0" in path:
-            self._refuse(
-                f"the kustomization names the {each.what} {each.value}, as no file can be called",
-                where(each.field),
+            self._add_error(
+                f"the kustomization names the {reference.role} {reference.value}, as no file can "
+                "be called",
+                locate(reference.field),
             )
-        elif _is_outside(path):
-            self._refuse(
-                f"the kustomization names the {each.what} {each.value}, which is outside of the"
-                " repository and not read",
-                where(each.field),
+        elif _is_outside_root(path):
+            self._add_error(
+                f"the kustomization names the {reference.role} {reference.value}, which is "
+                "outside of the repository and not read",
+                locate(reference.field),
             )
-        elif each.what in _MAY_BE_FOLDERS and self._kustomization(path)[1] is not None:
-            self._include(path, each, where)
-        elif self.files.get(path) in (None, As.DATA):
-            # What is read as data alone is told from all else.
-            self.files[path] = each.what
-        if each.what is As.CONFIG:
-            self._configuration(folder, path, where, each.field)
+        elif reference.role in _DIRECTORY_ROLES and self._load(path)[1] is not None:
+            self._visit_include(path, reference, locate)
+        elif self.files.get(path) in (None, InputRole.DATA):
+            # A file has the DATA role only if it has no other.
+            self.files[path] = reference.role
+        if reference.role is InputRole.PLUGIN_CONFIG:
+            self._visit_plugin_path(directory, path, locate, reference.field)
 
-    def _include(self, path: str, each: Named, where: _Where) -> None:
-        if path in self._above:
-            circle = " -> ".join(
-                f"'{folder or '.'}'" for folder in (*self._above[self._above.index(path) :], path)
+    def _visit_include(self, path: str, reference: PathReference, locate: _Locator) -> None:
+        if path in self._ancestors:
+            cycle = " -> ".join(
+                f"'{directory or '.'}'"
+                for directory in (*self._ancestors[self._ancestors.index(path) :], path)
             )
-            self._refuse(f"the kustomizations include each other: {circle}", where(each.field))
-        elif len(self._above) >= _DEEPEST:
-            self._refuse(f"kustomizations are nested more than {_DEEPEST} deep", where(each.field))
+            self._add_error(
+                f"the kustomizations include each other: {cycle}", locate(reference.field)
+            )
+        elif len(self._ancestors) >= _MAX_DEPTH:
+            self._add_error(
+                f"kustomizations are nested more than {_MAX_DEPTH} deep", locate(reference.field)
+            )
         elif path not in self.kustomizations:
-            self.folder(path, {})
+            self.visit_directory(path, {})
 
-    def _configuration(self, folder: str, path: str, where: _Where, field: Path) -> None:
-        """Paths in configurations of plugins are relative to the kustomization that names those."""
-        for file in self._configurations(path):
-            self._configured(folder, self._read(file) or "", where, field)
+    def _visit_plugin_path(
+        self, directory: str, path: str, locate: _Locator, field: FieldPath
+    ) -> None:
+        """Visit plugin configurations, whose paths are relative to the including `directory`."""
+        for file in self._iter_plugin_files(path):
+            self._visit_plugin_config(directory, self._read(file) or "", locate, field)
 
-    def _configurations(self, path: str) -> Iterator[str]:
-        """The files of configurations that a path means: itself, or all that a folder includes."""
-        waiting, seen = [path], {path}
-        while waiting:
-            each = waiting.pop()
-            inside = self.kustomizations.get(each)
-            if inside is None:
-                yield each
+    def _iter_plugin_files(self, path: str) -> Iterator[str]:
+        """Yield `path` if it is a file, or else all files that its kustomization includes."""
+        pending, seen = [path], {path}
+        while pending:
+            current = pending.pop()
+            document = self.kustomizations.get(current)
+            if document is None:
+                yield current
                 continue
-            content = _mapping(inside.data)
-            named = (item for key in _FOLDERS for item in items(content.get(key)))
-            inner = {joined(each, item) for item in named if isinstance(item, str)} - seen
-            seen |= inner
-            waiting += sorted(inner)
+            content = _as_mapping(document.data)
+            entries = (item for key in _INCLUDE_FIELDS for item in list_items(content.get(key)))
+            unvisited = {
+                join_path(current, item) for item in entries if isinstance(item, str)
+            } - seen
+            seen |= unvisited
+            pending += sorted(unvisited)
 
-    def _configured(self, folder: str, text: str, where: _Where, field: Path) -> None:
-        for document in parsed("", text):
-            said = _said(configured(document.data))
-            spelled = tuple(respelled(_mapping(document.data)))
-            self._content(folder, said._replace(respelled=spelled), lambda _: where(field))
+    def _visit_plugin_config(
+        self, directory: str, text: str, locate: _Locator, field: FieldPath
+    ) -> None:
+        for document in parse_valid_documents("", text):
+            parsed = _parse_kustomization(convert_plugin_config(document.data))
+            miscased = tuple(find_miscased_fields(_as_mapping(document.data)))
+            self._visit_kustomization(
+                directory, parsed._replace(miscased=miscased), lambda _: locate(field)
+            )
 
-    def _chart(self, folder: str, chart: NamedChart, where: _Where) -> None:
-        path = joined(folder, chart.folder)
-        if _is_outside(path):
-            self._refuse(
+    def _visit_chart(self, directory: str, chart: ChartEntry, locate: _Locator) -> None:
+        path = join_path(directory, chart.directory)
+        if _is_outside_root(path):
+            self._add_error(
                 f"the chart {chart.name} is outside of the repository and not read",
-                where(chart.field),
+                locate(chart.field),
             )
         elif self._read(posixpath.join(path, "Chart.yaml")) is not None:
             self.charts[path] = None
         elif chart.repository:
             version = f", version {chart.version}" if chart.version else ""
-            self._refuse(
+            self._add_error(
                 f"the chart {chart.name} ({chart.repository}{version}) is remote and not vendored;"
                 f" it is never fetched: copy it to {path}",
-                where(chart.field),
-                published(chart.repository, chart.name),
+                locate(chart.field),
+                build_chart_remote(chart.repository, chart.name),
             )
 
-    def _refuse(self, message: str, where: tuple[str, int], remote: Remote | None = None) -> None:
-        self.errors.append(RenderError(message, *where, remote=remote))
+    def _add_error(
+        self, message: str, position: tuple[str, int], remote: RemoteDependency | None = None
+    ) -> None:
+        self.errors.append(RenderError(message, *position, remote=remote))
 
 
 @lru_cache(maxsize=4096)
-def _first_document(path: str, text: str) -> Document | None:
-    """Two revisions hold the same ones."""
-    found = parsed(path, text)
-    return found[0] if found and is_kustomization(found[0].data) else None
+def _parse_first_document(path: str, text: str) -> Document | None:
+    """Parse a kustomization file. Cached because compared revisions share most files."""
+    documents = parse_valid_documents(path, text)
+    return documents[0] if documents and is_kustomization(documents[0].data) else None
 
 
-def _mapping(value: object) -> Mapping[str, object]:
+def _as_mapping(value: object) -> Mapping[str, object]:
     return value if isinstance(value, dict) else {}
 
 
-def _is_outside(path: str) -> bool:
+def _is_outside_root(path: str) -> bool:
     return path == ".." or path.startswith(("../", "/"))

@@ -1,4 +1,4 @@
-"""Which document of its file each built object is authored as."""
+"""Matching of built objects to the documents of their source files."""
 
 from __future__ import annotations
 
@@ -6,131 +6,153 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from qoslint.render.kustomize.files import parsed
-from qoslint.render.kustomize.identity import Identity, identity, plain_identity
-from qoslint.render.kustomize.overlay import DocumentOrigin
-from qoslint.source.stream import pieces
-from qoslint.span import Path
+from qoslint.core.span import FieldPath
+from qoslint.render.kustomize.documents import (
+    ResourceId,
+    get_resource_id,
+    parse_valid_documents,
+    scan_source_id,
+)
+from qoslint.render.records import DocumentOrigin
+from qoslint.source.stream import split_documents
 
-_SAMPLE = 100
-_MOST_COMPARED = 1000
-_LONG = 10_000
-"""Characters of a document, from which on it is not read as a whole for its name alone."""
+_SAMPLE_SIZE = 100
+_MAX_COMPARED = 1000
+_SCAN_THRESHOLD = 10_000
+"""Longer documents (in characters) are scanned for their ID instead of being parsed."""
 
 
-class Authored(NamedTuple):
-    """An object as it stands in a file: in the document of that number, at a path in it."""
+class SourceObject(NamedTuple):
+    """An object in a source file, with its document index and its path in that document."""
 
-    identity: Identity
+    identity: ResourceId
     number: int
-    root: Path
+    root: FieldPath
 
 
-class Affixes(NamedTuple):
-    """What a name has more than the authored one."""
+class NameAffixes(NamedTuple):
+    """The prefix and suffix that a build adds to a name."""
 
     prefix: str
     suffix: str
 
 
-def authored(content: str) -> Iterator[Authored]:
-    """The objects of a file; a List is none, but its items are."""
-    for number, piece in enumerate(pieces(content)):
-        seen = plain_identity(piece.text) if len(piece.text) > _LONG else None
-        if seen is not None:
-            yield Authored(seen, number, ())
+def iter_source_objects(content: str) -> Iterator[SourceObject]:
+    """Yield the objects of a file, replacing each List with its items."""
+    for number, chunk in enumerate(split_documents(content)):
+        scanned_id = scan_source_id(chunk.text) if len(chunk.text) > _SCAN_THRESHOLD else None
+        if scanned_id is not None:
+            yield SourceObject(scanned_id, number, ())
             continue
-        for document in parsed("", piece.text):
-            for root, data in _objects((), document.data):
-                yield Authored(identity(data), number, root)
+        for document in parse_valid_documents("", chunk.text):
+            for root, data in _flatten_lists((), document.data):
+                yield SourceObject(get_resource_id(data), number, root)
 
 
-def _objects(root: Path, data: object) -> Iterator[tuple[Path, object]]:
-    """Kustomize takes a List apart (api/resource/factory.go inlineAnyEmbeddedLists)."""
+def _flatten_lists(root: FieldPath, data: object) -> Iterator[tuple[FieldPath, object]]:
+    """Expand Lists as Kustomize does (api/resource/factory.go inlineAnyEmbeddedLists)."""
     if isinstance(data, dict) and str(data.get("kind", "")).endswith("List"):
         items = data.get("items")
         if isinstance(items, list):
             for number, item in enumerate(items):
-                yield from _objects((*root, "items", number), item)
+                yield from _flatten_lists((*root, "items", number), item)
             return
     yield root, data
 
 
-def match(
-    files: Sequence[str], built: Sequence[Identity], inside: Mapping[str, Sequence[Authored]]
+def match_origins(
+    files: Sequence[str],
+    built: Sequence[ResourceId],
+    objects_by_file: Mapping[str, Sequence[SourceObject]],
 ) -> tuple[DocumentOrigin, ...]:
-    """The authored document of each built object, whose file is known.
+    """Return the source document of each built object, whose file is given in `files`.
 
-    Overlays change names and namespaces, so in each file the prefix and suffix count that explain
-    the most of its objects; objects alike keep their order. An object that nothing in the file can
-    have become has no number.
+    Overlays change names and namespaces, so the prefix and suffix that match the most objects of a
+    file are tried first. Indistinguishable objects are matched in order. The origin of an unmatched
+    object has no `number`.
     """
     by_file: defaultdict[str, list[int]] = defaultdict(list)
     for index, file in enumerate(files):
         by_file[file].append(index)
-    found: dict[int, DocumentOrigin] = {}
+    origins: dict[int, DocumentOrigin] = {}
     for file, indexes in by_file.items():
         objects = [built[index] for index in indexes]
-        for index, best in zip(indexes, _matched(objects, inside.get(file, ())), strict=True):
-            where = (best.number, best.root) if best is not None else (None, ())
-            found[index] = DocumentOrigin(file, *where)
-    return tuple(found[index] for index in range(len(files)))
+        for index, best in zip(
+            indexes, _match_objects(objects, objects_by_file.get(file, ())), strict=True
+        ):
+            position = (best.number, best.root) if best is not None else (None, ())
+            origins[index] = DocumentOrigin(file, *position)
+    return tuple(origins[index] for index in range(len(files)))
 
 
-def _matched(built: Sequence[Identity], inside: Sequence[Authored]) -> list[Authored | None]:
-    by_name: defaultdict[tuple[str, str, str], list[Authored]] = defaultdict(list)
-    for other in inside:
-        by_name[other.identity.group, other.identity.kind, other.identity.name].append(other)
-    times: Counter[Authored] = Counter()
-    found = []
-    likely = _likely_affixes(built, inside)
-    for each in built:
-        best = _of_name(each, likely, by_name, times) or _of_kind(each, inside, times)
+def _match_objects(
+    built: Sequence[ResourceId], candidates: Sequence[SourceObject]
+) -> list[SourceObject | None]:
+    by_name: defaultdict[tuple[str, str, str], list[SourceObject]] = defaultdict(list)
+    for candidate in candidates:
+        by_name[candidate.identity.group, candidate.identity.kind, candidate.identity.name].append(
+            candidate
+        )
+    match_counts: Counter[SourceObject] = Counter()
+    matches = []
+    ranked_affixes = _rank_affixes(built, candidates)
+    for built_id in built:
+        best = _match_by_name(built_id, ranked_affixes, by_name, match_counts) or _match_by_kind(
+            built_id, candidates, match_counts
+        )
         if best is not None:
-            times[best] += 1
-        found.append(best)
-    return found
+            match_counts[best] += 1
+        matches.append(best)
+    return matches
 
 
-def _likely_affixes(built: Sequence[Identity], inside: Sequence[Authored]) -> list[Affixes]:
-    """From the likeliest on; nothing added comes first among those that explain as much."""
+def _rank_affixes(
+    built: Sequence[ResourceId], candidates: Sequence[SourceObject]
+) -> list[NameAffixes]:
+    """Sort affixes by the number of objects they match, then by length."""
     count = Counter(
         affix
-        for each in built[:_SAMPLE]
-        for affix in {_affixes(each, other.identity) for other in inside[:_MOST_COMPARED]}
+        for built_id in built[:_SAMPLE_SIZE]
+        for affix in {
+            _find_affixes(built_id, candidate.identity) for candidate in candidates[:_MAX_COMPARED]
+        }
         if affix is not None
     )
     return sorted(count, key=lambda affix: (-count[affix], len("".join(affix)), affix))
 
 
-def _of_name(
-    built: Identity,
-    likely: Sequence[Affixes],
-    by_name: Mapping[tuple[str, str, str], Sequence[Authored]],
-    times: Counter[Authored],
-) -> Authored | None:
-    for affix in likely:
+def _match_by_name(
+    built: ResourceId,
+    ranked_affixes: Sequence[NameAffixes],
+    by_name: Mapping[tuple[str, str, str], Sequence[SourceObject]],
+    match_counts: Counter[SourceObject],
+) -> SourceObject | None:
+    for affix in ranked_affixes:
         if not (built.name.startswith(affix.prefix) and built.name.endswith(affix.suffix)):
             continue
         name = built.name[len(affix.prefix) : len(built.name) - len(affix.suffix)]
-        alike = by_name.get((built.group, built.kind, name), ())
-        if alike:
-            same = [each for each in alike if each.identity.namespace == built.namespace]
-            return min(same or alike, key=lambda each: times[each])
+        same_name = by_name.get((built.group, built.kind, name), ())
+        if same_name:
+            same_namespace = [
+                candidate
+                for candidate in same_name
+                if candidate.identity.namespace == built.namespace
+            ]
+            return min(same_namespace or same_name, key=lambda candidate: match_counts[candidate])
     return None
 
 
-def _of_kind(
-    built: Identity, inside: Sequence[Authored], times: Counter[Authored]
-) -> Authored | None:
-    """For an object that a patch renamed: the only one of its kind, or the only one left."""
-    alike = [other for other in inside if other.identity.kind == built.kind]
-    fresh = [other for other in alike if times[other] == 0]
-    return next((each[0] for each in (alike, fresh) if len(each) == 1), None)
+def _match_by_kind(
+    built: ResourceId, candidates: Sequence[SourceObject], match_counts: Counter[SourceObject]
+) -> SourceObject | None:
+    """Match a renamed object to the only, or only unmatched, object of its kind."""
+    same_kind = [candidate for candidate in candidates if candidate.identity.kind == built.kind]
+    unmatched = [candidate for candidate in same_kind if match_counts[candidate] == 0]
+    return next((group[0] for group in (same_kind, unmatched) if len(group) == 1), None)
 
 
-def _affixes(built: Identity, authored: Identity) -> Affixes | None:
-    if (built.group, built.kind) != (authored.group, authored.kind):
+def _find_affixes(built: ResourceId, source: ResourceId) -> NameAffixes | None:
+    if (built.group, built.kind) != (source.group, source.kind):
         return None
-    prefix, found, suffix = built.name.partition(authored.name)
-    return Affixes(prefix, suffix) if found and authored.name else None
+    prefix, stem, suffix = built.name.partition(source.name)
+    return NameAffixes(prefix, suffix) if stem and source.name else None

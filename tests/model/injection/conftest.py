@@ -1,16 +1,16 @@
-"""What tests of injection share: how each injector is asked, and pods to ask for it."""
+"""Fixtures and helpers for the injection tests."""
 
 from __future__ import annotations
 
 import pytest
 
-from qoslint.model.admitting import admit_cluster
-from qoslint.model.clusterspec import ClusterSpec
-from qoslint.model.injector import known_injectors, read_injector
+from qoslint.model.admission.pipeline import admit_workloads
+from qoslint.model.clusters.spec import ClusterSpec
+from qoslint.model.injection.injectors import load_injectors, parse_injector
 
-INJECTORS = known_injectors()
-BOTH = ["Burstable", "Guaranteed"]
-EQUAL = "resources: {limits: {cpu: 1, memory: 1Gi}}"
+INJECTORS = load_injectors()
+BURSTABLE_OR_GUARANTEED = ["Burstable", "Guaranteed"]
+GUARANTEED_RESOURCES = "resources: {limits: {cpu: 1, memory: 1Gi}}"
 
 ISTIO = {
     "cpu": ("sidecar.istio.io/proxyCPU", "sidecar.istio.io/proxyCPULimit"),
@@ -32,9 +32,8 @@ DAPR = {
     for name in ("cpu", "memory")
 }
 
-# By name: a label or annotation that asks, annotations of sizes, and one that leaves out the init
-# container where there is such a thing.
-ASKING = {
+# Per injector: the metadata field and entry that enable it, and its size annotations.
+TRIGGERS = {
     "istio": ("labels", "sidecar.istio.io/inject: 'true'", ISTIO),
     "istio-native": ("labels", "sidecar.istio.io/inject: 'true'", ISTIO),
     "linkerd": ("annotations", "linkerd.io/inject: enabled", LINKERD),
@@ -49,26 +48,27 @@ WITHOUT_INIT = {
 
 
 @pytest.fixture
-def judged(repository):
-    """Gives what becomes of the only workload of a repository with the injectors."""
+def evaluate(repository):
+    """Return a function that admits the only workload with the specified injectors."""
 
-    def judge(*injectors, complete=True):
+    def run(*injectors, complete=True):
         chosen = tuple(
-            INJECTORS[each] if isinstance(each, str) else read_injector(each) for each in injectors
+            INJECTORS[injector] if isinstance(injector, str) else parse_injector(injector)
+            for injector in injectors
         )
         spec = ClusterSpec(injectors=chosen, complete=complete)
         clusters, _ = repository.assemble(spec)
-        (admitted,) = admit_cluster(clusters["default"])
-        return admitted
+        (evaluated,) = admit_workloads(clusters["default"])
+        return evaluated
 
-    return judge
+    return run
 
 
 @pytest.fixture
-def pod(repository):
-    """Writes a pod whose own container is Guaranteed."""
+def write_pod(repository):
+    """Return a function that writes a pod, Guaranteed by default."""
 
-    def write(labels="", annotations="", spec="", namespace="shop", resources=EQUAL):
+    def write(labels="", annotations="", spec="", namespace="shop", resources=GUARANTEED_RESOURCES):
         repository.write(
             "pod.yaml",
             f"apiVersion: v1\nkind: Pod\nmetadata:\n  name: app\n  namespace: {namespace}\n"
@@ -81,7 +81,7 @@ def pod(repository):
 
 
 @pytest.fixture
-def namespace(repository):
+def write_namespace(repository):
     def write(labels="", annotations=""):
         repository.write(
             "namespace.yaml",
@@ -92,26 +92,26 @@ def namespace(repository):
     return write
 
 
-def classes(admitted):
-    return list(map(str, admitted.effective.classes))
+def list_classes(evaluated):
+    return list(map(str, evaluated.effective.possible_classes))
 
 
-def containers(admitted):
-    pod = admitted.effective.pod
-    return [(str(each.type), each.name) for _, each in pod.containers_with_paths()]
+def list_containers(evaluated):
+    pod = evaluated.effective.pod
+    return [(str(container.type), container.name) for _, container in pod.containers_with_paths()]
 
 
-def asking(name, *more):
-    """The metadata that asks for an injector, as arguments of `pod`."""
-    field, text, _ = ASKING[name]
-    given = {"labels": "", "annotations": ", ".join(more)}
-    given[field] = ", ".join(filter(None, (text, given[field])))
-    return given
+def enable_injector(name, *annotations):
+    """Return the write_pod arguments that enable an injector."""
+    field, text, _ = TRIGGERS[name]
+    metadata = {"labels": "", "annotations": ", ".join(annotations)}
+    metadata[field] = ", ".join(filter(None, (text, metadata[field])))
+    return metadata
 
 
-def sized(name, *, request="100m", limit="100m"):
-    """Annotations of the four sizes of an injected container."""
-    sizes = ASKING[name][2]
+def make_size_annotations(name, *, request="100m", limit="100m"):
+    """Return annotations for an injected container's CPU and memory requests and limits."""
+    sizes = TRIGGERS[name][2]
     cpu, memory = sizes["cpu"], sizes["memory"]
     return (
         f"{cpu[0]}: {request}",

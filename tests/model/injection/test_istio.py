@@ -1,16 +1,16 @@
-"""Istio: what it injects where, and the values of the mesh in the repository."""
+"""Istio sidecar injection and mesh-wide proxy sizes."""
 
 from __future__ import annotations
 
 import pytest
 
-from .conftest import (
-    BOTH,
+from tests.model.injection.conftest import (
+    BURSTABLE_OR_GUARANTEED,
     ISTIO,
-    asking,
-    classes,
-    containers,
-    sized,
+    enable_injector,
+    list_classes,
+    list_containers,
+    make_size_annotations,
 )
 
 OLD_ISTIO = {
@@ -43,26 +43,28 @@ OLD_ISTIO = {
 class TestIncident:
     """istio/istio#16126: the proxy's annotations did not reach the init container."""
 
-    def test_an_init_container_of_a_size_of_its_own_breaks_the_class(self, pod, judged):
-        pod(**asking("istio", *sized("istio")))
-        assert classes(judged(OLD_ISTIO)) == ["Burstable"]
+    def test_fixed_size_init_container_makes_pod_burstable(self, write_pod, evaluate):
+        write_pod(**enable_injector("istio", *make_size_annotations("istio")))
+        assert list_classes(evaluate(OLD_ISTIO)) == ["Burstable"]
 
-    def test_with_the_network_plugin_there_is_none(self, pod, judged):
-        pod(**asking("istio", *sized("istio")))
-        without = {**OLD_ISTIO, "containers": OLD_ISTIO["containers"][1:]}
-        assert classes(judged(without)) == ["Guaranteed"]
+    def test_cni_plugin_keeps_pod_guaranteed(self, write_pod, evaluate):
+        write_pod(**enable_injector("istio", *make_size_annotations("istio")))
+        without_init = {**OLD_ISTIO, "containers": OLD_ISTIO["containers"][1:]}
+        assert list_classes(evaluate(without_init)) == ["Guaranteed"]
 
-    def test_without_a_profile_the_class_is_a_range(self, pod, judged):
-        pod(**asking("istio", *sized("istio")))
-        assert classes(judged()) == BOTH
+    def test_class_is_unknown_without_profile(self, write_pod, evaluate):
+        write_pod(**enable_injector("istio", *make_size_annotations("istio")))
+        assert list_classes(evaluate()) == BURSTABLE_OR_GUARANTEED
 
 
 class TestIstio:
-    def test_one_annotation_drops_all_default_sizes(self, pod, judged):
-        pod(**asking("istio", "sidecar.istio.io/proxyCPU: 200m"))
-        proxy = judged("istio").effective.pod.containers[-1]
+    def test_one_annotation_drops_all_default_sizes(self, write_pod, evaluate):
+        write_pod(**enable_injector("istio", "sidecar.istio.io/proxyCPU: 200m"))
+        proxy = evaluate("istio").effective.pod.containers[-1]
         assert dict(proxy.resources.limits) == {}
-        assert {key: str(each) for key, each in proxy.resources.requests.items()} == {"cpu": "200m"}
+        assert {key: str(quantity) for key, quantity in proxy.resources.requests.items()} == {
+            "cpu": "200m"
+        }
 
     @pytest.mark.parametrize(
         ("name", "annotation", "expected"),
@@ -89,9 +91,9 @@ class TestIstio:
             ),
         ],
     )
-    def test_the_annotation_chooses_the_mode(self, name, annotation, expected, pod, judged):
-        pod(**asking(name, *filter(None, [annotation])))
-        assert containers(judged(name)) == expected
+    def test_annotation_selects_sidecar_mode(self, name, annotation, expected, write_pod, evaluate):
+        write_pod(**enable_injector(name, *filter(None, [annotation])))
+        assert list_containers(evaluate(name)) == expected
 
     @pytest.mark.parametrize(
         ("pod_label", "namespace_label", "injected"),
@@ -108,48 +110,48 @@ class TestIstio:
             ("", "", False),
         ],
     )
-    def test_labels_of_pod_and_namespace_decide(
-        self, pod_label, namespace_label, injected, pod, namespace, judged
+    def test_pod_and_namespace_labels_control_injection(
+        self, pod_label, namespace_label, injected, write_pod, write_namespace, evaluate
     ):
-        pod(labels=pod_label)
-        namespace(namespace_label)
-        assert bool(judged("istio").effective.injected) is injected
+        write_pod(labels=pod_label)
+        write_namespace(namespace_label)
+        assert bool(evaluate("istio").effective.injected_containers) is injected
 
-    def test_the_label_counts_before_the_annotation(self, pod, namespace, judged):
-        namespace("istio-injection: enabled")
-        refusing = "sidecar.istio.io/inject: 'false'"
-        pod(annotations=refusing)
-        assert not judged("istio").effective.injected
-        pod(labels="sidecar.istio.io/inject: 'true'", annotations=refusing)
-        assert judged("istio").effective.injected
+    def test_label_overrides_annotation(self, write_pod, write_namespace, evaluate):
+        write_namespace("istio-injection: enabled")
+        opt_out = "sidecar.istio.io/inject: 'false'"
+        write_pod(annotations=opt_out)
+        assert not evaluate("istio").effective.injected_containers
+        write_pod(labels="sidecar.istio.io/inject: 'true'", annotations=opt_out)
+        assert evaluate("istio").effective.injected_containers
 
-    def test_a_pod_in_the_network_of_its_node_is_left_alone(self, pod, judged):
-        pod(**asking("istio"), spec="hostNetwork: true")
-        assert not judged("istio").effective.injected
+    def test_host_network_pod_is_not_injected(self, write_pod, evaluate):
+        write_pod(**enable_injector("istio"), spec="hostNetwork: true")
+        assert not evaluate("istio").effective.injected_containers
 
-    def test_a_container_of_the_manifest_overrides_the_template(self, pod, repository, judged):
-        pod(**asking("istio"))
+    def test_manifest_container_overrides_template(self, write_pod, repository, evaluate):
+        write_pod(**enable_injector("istio"))
         text = (repository.root / "pod.yaml").read_text()
-        own = "  - {name: istio-proxy, image: auto, resources: {limits: {cpu: 3}}}\n"
-        (repository.root / "pod.yaml").write_text(text + own)
-        proxy = judged("istio").effective.pod.containers[-1]
+        proxy_container = "  - {name: istio-proxy, image: auto, resources: {limits: {cpu: 3}}}\n"
+        (repository.root / "pod.yaml").write_text(text + proxy_container)
+        proxy = evaluate("istio").effective.pod.containers[-1]
         assert (proxy.name, str(proxy.resources.limits["cpu"])) == ("istio-proxy", "3")
         assert str(proxy.resources.limits["memory"]) == "1Gi"
 
-    def test_templates_of_the_mesh_are_not_known(self, pod, judged):
-        pod(**asking("istio", "inject.istio.io/templates: custom"))
-        assert classes(judged("istio")) == BOTH
-        pod(**asking("istio", "inject.istio.io/templates: sidecar"))
-        assert classes(judged("istio")) == ["Burstable"]
+    def test_custom_template_makes_class_unknown(self, write_pod, evaluate):
+        write_pod(**enable_injector("istio", "inject.istio.io/templates: custom"))
+        assert list_classes(evaluate("istio")) == BURSTABLE_OR_GUARANTEED
+        write_pod(**enable_injector("istio", "inject.istio.io/templates: sidecar"))
+        assert list_classes(evaluate("istio")) == ["Burstable"]
 
-    def test_an_annotation_that_is_no_quantity_leaves_the_answer_open(self, pod, judged):
-        pod(**asking("istio", "sidecar.istio.io/proxyCPU: much"))
-        (uncertain,) = judged("istio").effective.injection.uncertain
-        assert uncertain.why == "annotation sidecar.istio.io/proxyCPU is no quantity"
+    def test_invalid_size_annotation_makes_injection_unknown(self, write_pod, evaluate):
+        write_pod(**enable_injector("istio", "sidecar.istio.io/proxyCPU: much"))
+        (mutation,) = evaluate("istio").effective.injection.unknown
+        assert mutation.reason == "annotation sidecar.istio.io/proxyCPU is no quantity"
 
-    def test_the_other_mode_answers_for_the_product(self, pod, judged):
-        pod(**asking("istio"))
-        assert judged("istio-native").effective.injection.uncertain == ()
+    def test_native_profile_counts_as_declaring_istio(self, write_pod, evaluate):
+        write_pod(**enable_injector("istio"))
+        assert evaluate("istio-native").effective.injection.unknown == ()
 
 
 OPERATOR = """\
@@ -166,7 +168,7 @@ spec:
 """
 
 
-class TestValuesOfTheMesh:
+class TestMeshValues:
     @pytest.mark.parametrize(
         "text",
         [
@@ -179,50 +181,53 @@ class TestValuesOfTheMesh:
             .replace("spec:\n", "spec:\n  chart: {spec: {chart: istiod}}\n"),
         ],
     )
-    def test_they_win_over_the_default(self, text, pod, repository, judged):
-        pod(**asking("istio"))
+    def test_mesh_values_override_defaults(self, text, write_pod, repository, evaluate):
+        write_pod(**enable_injector("istio"))
         repository.write("mesh.yaml", text)
-        admitted = judged("istio")
-        assert classes(admitted) == ["Guaranteed"]
-        assert str(admitted.effective.pod.containers[-1].resources.limits["cpu"]) == "300m"
+        evaluated = evaluate("istio")
+        assert list_classes(evaluated) == ["Guaranteed"]
+        assert str(evaluated.effective.pod.containers[-1].resources.limits["cpu"]) == "300m"
 
-    def test_a_value_alone_leaves_the_other_defaults(self, pod, repository, judged):
-        pod(**asking("istio"))
-        one = OPERATOR.replace("requests: {cpu: 300m, memory: 256Mi}", "requests: {memory: 256Mi}")
-        repository.write(
-            "mesh.yaml", one.replace("limits: {cpu: 300m, memory: 256Mi}", "limits: {cpu: null}")
+    def test_partial_values_keep_other_defaults(self, write_pod, repository, evaluate):
+        write_pod(**enable_injector("istio"))
+        partial = OPERATOR.replace(
+            "requests: {cpu: 300m, memory: 256Mi}", "requests: {memory: 256Mi}"
         )
-        resources = judged("istio").effective.pod.containers[-1].resources
-        assert {key: str(each) for key, each in resources.requests.items()} == {
+        repository.write(
+            "mesh.yaml",
+            partial.replace("limits: {cpu: 300m, memory: 256Mi}", "limits: {cpu: null}"),
+        )
+        resources = evaluate("istio").effective.pod.containers[-1].resources
+        assert {key: str(quantity) for key, quantity in resources.requests.items()} == {
             "cpu": "100m",
             "memory": "256Mi",
         }
         assert list(resources.limits) == ["memory"]
 
-    def test_annotations_win_over_them(self, pod, repository, judged):
-        pod(**asking("istio", "sidecar.istio.io/proxyCPU: 200m"))
+    def test_annotations_override_mesh_values(self, write_pod, repository, evaluate):
+        write_pod(**enable_injector("istio", "sidecar.istio.io/proxyCPU: 200m"))
         repository.write("mesh.yaml", OPERATOR)
-        resources = judged("istio").effective.pod.containers[-1].resources
+        resources = evaluate("istio").effective.pod.containers[-1].resources
         assert (len(resources.requests), len(resources.limits)) == (1, 0)
 
-    def test_two_that_disagree_leave_the_answer_open(self, pod, repository, judged):
-        pod(**asking("istio"))
+    def test_conflicting_values_make_injection_unknown(self, write_pod, repository, evaluate):
+        write_pod(**enable_injector("istio"))
         repository.write("mesh.yaml", OPERATOR)
         repository.write(
             "other.yaml", OPERATOR.replace("name: mesh", "name: b").replace("300m", "1")
         )
-        (uncertain,) = judged("istio").effective.injection.uncertain
-        assert uncertain.why == "IstioOperator mesh and b give it different sizes"
+        (mutation,) = evaluate("istio").effective.injection.unknown
+        assert mutation.reason == "IstioOperator mesh and b give it different sizes"
 
-    def test_a_release_of_another_chart_says_nothing(self, pod, repository, judged):
-        pod(**asking("istio"))
+    def test_release_of_other_chart_is_ignored(self, write_pod, repository, evaluate):
+        write_pod(**enable_injector("istio"))
         release = OPERATOR.replace("install.istio.io/v1alpha1", "helm.toolkit.fluxcd.io/v2")
         repository.write("mesh.yaml", release.replace("IstioOperator", "HelmRelease"))
-        assert classes(judged("istio")) == ["Burstable"]
+        assert list_classes(evaluate("istio")) == ["Burstable"]
 
     @pytest.mark.parametrize("value", ["[]", "{limits: 1}", "{limits: [a]}", "text"])
-    def test_values_of_another_form_say_nothing(self, value, pod, repository, judged):
-        pod(**asking("istio"))
+    def test_malformed_values_are_ignored(self, value, write_pod, repository, evaluate):
+        write_pod(**enable_injector("istio"))
         start = OPERATOR.index("resources:")
         repository.write("mesh.yaml", f"{OPERATOR[:start]}resources: {value}\n")
-        assert classes(judged("istio")) == ["Burstable"]
+        assert list_classes(evaluate("istio")) == ["Burstable"]

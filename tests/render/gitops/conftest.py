@@ -1,4 +1,4 @@
-"""Fixtures: what Argo CD and Flux are asked to deploy by a repository written in a test."""
+"""Fixtures that resolve Argo CD and Flux objects in an in-memory repository."""
 
 from __future__ import annotations
 
@@ -7,12 +7,12 @@ from textwrap import dedent
 
 import pytest
 
-from qoslint.finding import Notice
-from qoslint.render.argo import asked as argo_asked
-from qoslint.render.flux import asked as flux_asked
-from qoslint.render.sources import Repository
-from qoslint.render.target import Missing, Target
-from qoslint.source.document import Document, Source, documents
+from qoslint.core.findings import Notice
+from qoslint.render.gitops.argocd import resolver as argocd_resolver
+from qoslint.render.gitops.flux import resolver as flux_resolver
+from qoslint.render.gitops.repository import LocalRepository
+from qoslint.render.target import RenderTarget, UnresolvedTarget
+from qoslint.source.document import Document, Source, parse_documents
 
 ORIGIN = "https://github.com/acme/deploy"
 KINDS = frozenset(
@@ -21,42 +21,48 @@ KINDS = frozenset(
     | {"ConfigMap", "Secret", "List"}
 )
 
-Item = Target | Missing | Notice
-Ask = Callable[..., list[Item]]
+Resolution = RenderTarget | UnresolvedTarget | Notice
+Resolve = Callable[..., list[Resolution]]
 
 
-def _given(files: Mapping[str, str], **settings: object) -> tuple[list[Document], Repository]:
+def _build_inputs(
+    files: Mapping[str, str], **overrides: object
+) -> tuple[list[Document], LocalRepository]:
     texts = {path: dedent(text) for path, text in files.items()}
-    found = [
+    parsed = [
         item
         for path, text in sorted(texts.items())
         if path.endswith((".yaml", ".yml", ".json"))
-        for item in documents(Source(path, path, text), KINDS)
+        for item in parse_documents(Source(path, path, text), KINDS)
         if isinstance(item, Document)
     ]
-    known = {"origins": (ORIGIN,), **settings}
-    return found, Repository(sorted(texts), texts.get, "1.36", **known)
+    fields = {"origins": (ORIGIN,), **overrides}
+    return parsed, LocalRepository(sorted(texts), texts.get, "1.36", **fields)
 
 
 @pytest.fixture
-def argo() -> Ask:
-    """What Argo CD is asked by files; more settings go to the Repository."""
-    return lambda files, **settings: list(argo_asked.asked(*_given(files, **settings)))
+def argo() -> Resolve:
+    """Resolve the Argo CD objects in files. Keyword arguments go to LocalRepository."""
+    return lambda files, **overrides: list(
+        argocd_resolver.resolve_argocd_targets(*_build_inputs(files, **overrides))
+    )
 
 
 @pytest.fixture
-def flux() -> Ask:
-    """What Flux is asked by files; more settings go to the Repository."""
-    return lambda files, **settings: list(flux_asked.asked(*_given(files, **settings)))
+def flux() -> Resolve:
+    """Resolve the Flux objects in files. Keyword arguments go to LocalRepository."""
+    return lambda files, **overrides: list(
+        flux_resolver.resolve_flux_targets(*_build_inputs(files, **overrides))
+    )
 
 
-def _indented(text: str, by: int) -> str:
-    return dedent(text).strip("\n").replace("\n", "\n" + " " * by)
+def _indent(text: str, width: int) -> str:
+    return dedent(text).strip("\n").replace("\n", "\n" + " " * width)
 
 
 @pytest.fixture
 def application() -> Callable[..., str]:
-    """The text of an Application, with the fields of its source."""
+    """Build an Application manifest from the fields of its source."""
 
     def text(source: str, name: str = "web", namespace: str = "shop") -> str:
         return f"""\
@@ -70,7 +76,7 @@ spec:
     namespace: {namespace}
   source:
     repoURL: {ORIGIN}
-    {_indented(source, 4)}
+    {_indent(source, 4)}
 """
 
     return text
@@ -78,7 +84,7 @@ spec:
 
 @pytest.fixture
 def kustomization() -> Callable[..., str]:
-    """The text of a Flux Kustomization, with more fields of its spec."""
+    """Build a Flux Kustomization manifest with extra spec fields."""
 
     def text(spec: str = "path: ./apps", name: str = "apps") -> str:
         return f"""\
@@ -91,7 +97,7 @@ spec:
   sourceRef:
     kind: GitRepository
     name: flux-system
-  {_indented(spec, 2)}
+  {_indent(spec, 2)}
 ---
 apiVersion: source.toolkit.fluxcd.io/v1
 kind: GitRepository
@@ -107,7 +113,7 @@ spec:
 
 @pytest.fixture
 def release() -> Callable[..., str]:
-    """The text of a HelmRelease of a chart in the repository, with more fields of its spec."""
+    """Build a HelmRelease manifest for a local chart, with extra spec fields."""
 
     def text(spec: str = "", chart: str = "./charts/web") -> str:
         return f"""\
@@ -124,7 +130,7 @@ spec:
         kind: GitRepository
         name: flux-system
         namespace: flux-system
-  {_indented(spec, 2)}
+  {_indent(spec, 2)}
 ---
 apiVersion: source.toolkit.fluxcd.io/v1
 kind: GitRepository

@@ -1,10 +1,15 @@
-"""Flux's variables, as fluxcd/pkg envsubst fills them in."""
+"""Flux variable substitution (fluxcd/pkg envsubst)."""
 
 from __future__ import annotations
 
 import pytest
 
-from qoslint.render.flux.substitution import SubstitutionError, is_disabled, is_name, substituted
+from qoslint.render.gitops.flux.substitution import (
+    SubstitutionError,
+    is_substitution_disabled,
+    is_variable_name,
+    substitute_variables,
+)
 
 VARIABLES = {"A": "alpha", "N": "12", "EMPTY": "", "PATH_": "a/b/c.tar.gz", "Ü": "x"}
 
@@ -25,7 +30,7 @@ VARIABLES = {"A": "alpha", "N": "12", "EMPTY": "", "PATH_": "a/b/c.tar.gz", "Ü"
         ("${GONE=1Gi}", "1Gi"),
         ("${EMPTY:=1Gi}", "1Gi"),
         ("${A:=1Gi}", "alpha"),
-        # In this library a plus is a default like any other.
+        # Unlike a shell, envsubst treats `:+` as a default.
         ("${A:+x}", "alpha"),
         ("${GONE:=}", ""),
         ("${GONE:=a${A}b${N}}", "aalphab12"),
@@ -53,8 +58,8 @@ VARIABLES = {"A": "alpha", "N": "12", "EMPTY": "", "PATH_": "a/b/c.tar.gz", "Ü"
         ("${Ü}", "x"),
     ],
 )
-def test_expressions_come_to_what_flux_makes_of_them(text, expected):
-    assert substituted(text, VARIABLES) == expected
+def test_expansion_matches_flux(text, expected):
+    assert substitute_variables(text, VARIABLES) == expected
 
 
 @pytest.mark.parametrize(
@@ -74,35 +79,35 @@ def test_expressions_come_to_what_flux_makes_of_them(text, expected):
         "${GONE:=" * 100 + "}" * 100,
     ],
 )
-def test_what_flux_refuses_is_refused(text):
+def test_invalid_expression_is_rejected(text):
     with pytest.raises(SubstitutionError):
-        substituted(text, VARIABLES)
+        substitute_variables(text, VARIABLES)
 
 
-def test_values_that_are_not_known_stay_as_they_are_written():
+def test_unknown_variables_are_left_as_written():
     text = "${A} ${GONE} ${GONE:=1Gi} ${A:=${GONE}} ${EMPTY:=${GONE}} ${GONE//a/b}"
     expected = "alpha ${GONE} ${GONE:=1Gi} alpha ${EMPTY:=${GONE}} ${GONE//a/b}"
-    assert substituted(text, VARIABLES, all_known=False) == expected
+    assert substitute_variables(text, VARIABLES, all_known=False) == expected
 
 
-def test_nothing_grows_without_bounds():
+def test_value_length_is_limited():
     text = "${A"
     for _ in range(8):
         text = "${A//a/" + text + "}"
     with pytest.raises(SubstitutionError):
-        substituted("${X//a/${X//a/${X}}}", {"X": "a" * 10_000})
+        substitute_variables("${X//a/${X//a/${X}}}", {"X": "a" * 10_000})
     with pytest.raises(SubstitutionError):
-        substituted("${X#*b}", {"X": "a" * 10_000})
+        substitute_variables("${X#*b}", {"X": "a" * 10_000})
 
 
-@pytest.mark.parametrize("place", ["labels", "annotations"])
-def test_objects_can_be_left_out(place):
-    switch = {"kustomize.toolkit.fluxcd.io/substitute": "disabled"}
-    assert is_disabled({"metadata": {place: switch}})
-    assert not is_disabled({"metadata": {place: {}}})
-    assert not is_disabled(None)
+@pytest.mark.parametrize("field", ["labels", "annotations"])
+def test_object_can_disable_substitution(field):
+    opt_out = {"kustomize.toolkit.fluxcd.io/substitute": "disabled"}
+    assert is_substitution_disabled({"metadata": {field: opt_out}})
+    assert not is_substitution_disabled({"metadata": {field: {}}})
+    assert not is_substitution_disabled(None)
 
 
-def test_names_of_variables_are_plain():
-    assert is_name("_a1")
-    assert not any(map(is_name, ("1a", "a-b", "", "a b", "ü")))
+def test_variable_names_are_ascii_identifiers():
+    assert is_variable_name("_a1")
+    assert not any(map(is_variable_name, ("1a", "a-b", "", "a b", "ü")))

@@ -1,0 +1,1 @@
+"""Analyses of evaluated clusters that the checks build on."""

@@ -1,0 +1,174 @@
+"""Inputs of per-object checks: the quantities in manifests and in Helm values."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import islice
+from typing import Any, NamedTuple, TypeAlias
+
+from qoslint.core.findings import ObjectId
+from qoslint.core.span import FieldPath
+from qoslint.k8s.admission.scope import ScopeObjectError
+from qoslint.k8s.api.quantity import QuantityError, quantity_from_json
+from qoslint.model.clusters.cluster import Cluster, list_priority_class_names
+from qoslint.model.clusters.spec import ClusterSpec
+from qoslint.model.manifests.objects import KubeObject
+from qoslint.model.manifests.placeholders import find_placeholders
+from qoslint.model.manifests.quantities import AuthoredQuantity, JvmSize, find_authored_quantities
+from qoslint.model.manifests.workloads import Workload
+from qoslint.source.document import Document, is_source_under
+from qoslint.source.paths import PathSet
+
+RuleOptions: TypeAlias = Mapping[str, Any]
+"""The options passed to a check, with quantities parsed and lists as tuples."""
+
+
+class PriorityClassReference(NamedTuple):
+    """A PriorityClass name in Helm values, with the classes that the cluster has."""
+
+    path: FieldPath
+    name: str
+    known: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class DeclaredObject:
+    """An object, or the values of an unavailable chart, with its declared quantities.
+
+    `bytes` are memory and storage amounts, `cores` are CPU amounts, and `invalid` are entries that
+    are neither quantities nor placeholders. `errors` are the validation errors of an object that
+    affects admission, such as a LimitRange.
+    """
+
+    object: KubeObject
+    bytes: tuple[AuthoredQuantity, ...] = ()
+    cores: tuple[AuthoredQuantity, ...] = ()
+    invalid: tuple[AuthoredQuantity, ...] = ()
+    errors: tuple[ScopeObjectError, ...] = ()
+    jvm_sizes: tuple[JvmSize, ...] = ()
+    """Sizes that a JVM reads, which only look like quantities."""
+    is_values: bool = False
+    """Whether this is Helm values, for which no admission is run."""
+    unknown_classes: tuple[PriorityClassReference, ...] = ()
+    """PriorityClasses that the values name but the cluster does not define."""
+
+
+def build_declared_object(
+    obj: KubeObject,
+    workloads: Iterable[Workload],
+    errors: tuple[ScopeObjectError, ...],
+    sizes: tuple[JvmSize, ...] = (),
+) -> DeclaredObject:
+    """Collect the quantities of an object and of its workloads' pod templates."""
+    quantities = _classify_quantities(tuple(find_authored_quantities(obj, workloads)))
+    return DeclaredObject(obj, *quantities, errors, sizes)
+
+
+def build_declared_values(
+    obj: KubeObject,
+    quantities: Sequence[AuthoredQuantity],
+    unknown_classes: tuple[PriorityClassReference, ...] = (),
+) -> DeclaredObject:
+    """Wrap the Helm values in `obj` and their quantities for per-object checks."""
+    return DeclaredObject(
+        obj, *_classify_quantities(quantities), is_values=True, unknown_classes=unknown_classes
+    )
+
+
+def _classify_quantities(
+    quantities: Sequence[AuthoredQuantity],
+) -> tuple[
+    tuple[AuthoredQuantity, ...], tuple[AuthoredQuantity, ...], tuple[AuthoredQuantity, ...]
+]:
+    """Return the byte, CPU and invalid quantities."""
+    return (
+        tuple(quantity for quantity in quantities if quantity.is_bytes),
+        tuple(quantity for quantity in quantities if quantity.is_cpu),
+        tuple(filter(_is_invalid_quantity, quantities)),
+    )
+
+
+def _is_invalid_quantity(authored: AuthoredQuantity) -> bool:
+    try:
+        quantity_from_json(authored.value)
+    except QuantityError:
+        return next(find_placeholders(authored.value), None) is None
+    return False
+
+
+_BLOCKS = ("requests", "limits")
+_MAX_VALUES_ENTRIES = 10_000
+
+
+def iter_declared_values(
+    documents: Iterable[Document], specs: Iterable[ClusterSpec], clusters: Iterable[Cluster]
+) -> Iterator[tuple[DeclaredObject, str]]:
+    """Yield (values, cluster name) for the values of charts that are not available.
+
+    Only conventional keys are read: those ending in `resources` or `priorityClassName`. The cluster
+    name is empty if the configuration declares no clusters.
+    """
+    known = {cluster.name: cluster for cluster in clusters}
+    declared = [spec for spec in specs if spec.declared and spec.name in known]
+    for document in documents:
+        obj = _build_values_object(document)
+        quantities = tuple(islice(_find_quantities(document.data, ()), _MAX_VALUES_ENTRIES))
+        for spec in declared:
+            if is_source_under(document.source, PathSet.from_paths(spec.paths)):
+                unknown = tuple(_find_unknown_classes(document.data, known[spec.name]))
+                yield build_declared_values(obj, quantities, unknown), spec.name
+        if not declared:
+            yield build_declared_values(obj, quantities), ""
+
+
+def _build_values_object(document: Document) -> KubeObject:
+    """Wrap values in an object named after their owner: `HelmRelease flux-system/metrics`."""
+    rendered = document.source.rendered
+    assert rendered is not None, "values are merged from what states them"
+    kind, _, name = rendered.target.partition(" ")
+    namespace, _, name = name.rpartition("/")
+    data = document.data if isinstance(document.data, dict) else {}
+    object_id = ObjectId(document.source.id, document.number, ())
+    return KubeObject(object_id, document, "", kind, namespace or None, name, data)
+
+
+def _find_quantities(value: object, path: FieldPath) -> Iterator[AuthoredQuantity]:
+    """Yield the requests and limits under keys that end in `resources`."""
+    for key, child in _list_children(value):
+        child_path = (*path, key)
+        if isinstance(child, dict) and str(key).lower().endswith("resources"):
+            for block in _BLOCKS:
+                for resource, amount in _list_children(child.get(block)):
+                    # Most charts omit empty values.
+                    if not isinstance(amount, dict | list) and amount not in (None, ""):
+                        yield AuthoredQuantity(
+                            (*child_path, block, resource), str(resource), amount
+                        )
+        yield from _find_quantities(child, child_path)
+
+
+def _find_unknown_classes(value: object, cluster: Cluster) -> Iterator[PriorityClassReference]:
+    if cluster.complete:
+        yield from islice(
+            _walk_class_references(value, (), list_priority_class_names(cluster.cluster_scope)),
+            _MAX_VALUES_ENTRIES,
+        )
+
+
+def _walk_class_references(
+    value: object, path: FieldPath, known: Collection[str]
+) -> Iterator[PriorityClassReference]:
+    """Yield the PriorityClass names that are not in `known`."""
+    for key, child in _list_children(value):
+        if isinstance(child, str) and str(key).lower().endswith("priorityclassname"):
+            if child and child not in known and next(find_placeholders(child), None) is None:
+                yield PriorityClassReference((*path, key), child, tuple(known))
+        else:
+            yield from _walk_class_references(child, (*path, key), known)
+
+
+def _list_children(value: object) -> Sequence[tuple[str | int, object]]:
+    if isinstance(value, dict):
+        return list(value.items())
+    return list(enumerate(value)) if isinstance(value, list) else []

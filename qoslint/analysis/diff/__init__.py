@@ -1,0 +1,1 @@
+"""Comparison of the workloads and nodes of two revisions."""

@@ -1,0 +1,310 @@
+"""Comparison of two revisions: pod properties, expectations and in-place resizes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from itertools import chain
+from typing import NamedTuple
+
+from qoslint.analysis.diff.causes import MatchedWorkload, create_scope_differ, find_change_causes
+from qoslint.analysis.diff.matching import ClusterPair, WorkloadPair, pair_clusters, pair_workloads
+from qoslint.analysis.diff.nodes import diff_nodes, diff_ranks
+from qoslint.analysis.diff.properties import (
+    ADMITTED,
+    PodProperties,
+    diff_properties,
+    get_pod_properties,
+)
+from qoslint.analysis.diff.records import (
+    Comparison,
+    ExpectationChange,
+    NodeChange,
+    PropertyChange,
+    ResizeAssessment,
+    WorkloadChange,
+    WorkloadChangeType,
+)
+from qoslint.analysis.expectations.evaluation import (
+    ExpectationResult,
+    Satisfied,
+    Violated,
+    describe_expectation,
+    has_expectations,
+)
+from qoslint.analysis.expectations.fits import evaluate_fits
+from qoslint.analysis.expectations.killed_after import evaluate_killed_after
+from qoslint.analysis.expectations.outlives import evaluate_outlives
+from qoslint.analysis.expectations.protected import evaluate_protected
+from qoslint.analysis.expectations.qos_and_priority import evaluate_priority, find_qos_mismatch
+from qoslint.core.text import join_with_and
+from qoslint.k8s.admission.resize import (
+    find_lowered_memory_limits,
+    find_restarted_containers,
+    validate_pod_resize,
+)
+from qoslint.k8s.api.pod import Pod
+from qoslint.k8s.api.qos import QOSClass
+from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.model.admission.wording import describe_container
+from qoslint.model.clusters.expectations import (
+    ExpectedCondition,
+    ExpectFits,
+    ExpectKilledAfter,
+    ExpectOutlives,
+    ExpectProtected,
+    ExpectQos,
+    InvalidExpectation,
+)
+from qoslint.model.manifests.objects import CONTAINER_LISTS, Fields, as_list, as_mapping
+
+_RESIZABLE_FIELDS = ("resources",)
+_ROLLING_KINDS = ("Deployment", "StatefulSet", "DaemonSet")
+
+
+def assess_resize(matched: MatchedWorkload) -> ResizeAssessment | None:
+    """Assess an in-place resize; return None if no admitted pod's resources changed."""
+    before, after = matched.before.effective, matched.after.effective
+    if before is None or after is None or False in (before.admitted, after.admitted):
+        return None
+    old, new = before.pod, after.pod
+    if _get_resources(old) == _get_resources(new):
+        return None
+    rollout = _is_rolled_out(matched)
+    obstacles = list(validate_pod_resize(old, new, after.namespace_scope.scope.features))
+    specs = matched.before.workload.pod_spec, matched.after.workload.pod_spec
+    if not obstacles and _strip_resources(specs[0]) != _strip_resources(specs[1]):
+        obstacles.append("other fields of the template change too")
+    if obstacles:
+        return ResizeAssessment(rollout, tuple(obstacles))
+    lowered = [describe_container(container) for container in find_lowered_memory_limits(old, new)]
+    remark = f"the memory limit of {join_with_and(lowered)} falls only while less than it is in use"
+    restarts = tuple(
+        describe_container(container) for container in find_restarted_containers(old, new)
+    )
+    return ResizeAssessment(rollout, (), restarts, (remark,) if lowered else ())
+
+
+def _is_rolled_out(matched: MatchedWorkload) -> bool:
+    """Return whether the template changed and the controller replaces pods for that."""
+    workload = matched.after.workload
+    strategy = as_mapping(as_mapping(workload.object.data.get("spec")).get("updateStrategy"))
+    before = matched.before.workload
+    changed = (before.pod_spec, before.pod_metadata) != (workload.pod_spec, workload.pod_metadata)
+    return changed and workload.object.kind in _ROLLING_KINDS and strategy.get("type") != "OnDelete"
+
+
+def _get_resources(pod: Pod) -> object:
+    containers = (
+        (container.name, container.resources) for _, container in pod.containers_with_paths()
+    )
+    return pod.resources, tuple(containers)
+
+
+def _strip_resources(spec: Fields) -> Mapping[str, object]:
+    return dict(_iter_non_resource_fields(spec))
+
+
+def _iter_non_resource_fields(spec: Fields) -> Iterator[tuple[str, object]]:
+    for key, value in spec.items():
+        if key in CONTAINER_LISTS:
+            yield (
+                key,
+                [
+                    {
+                        name: item
+                        for name, item in as_mapping(container).items()
+                        if name not in _RESIZABLE_FIELDS
+                    }
+                    for container in as_list(value)
+                ],
+            )
+        elif key not in _RESIZABLE_FIELDS:
+            yield key, value
+
+
+SATISFIED = "kept"
+VIOLATED = "broken"
+UNKNOWN = "unknown"
+REJECTED = "refused"
+
+
+class ExpectationStatus(NamedTuple):
+    """The state of an expectation in one revision, with its reason."""
+
+    state: str
+    reason: str
+
+
+ExpectationStatuses = Mapping[tuple[int, ExpectedCondition], ExpectationStatus]
+"""Statuses by the `id()` of the evaluated workload and the expected condition."""
+
+
+def compute_statuses(cluster: EvaluatedCluster | None) -> ExpectationStatuses:
+    """Return the status of every well-formed expectation in a cluster."""
+    if cluster is None:
+        return {}
+    statuses: dict[tuple[int, ExpectedCondition], ExpectationStatus] = {}
+    for evaluated in cluster.workloads:
+        for expectation in evaluated.expectations:
+            if isinstance(expectation.condition, ExpectQos):
+                statuses[id(evaluated), expectation.condition] = _compute_qos_status(
+                    evaluated, expectation.condition
+                )
+            elif not isinstance(expectation.condition, InvalidExpectation):
+                statuses[id(evaluated), expectation.condition] = ExpectationStatus(
+                    REJECTED, "the pods are refused"
+                )
+    statuses.update(
+        ((id(result.evaluated), result.expectation.condition), _to_status(result))
+        for result in _evaluate_all(cluster)
+    )
+    return statuses
+
+
+def _evaluate_all(cluster: EvaluatedCluster) -> Iterator[ExpectationResult]:
+    yield from chain.from_iterable(map(evaluate_priority, cluster.workloads))
+    if not has_expectations(
+        cluster, ExpectFits, ExpectOutlives, ExpectKilledAfter, ExpectProtected
+    ):
+        return
+
+    for evaluate in (evaluate_fits, evaluate_outlives, evaluate_killed_after, evaluate_protected):
+        yield from evaluate(cluster)
+
+
+def _to_status(result: ExpectationResult) -> ExpectationStatus:
+    match result.outcome:
+        case Satisfied(reason):
+            return ExpectationStatus(SATISFIED, reason)
+        case Violated(reason):
+            return ExpectationStatus(VIOLATED, reason)
+        case undetermined:
+            return ExpectationStatus(UNKNOWN, undetermined.reason)
+
+
+def _compute_qos_status(evaluated: EvaluatedWorkload, condition: ExpectQos) -> ExpectationStatus:
+    if condition.name not in list(QOSClass):
+        return ExpectationStatus(UNKNOWN, f"{condition.name!r} is no class")
+    if evaluated.admitted is False:
+        return ExpectationStatus(REJECTED, "the pods are refused")
+    mismatch = find_qos_mismatch(evaluated, QOSClass(condition.name))
+    if mismatch is None:
+        return ExpectationStatus(SATISFIED, f"it is {condition.name}")
+    return ExpectationStatus(VIOLATED if mismatch.proven else UNKNOWN, mismatch.reason)
+
+
+def diff_expectations(
+    before: EvaluatedWorkload | None,
+    after: EvaluatedWorkload,
+    old: ExpectationStatuses,
+    new: ExpectationStatuses,
+) -> Iterator[ExpectationChange]:
+    """Yield the workload's expectations that are new or whose state changed."""
+    for condition in dict.fromkeys(expectation.condition for expectation in after.expectations):
+        current = new.get((id(after), condition))
+        previous = old.get((id(before), condition)) if before else None
+        if current and (previous is None or previous.state != current.state):
+            state = previous.state if previous else ""
+            clause = describe_expectation(condition).removesuffix(", as expected,")
+            yield ExpectationChange(clause, state, current.state, current.reason)
+
+
+def compare_clusters(
+    base: Sequence[EvaluatedCluster], head: Sequence[EvaluatedCluster]
+) -> Comparison:
+    """Return all workload and node changes from `base` to `head`, with their causes."""
+    changes: list[WorkloadChange] = []
+    nodes: list[NodeChange] = []
+    unchanged = 0
+    for clusters in pair_clusters(base, head):
+        workload_pairs = list(pair_workloads(clusters))
+        ranks = diff_ranks(clusters, workload_pairs)
+        paired_changes = zip(workload_pairs, _compare_pairs(clusters, workload_pairs), strict=True)
+        for index, (pair, change) in enumerate(paired_changes):
+            pair_ranks = ranks.get(index, ())
+            if change is None and not pair_ranks:
+                unchanged += 1
+                continue
+            workload_change = change or WorkloadChange(
+                pair.change_type, pair.before, pair.after, clusters.latest
+            )
+            changes.append(replace(workload_change, ranks=pair_ranks))
+        nodes.extend(diff_nodes(clusters))
+    return Comparison(tuple(sorted(changes, key=_get_sort_key)), tuple(nodes), unchanged)
+
+
+def _get_sort_key(change: WorkloadChange) -> tuple[str, str, str, str, str]:
+    subject = change.subject
+    obj = subject.workload.object
+    return subject.cluster, subject.namespace, obj.kind, obj.name, obj.file
+
+
+def _compare_pairs(
+    clusters: ClusterPair, workload_pairs: Iterable[WorkloadPair]
+) -> Iterator[WorkloadChange | None]:
+    """Yield the change of each pair, or None if it is unchanged."""
+    old, new = compute_statuses(clusters.before), compute_statuses(clusters.after)
+    cluster = clusters.latest
+    difference_cache = _DifferenceCache()
+    scope_differ = create_scope_differ()
+    for pair in workload_pairs:
+        before, after = pair.before, pair.after
+        expectation_changes = tuple(diff_expectations(before, after, old, new)) if after else ()
+        if before is None or after is None:
+            yield WorkloadChange(
+                pair.change_type, before, after, cluster, expectations=expectation_changes
+            )
+            continue
+        assert clusters.before, "a workload of both is in a cluster of both"
+        assert clusters.after, "likewise"
+        matched = MatchedWorkload(before, after, clusters.before, clusters.after)
+        differences = difference_cache.get(matched)
+        if (
+            not differences
+            and not expectation_changes
+            and pair.change_type is WorkloadChangeType.RETAINED
+        ):
+            yield None
+            continue
+        yield WorkloadChange(
+            pair.change_type,
+            before,
+            after,
+            cluster,
+            differences,
+            find_change_causes(matched, differences, scope_differ) if differences else (),
+            expectation_changes,
+            assess_resize(matched) if pair.change_type is WorkloadChangeType.RETAINED else None,
+        )
+
+
+class _DifferenceCache:
+    """A cache of property changes, since many workloads share an effective pod."""
+
+    def __init__(self) -> None:
+        self._cache: dict[tuple[int, int], tuple[PropertyChange, ...]] = {}
+
+    def get(self, matched: MatchedWorkload) -> tuple[PropertyChange, ...]:
+        """Return the property changes of a workload."""
+        key = id(matched.before.effective), id(matched.after.effective)
+        if matched.before.effective is None or matched.after.effective is None:
+            return tuple(_diff_workload(matched))
+        if key not in self._cache:
+            self._cache[key] = tuple(_diff_workload(matched))
+        return self._cache[key]
+
+
+def _diff_workload(matched: MatchedWorkload) -> Iterator[PropertyChange]:
+    old = _get_workload_properties(matched.before, matched.base_cluster)
+    new = _get_workload_properties(matched.after, matched.head_cluster)
+    return diff_properties(old, new)
+
+
+def _get_workload_properties(
+    evaluated: EvaluatedWorkload, cluster: EvaluatedCluster
+) -> PodProperties:
+    if evaluated.effective is None:
+        return {ADMITTED: evaluated.admitted}
+    return get_pod_properties(evaluated.effective, cluster.kubelets)

@@ -1,0 +1,203 @@
+"""Changed LimitRanges, PriorityClasses, RuntimeClasses and quotas.
+
+Thousands can change at once, so they are filtered per pod before admission is run again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Any, NamedTuple
+
+from qoslint.analysis.diff.records import CauseKind
+from qoslint.k8s.admission.injection import Injection
+from qoslint.k8s.admission.limit_ranges import (
+    LIMIT_TYPE_CONTAINER,
+    LimitRange,
+    enforce_limit_ranges,
+)
+from qoslint.k8s.admission.resource_quotas import ResourceQuota, enforce_quotas
+from qoslint.k8s.admission.scope import AdmissionScope
+from qoslint.k8s.api.admission_outcome import AdmissionOutcome
+from qoslint.k8s.api.features import Features
+from qoslint.k8s.api.pod import Pod
+from qoslint.k8s.api.priority import PriorityClass
+
+SCOPE_ATTRIBUTES: Mapping[CauseKind, str] = {
+    CauseKind.LIMIT_RANGE: "limit_ranges",
+    CauseKind.PRIORITY_CLASS: "priority_classes",
+    CauseKind.RUNTIME_CLASS: "runtime_classes",
+    CauseKind.QUOTA: "quotas",
+}
+"""The scope attribute of each kind, in admission order."""
+
+
+class ScopeChange(NamedTuple):
+    """An added, removed or changed object of an admission scope."""
+
+    kind: CauseKind
+    name: str
+    base_index: int | None
+    """The index among objects of its kind; None if absent from that revision."""
+    head_index: int | None
+
+
+class ScopeDiff(NamedTuple):
+    """All records of one kind that differ between the scopes of a namespace."""
+
+    before: AdmissionScope
+    after: AdmissionScope
+    changes: tuple[ScopeChange, ...]
+    """In the order of the older scope, then of the newer."""
+    by_name: Mapping[str, tuple[int, ...]]
+    """Indexes into `changes`."""
+    defaults: tuple[int, ...]
+    """The indexes of PriorityClasses that are a global default at either revision."""
+
+    def get_records(self, change: ScopeChange) -> tuple[Any, Any]:
+        """Return the base and head objects of a change; None where absent."""
+        older, newer = (getattr(scope, SCOPE_ATTRIBUTES[change.kind]) for scope in self[:2])
+        return (
+            None if change.base_index is None else older[change.base_index],
+            None if change.head_index is None else newer[change.head_index],
+        )
+
+    def revert(self, change: ScopeChange) -> AdmissionScope:
+        """Return the head scope with `change` undone."""
+        attribute = SCOPE_ATTRIBUTES[change.kind]
+        older, records = self.get_records(change)[0], getattr(self.after, attribute)
+        restored = () if older is None else (older,)
+        index = len(records) if change.head_index is None else change.head_index
+        changed: dict[str, Any] = {attribute: (*records[:index], *restored, *records[index + 1 :])}
+        return replace(self.after, **changed)
+
+
+def diff_scopes(kind: CauseKind, before: AdmissionScope, after: AdmissionScope) -> ScopeDiff:
+    """Compare the objects of one kind; duplicates of a name are paired in order."""
+    older, newer = (getattr(entry, SCOPE_ATTRIBUTES[kind]) for entry in (before, after))
+    earlier, later = _index_records(older), _index_records(newer)
+    changes: list[ScopeChange] = []
+    by_name: dict[str, tuple[int, ...]] = {}
+    defaults: list[int] = []
+    for key in dict.fromkeys((*earlier, *later)):
+        base_index, head_index = earlier.get(key), later.get(key)
+        records = [
+            entry[i] for entry, i in ((older, base_index), (newer, head_index)) if i is not None
+        ]
+        if len(records) == 2 and records[0] == records[1]:
+            continue
+        name = key[0]
+        by_name[name] = (*by_name.get(name, ()), len(changes))
+        if any(isinstance(entry, PriorityClass) and entry.global_default for entry in records):
+            defaults.append(len(changes))
+        changes.append(ScopeChange(kind, name, base_index, head_index))
+    return ScopeDiff(before, after, tuple(changes), by_name, tuple(defaults))
+
+
+def _index_records(records: Sequence[Any]) -> dict[tuple[str, int], int]:
+    """Map (name, occurrence number) to the index of each record."""
+    indexes: dict[tuple[str, int], int] = {}
+    counts: dict[str, int] = {}
+    for index, record in enumerate(records):
+        name = record.metadata.name
+        indexes[name, counts.get(name, 0)] = index
+        counts[name] = counts.get(name, 0) + 1
+    return indexes
+
+
+def filter_relevant_changes(
+    scope_diff: ScopeDiff,
+    authored: Pod,
+    injections: Sequence[Injection],
+    outcomes: Sequence[AdmissionOutcome],
+) -> Iterator[ScopeChange]:
+    """Yield the changes that can affect a pod; the others provably cannot.
+
+    `outcomes` are the pod's admission outcomes in the head scope.
+    """
+    if not scope_diff.changes:
+        return
+    match scope_diff.changes[0].kind:
+        case CauseKind.PRIORITY_CLASS:
+            # Only global defaults and classes named by the pod or an injector apply.
+            names = {
+                authored.priority_class_name,
+                *(injection.priority_class_name for injection in injections),
+            }
+            yield from _select_by_name(scope_diff, names)
+        case CauseKind.RUNTIME_CLASS:
+            yield from _select_by_name(scope_diff, {authored.runtime_class_name})
+        case CauseKind.LIMIT_RANGE:
+            for change in scope_diff.changes:
+                if _has_limit_range_effect(
+                    *scope_diff.get_records(change), outcomes, scope_diff.after.features
+                ):
+                    yield change
+        case _:
+            for change in scope_diff.changes:
+                if _has_quota_effect(
+                    *scope_diff.get_records(change), outcomes, scope_diff.after.features
+                ):
+                    yield change
+
+
+def _select_by_name(scope_diff: ScopeDiff, names: Iterable[str | None]) -> Iterator[ScopeChange]:
+    indexes = (index for name in names if name for index in scope_diff.by_name.get(name, ()))
+    return (scope_diff.changes[index] for index in sorted({*indexes, *scope_diff.defaults}))
+
+
+def _has_limit_range_effect(
+    older: LimitRange | None,
+    newer: LimitRange | None,
+    outcomes: Sequence[AdmissionOutcome],
+    features: Features,
+) -> bool:
+    """Return whether the change alters the defaults or this LimitRange's rejections."""
+    if _list_defaults(older) != _list_defaults(newer):
+        return True
+    return any(
+        _is_rejected_by_limit_range(older, outcome.validated, features)
+        != _is_rejected_by_limit_range(newer, outcome.validated, features)
+        for outcome in outcomes
+        if outcome.validated is not None
+    )
+
+
+def _list_defaults(limit_range: LimitRange | None) -> list[tuple[str, str, str]]:
+    return [
+        (key, name, str(quantity))
+        for item in (limit_range.limits if limit_range else ())
+        if item.type == LIMIT_TYPE_CONTAINER
+        for key, amounts in (("limits", item.default), ("requests", item.default_request))
+        for name, quantity in amounts.items()
+    ]
+
+
+def _is_rejected_by_limit_range(
+    limit_range: LimitRange | None, pod: Pod, features: Features
+) -> bool:
+    limit_ranges = () if limit_range is None else (limit_range,)
+    return any(True for _ in enforce_limit_ranges(pod, limit_ranges, features))
+
+
+def _has_quota_effect(
+    older: ResourceQuota | None,
+    newer: ResourceQuota | None,
+    outcomes: Sequence[AdmissionOutcome],
+    features: Features,
+) -> bool:
+    """Return whether the change alters this quota's rejections; quotas are independent."""
+    return any(
+        _is_rejected_by_quota(older, outcome, features)
+        != _is_rejected_by_quota(newer, outcome, features)
+        for outcome in outcomes
+    )
+
+
+def _is_rejected_by_quota(
+    quota: ResourceQuota | None, outcome: AdmissionOutcome, features: Features
+) -> bool:
+    pod, qos = outcome.validated, outcome.qos
+    if quota is None or pod is None or qos is None:
+        return False
+    return any(True for _ in enforce_quotas(pod, qos, (quota,), features))

@@ -1,0 +1,1 @@
+"""Eviction ranking and simulation for the pods of a node."""

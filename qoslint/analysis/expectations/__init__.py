@@ -1,0 +1,1 @@
+"""Verification of user-declared expectations about pods."""

@@ -1,0 +1,178 @@
+"""Cached lookups of the pods that can run on each node profile."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from functools import cache
+from operator import add, le
+from typing import NamedTuple, TypeVar
+
+from qoslint.analysis.eviction.population import (
+    NodePod,
+    Population,
+    build_population,
+    get_allocatable,
+    get_exclusion_reason,
+    get_request_vector,
+)
+from qoslint.analysis.eviction.usage import (
+    EvictionCandidate,
+    SignalPressure,
+    build_candidate,
+    compute_pressure,
+    compute_usage_range,
+)
+from qoslint.analysis.expectations.evaluation import (
+    ExpectationOutcome,
+    ExpectationResult,
+    Undetermined,
+)
+from qoslint.k8s.api.pod import Pod, is_critical_pod
+from qoslint.k8s.kubelet.thresholds import Signal
+from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.model.admission.effective_pod import explain_unknown_rank
+from qoslint.model.clusters.expectations import ExpectedCondition
+from qoslint.model.manifests.selectors import PodSelector
+from qoslint.model.nodes.kubelet import Kubelet
+from qoslint.model.nodes.profile import NO_PROFILE_HELP
+
+NO_NODES_REASON = (
+    f"no node profile is known, and without one nobody can say who goes first: {NO_PROFILE_HELP}"
+)
+
+_ConditionT = TypeVar("_ConditionT", bound=ExpectedCondition)
+
+_CRITICAL_REASON = "it is never evicted: its priority or its kind makes it critical"
+
+
+class NodePressure(NamedTuple):
+    """A node profile under pressure from one signal."""
+
+    kubelet: Kubelet
+    signal: Signal
+    pressure: SignalPressure
+
+    def to_candidate(self, pod: Pod) -> EvictionCandidate:
+        """Build the pod's eviction candidate for this node and signal."""
+        features = self.kubelet.features
+        usage = compute_usage_range(pod, self.signal, self.pressure.caps, features)
+        return build_candidate(pod, usage, self.signal, features)
+
+
+class SelectedPods(NamedTuple):
+    """The pods that match a selector, excluding rejected ones."""
+
+    members: tuple[NodePod, ...]
+    unknown: tuple[str, ...]
+    """`label: reason` for each matching workload whose pods are unknown."""
+
+
+class PlacementContext(NamedTuple):
+    """The known pods of a cluster, with lookups by index into `cluster.kubelets`."""
+
+    known: Mapping[int, NodePod]
+    """Pods by the `id()` of their evaluated workload, in workload order."""
+    pods_on: Callable[[int], Mapping[int, NodePod]]
+    """The subset of `known` that can be scheduled on a profile."""
+    pressure_on: Callable[[int, Signal], NodePressure]
+    population_on: Callable[[int], Population]
+    """The population of a node of a profile."""
+    can_share: Callable[[int, NodePod, NodePod], bool]
+    """Whether the requests of two pods fit on one node of a profile."""
+    select: Callable[[PodSelector], SelectedPods]
+
+
+def build_placement_context(cluster: EvaluatedCluster) -> PlacementContext:
+    """Build the placement lookups of a cluster; each is computed on first use."""
+    evaluations = {
+        id(evaluated): evaluation
+        for evaluation, workloads in cluster.evaluations
+        for evaluated in workloads
+    }
+    known = {
+        id(evaluated): NodePod(evaluated, evaluations[id(evaluated)])
+        for evaluated in cluster.workloads
+        if id(evaluated) in evaluations and not explain_unknown_rank(evaluated)
+    }
+
+    @cache
+    def pods_on(index: int) -> Mapping[int, NodePod]:
+        kubelet, available = cluster.kubelets[index], capacity(index)
+        return {
+            key: entry
+            for key, entry in known.items()
+            if not get_exclusion_reason(kubelet, *entry)
+            and all(map(le, requests(index, key), available))
+        }
+
+    @cache
+    def pressure_on(index: int, signal: Signal) -> NodePressure:
+        kubelet = cluster.kubelets[index]
+        return NodePressure(kubelet, signal, compute_pressure(kubelet, signal))
+
+    @cache
+    def requests(index: int, key: int) -> tuple[int, ...]:
+        return get_request_vector(known[key], cluster.kubelets[index])
+
+    @cache
+    def capacity(index: int) -> tuple[int, ...]:
+        return tuple(entry.nanos for entry in get_allocatable(cluster.kubelets[index]).values())
+
+    @cache
+    def population_on(index: int) -> Population:
+        return build_population(cluster, cluster.kubelets[index])
+
+    def can_share(index: int, member: NodePod, other: NodePod) -> bool:
+        both = requests(index, id(member.evaluated)), requests(index, id(other.evaluated))
+        return all(map(le, map(add, *both), capacity(index)))
+
+    @cache
+    def select(pods: PodSelector) -> SelectedPods:
+        chosen = [
+            entry
+            for entry in cluster.workloads
+            if entry.admitted is not False
+            and pods.selects(
+                entry.namespace,
+                entry.workload.object.kind,
+                entry.workload.object.name,
+                entry.workload.pod_labels,
+            )
+        ]
+        return SelectedPods(
+            tuple(known[id(entry)] for entry in chosen if id(entry) in known),
+            tuple(
+                f"{entry.label}: {explain_unknown_rank(entry)}"
+                for entry in chosen
+                if id(entry) not in known
+            ),
+        )
+
+    return PlacementContext(known, pods_on, pressure_on, population_on, can_share, select)
+
+
+def evaluate_expectations(
+    cluster: EvaluatedCluster,
+    context: PlacementContext,
+    kind: type[_ConditionT],
+    evaluate: Callable[[NodePod, _ConditionT], ExpectationOutcome],
+) -> Iterator[ExpectationResult]:
+    """Apply `evaluate` to each expectation of `kind`, in workload order.
+
+    Rejected workloads are skipped, and unknown pods give `Undetermined`.
+    """
+    for evaluated in cluster.workloads:
+        for expectation in evaluated.expectations if evaluated.admitted is not False else ():
+            if isinstance(expectation.condition, kind):
+                member = context.known.get(id(evaluated))
+                undetermined = Undetermined(explain_unknown_rank(evaluated))
+                yield ExpectationResult(
+                    evaluated,
+                    expectation,
+                    evaluate(member, expectation.condition) if member else undetermined,
+                )
+
+
+def explain_never_evicted(member: NodePod) -> str:
+    """Return why the kubelet never evicts the pod as a clause, or "" if it may."""
+    return _CRITICAL_REASON if is_critical_pod(member.evaluation.effective.pod) else ""

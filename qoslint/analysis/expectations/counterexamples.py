@@ -1,0 +1,408 @@
+"""Search for usages at which one pod, p, is evicted before another, q.
+
+**Two pods.** The more a pod uses, the earlier it ranks, so p can precede q only if p at its maximum
+does not rank after q at its minimum. Within a node's pressure range the smallest such usages
+decide: q at its minimum and p just high enough. Other pods do not affect this order; they only
+supply the usage needed to meet the threshold.
+
+**A whole node.** The kubelet evicts pod by pod until no threshold is met
+(`pkg/kubelet/eviction/eviction_manager.go synchronize`). So p is evicted iff a threshold is still
+met after all earlier pods are gone. The more p uses, the fewer pods precede it and the more the
+later ones can use, so trying p's largest feasible usage is exhaustive. Smaller, rounder usages are
+tried first for readability.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import product
+from typing import NamedTuple
+
+from qoslint.analysis.eviction.bounds import build_key_curves
+from qoslint.analysis.eviction.population import NodePod, Population
+from qoslint.analysis.eviction.usage import (
+    EvictionCandidate,
+    PressureRange,
+    compute_range_with_daemons,
+    get_usages_at_requests,
+)
+from qoslint.analysis.expectations.context import NodePressure
+from qoslint.core.text import join_with_and
+from qoslint.k8s.eviction.ranking import (
+    NANOS_PER_UNIT,
+    RankKey,
+    exceeds_request,
+    get_rank_key_function,
+)
+from qoslint.k8s.kubelet.thresholds import Signal, StarvedResource, signal_to_resource
+from qoslint.model.admission.wording import format_exact_bytes
+
+_MIB = 2**20
+
+
+class PairUsages(NamedTuple):
+    """Usages of two pods at which the first can be evicted before the second."""
+
+    first: int
+    second: int
+    others: int
+    """The total usage of all other pods on the node."""
+
+
+def can_precede(first: EvictionCandidate, second: EvictionCandidate, signal: Signal) -> bool:
+    """Return whether `first` can be evicted before `second`, ignoring node capacity."""
+    if first.critical:
+        return False
+    return second.critical or compute_eviction_key(
+        first, first.usage.hi, signal
+    ) <= compute_eviction_key(second, second.usage.lo, signal)
+
+
+def compute_eviction_key(candidate: EvictionCandidate, usage: int, signal: Signal) -> RankKey:
+    """Return the candidate's sort key for `signal` at `usage`."""
+    return get_rank_key_function(signal)(usage, candidate.request.nanos, candidate.priority)
+
+
+def find_pair_usages(
+    first: EvictionCandidate,
+    second: EvictionCandidate,
+    signal: Signal,
+    pressure_range: PressureRange,
+) -> PairUsages | None:
+    """Return feasible usages at which `first` precedes or ties with `second`, or None.
+
+    Round numbers at which `second` is within its request are preferred.
+    """
+    if not can_precede(first, second, signal):
+        return None
+    for first_usage, second_usage in _iter_trial_pairs(first, second, signal, pressure_range):
+        usages = complete_pair_usages(first_usage, second_usage, pressure_range)
+        if usages and (
+            second.critical
+            or compute_eviction_key(first, first_usage, signal)
+            < compute_eviction_key(second, second_usage, signal)
+        ):
+            return usages
+    return _find_smallest_pair(first, second, signal, pressure_range)
+
+
+def _iter_trial_pairs(
+    first: EvictionCandidate,
+    second: EvictionCandidate,
+    signal: Signal,
+    pressure_range: PressureRange,
+) -> Iterator[tuple[int, int]]:
+    yield from product(_iter_high_usages(first, signal), _iter_low_usages(second, signal))
+    if pressure_range.maximum is not None:
+        for second_usage in _iter_low_usages(second, signal):
+            remaining = pressure_range.maximum - second_usage
+            if first.usage.lo <= remaining <= first.usage.hi:
+                yield remaining, second_usage
+
+
+def _find_smallest_pair(
+    first: EvictionCandidate,
+    second: EvictionCandidate,
+    signal: Signal,
+    pressure_range: PressureRange,
+) -> PairUsages | None:
+    first_curve, second_curve = build_key_curves((first, second), signal)
+    rise = first_curve.cost_to_reach(second_curve.key_at(second_curve.lo))
+    return (
+        None
+        if rise is None
+        else complete_pair_usages(first_curve.lo + rise, second_curve.lo, pressure_range)
+    )
+
+
+def complete_pair_usages(
+    first_usage: int, second_usage: int, pressure_range: PressureRange
+) -> PairUsages | None:
+    """Add the usage that other pods need to meet the threshold; None if infeasible."""
+    others = max(0, (pressure_range.minimum or 0) - first_usage - second_usage)
+    return (
+        PairUsages(first_usage, second_usage, others)
+        if pressure_range.contains(first_usage + second_usage + others)
+        else None
+    )
+
+
+def _iter_high_usages(candidate: EvictionCandidate, signal: Signal) -> Iterator[int]:
+    """Yield the maximum, just above the request, the request and the minimum."""
+    (lo, hi), requested = candidate.usage, get_usage_at_request(candidate, signal)
+    yield hi
+    if signal_to_resource(signal) in (StarvedResource.MEMORY, StarvedResource.EPHEMERAL_STORAGE):
+        above = round_up_to_mib(requested + 1)
+        if lo <= above <= hi:
+            yield above
+    yield requested
+    yield lo
+
+
+def round_up_to_mib(usage: int) -> int:
+    """Round bytes up to a whole number of MiB."""
+    return -(-usage // _MIB) * _MIB
+
+
+def _iter_low_usages(candidate: EvictionCandidate, signal: Signal) -> Iterator[int]:
+    yield get_usage_at_request(candidate, signal)
+    yield candidate.usage.lo
+
+
+def get_usage_at_request(candidate: EvictionCandidate, signal: Signal) -> int:
+    """Return the request clamped to the usage range; the minimum for PIDs and inodes."""
+    (usage,) = get_usages_at_requests((candidate,), signal)
+    return usage
+
+
+def format_signal_usage(usage: int, signal: Signal) -> str:
+    """Format a usage as `900Mi`, `900Mi + 1 byte` or `12 processes`."""
+    match signal_to_resource(signal):
+        case StarvedResource.PIDS:
+            return f"{usage} process" if usage == 1 else f"{usage} processes"
+        case StarvedResource.INODES:
+            return f"{usage} inode" if usage == 1 else f"{usage} inodes"
+        case _:
+            return format_exact_bytes(usage)
+
+
+def is_tie(
+    first: EvictionCandidate, second: EvictionCandidate, usages: PairUsages, signal: Signal
+) -> bool:
+    """Return whether the kubelet may evict either pod first at `usages`."""
+    keys = (
+        compute_eviction_key(first, usages.first, signal),
+        compute_eviction_key(second, usages.second, signal),
+    )
+    return not second.critical and keys[0] == keys[1]
+
+
+def explain_pair_order(
+    first: EvictionCandidate, second: EvictionCandidate, usages: PairUsages, signal: Signal
+) -> str:
+    """Explain why `first` precedes `second`, as a clause about `it` and `the other`."""
+    if second.critical:
+        return "the other is never evicted, as its priority or its kind makes it critical"
+    ahead = exceeds_request(signal, usages.first, first.request.nanos)
+    if ahead and not exceeds_request(signal, usages.second, second.request.nanos):
+        return "it uses more than it requests, and the other does not"
+    if first.priority != second.priority:
+        return f"its priority {first.priority} is below the other's {second.priority}"
+    if is_tie(first, second, usages, signal):
+        return "both rank alike, and either may go first"
+    if signal_to_resource(signal) is StarvedResource.PIDS:
+        return "of equal priority, it has more processes"
+    return "of equal priority, its usage less its request is the larger"
+
+
+class OrderQuery(NamedTuple):
+    """The candidates of a node, and the indexes of a pod and the rival it should outlive."""
+
+    candidates: Sequence[EvictionCandidate]
+    subject: int
+    rival: int
+
+
+class NodeUsages(NamedTuple):
+    """Each pod's usage in bytes, and the indexes of the pods evicted before the subject."""
+
+    usages: tuple[int, ...]
+    evicted_before: frozenset[int]
+
+
+def find_node_usages(
+    query: OrderQuery, signal: Signal, pressure_range: PressureRange
+) -> NodeUsages | None:
+    """Return feasible usages at which the subject is evicted before its rival, or None.
+
+    Ties do not count, because the kubelet may break them either way.
+    """
+    minimum, maximum = pressure_range
+    subject = query.candidates[query.subject]
+    if minimum is None or maximum is None or minimum > maximum or subject.critical:
+        return None
+    ceiling = maximum - sum(candidate.usage.lo for candidate in query.candidates) + subject.usage.lo
+    cap = min(subject.usage.hi, ceiling)
+    for usage in _iter_trial_usages(subject, signal, cap):
+        if usages := _solve_node_usages(query, signal, pressure_range, usage):
+            return usages
+        # With the other pods at their requests, little is usually missing.
+        missing = minimum - sum(_cap_ceilings_at_requests(query, signal, usage).values())
+        for more in (round_up_to_mib(usage + missing), usage + missing) if missing > 0 else ():
+            if more <= cap and (usages := _solve_node_usages(query, signal, pressure_range, more)):
+                return usages
+    return None
+
+
+def _iter_trial_usages(subject: EvictionCandidate, signal: Signal, cap: int) -> Iterator[int]:
+    requested = get_usage_at_request(subject, signal)
+    for usage in (round_up_to_mib(requested + 1), requested, cap):
+        if subject.usage.lo <= usage <= cap:
+            yield usage
+
+
+def _compute_ceilings(query: OrderQuery, signal: Signal, usage: int) -> dict[int, int]:
+    """Map each pod to the highest usage at which it ranks after the subject at `usage`.
+
+    Pods that always precede it are omitted. Critical pods count as ranking after it.
+    """
+    curves = build_key_curves(query.candidates, signal)
+    ceilings: dict[int, int] = {}
+    key = curves[query.subject].key_at(usage)
+    for index, (candidate, curve) in enumerate(zip(query.candidates, curves, strict=True)):
+        rise = None if candidate.critical else curve.cost_to_reach(key)
+        if index == query.subject:
+            ceilings[index] = usage
+        elif rise is None:
+            ceilings[index] = candidate.usage.hi
+        elif rise > 0:
+            ceilings[index] = candidate.usage.lo + rise - 1
+    return ceilings
+
+
+def _cap_ceilings_at_requests(query: OrderQuery, signal: Signal, usage: int) -> dict[int, int]:
+    return {
+        index: ceiling
+        if index == query.subject
+        else min(ceiling, get_usage_at_request(query.candidates[index], signal))
+        for index, ceiling in _compute_ceilings(query, signal, usage).items()
+    }
+
+
+def _solve_node_usages(
+    query: OrderQuery, signal: Signal, pressure_range: PressureRange, usage: int
+) -> NodeUsages | None:
+    """Fix the subject at `usage` and adjust the other pods as little as necessary."""
+    ceilings, used = (
+        _compute_ceilings(query, signal, usage),
+        _cap_ceilings_at_requests(query, signal, usage),
+    )
+    minimum, maximum = pressure_range
+    assert minimum is not None
+    assert maximum is not None
+    if query.rival not in ceilings:
+        return None
+    before = [index for index in range(len(query.candidates)) if index not in ceilings]
+    # Adjust the rival last: the example is clearest with it at its request.
+    order = sorted(
+        ceilings.keys() - {query.subject}, key=lambda index: (index == query.rival, index)
+    )
+    total, freed = sum(used.values()), sum(query.candidates[i].usage.lo for i in before)
+    # Stay below the total at which the next pod would also be evicted.
+    enough = max(minimum, min(maximum - freed, minimum + usage - 1))
+    missing = max(minimum - total, 0) or min(enough - total, 0)
+    for index in order:
+        lo = query.candidates[index].usage.lo
+        change = min(missing, ceilings[index] - used[index]) if missing > 0 else 0
+        change = max(missing, lo - used[index]) if missing < 0 else change
+        used[index] += change
+        missing -= change
+    used |= {index: query.candidates[index].usage.lo for index in before}
+    if missing > 0 or sum(used.values()) > maximum:
+        return None
+    return NodeUsages(tuple(used[index] for index in range(len(used))), frozenset(before))
+
+
+_SIGNAL = Signal.MEMORY
+
+
+_REQUEST_PHRASES = ("its request", "their requests")
+
+
+class NodeCounterexample(NamedTuple):
+    """Memory usage in bytes of all pods and daemons that violates an expected order."""
+
+    members: Sequence[NodePod]
+    query: OrderQuery
+    solution: NodeUsages
+    daemons: int
+    daemons_declared: bool
+    """Whether the profile declares the daemons' usage; otherwise it was inferred."""
+
+    @property
+    def pair_usages(self) -> PairUsages:
+        """The usages of the subject, the rival and all other pods together."""
+        used = self.solution.usages
+        pair = used[self.query.subject], used[self.query.rival]
+        return PairUsages(*pair, sum(used) - sum(pair))
+
+
+def find_node_counterexample(
+    node_pressure: NodePressure, population: Population, member: NodePod, rival: NodePod
+) -> NodeCounterexample | None:
+    """Return whole-node usages at which `member` is evicted before `rival`, or None.
+
+    This needs the memory signal and a population that is known and fits.
+    """
+    if node_pressure.signal is not _SIGNAL or not (population.known and population.fits):
+        return None
+    indexes = [
+        next(
+            (i for i, pod in enumerate(population.members) if pod.evaluated is target.evaluated),
+            None,
+        )
+        for target in (member, rival)
+    ]
+    subject, other = indexes
+    if subject is None or other is None:
+        return None
+    candidates = [
+        node_pressure.to_candidate(pod.evaluation.effective.pod) for pod in population.members
+    ]
+    query, declared = OrderQuery(candidates, subject, other), node_pressure.pressure.daemons
+    daemons, pressure_range = (
+        _infer_daemon_usage(node_pressure, query)
+        if declared is None
+        else (declared, node_pressure.pressure.pressure_range)
+    )
+    solution = find_node_usages(query, _SIGNAL, pressure_range)
+    if solution is None:
+        return None
+    return NodeCounterexample(population.members, query, solution, daemons, declared is not None)
+
+
+def _infer_daemon_usage(
+    node_pressure: NodePressure, query: OrderQuery
+) -> tuple[int, PressureRange]:
+    """Return the daemon usage that meets the threshold with other pods at their requests."""
+    without = compute_range_with_daemons(node_pressure.kubelet, node_pressure.pressure, 0)
+    baseline = [get_usage_at_request(candidate, _SIGNAL) for candidate in query.candidates]
+    subject = query.candidates[query.subject]
+    baseline[query.subject] = min(subject.usage.hi, round_up_to_mib(baseline[query.subject] + 1))
+    daemons = max(0, (without.minimum or 0) - sum(baseline))
+    return daemons, compute_range_with_daemons(
+        node_pressure.kubelet, node_pressure.pressure, daemons
+    )
+
+
+def describe_node_counterexample(example: NodeCounterexample) -> Iterator[str]:
+    """Yield sentences with the exact usage of other pods and daemons, for reproduction."""
+    query, used, before = example.query, example.solution.usages, example.solution.evicted_before
+    others = [i for i in range(len(used)) if i not in (query.subject, query.rival)]
+    at_request = {
+        i for i in others if used[i] * NANOS_PER_UNIT == query.candidates[i].request.nanos
+    }
+    parts = [
+        _describe_pod_usage(example, i) for i in others if i not in before and i not in at_request
+    ]
+    if requesting := [example.members[i].evaluated.label for i in sorted(at_request - before)]:
+        parts.insert(0, f"{join_with_and(requesting)} at {_REQUEST_PHRASES[len(requesting) > 1]}")
+    daemons = "which the profile states" if example.daemons_declared else "which no profile states"
+    outside = f"daemons use {format_exact_bytes(example.daemons)}, {daemons}"
+    yield (
+        f"That is with {join_with_and(parts)}, while {outside}."
+        if parts
+        else f"That is while {outside}."
+    )
+    first = [_describe_pod_usage(example, i) for i in others if i in before]
+    if first:
+        verb = "goes" if len(first) == 1 else "go"
+        yield (
+            f"{join_with_and(first)} {verb} first and free{'s' if len(first) == 1 else ''} too "
+            "little."
+        )
+
+
+def _describe_pod_usage(example: NodeCounterexample, index: int) -> str:
+    label = example.members[index].evaluated.label
+    return f"{label} at {format_exact_bytes(example.solution.usages[index])}"

@@ -1,0 +1,177 @@
+"""Expectations about the QoS class and priority of a workload."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import groupby
+from typing import NamedTuple
+
+from qoslint.analysis.expectations.evaluation import (
+    ExpectationOutcome,
+    ExpectationResult,
+    Satisfied,
+    Undetermined,
+    Violated,
+)
+from qoslint.core.findings import OBJECT, FieldPart, RelatedField
+from qoslint.core.text import join_with_and
+from qoslint.k8s.api.pod import CPU, MEMORY, FieldPath
+from qoslint.k8s.api.qos import QOSClass, ResourceBlock, find_guaranteed_obstacles, iter_qos_blocks
+from qoslint.model.admission.effective_pod import (
+    EffectivePod,
+    EvaluatedWorkload,
+    explain_unknown_rank,
+)
+from qoslint.model.admission.pod_evaluation import find_default_sources
+from qoslint.model.admission.wording import describe_container, describe_obstacle
+from qoslint.model.clusters.expectations import ExpectPriority
+from qoslint.model.manifests.workloads import UNKNOWN_KIND
+
+_MAX_LISTED = 4
+
+
+class QOSMismatch(NamedTuple):
+    """A deviation from the expected QoS class; only possible unless `proven`."""
+
+    proven: bool
+    reason: str
+    """The actual class and its cause, as a clause after `is expected to be Guaranteed`."""
+    related: tuple[RelatedField, ...] = ()
+    """The blocking `resources` fields and the sources of their defaults."""
+
+
+def find_qos_mismatch(evaluated: EvaluatedWorkload, expected: QOSClass) -> QOSMismatch | None:
+    """Return why the pods do not or may not have the `expected` QoS class.
+
+    Return None if they have it or are rejected.
+    """
+    if evaluated.admitted is False:
+        return None
+    if uncertainty := _explain_unknown_qos(evaluated):
+        return QOSMismatch(proven=False, reason=uncertainty)
+    effective = evaluated.effective
+    if effective is None or effective.possible_classes == (expected,):
+        return None
+    actual = " or ".join(effective.possible_classes)
+    if expected in effective.possible_classes:
+        return QOSMismatch(
+            proven=False, reason=f"it is {actual}, {_describe_dependency(effective)}"
+        )
+    reasons = tuple(find_qos_blockers(effective, expected))
+    return QOSMismatch(
+        proven=True,
+        reason=f"it is {actual}, since {format_qos_blockers(reasons)}",
+        related=tuple(_iter_related(evaluated, effective, reasons)),
+    )
+
+
+def _describe_dependency(effective: EffectivePod) -> str:
+    uncertain = effective.injection.unknown
+    if uncertain:
+        names = join_with_and(dict.fromkeys(injection.mutator for injection in uncertain))
+        return f"depending on what {names} {'does' if len(uncertain) == 1 else 'do'} to the pods"
+    return "depending on an order that Kubernetes leaves undefined"
+
+
+class QOSBlocker(NamedTuple):
+    """A `resources` block that prevents a QoS class; `path` is empty for the whole pod."""
+
+    path: FieldPath
+    text: str
+
+
+def find_qos_blockers(effective: EffectivePod, expected: QOSClass) -> Iterator[QOSBlocker]:
+    """Yield the blocks that keep a pod of another QoS class from being `expected`."""
+    features = effective.namespace_scope.scope.features
+    match expected:
+        case QOSClass.GUARANTEED:
+            all_obstacles = find_guaranteed_obstacles(effective.pod, features)
+            for path, group in groupby(all_obstacles, key=lambda obstacle: obstacle.path):
+                blocked = tuple(group)
+                phrases = join_with_and(map(describe_obstacle, blocked))
+                yield QOSBlocker(path, f"{describe_container(blocked[0].container)} has {phrases}")
+        case QOSClass.BEST_EFFORT:
+            for block in iter_qos_blocks(effective.pod, features):
+                yield from _find_nonzero_amounts(block)
+        case QOSClass.BURSTABLE if QOSClass.BEST_EFFORT in effective.possible_classes:
+            *_, last = iter_qos_blocks(effective.pod, features)  # not an init container
+            yield QOSBlocker(last.path, "nothing has a CPU or memory request or limit above zero")
+        case QOSClass.BURSTABLE:
+            yield QOSBlocker((), "all CPU and memory requests equal their limits")
+
+
+def format_qos_blockers(reasons: Sequence[QOSBlocker]) -> str:
+    """Join the first few blockers into one clause."""
+    shown = "; ".join(reason.text for reason in reasons[:_MAX_LISTED])
+    more = len(reasons) - _MAX_LISTED
+    return f"{shown}; and {more} more" if more > 0 else shown
+
+
+def _explain_unknown_qos(evaluated: EvaluatedWorkload) -> str:
+    """Return why the QoS class is unknown as a clause, or "" if it is known."""
+    effective, workload = evaluated.effective, evaluated.workload
+    if effective is None:
+        return f"it depends on what is not known: {', '.join(evaluated.unresolved_inputs)}"
+    clause = f"it is {' or '.join(effective.possible_classes)} as the template stands"
+    if workload.operator_changes:
+        return f"{clause}, but {workload.operator_changes}"
+    if UNKNOWN_KIND in workload.tags:
+        return (
+            f"{clause}, but what the controller of a {workload.object.kind} makes of it is unknown"
+        )
+    if len(effective.possible_classes) == 1 and evaluated.qos is None:
+        return f"it depends on what is not known: {', '.join(evaluated.unknowns)}"
+    return ""
+
+
+def _find_nonzero_amounts(block: ResourceBlock) -> Iterator[QOSBlocker]:
+    requests, limits = block.resources.requests, block.resources.limits
+    phrases = [
+        f"{field}.{resource} {amounts[resource]}"
+        for field, amounts in (("requests", requests), ("limits", limits))
+        for resource in (CPU, MEMORY)
+        if resource in amounts and amounts[resource].nanos > 0
+    ]
+    if phrases:
+        yield QOSBlocker(
+            block.path, f"{describe_container(block.container)} has {join_with_and(phrases)}"
+        )
+
+
+def _iter_related(
+    evaluated: EvaluatedWorkload, effective: EffectivePod, reasons: tuple[QOSBlocker, ...]
+) -> Iterator[RelatedField]:
+    for reason in reasons:
+        if reason.path:
+            yield RelatedField(evaluated.field_ref(reason.path, FieldPart.KEY), reason.text)
+            yield from find_default_sources(effective, reason.path)
+
+
+def evaluate_priority(evaluated: EvaluatedWorkload) -> Iterator[ExpectationResult]:
+    """Evaluate a workload's priority expectations, unless its pods are rejected."""
+    for expectation in evaluated.expectations if evaluated.admitted is not False else ():
+        if isinstance(expectation.condition, ExpectPriority):
+            yield ExpectationResult(
+                evaluated, expectation, _compare_priority(evaluated, expectation.condition)
+            )
+
+
+def _compare_priority(
+    evaluated: EvaluatedWorkload, condition: ExpectPriority
+) -> ExpectationOutcome:
+    if uncertainty := explain_unknown_rank(evaluated):
+        return Undetermined(uncertainty)
+    assert evaluated.effective is not None, "what the pods are is known"
+    pod = evaluated.effective.pod
+    priority = pod.priority or 0
+    source = (
+        f"of PriorityClass {pod.priority_class_name}"
+        if pod.priority_class_name
+        else ("since it names no PriorityClass and none is the default")
+    )
+    if condition.is_satisfied_by(priority):
+        return Satisfied(f"its priority is {priority}, {source}")
+    return Violated(
+        f"{OBJECT} shall have priority {condition.operator}{condition.value}, and has {priority}, "
+        f"{source}."
+    )

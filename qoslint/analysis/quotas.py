@@ -1,0 +1,246 @@
+"""Minimum ResourceQuota usage of the workloads in a namespace."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from qoslint.analysis.availability import needs_surge_pod
+from qoslint.analysis.eviction.population import filter_uniquely_defined, format_resource_nanos
+from qoslint.core.span import get_at_path
+from qoslint.k8s.admission.resource_quotas import (
+    ResourceQuota,
+    compute_quota_usage,
+    quota_matches_pod,
+)
+from qoslint.k8s.api.pod import ResourceList
+from qoslint.k8s.gocompat.integers import MAX_INT32
+from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.model.admission.effective_pod import EvaluatedWorkload, explain_unknown_rank
+from qoslint.model.admission.pod_evaluation import PodEvaluation
+from qoslint.model.manifests.autoscalers import (
+    VPA_GROUP,
+    VPA_KIND,
+    HorizontalAutoscaler,
+    ScaleTarget,
+    index_horizontal_autoscalers,
+    parse_vertical_autoscaler,
+)
+from qoslint.model.manifests.objects import KubeObject
+from qoslint.model.manifests.workloads import KUSTOMIZED, REMOVED_API
+
+_LONG_RUNNING_KINDS = frozenset(
+    {
+        ("apps", "Deployment"),
+        ("apps", "ReplicaSet"),
+        ("apps", "StatefulSet"),
+        ("", "ReplicationController"),
+        ("", "Pod"),
+    }
+)
+"""Kinds that run indefinitely with a declared number of pods."""
+
+_EXCLUDED_TAGS = frozenset({KUSTOMIZED, REMOVED_API, "hook", "test", "mirror", "static"})
+
+
+class QuotaShare(NamedTuple):
+    """A workload whose pods a quota counts."""
+
+    evaluated: EvaluatedWorkload
+    usage: ResourceList
+    """The usage of one pod, by quota key."""
+    pods: int
+    """The minimum number of pods."""
+    scalers: tuple[HorizontalAutoscaler, ...] = ()
+    """The autoscalers that target the workload."""
+
+    def compute_usage(self, key: str) -> int:
+        """Return the usage of `key` by all pods, in billionths."""
+        return self.usage[key].nanos * self.pods if key in self.usage else 0
+
+
+class QuotaShortfall(NamedTuple):
+    """A quota key whose hard limit is below the need; amounts are in billionths."""
+
+    key: str
+    hard: int
+    needed: int
+
+    @property
+    def hard_text(self) -> str:
+        """The hard limit as a canonical quantity."""
+        return format_quota_amount(self.hard, self.key)
+
+    @property
+    def needed_text(self) -> str:
+        """The needed amount as a canonical quantity."""
+        return format_quota_amount(self.needed, self.key)
+
+
+def format_quota_amount(nanos: int, key: str) -> str:
+    """Format billionths of a quota key's resource as a canonical quantity."""
+    return format_resource_nanos(nanos, key.removeprefix("requests.").removeprefix("limits."))
+
+
+class BlockedWorkload(NamedTuple):
+    """A workload whose additional pods would exceed a quota."""
+
+    share: QuotaShare
+    shortfall: QuotaShortfall
+    max_pods: int
+    """The number of its pods that fit within the quota."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class QuotaLoad:
+    """A ResourceQuota and the long-running workloads that count against it."""
+
+    object: KubeObject
+    quota: ResourceQuota
+    shares: tuple[QuotaShare, ...]
+
+    def find_shortfalls(self) -> Iterator[QuotaShortfall]:
+        """Yield the keys that are exceeded when all workloads run."""
+        for key, needed in self._sum_usage().items():
+            if needed > self._get_hard_limit(key):
+                yield QuotaShortfall(key, self._get_hard_limit(key), needed)
+
+    def find_blocked_scaling(self) -> Iterator[BlockedWorkload]:
+        """Yield the workloads that cannot reach their autoscaler's maximum."""
+        needed = self._sum_usage()
+        for share in self.shares:
+            # Several scalers of one workload contradict each other.
+            maximum = share.scalers[0].max_replicas if len(share.scalers) == 1 else None
+            if maximum is not None:
+                yield from self._find_tightest_key(share, maximum, needed)
+
+    def find_blocked_rollouts(self) -> Iterator[BlockedWorkload]:
+        """Yield the Deployments whose required surge pod would exceed the quota."""
+        needed = self._sum_usage()
+        for share in self.shares:
+            obj = share.evaluated.workload.object
+            rolls = obj.kind == "Deployment" and not share.scalers and share.pods > 0
+            if rolls and needs_surge_pod(obj, share.pods):
+                yield from self._find_tightest_key(share, share.pods + 1, needed)
+
+    def _find_tightest_key(
+        self, share: QuotaShare, pods: int, needed: Mapping[str, int]
+    ) -> Iterator[BlockedWorkload]:
+        """Yield the key that allows the fewest pods, if it allows fewer than `pods`."""
+        blocked: list[BlockedWorkload] = []
+        for key, total in needed.items():
+            unit = share.usage[key].nanos if key in share.usage else 0
+            others, hard = total - share.compute_usage(key), self._get_hard_limit(key)
+            if unit and others <= hard < others + unit * pods:
+                shortfall = QuotaShortfall(key, hard, others + unit * pods)
+                blocked.append(BlockedWorkload(share, shortfall, (hard - others) // unit))
+        yield from sorted(blocked, key=lambda unit: unit.max_pods)[:1]
+
+    def _sum_usage(self) -> Mapping[str, int]:
+        return {
+            key: sum(share.compute_usage(key) for share in self.shares) for key in self.quota.hard
+        }
+
+    def _get_hard_limit(self, key: str) -> int:
+        return self.quota.hard[key].nanos
+
+
+def compute_quota_loads(cluster: EvaluatedCluster) -> Iterator[QuotaLoad]:
+    """Yield the load of each quota that applies to a long-running workload.
+
+    Uncertain usage is ignored: pods that terminate, DaemonSets, objects that a kustomization may
+    still change, and targets of a VerticalPodAutoscaler.
+    """
+    if not cluster.cluster.is_environment:
+        return
+    # Fast path: most clusters have no quota.
+    with_quotas = [
+        (evaluation, workloads, quotas)
+        for evaluation, workloads in cluster.evaluations
+        if (quotas := list(_iter_matching_quotas(evaluation, cluster)))
+    ]
+    if not with_quotas:
+        return
+    long_running = [
+        workload for workload in cluster.workloads if _is_long_running(workload, cluster)
+    ]
+    counted = {id(workload) for workload in filter_uniquely_defined(long_running)}
+    scaling = index_horizontal_autoscalers(
+        cluster.cluster.scalers, cluster.cluster.default_namespace
+    )
+    resized = frozenset(_iter_vpa_targets(cluster))
+    loads: dict[KubeObject, tuple[ResourceQuota, list[QuotaShare]]] = {}
+    for evaluation, workloads, quotas in with_quotas:
+        usage = compute_quota_usage(evaluation.effective.pod, evaluation.features)
+        for evaluated in workloads:
+            name = _get_workload_key(evaluated)
+            if id(evaluated) in counted and name not in resized:
+                share = _build_share(evaluated, usage, scaling.get(name, ()))
+                for obj, quota in quotas:
+                    loads.setdefault(obj, (quota, []))[1].append(share)
+    for obj, (quota, shares) in loads.items():
+        yield QuotaLoad(obj, quota, tuple(shares))
+
+
+def _iter_matching_quotas(
+    evaluation: PodEvaluation, cluster: EvaluatedCluster
+) -> Iterator[tuple[KubeObject, ResourceQuota]]:
+    """Yield the quotas that match the pod and whose namespace is certain."""
+    namespace_scope = evaluation.effective.namespace_scope
+    for obj, quota in zip(namespace_scope.quotas, namespace_scope.scope.quotas, strict=True):
+        if _has_known_namespace(obj, cluster) and quota_matches_pod(
+            quota, evaluation.effective.pod, evaluation.qos
+        ):
+            yield obj, quota
+
+
+def _has_known_namespace(obj: KubeObject, cluster: EvaluatedCluster) -> bool:
+    named = obj.namespace is not None or cluster.cluster.complete
+    return named and next(cluster.cluster.iter_alternative_namespaces(obj), None) is None
+
+
+def _is_long_running(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -> bool:
+    workload = evaluated.workload
+    obj, pod_spec = workload.object, workload.pod_spec
+    return (
+        (obj.group, obj.kind) in _LONG_RUNNING_KINDS
+        and _EXCLUDED_TAGS.isdisjoint(workload.tags)
+        and pod_spec.get("restartPolicy", "Always") == "Always"
+        and get_at_path(obj.data, ("spec", "paused")) is not True
+        and _has_known_namespace(obj, cluster)
+        and not explain_unknown_rank(evaluated)
+    )
+
+
+def _build_share(
+    evaluated: EvaluatedWorkload,
+    usage: ResourceList,
+    workload_scalers: Sequence[HorizontalAutoscaler],
+) -> QuotaShare:
+    replicas = evaluated.workload.replicas or 0
+    if replicas > MAX_INT32:
+        replicas = 0  # the API server rejects this count
+    if not workload_scalers or not replicas:  # zero replicas disable autoscaling
+        return QuotaShare(evaluated, usage, replicas)
+    return QuotaShare(
+        evaluated,
+        usage,
+        min(scaler.min_replicas for scaler in workload_scalers),
+        tuple(workload_scalers),
+    )
+
+
+def _iter_vpa_targets(cluster: EvaluatedCluster) -> Iterator[ScaleTarget]:
+    """Yield the workloads whose requests a VerticalPodAutoscaler sets."""
+    for obj in cluster.cluster.objects:
+        if (obj.group, obj.kind) == (VPA_GROUP, VPA_KIND):
+            autoscaler = parse_vertical_autoscaler(obj)
+            if autoscaler.updates_pods:
+                _, kind, name = autoscaler.target
+                yield cluster.cluster.resolve_namespace(obj), kind, name
+
+
+def _get_workload_key(evaluated: EvaluatedWorkload) -> ScaleTarget:
+    obj = evaluated.workload.object
+    return evaluated.namespace, obj.kind, obj.name

@@ -1,0 +1,1 @@
+"""Entry points that run the pipeline for each command."""

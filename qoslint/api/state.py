@@ -1,0 +1,157 @@
+"""Loading of a project: discovery, rendering, cluster assignment and admission."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Iterable, Iterator, Sequence
+from typing import NamedTuple
+
+from qoslint.config.loader import Config
+from qoslint.core.findings import Coverage, Notice
+from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, evaluate_cluster
+from qoslint.model.admission.summary import compute_coverage
+from qoslint.model.clusters.cluster import assemble_clusters
+from qoslint.model.clusters.inventory import Inventory
+from qoslint.model.clusters.spec import build_kind_filter
+from qoslint.render.discovery.result import Discovery
+from qoslint.render.discovery.scanner import discover_documents
+from qoslint.render.parsing import UnreadReason
+from qoslint.render.pipeline.runner import SharedRenders
+from qoslint.source.document import Document
+from qoslint.source.encoding import NotTextError, decode_text
+from qoslint.source.locations import DocumentIndex
+from qoslint.source.worktree import UnreadableFileError, WorkTree
+
+
+def _report_unmatched_expectations(
+    paths: Sequence[str], config: Config, clusters: Iterable[EvaluatedCluster]
+) -> Iterator[Notice]:
+    """Report `expect` entries that select no pod, if the whole project was read."""
+    if config.file is None or not {".", ""} & {*paths}:
+        return
+    used = {
+        expectation.origin
+        for cluster in clusters
+        for workload in cluster.workloads
+        for expectation in workload.expectations
+    }
+    unmatched = [
+        index
+        for index, entry in enumerate(config.clusters[0].expectations)
+        if entry.expectations and entry.expectations[0].origin not in used
+    ]
+    if unmatched:
+        more = f", and {len(unmatched) - 1} more of them select none" if len(unmatched) > 1 else ""
+        yield Notice(
+            f"expect[{unmatched[0]}] selects no pod, so that it is not checked{more}.",
+            config.file.name,
+            config.file.find_line(("expect", unmatched[0])),
+        )
+
+
+def _report_unused_configs(requested: Discovery, config: Config) -> Iterator[Notice]:
+    used = config.file.name if config.file else "none"
+    for file in requested.skipped.get(UnreadReason.CONFIG, ()):
+        if file != used:
+            yield Notice(f"These settings are not used; those of the run: {used}.", file)
+
+
+def _report_missing_context(paths: Sequence[str], config: Config) -> Iterator[Notice]:
+    """Report a partial run without declared clusters, which may miss LimitRanges."""
+    if any(spec.declared for spec in config.clusters):
+        return
+    if config.stdin is not None:
+        if not config.context_paths:
+            yield Notice(
+                "Only standard input was read: LimitRanges and classes of the cluster are not "
+                "known. Name files or folders that hold them behind `-`, or declare `clusters` in "
+                "the settings."
+            )
+    elif not {".", ""} & {*paths, *config.context_paths}:
+        yield Notice(
+            "Only the paths were read: LimitRanges and classes in other folders are not known. "
+            "Declare `clusters` in the settings to have them resolved."
+        )
+
+
+class ProjectState(NamedTuple):
+    """The discovered documents and evaluated clusters that every command starts from."""
+
+    discovery: Discovery
+    requested: Discovery
+    """The part of `discovery` under the requested paths; the rest is only context."""
+    inventory: Inventory
+    clusters: tuple[EvaluatedCluster, ...]
+    notices: tuple[Notice, ...]
+    tree: WorkTree
+    config_documents: tuple[Document, ...] = ()
+    """The YAML config document, if any, used to locate fields of inline node profiles."""
+
+    @property
+    def documents(self) -> DocumentIndex:
+        """All documents, including invalid ones, keyed by source id and document index."""
+        return {
+            (item.source.id, item.number): item
+            for items in (
+                self.config_documents,
+                self.discovery.documents,
+                self.discovery.values,
+                self.discovery.invalid,
+            )
+            for item in items
+        }
+
+    @property
+    def coverage(self) -> Coverage:
+        """The coverage of the requested paths."""
+        return compute_coverage(self.requested, self.inventory, self.clusters)
+
+    def read_text(self, file: str) -> str | None:
+        """Return the text of a file, or None if it is unreadable or binary."""
+        with contextlib.suppress(UnreadableFileError, NotTextError):
+            return decode_text(self.tree.read(file))
+        return None
+
+
+def load_state(
+    paths: Sequence[str],
+    config: Config,
+    tree: WorkTree | None = None,
+    shared_renders: SharedRenders | None = None,
+) -> ProjectState:
+    """Render the manifests under `paths` and run admission for every workload.
+
+    `tree` defaults to the files on disk plus standard input. `shared_renders` reuses renders from
+    another revision.
+    """
+    kinds = config.plugins.kinds
+    # LimitRanges, quotas and classes of a cluster may be outside the requested paths.
+    cluster_paths = (path for spec in config.clusters for path in spec.required_paths)
+    all_paths = (*paths, *config.context_paths, *cluster_paths)
+    tree = tree or WorkTree(config.root, stdin=config.stdin)
+    kind_filter = build_kind_filter(kinds, config.clusters)
+    discovery = discover_documents(
+        tree, all_paths, kind_filter, config.rendering, shared_renders or SharedRenders()
+    )
+    inventory = Inventory(discovery, kinds)
+    clusters, notices = assemble_clusters(config.clusters, inventory)
+    evaluated = tuple(evaluate_cluster(cluster.restrict_to(paths)) for cluster in clusters)
+    requested = discovery.restrict_to(paths)
+    all_notices = (
+        *config.notices,
+        *_report_unused_configs(requested, config),
+        *_report_missing_context(paths, config),
+        *_report_unmatched_expectations(paths, config, evaluated),
+        *requested.notices,
+        *notices,
+    )
+    config_document = config.file.document if config.file else None
+    return ProjectState(
+        discovery,
+        requested,
+        inventory,
+        evaluated,
+        all_notices,
+        tree,
+        (config_document,) if config_document else (),
+    )

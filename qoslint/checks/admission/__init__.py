@@ -1,0 +1,1 @@
+"""QOS2xx: API validation, LimitRanges and RuntimeClasses."""

@@ -1,0 +1,113 @@
+"""QOS204: LimitRange defaults conflict with each other or with LimitRange bounds."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from itertools import groupby
+
+from qoslint.analysis.limit_ranges import (
+    LimitRangeProbe,
+    RejectedDefault,
+    find_conflicting_defaults,
+    find_rejected_defaults,
+    probe_limit_ranges,
+)
+from qoslint.core.findings import ObjectId, Problem, RelatedField, Severity
+from qoslint.core.text import join_truncated, join_with_and
+from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.model.admission.steps import (
+    AdmissionStep,
+    describe_admission_order,
+    format_cause,
+    locate_cause,
+)
+from qoslint.model.admission.wording import describe_defaults
+
+
+def check_cluster(evaluated: EvaluatedCluster) -> Iterator[Problem]:
+    """Report each rejected default or, otherwise, defaults that depend on LimitRange order."""
+    cluster = evaluated.cluster
+    checked = {obj.id: f"{obj.kind} {cluster.qualified_name(obj)}" for obj in cluster.objects}
+    for scope in probe_limit_ranges(cluster):
+        rejected = (
+            _report_rejected_default(scope, default) for default in find_rejected_defaults(scope)
+        )
+        for problem in rejected if scope.always_rejected else _check_conflicting_defaults(scope):
+            yield from _move_to_checked_object(problem, checked)
+
+
+def _report_rejected_default(scope: LimitRangeProbe, default: RejectedDefault) -> Problem:
+    rejection, steps = default.rejection, default.steps
+    sources = [
+        f"{name} fills in {describe_defaults(list(group))}"
+        for name, group in groupby(steps, _get_step_source)
+    ]
+    related = list(_iter_related(steps))
+    rejecter = "the API server"
+    if rejection.cause:
+        rejecter = format_cause(rejection.cause, scope.namespace_scope, scope.namespace)
+        related.append(
+            RelatedField(
+                locate_cause(rejection.cause, scope.namespace_scope), f"{rejecter} refuses it"
+            )
+        )
+    rejects_own_default = all(step.actor == rejecter for step in steps)
+    rejection_clause = (
+        " and refuses that itself" if rejects_own_default else f", which {rejecter} refuses"
+    )
+    pods = "A pod of one container" if default.is_below_pod_minimum else "A pod with a container"
+    return Problem(
+        related[0].ref,
+        f"{join_with_and(sources)}{rejection_clause}: {rejection.message}. {pods} that states "
+        "none of it cannot be created.",
+        tuple(related),
+        Severity.WARNING if default.is_below_pod_minimum else None,
+    )
+
+
+def _check_conflicting_defaults(scope: LimitRangeProbe) -> Iterator[Problem]:
+    conflicts = find_conflicting_defaults(scope)
+    steps = [step for conflicting in conflicts.values() for step in conflicting]
+    if not steps:
+        return
+    first, *others = dict.fromkeys(map(_get_step_source, steps))
+    other = others[0] if len(others) == 1 else f"{len(others)} more"
+    values = [
+        f"{field}.{name} {' or '.join(step.after for step in conflicting)}"
+        for (field, name), conflicting in conflicts.items()
+    ]
+    rejected = next((outcome for outcome in scope.outcomes if outcome.rejections), None)
+    consequence = "Two pods of one workload can get different values."
+    if rejected:
+        consequence = (
+            f"If {describe_admission_order(rejected, scope.namespace_scope)}, a pod with a "
+            f"container that states none of it is refused: {rejected.rejections[0].message}."
+        )
+    related = tuple(_iter_related(steps))
+    yield Problem(
+        related[0].ref,
+        f"{first} and {other} fill in {join_truncated(values, len(values))}, and Kubernetes "
+        f"applies them in no defined order. {consequence}",
+        related,
+        None if rejected else Severity.WARNING,
+    )
+
+
+def _get_step_source(step: AdmissionStep) -> str:
+    return step.actor
+
+
+def _iter_related(steps: list[AdmissionStep] | tuple[AdmissionStep, ...]) -> Iterator[RelatedField]:
+    for step in steps:
+        if step.cause:
+            yield RelatedField(step.cause, f"{step.actor} fills in {describe_defaults([step])}")
+
+
+def _move_to_checked_object(problem: Problem, checked: Mapping[ObjectId, str]) -> Iterator[Problem]:
+    """Yield the problem at its first related field that is in a checked object, if any."""
+    for ref, _ in problem.related:
+        if ref.object in checked:
+            others = tuple(related for related in problem.related if related.ref != ref)
+            about = checked[ref.object]
+            yield problem._replace(ref=ref, related=others, object_label=about)
+            return

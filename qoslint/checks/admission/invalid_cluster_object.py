@@ -1,0 +1,32 @@
+"""QOS214: a LimitRange, PriorityClass, RuntimeClass or ResourceQuota is invalid."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.analysis.declared_objects import DeclaredObject
+from qoslint.core.findings import OBJECT, Problem
+from qoslint.core.span import get_at_path
+from qoslint.model.admission.rejections import is_reserved_priority
+
+
+def check_object(declared: DeclaredObject) -> Iterator[Problem]:
+    """Report each API validation error.
+
+    QOS702 covers quantities and QOS310 reserved priorities. Errors in derived defaults are dropped
+    when explicit fields have errors, because they repeat those.
+    """
+    unreadable = {authored.path for authored in declared.invalid}
+    errors = [
+        error
+        for error in declared.errors
+        if error.path not in unreadable and not is_reserved_priority(error)
+    ]
+    authored = [
+        error for error in errors if get_at_path(declared.object.data, error.path) is not None
+    ]
+    for error in authored or errors:
+        yield Problem(
+            declared.object.field_ref(error.path),
+            f"The API server refuses {OBJECT}, so it has no effect: {error.message.rstrip('.')}.",
+        )

@@ -1,0 +1,1 @@
+"""QOS0xx: changes between two Git revisions."""

@@ -1,0 +1,38 @@
+"""QOS002: a change moves a workload earlier in the eviction order."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.analysis.declared_objects import RuleOptions
+from qoslint.analysis.diff.messages import describe_change_causes
+from qoslint.analysis.diff.records import RankChange, WorkloadChange
+from qoslint.core.findings import OBJECT, FieldPart, Problem
+from qoslint.core.text import join_truncated
+
+
+def check_change(change: WorkloadChange, options: RuleOptions) -> Iterator[Problem]:
+    """Report the node profile on which the workload's eviction rank worsens the most."""
+    worst = max(change.ranks, key=_count_lost_ranks, default=None)
+    if worst is None or change.after is None or _count_lost_ranks(worst) < options["places"]:
+        return
+    overtaken = (
+        join_truncated(worst.overtaken, _count_lost_ranks(worst))
+        if worst.overtaken
+        else "other pods"
+    )
+    reason = (
+        describe_change_causes(change)
+        if change.causes
+        else "their requests, limits or priorities changed"
+    )
+    yield Problem(
+        change.primary_ref if change.causes else change.after.workload.field_ref((), FieldPart.KEY),
+        f"On node {worst.node}, {OBJECT} may be evicted for memory before {overtaken}, which "
+        f"surely went first: at the earliest it is {worst.after.earliest} of {worst.pods} instead "
+        f"of {worst.before.earliest}, since {reason}.",
+    )
+
+
+def _count_lost_ranks(ranks: RankChange) -> int:
+    return ranks.before.earliest - ranks.after.earliest

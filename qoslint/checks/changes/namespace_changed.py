@@ -1,0 +1,26 @@
+"""QOS004: moving a workload to another namespace changes its pods."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.analysis.diff.messages import summarize_change
+from qoslint.analysis.diff.records import WorkloadChange, WorkloadChangeType
+from qoslint.core.findings import OBJECT, Problem, Severity
+
+
+def check_change(change: WorkloadChange) -> Iterator[Problem]:
+    """Report a move that changes the pods, as an error if they are now rejected."""
+    if change.change_type is not WorkloadChangeType.MOVED or not change.differences:
+        return
+    assert change.before is not None, "what moved was somewhere"
+    assert change.after is not None, "and is somewhere"
+    rejected = change.after.admitted is False and change.before.admitted is not False
+    messages = "; ".join(rejection.message for rejection in change.after.rejections)
+    result = f"refused ({messages})" if rejected and messages else summarize_change(change)
+    yield Problem(
+        change.after.workload.object.field_ref(("metadata", "namespace")),
+        f"{OBJECT} moves from namespace {change.before.namespace} to {change.after.namespace}, "
+        f"where other objects decide about its pods: {result}.",
+        severity=Severity.ERROR if rejected else None,
+    )

@@ -1,0 +1,49 @@
+"""QOS007: the change suppresses findings."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+
+from qoslint.core.findings import HERE, FieldRef, Finding, Problem
+from qoslint.core.text import format_count, join_truncated, join_with_and
+from qoslint.model.manifests.suppressions import NewSuppression, Suppression
+
+_MAX_TEXT_LENGTH = 200
+
+
+def check_new_suppression(new: NewSuppression) -> Iterator[Problem]:
+    """Report a new suppression once, with the findings that it hides."""
+    findings = new.findings
+    distinct = dict.fromkeys(map(_describe_finding, findings))
+    names = join_truncated(distinct, len(distinct))
+    if len(findings) == 1:
+        names = f"{names} ({_truncate(findings[0].message.rstrip('.'))})"
+    summary = f"Since {new.base}, {new.description} {_format_severity_counts(findings)}: {names}."
+    justification = _describe_justification(new.suppression) if new.suppression else ""
+    consequence = "it is told" if len(findings) == 1 else "they are told"
+    yield Problem(FieldRef(HERE, ()), f"{summary}{justification} Without that, {consequence}.")
+
+
+def _format_severity_counts(findings: Sequence[Finding]) -> str:
+    counts = Counter(item.severity for item in findings)
+    return join_with_and(
+        format_count(counts[item], str(item)) for item in sorted(counts, reverse=True)
+    )
+
+
+def _describe_finding(finding: Finding) -> str:
+    first, *others = finding.objects or (finding.location.file,)
+    suffix = f" and {format_count(len(others), 'other object')}" if others else ""
+    return f"{finding.rule} on {first}{suffix}"
+
+
+def _describe_justification(suppression: Suppression) -> str:
+    until = f"until {suppression.until}" if suppression.until else "without an end"
+    if not suppression.reason:
+        return f" That holds {until}, and no reason is given."
+    return f" That holds {until}, for the reason {_truncate(suppression.reason)!r}."
+
+
+def _truncate(text: str) -> str:
+    return text if len(text) <= _MAX_TEXT_LENGTH else f"{text[: _MAX_TEXT_LENGTH - 1]}…"

@@ -1,0 +1,1 @@
+"""QOS4xx: node-pressure and local storage eviction."""

@@ -1,0 +1,82 @@
+"""QOS409: eviction cuts a pod's termination grace period short."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.analysis.declared_objects import RuleOptions
+from qoslint.analysis.expectations.context import build_placement_context
+from qoslint.analysis.priorities import infer_importance
+from qoslint.core.findings import OBJECT, Problem, Severity
+from qoslint.core.text import format_count, join_truncated
+from qoslint.k8s.api.pod import is_critical_pod
+from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.model.nodes.kubelet import Kubelet
+
+_FIELD = "terminationGracePeriodSeconds"
+
+
+def check_cluster(cluster: EvaluatedCluster, options: RuleOptions) -> Iterator[Problem]:
+    """Report each workload with a longer grace period than its nodes allow on eviction."""
+    candidates = [
+        evaluated
+        for evaluated in cluster.workloads
+        if _get_requested_grace(evaluated) > options["grace-period"]
+    ]
+    if not cluster.kubelets or not candidates:
+        return
+    placement = build_placement_context(cluster)
+    allowed_graces = [_get_max_eviction_grace(kubelet) for kubelet in cluster.kubelets]
+    for evaluated in candidates:
+        significance, requested = infer_importance(evaluated), _get_requested_grace(evaluated)
+        if id(evaluated) not in placement.known or not (significance or options["pods"] == "all"):
+            continue
+        nodes_by_reason: dict[str, list[str]] = {}
+        for index, (seconds, reason) in enumerate(allowed_graces):
+            if (
+                seconds is not None
+                and seconds < requested
+                and id(evaluated) in placement.pods_on(index)
+            ):
+                nodes_by_reason.setdefault(reason, []).append(cluster.kubelets[index].node.name)
+        if nodes_by_reason:
+            importance_clause = (
+                f", which {significance.reason}," if significance and significance.reason else ""
+            )
+            nodes = "; ".join(
+                f"on {join_truncated(names, len(names))} {reason}"
+                for reason, names in nodes_by_reason.items()
+            )
+            yield Problem(
+                evaluated.field_ref((_FIELD,)),
+                f"{OBJECT}{importance_clause} asks for {requested} seconds to stop. When it is "
+                f"evicted it does not get them: {nodes}. What it does after that on SIGTERM or in "
+                "a preStop hook is lost.",
+                severity=None if significance and significance.strong else Severity.NOTE,
+                object_label=evaluated.label,
+            )
+
+
+def _get_requested_grace(evaluated: EvaluatedWorkload) -> int:
+    """Return the grace period in seconds, or 0 if the pod cannot be evicted."""
+    effective = evaluated.effective
+    if effective is None or effective.admitted is False or is_critical_pod(effective.pod):
+        return 0
+    return effective.pod.termination_grace_period_seconds or 0
+
+
+def _get_max_eviction_grace(kubelet: Kubelet) -> tuple[int | None, str]:
+    """Return (maximum seconds, explanation), or (None, "") if the kubelet never evicts."""
+    thresholds = kubelet.resources.thresholds
+    if not thresholds:
+        return None, ""
+    if all(threshold.is_hard for threshold in thresholds):
+        return 1, "all eviction thresholds are hard, and a hard one leaves 1 second"
+    configured = kubelet.configuration.eviction_max_pod_grace_period
+    max_seconds = max(1, configured)
+    description = f"{format_count(max_seconds, 'second')} (evictionMaxPodGracePeriod {configured})"
+    return (
+        max_seconds,
+        f"a soft eviction threshold leaves at most {description}, and a hard one 1 second",
+    )

@@ -1,0 +1,21 @@
+"""QOS401: pods can be evicted contrary to an `outlives` or `protected` expectation."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.analysis.expectations.evaluation import has_expectations, report_expectations
+from qoslint.analysis.expectations.outlives import evaluate_outlives
+from qoslint.analysis.expectations.protected import evaluate_protected
+from qoslint.core.findings import Problem
+from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.model.clusters.expectations import ExpectOutlives, ExpectProtected
+
+
+def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
+    """Report each violated expectation, with the usage on one node that violates it."""
+    if not has_expectations(cluster, ExpectOutlives, ExpectProtected):
+        return
+
+    yield from report_expectations(evaluate_outlives(cluster))
+    yield from report_expectations(evaluate_protected(cluster))

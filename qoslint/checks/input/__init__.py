@@ -1,0 +1,1 @@
+"""QOS9xx: input that is unreadable, unavailable or ineffective."""

@@ -1,0 +1,51 @@
+"""QOS907: the values of an unavailable chart would get its pods rejected."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.analysis.declared_objects import DeclaredObject
+from qoslint.core.errors import format_suggestion_sentence
+from qoslint.core.findings import OBJECT, FieldPart, Problem, RelatedField
+from qoslint.core.span import format_field_path
+from qoslint.model.admission.wording import format_resource_name
+from qoslint.model.manifests.quantities import AuthoredQuantity
+
+
+def check_object(declared: DeclaredObject) -> Iterator[Problem]:
+    """Report each request above its limit and each unknown PriorityClass in the values."""
+    if not declared.is_values:
+        return
+    quantities = {entry.path: entry for entry in (*declared.bytes, *declared.cores)}
+    for limit in quantities.values():
+        *block, kind, resource = limit.path
+        request = quantities.get((*block, "requests", resource))
+        if kind == "limits" and request and _is_above(request, limit):
+            yield Problem(
+                declared.object.field_ref(request.path, FieldPart.VALUE),
+                f"The values of {OBJECT} state a {format_resource_name(request.resource)} request "
+                f"of {request.value} above the limit of {limit.value} in "
+                f"{format_field_path(tuple(block))}: the API server refuses a container that gets "
+                "both.",
+                related=(
+                    RelatedField(
+                        declared.object.field_ref(limit.path, FieldPart.VALUE), "the limit"
+                    ),
+                ),
+            )
+    for entry in declared.unknown_classes:
+        yield Problem(
+            declared.object.field_ref(entry.path, FieldPart.VALUE),
+            f"The values of {OBJECT} name PriorityClass {entry.name!r}, which is not in the files "
+            "of the cluster: unless the chart brings it along, the API server refuses the pods "
+            f"that name it.{format_suggestion_sentence(entry.name, entry.known)}",
+        )
+
+
+def _is_above(request: AuthoredQuantity, limit: AuthoredQuantity) -> bool:
+    request_quantity, limit_quantity = request.quantity, limit.quantity
+    return (
+        request_quantity is not None
+        and limit_quantity is not None
+        and request_quantity.nanos > limit_quantity.nanos
+    )

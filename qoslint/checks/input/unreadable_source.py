@@ -1,0 +1,27 @@
+"""QOS901: a file or document could not be parsed or rendered."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+
+from qoslint.core.findings import FieldRef, ObjectId, Problem, Severity
+from qoslint.render.parsing import UnreadReason
+from qoslint.source.document import InvalidDocument
+
+_SEVERITY: Mapping[object, Severity | None] = {
+    UnreadReason.RENDER_FAILED: None,
+    UnreadReason.UNSUPPORTED: Severity.WARNING,
+}
+"""Severity by kind of render failure; None means the rule's default."""
+
+
+def check_document(document: InvalidDocument) -> Iterator[Problem]:
+    """Report a parse or render failure.
+
+    Files that are not meant to parse, such as templates, are only counted in the summary.
+    """
+    ref = FieldRef(ObjectId(document.source.id, document.number, ()), ())
+    if document.reason in _SEVERITY:
+        yield Problem(ref, f"{document.message}.", severity=_SEVERITY[document.reason])
+    elif document.reason is None:
+        yield Problem(ref, f"This document cannot be read: {document.message}.")

@@ -1,0 +1,1 @@
+"""QOS6xx: kubelet configuration and node profiles."""

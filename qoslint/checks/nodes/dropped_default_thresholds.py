@@ -1,0 +1,45 @@
+"""QOS601: a partial evictionHard disables the other default thresholds."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.core.findings import OBJECT, Problem
+from qoslint.core.text import join_with_and
+from qoslint.k8s.kubelet.thresholds import FilesystemLayout, Signal
+from qoslint.model.nodes.configuration import NodeConfiguration
+
+_NODEFS_EQUIVALENTS = {
+    Signal.IMAGEFS: Signal.NODEFS,
+    Signal.IMAGEFS_INODES: Signal.NODEFS_INODES,
+}
+_MERGE_FIELD = "mergeDefaultEvictionSettings"
+
+
+def check_node(node: NodeConfiguration) -> Iterator[Problem]:
+    """Report the signals that lose their default threshold. QOS602 covers memory."""
+    eviction_hard = node.declared_eviction_hard
+    if eviction_hard is None:
+        return
+    single_filesystem = (
+        node.kubelet is None or node.kubelet.node.filesystems is FilesystemLayout.NODEFS
+    )
+    dropped = {
+        signal: value
+        for signal, value in node.find_lost_defaults().items()
+        if signal != Signal.MEMORY
+        and not (single_filesystem and _NODEFS_EQUIVALENTS.get(Signal(signal)) in eviction_hard)
+    }
+    if not dropped:
+        return
+    merging = node.configuration is not None and node.configuration.merge_default_eviction_settings
+    signals = join_with_and(f"{signal} ({value})" for signal, value in dropped.items())
+    ignored = (
+        f" Kubernetes {node.features.version} does not know {_MERGE_FIELD}." if merging else ""
+    )
+    yield Problem(
+        node.field_ref("evictionHard"),
+        f"evictionHard of {OBJECT} leaves out signals, which then lose their default threshold: "
+        f"{signals}. The kubelet does not evict when one of them runs out.{ignored}",
+        edits=node.build_restore_edits(dropped),
+    )

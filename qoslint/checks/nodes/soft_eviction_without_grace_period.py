@@ -1,0 +1,35 @@
+"""QOS604: soft evictions give pods no time to stop."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.core.findings import OBJECT, Problem
+from qoslint.core.text import join_with_and
+from qoslint.model.nodes.configuration import NodeConfiguration
+
+_FIELD = "evictionMaxPodGracePeriod"
+
+
+def check_node(node: NodeConfiguration) -> Iterator[Problem]:
+    """Report soft thresholds without a positive evictionMaxPodGracePeriod."""
+    is_written = _FIELD in node.fields
+    if node.configuration is None or (node.from_flags and not is_written):
+        return
+    seconds = node.configuration.eviction_max_pod_grace_period
+    soft_signals = [
+        threshold.signal
+        for field, threshold in node.iter_declared_thresholds()
+        if field == "evictionSoft" and not threshold.is_hard
+    ]
+    if seconds > 0 or not soft_signals:
+        return
+    description = (
+        f"{_FIELD} of {OBJECT} is {seconds}" if is_written else f"{OBJECT} sets no {_FIELD}"
+    )
+    negative_note = " A negative value does not leave pods their own grace." if seconds < 0 else ""
+    yield Problem(
+        node.field_ref(_FIELD if is_written else "evictionSoft"),
+        f"{description}: pods that are evicted for the soft threshold of "
+        f"{join_with_and(soft_signals)} get one second to stop, as for a hard one.{negative_note}",
+    )

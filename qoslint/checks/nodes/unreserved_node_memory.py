@@ -1,0 +1,47 @@
+"""QOS605: a node reserves no memory for the system and the kubelet."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.core.findings import OBJECT, Problem
+from qoslint.k8s.api.pod import MEMORY
+from qoslint.model.nodes.configuration import NodeConfiguration
+
+_ENFORCE_FIELD = "enforceNodeAllocatable"
+_PODS = "pods"
+_CGROUPS = (
+    ("systemReservedCgroup", "system-reserved"),
+    ("kubeReservedCgroup", "kube-reserved"),
+)
+
+
+def check_node(node: NodeConfiguration) -> Iterator[Problem]:
+    """Report a missing memory reservation and each reservation that is not enforced."""
+    config = node.configuration
+    if config is None or not node.is_complete or node.os != "linux" or node.rejections:
+        return
+    if not node.fields:
+        return  # The profile has no kubelet configuration.
+    if not node.has_reservation(MEMORY):
+        reservations = [name for name in ("systemReserved", "kubeReserved") if name in node.fields]
+        yield Problem(
+            node.field_ref(reservations[0]) if reservations else node.ref,
+            f"{OBJECT} reserves no memory for the system and the kubelet: all of it but the hard "
+            "eviction threshold is promised to pods, and when the daemons need theirs the kernel "
+            "kills on the whole machine.",
+        )
+    elif _PODS not in config.enforce_node_allocatable:
+        yield Problem(
+            node.field_ref(_ENFORCE_FIELD),
+            f"{_ENFORCE_FIELD} of {OBJECT} leaves {_PODS} out: memory is reserved, but pods "
+            "together are not kept from using it.",
+        )
+    for field, enforcement in _CGROUPS:
+        enforcement_keys = {enforcement, f"{enforcement}-compressible"}
+        if field in node.fields and enforcement_keys.isdisjoint(config.enforce_node_allocatable):
+            yield Problem(
+                node.field_ref(field),
+                f"{field} of {OBJECT} has no effect: {_ENFORCE_FIELD} does not name "
+                f"{enforcement}, so the cgroup is not limited to what is reserved.",
+            )

@@ -1,0 +1,1 @@
+"""QOS5xx: memory limits and OOM kills."""

@@ -1,0 +1,64 @@
+"""QOS503: a memory limit exceeds the memory of every eligible node."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.analysis.limits import ResourceBounds, UnreachableLimit, find_unreachable_limits
+from qoslint.core.findings import OBJECT, Problem
+from qoslint.core.text import join_truncated
+from qoslint.k8s.api.pod import MEMORY
+from qoslint.k8s.api.quantity import QuantityFormat, new_quantity
+from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.model.admission.pod_evaluation import find_default_sources
+
+
+def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
+    """Report each limit that is too large, or the largest one if only their sum is."""
+    if not cluster.kubelets:
+        return
+
+    for excess in find_unreachable_limits(cluster):
+        if excess.total is None:
+            for bound in excess.bounds:
+                yield _build_problem(excess, bound, _describe_single_limit(excess, bound))
+        else:
+            yield _build_problem(
+                excess,
+                max(excess.bounds, key=_get_limit_bytes),
+                _describe_limit_sum(excess, excess.total),
+            )
+
+
+def _get_limit_bytes(bound: ResourceBounds) -> int:
+    return bound.limit.value() if bound.limit else 0
+
+
+def _build_problem(excess: UnreachableLimit, bound: ResourceBounds, message: str) -> Problem:
+    evaluated, path = excess.member.evaluated, (*bound.path, "limits", MEMORY)
+    related = tuple(find_default_sources(excess.member.evaluation.effective, path))
+    return Problem(evaluated.field_ref(path), message, related, object_label=evaluated.label)
+
+
+def _describe_single_limit(excess: UnreachableLimit, bound: ResourceBounds) -> str:
+    return (
+        f"{bound.owner} of {OBJECT} has a memory limit of {bound.limit}. "
+        f"{_describe_node_memory(excess)}: the limit never stops a leak. The kubelet evicts pods, "
+        "or the kernel kills, and not always this one."
+    )
+
+
+def _describe_limit_sum(excess: UnreachableLimit, total: int) -> str:
+    parts = [f"{bound.owner[:1].lower()}{bound.owner[1:]} {bound.limit}" for bound in excess.bounds]
+    total_text = new_quantity(total, QuantityFormat.BINARY_SI).canonical()
+    return (
+        f"The memory limits of {OBJECT} add up to {total_text} "
+        f"({join_truncated(parts, len(parts))}). {_describe_node_memory(excess)}: within their "
+        "own limits the containers can take the whole node."
+    )
+
+
+def _describe_node_memory(excess: UnreachableLimit) -> str:
+    name = excess.kubelet.node.name
+    node = f"node {name}" if excess.is_only_profile else f"node {name}, the largest that takes it,"
+    return f"On {node} all pods together can use {excess.usable_text} before memory is short"

@@ -1,0 +1,1 @@
+"""QOS3xx: pod priority and PriorityClasses."""

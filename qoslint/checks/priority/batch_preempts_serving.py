@@ -1,0 +1,32 @@
+"""QOS308: batch workloads can preempt serving workloads."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.analysis.priorities import find_batch_classes
+from qoslint.core.findings import Problem
+from qoslint.core.text import format_count, join_truncated
+from qoslint.k8s.api.priority import PREEMPT_LOWER_PRIORITY, PRIORITY_CLASS_KIND
+from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.model.clusters.cluster import locate_priority_values
+
+
+def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
+    """Report each preempting, batch-only PriorityClass that outranks serving workloads."""
+    refs = locate_priority_values(cluster.cluster)
+    for batch_class in find_batch_classes(cluster):
+        if batch_class.preemption_policy == PREEMPT_LOWER_PRIORITY and batch_class.outranked:
+            jobs = batch_class.jobs
+            job_names = join_truncated((job.label for job in jobs), len(jobs))
+            victim_names = join_truncated(
+                (victim.label for victim in batch_class.victims), batch_class.outranked
+            )
+            yield Problem(
+                refs.get(batch_class.name, batch_class.ref),
+                f"PriorityClass {batch_class.name} ({batch_class.priority}) is that of "
+                f"{format_count(len(jobs), 'batch workload')} ({job_names}) and no other. It is "
+                f"above {format_count(batch_class.outranked, 'serving workload')} "
+                f"({victim_names}), whose pods are preempted when a batch pod finds no room.",
+                object_label=f"{PRIORITY_CLASS_KIND} {batch_class.name}",
+            )

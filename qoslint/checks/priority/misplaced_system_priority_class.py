@@ -1,0 +1,44 @@
+"""QOS306: a system PriorityClass is used outside the system namespaces."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.analysis.declared_objects import RuleOptions
+from qoslint.core.findings import OBJECT, Problem, Severity
+from qoslint.k8s.admission.resource_quotas import SCOPE_PRIORITY_CLASS, ResourceQuota
+from qoslint.k8s.api.priority import SYSTEM_PRIORITY_CLASSES
+from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.model.manifests.selectors import matches_any_wildcard
+
+
+def check_workload(evaluated: EvaluatedWorkload, options: RuleOptions) -> Iterator[Problem]:
+    """Report a system PriorityClass on a workload with an explicit non-system namespace."""
+    effective, obj = evaluated.effective, evaluated.workload.object
+    if effective is None or effective.admitted is False or obj.namespace is None:
+        return
+    name = effective.authored.priority_class_name
+    if name not in SYSTEM_PRIORITY_CLASSES or {"static", "mirror"} & {*evaluated.workload.tags}:
+        return
+    if matches_any_wildcard(obj.namespace, options["namespaces"]):
+        return
+    if any(_is_scoped_to_class(quota, name) for quota in effective.namespace_scope.scope.quotas):
+        return
+    yield Problem(
+        evaluated.workload.field_ref(("priorityClassName",)),
+        f"{OBJECT} uses {name} outside the namespaces of the system: its priority "
+        f"{SYSTEM_PRIORITY_CLASSES[name].value} preempts every pod with a class of your own, no "
+        "kubelet evicts it however much it uses, and a cluster that reserves the class by quota "
+        "refuses it.",
+        severity=Severity.NOTE if obj.kind == "DaemonSet" else None,
+    )
+
+
+def _is_scoped_to_class(quota: ResourceQuota, name: str) -> bool:
+    """Return whether the quota selects the PriorityClass, which is how a cluster permits it."""
+    return any(
+        requirement.scope == SCOPE_PRIORITY_CLASS
+        and requirement.operator == "In"
+        and name in requirement.values
+        for requirement in quota.iter_requirements()
+    )

@@ -1,0 +1,52 @@
+"""QOS310: a PriorityClass has a reserved name or value, or is too low a default."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.analysis.declared_objects import DeclaredObject, RuleOptions
+from qoslint.core.findings import OBJECT, FieldPart, Problem, Severity
+from qoslint.k8s.api.decoding import DecodeError
+from qoslint.k8s.api.priority import (
+    HIGHEST_USER_DEFINABLE_PRIORITY,
+    PRIORITY_CLASS_KIND,
+    decode_priority_class,
+)
+from qoslint.model.admission.rejections import is_reserved_priority
+from qoslint.model.clusters.scopes import is_scope_object
+
+_REJECTION_CONSEQUENCE = "so it does not exist, and the pods that name it are refused too"
+
+
+def check_object(declared: DeclaredObject, options: RuleOptions) -> Iterator[Problem]:
+    """Report reserved names and values and, as a note, a global default below `cutoff`."""
+    obj = declared.object
+    if obj.kind != PRIORITY_CLASS_KIND or not is_scope_object(obj):
+        return
+    for error in filter(is_reserved_priority, declared.errors):
+        if error.path == ("value",):
+            message = (
+                f"The API server refuses {OBJECT}, {_REJECTION_CONSEQUENCE}: its value "
+                f"{obj.data['value']} is above {HIGHEST_USER_DEFINABLE_PRIORITY}, the highest of "
+                "a class of your own."
+            )
+        else:
+            message = f"The API server refuses {OBJECT}, {_REJECTION_CONSEQUENCE}: {error.message}."
+        yield Problem(obj.field_ref(error.path, FieldPart.VALUE), message)
+    if not declared.errors:
+        yield from _check_autoscaler_cutoff(declared, options["cutoff"])
+
+
+def _check_autoscaler_cutoff(declared: DeclaredObject, cutoff: int) -> Iterator[Problem]:
+    try:
+        record = decode_priority_class(declared.object.data)
+    except DecodeError:
+        return  # The object contains a placeholder.
+    if record.global_default and record.value < cutoff:
+        yield Problem(
+            declared.object.field_ref(("value",), FieldPart.VALUE),
+            f"{OBJECT} gives every pod without a class priority {record.value}. Below {cutoff} the "
+            "cluster autoscaler takes pods for expendable: it adds no node for them and removes "
+            "nodes under them.",
+            severity=Severity.NOTE,
+        )

@@ -1,0 +1,1 @@
+"""QOS1xx: QoS classes and sidecar injection."""

@@ -1,0 +1,44 @@
+"""QOS151: injected containers make a Guaranteed pod Burstable."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.analysis.qos_class import InjectedDemotion, find_injected_demotions
+from qoslint.core.findings import OBJECT, Problem
+from qoslint.core.text import join_with_and
+from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.model.admission.wording import describe_obstacle
+
+
+def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
+    """Report each injector that demotes the pod. QOS153 covers pods with size annotations."""
+    demotions = find_injected_demotions(evaluated)
+    if any(demotion.active.size_annotations for demotion in demotions):
+        return
+    for injection in dict.fromkeys(demotion.active for demotion in demotions):
+        injector_demotions = [demotion for demotion in demotions if demotion.active is injection]
+        yield Problem(
+            evaluated.trigger_ref(injection.trigger),
+            f"{OBJECT} is Guaranteed as written and runs as Burstable: {injection.injector.name} "
+            f"adds {join_with_and(_describe_containers(injector_demotions))}. "
+            f"{_suggest_fix(injector_demotions)}",
+        )
+
+
+def _describe_containers(demotions: list[InjectedDemotion]) -> Iterator[str]:
+    """Describe the containers, grouping those with the same obstacles."""
+    names_by_obstacles: dict[str, list[str]] = {}
+    for demotion in demotions:
+        obstacles = join_with_and(map(describe_obstacle, demotion.obstacles))
+        names_by_obstacles.setdefault(obstacles, []).append(repr(demotion.container.name))
+    for obstacles, names in names_by_obstacles.items():
+        noun = "container" if len(names) == 1 else "containers"
+        yield f"{noun} {join_with_and(names)} with {obstacles}"
+
+
+def _suggest_fix(demotions: list[InjectedDemotion]) -> str:
+    keys = dict.fromkeys(key for demotion in demotions for key in demotion.annotations)
+    if not keys:
+        return "No annotation sets its size; the injector's own configuration has to."
+    return f"Annotations that set sizes: {', '.join(keys)}."

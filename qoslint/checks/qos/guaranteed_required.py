@@ -1,0 +1,62 @@
+"""QOS109: a pod that the policy requires to be Guaranteed is not."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.analysis.declared_objects import RuleOptions
+from qoslint.analysis.expectations.qos_and_priority import find_qos_mismatch
+from qoslint.core.findings import OBJECT, Problem, Severity
+from qoslint.k8s.api.qos import QOSClass
+from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.model.manifests.selectors import matches_any_wildcard
+
+
+def check_workload(evaluated: EvaluatedWorkload, options: RuleOptions) -> Iterator[Problem]:
+    """Report a pod that matches every policy condition and is not Guaranteed.
+
+    The problem is a note if the QoS class is unknown.
+    """
+    policy = " ".join(_describe_conditions(options))
+    if not policy or not all(_evaluate_conditions(evaluated, options)):
+        return
+    mismatch = find_qos_mismatch(evaluated, QOSClass.GUARANTEED)
+    if mismatch is None:
+        return
+    ref = mismatch.related[0].ref if mismatch.related else evaluated.workload.field_ref()
+    if mismatch.proven:
+        message = f"{OBJECT} must be Guaranteed, as all pods {policy}, but {mismatch.reason}."
+    else:
+        message = (
+            f"Whether {OBJECT} is Guaranteed, as all pods {policy} must be, is not known: "
+            f"{mismatch.reason}."
+        )
+    yield Problem(
+        ref,
+        message,
+        related=mismatch.related[1:],
+        severity=None if mismatch.proven else Severity.NOTE,
+    )
+
+
+def _describe_conditions(options: RuleOptions) -> Iterator[str]:
+    if namespaces := options["namespaces"]:
+        yield f"in namespace {' or '.join(namespaces)}"
+    if labels := options["labels"]:
+        yield f"with label {' and '.join(labels)}"
+    if options["minimum-priority"] is not None:
+        yield f"of priority {options['minimum-priority']} or more"
+
+
+def _evaluate_conditions(evaluated: EvaluatedWorkload, options: RuleOptions) -> Iterator[bool]:
+    """Yield, for each configured condition, whether the workload matches it."""
+    if namespaces := options["namespaces"]:
+        yield matches_any_wildcard(evaluated.namespace, namespaces)
+    for label in options["labels"]:
+        key, equals, value = label.partition("=")
+        actual = evaluated.workload.pod_labels.get(key)
+        yield actual == value if equals else actual is not None
+    minimum = options["minimum-priority"]
+    if minimum is not None:
+        priority = evaluated.effective.pod.priority if evaluated.effective else None
+        yield priority is not None and priority >= minimum

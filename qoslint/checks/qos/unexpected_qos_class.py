@@ -1,0 +1,48 @@
+"""QOS101: a pod does not have its expected QoS class."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.analysis.expectations.qos_and_priority import find_qos_mismatch
+from qoslint.core.errors import find_closest_match
+from qoslint.core.findings import OBJECT, FieldPart, Problem, Severity
+from qoslint.core.text import join_with_and
+from qoslint.k8s.api.qos import QOSClass
+from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.model.clusters.expectations import EXPECT_QOS, ExpectQos
+
+_CLASSES = {qos.lower(): qos for qos in QOSClass}
+_MAX_VALUE_LENGTH = 40
+
+
+def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
+    """Report each QoS class expectation that is invalid, violated or cannot be verified."""
+    for expectation in evaluated.expectations:
+        if not isinstance(expectation.condition, ExpectQos):
+            continue
+        value, ref = (
+            expectation.condition.name,
+            expectation.ref or evaluated.workload.field_ref((), FieldPart.KEY),
+        )
+        if value not in _CLASSES.values():
+            yield Problem(ref, f"{EXPECT_QOS} of {OBJECT} is {_describe_invalid_class(value)}")
+            continue
+        mismatch = find_qos_mismatch(evaluated, QOSClass(value))
+        if mismatch is None:
+            continue
+        if mismatch.proven:
+            message = f"{OBJECT} is expected to be {value}, but {mismatch.reason}."
+        else:
+            message = f"Whether {OBJECT} is {value}, as expected, is not known: {mismatch.reason}."
+        if expectation.ref is None:
+            message = f"{message} ({expectation.origin} expects it.)"
+        severity = None if mismatch.proven else Severity.NOTE
+        yield Problem(ref, message, mismatch.related, severity)
+
+
+def _describe_invalid_class(value: str) -> str:
+    shown = value if len(value) <= _MAX_VALUE_LENGTH else f"{value[:_MAX_VALUE_LENGTH]}..."
+    suggestion = find_closest_match(value.lower(), _CLASSES)
+    hint = f" Did you mean {_CLASSES[suggestion]}?" if suggestion else ""
+    return f"{shown!r}, which is none of {join_with_and(QOSClass)}.{hint}"

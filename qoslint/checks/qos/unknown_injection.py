@@ -1,0 +1,34 @@
+"""QOS152: a webhook, policy or injector may mutate a pod in an unknown way."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.core.findings import Problem
+from qoslint.model.admission.effective_pod import EffectivePod, EvaluatedWorkload
+from qoslint.model.injection.webhooks import UnknownMutation
+
+
+def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
+    """Report each unknown mutation that may apply to the pods."""
+    effective = evaluated.effective
+    if effective is None or effective.admitted is False:
+        return
+    for mutation in effective.injection.unknown:
+        yield Problem(
+            evaluated.trigger_ref(mutation.trigger),
+            f"{mutation.mutator} {_describe_effect(mutation)} {evaluated.pods_phrase}, and "
+            f"{mutation.reason}: {_describe_outcome(effective)}.",
+        )
+
+
+def _describe_effect(mutation: UnknownMutation) -> str:
+    return "may change" if mutation.unrestricted else "may add containers to"
+
+
+def _describe_outcome(effective: EffectivePod) -> str:
+    names = [str(qos) for qos in effective.possible_classes]
+    qos_clause = f"the class is {' or '.join(names)}"
+    if effective.admitted is None:
+        return f"{qos_clause}, and whether the pods are admitted is unknown"
+    return f"{qos_clause}, and the sizes are only those of the containers written here"

@@ -1,0 +1,1 @@
+"""QOS7xx: invalid or suspicious resource quantities."""

@@ -1,0 +1,23 @@
+"""QOS708: a CPU quantity has a binary suffix."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.analysis.declared_objects import DeclaredObject
+from qoslint.core.findings import OBJECT, FieldPart, Problem
+from qoslint.core.span import format_field_path
+
+
+def check_object(declared: DeclaredObject) -> Iterator[Problem]:
+    """Report each nonzero CPU quantity with a suffix such as Mi or Gi."""
+    for authored in declared.cores:
+        quantity = authored.quantity
+        # Check the text, because parsing makes a binary quantity below one decimal.
+        if quantity and quantity.nanos and str(authored.value).strip().endswith("i"):
+            yield Problem(
+                declared.object.field_ref(authored.path, FieldPart.VALUE),
+                f"{format_field_path(authored.path[-2:])} of {OBJECT} is {authored.value}, which "
+                f"is {quantity.value():,} cores: the suffix is one of bytes. Is it an amount of "
+                "memory?",
+            )

@@ -1,0 +1,38 @@
+"""QOS704: a memory or storage quantity is not a whole number of bytes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.analysis.declared_objects import DeclaredObject
+from qoslint.core.findings import OBJECT, FieldPart, Problem
+from qoslint.core.span import format_field_path
+from qoslint.k8s.api.pod import is_hugepage
+from qoslint.k8s.api.quantity import Quantity
+from qoslint.model.manifests.quantities import KIB
+
+_UNITS = (("Gi", 2**30), ("Mi", 2**20), ("Ki", 2**10), ("", 1))
+
+
+def check_object(declared: DeclaredObject) -> Iterator[Problem]:
+    """Report each quantity above 1Ki that includes a fraction of a byte."""
+    for authored in declared.bytes:
+        # The API server already rejects fractional huge pages.
+        if is_hugepage(authored.resource):
+            continue
+        quantity = authored.quantity
+        if quantity is not None and quantity.nanos > KIB.nanos and quantity.nanos % 10**9:
+            yield Problem(
+                declared.object.field_ref(authored.path, FieldPart.VALUE),
+                f"{format_field_path(authored.path[-2:])} of {OBJECT} is {authored.value}, which "
+                "is no whole number of bytes: Kubernetes stores "
+                f"{quantity.round_up_milli().canonical()} and counts {quantity.value()} bytes. "
+                f"The next amount in whole units is {_format_rounded_up(quantity)}.",
+            )
+
+
+def _format_rounded_up(quantity: Quantity) -> str:
+    """Round up to the largest unit that fits into the quantity at least 1,000 times."""
+    size = quantity.value()
+    suffix, unit = next(entry for entry in _UNITS if size >= 1000 * entry[1] or entry[1] == 1)
+    return f"{-(-size // unit)}{suffix}"

@@ -1,0 +1,30 @@
+"""QOS707: a Spark or Flink memory size uses a Kubernetes suffix."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+from qoslint.analysis.declared_objects import DeclaredObject
+from qoslint.core.findings import OBJECT, FieldPart, Problem
+from qoslint.core.span import format_field_path
+
+_BINARY_QUANTITY = re.compile(r"\s*([0-9.]+)\s*([KMGTP])i[Bb]?\s*", re.IGNORECASE)
+
+
+def check_object(declared: DeclaredObject) -> Iterator[Problem]:
+    """Report each JVM size with a binary suffix such as Mi or Gi."""
+    for size in declared.jvm_sizes:
+        if match := _BINARY_QUANTITY.fullmatch(size.text):
+            number, unit = match[1], match[2].lower()
+            yield Problem(
+                declared.object.field_ref(size.path, FieldPart.VALUE),
+                f"{format_field_path(size.path)} of {OBJECT} is {size.text}, which is a quantity "
+                "of Kubernetes: this field is read by a JVM, which refuses that suffix, so "
+                f"nothing starts.{_suggest_jvm_size(number, unit)}",
+            )
+
+
+def _suggest_jvm_size(number: str, unit: str) -> str:
+    """Suggest the equivalent JVM size; empty for fractions, which the JVM rejects."""
+    return f" Write {number}{unit}, which is as much." if number.isdecimal() else ""

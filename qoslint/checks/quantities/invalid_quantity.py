@@ -1,0 +1,58 @@
+"""QOS702: Kubernetes cannot parse a quantity."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator
+
+from qoslint.analysis.declared_objects import DeclaredObject
+from qoslint.core.findings import OBJECT, FieldPart, Problem, SetField
+from qoslint.core.span import format_field_path
+from qoslint.k8s.api.quantity import quantity_from_json
+from qoslint.model.manifests.quantities import KIB, AuthoredQuantity
+
+_NUMBER_AND_UNIT = re.compile(r"\s*([0-9]+(?:\.[0-9]+)?)\s*([A-Za-z]{1,3})\s*")
+_UNITS = {
+    "ki": "Ki", "mi": "Mi", "gi": "Gi", "ti": "Ti", "pi": "Pi", "ei": "Ei",
+    "kib": "Ki", "mib": "Mi", "gib": "Gi", "tib": "Ti", "pib": "Pi", "eib": "Ei",
+    "k": "k", "g": "G", "t": "T", "p": "P", "e": "E",
+    "kb": "k", "mb": "M", "gb": "G", "tb": "T", "pb": "P", "eb": "E", "b": "",
+}  # fmt: skip
+
+
+def check_object(declared: DeclaredObject) -> Iterator[Problem]:
+    """Report each resource list entry that is not a valid quantity."""
+    for authored in declared.invalid:
+        ref = declared.object.field_ref(authored.path, FieldPart.VALUE)
+        suggestion = _suggest_quantity(authored.value)
+        hint = f" Did you mean {suggestion}?" if suggestion else ""
+        yield Problem(
+            ref,
+            f"{format_field_path(authored.path[-2:])} of {OBJECT} is "
+            f"{_format_value(authored.value)}, which is no quantity, so the API server refuses "
+            f"the whole object.{hint}",
+            edits=(SetField(ref, suggestion),)
+            if suggestion and _is_safe_fix(authored, suggestion)
+            else (),
+        )
+
+
+def _format_value(value: object) -> str:
+    text = json.dumps(value, ensure_ascii=False)
+    return text if len(text) <= 40 else f"{text[:37]}..."
+
+
+def _suggest_quantity(value: object) -> str:
+    match = _NUMBER_AND_UNIT.fullmatch(value) if isinstance(value, str) else None
+    # Preserve the case of m (milli) and M (mega).
+    unit = match[2] if match and match[2] in ("m", "M") else None
+    unit = _UNITS.get(match[2].lower(), unit) if match else None
+    return f"{match[1]}{unit}" if match and unit is not None else ""
+
+
+def _is_safe_fix(authored: AuthoredQuantity, suggestion: str) -> bool:
+    """Return whether the fix is unambiguous; `1g` or `8GB` could be decimal or binary."""
+    if "".join(str(authored.value).split()) == suggestion:
+        return not authored.is_bytes or quantity_from_json(suggestion).nanos >= KIB.nanos
+    return authored.is_bytes and suggestion.endswith("i")

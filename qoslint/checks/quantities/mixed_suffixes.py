@@ -1,0 +1,60 @@
+"""QOS703: a request and its limit mix decimal and binary suffixes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.analysis.declared_objects import DeclaredObject
+from qoslint.core.findings import OBJECT, FieldPart, Problem, RelatedField
+from qoslint.model.manifests.quantities import AuthoredQuantity
+
+_DECIMAL_SUFFIXES = frozenset("kMGTPE")
+
+
+def check_object(declared: DeclaredObject) -> Iterator[Problem]:
+    """Report each byte limit whose suffix has a different base than its request's."""
+    if not {2, 10} <= set(map(_get_suffix_base, declared.bytes)):
+        return
+    requests = {
+        (authored.path[:-2], authored.resource): authored
+        for authored in declared.bytes
+        if authored.path[-2] == "requests"
+    }
+    for limit in declared.bytes:
+        request = requests.get((limit.path[:-2], limit.resource))
+        if (
+            request
+            and limit.path[-2] == "limits"
+            and {_get_suffix_base(request), _get_suffix_base(limit)} == {2, 10}
+        ):
+            request_bytes, limit_bytes = _get_bytes(request), _get_bytes(limit)
+            yield Problem(
+                declared.object.field_ref(limit.path, FieldPart.VALUE),
+                f"requests.{limit.resource} of {OBJECT} is {request.value} ({request_bytes:,} "
+                f"bytes) and limits.{limit.resource} is {limit.value} ({limit_bytes:,} bytes): "
+                "one suffix counts in 1024s and the other in 1000s, so "
+                f"{_describe_gap(request_bytes, limit_bytes)}.",
+                related=(
+                    RelatedField(
+                        declared.object.field_ref(request.path, FieldPart.VALUE), "the request"
+                    ),
+                ),
+            )
+
+
+def _get_suffix_base(authored: AuthoredQuantity) -> int:
+    """Return 2 or 10, or 0 if the quantity is zero, invalid or has no such suffix."""
+    suffix = str(authored.value).strip()[-2:]
+    if authored.quantity is None or authored.quantity.nanos == 0:
+        return 0
+    return 2 if suffix.endswith("i") else 10 if suffix[-1:] in _DECIMAL_SUFFIXES else 0
+
+
+def _get_bytes(authored: AuthoredQuantity) -> int:
+    return authored.quantity.value() if authored.quantity else 0
+
+
+def _describe_gap(request: int, limit: int) -> str:
+    if request > limit:
+        return f"the request is {request - limit:,} bytes above the limit"
+    return f"the limit is {limit - request:,} bytes above the request"

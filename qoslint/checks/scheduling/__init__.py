@@ -1,0 +1,1 @@
+"""QOS8xx: node capacity, quotas, autoscalers and limit policies."""

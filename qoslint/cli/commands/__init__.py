@@ -1,0 +1,1 @@
+"""Subcommands, one per module. Each exports a click command named `command`."""

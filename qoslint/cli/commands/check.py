@@ -1,0 +1,448 @@
+"""`qoslint check`: report findings for the working tree or for a change."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from enum import Enum, auto
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import click
+
+from qoslint.api import commands
+from qoslint.api.commands import CheckResult
+from qoslint.api.comparison import ChangeCheckResult, check_since
+from qoslint.api.plugin_loader import load_plugins
+from qoslint.cli.check_options import CheckOptions, find_option_conflicts, select_report
+from qoslint.cli.options import (
+    choose_style,
+    color_option,
+    complete_files,
+    complete_rule_codes,
+    load_cli_config,
+    path_and_config_options,
+    rendering_options,
+    write_output,
+)
+from qoslint.cli.progress import show_progress
+from qoslint.cli.revisions import ComparisonRequest, check_out_revisions
+from qoslint.cli.streams import print_stderr
+from qoslint.config.baseline_file import format_baseline
+from qoslint.config.dump import dump_config
+from qoslint.config.loader import Config
+from qoslint.config.lookup import find_project, read_stdin
+from qoslint.core.errors import UsageError
+from qoslint.core.findings import Finding, Report, Severity, SuppressedFinding
+from qoslint.core.text import format_count
+from qoslint.engine.plugins.registry import PluginRegistry
+from qoslint.engine.registry import RuleSelection
+from qoslint.engine.suppression.baseline import build_baseline, prune_baseline, report_stale_entries
+from qoslint.git.listing import select_relevant_files
+from qoslint.git.process import find_git
+from qoslint.git.revisions import find_commit, list_staged_files, list_tracked_files
+from qoslint.output.escaping import sanitize_text
+from qoslint.output.formats.registry import load_reporter, render_report
+from qoslint.output.formats.summary import describe_coverage_gaps
+from qoslint.output.style import PLAIN_STYLE
+from qoslint.output.unified_diff import format_unified_diff
+from qoslint.source.edit import rewrite
+from qoslint.source.encoding import decode_text
+from qoslint.source.worktree import WorkTree
+
+
+def _write_baseline(file: str, report: Report, selection: RuleSelection) -> Report:
+    """Write a baseline and return the report with that baseline applied.
+
+    If a baseline is already in use, only its entries that still occur are written, so it can only
+    shrink.
+    """
+    if report.failed_checks:
+        print_stderr("qoslint: no baseline is written, for a check failed")
+        return report
+    if selection.baseline is not None:
+        counts = prune_baseline(selection.baseline, report.stale_baseline)
+        remaining = report._replace(stale_baseline={})
+    else:
+        counts = build_baseline(report.findings, selection.strict)
+        strict = [
+            finding for finding in report.findings if finding.rule.startswith(selection.strict)
+        ]
+        others = [
+            finding for finding in report.findings if not finding.rule.startswith(selection.strict)
+        ]
+        suppressed = (SuppressedFinding(finding, "baseline", "") for finding in others)
+        remaining = report._replace(
+            findings=tuple(strict), suppressed=(*report.suppressed, *suppressed)
+        )
+    write_output(format_baseline(counts), file)
+    total = format_count(sum(counts.values()), "finding")
+    print_stderr(f"qoslint: the baseline {file!r} accepts {total}")
+    return remaining
+
+
+def _preview_fixes(paths: Sequence[str], config: Config) -> commands.CheckResult:
+    """Print the fixes as a diff and return the findings before fixing."""
+    result = commands.fix(paths, config)
+    for change in result.rewrites:
+        lines = format_unified_diff(
+            change.path, decode_text(change.before), decode_text(change.after)
+        )
+        write_output("".join(f"{line}\n" for line in lines))
+    return result.initial
+
+
+def _apply_fixes(paths: Sequence[str], config: Config) -> commands.CheckResult:
+    """Rewrite the files, list the fixes on stderr and return the remaining findings."""
+    result = commands.fix(paths, config)
+    tree = WorkTree(config.root)
+    for change in result.rewrites:
+        rewrite.apply_rewrite(tree, change)
+    for line in _summarize_fixes(result.fixed, len(result.rewrites)):
+        print_stderr(line)
+    return result.remaining
+
+
+def _summarize_fixes(findings: Sequence[Finding], file_count: int) -> Iterator[str]:
+    for finding in findings:
+        line, column = finding.location.span.start
+        location = f"{finding.location.file}:{line}:{column}"
+        yield sanitize_text(f"fixed {location}: {finding.rule} {finding.field}")
+    yield f"{format_count(len(findings), 'finding')} fixed in {format_count(file_count, 'file')}."
+
+
+def _check_revision_range(
+    since: str | None, until: str | None, options: CheckOptions, plugins: PluginRegistry
+) -> ChangeCheckResult:
+    """Check the change from `since` to `until` (None: the working tree).
+
+    If `since` is None, check the staged changes.
+    """
+
+    request = ComparisonRequest(
+        since or "HEAD",
+        until,
+        options.paths,
+        options.config,
+        options.settings_from,
+        renderer=options.renderer,
+        staged=since is None,
+        baseline=options.baseline,
+    )
+    overrides = options._replace(baseline=None)  # already loaded into each revision's config
+    with check_out_revisions(request, plugins) as (base, head):
+        older, newer = (
+            revision._replace(
+                config=overrides.apply_to_config(revision.config),
+                own_config=revision.own_config and overrides.apply_to_config(revision.own_config),
+            )
+            for revision in (base, head)
+        )
+        return check_since(older, newer)
+
+
+class HookScope(Enum):
+    """The part of the repository that a Git hook must check."""
+
+    NOTHING = auto()
+    CHANGE = auto()
+    EVERYTHING = auto()
+
+
+class HookRequest(NamedTuple):
+    """The scope and revision range of a hook run. `since` is None for staged changes."""
+
+    scope: HookScope
+    since: str | None = None
+    until: str | None = None
+    """None for the working tree."""
+
+
+def _detect_hook_request(root: Path) -> HookRequest:
+    """Work out what to check from the environment set by Git, pre-commit or prek.
+
+    On a push, pre-commit and prek pass a revision range, which may belong to another branch and
+    excludes staged changes. During a commit, Git sets GIT_INDEX_FILE. If that is unset and nothing
+    is staged, the hook was run manually (`pre-commit run --all-files`).
+    """
+
+    git = find_git(root)
+    staged_files = list_staged_files(git)
+    if since := os.environ.get("PRE_COMMIT_FROM_REF"):
+        until = os.environ.get("PRE_COMMIT_TO_REF") or "HEAD"
+        is_checked_out = find_commit(git, until) == find_commit(git, "HEAD") and not staged_files
+        return HookRequest(HookScope.CHANGE, since, None if is_checked_out else until)
+    if not staged_files and "GIT_INDEX_FILE" not in os.environ:
+        return HookRequest(HookScope.EVERYTHING)
+    is_relevant = select_relevant_files(staged_files, (*staged_files, *list_tracked_files(git)))
+    return HookRequest(HookScope.CHANGE if is_relevant else HookScope.NOTHING)
+
+
+_FAIL_LEVELS = ("error", "warning", "note", "never")
+
+
+@click.command("check")
+@path_and_config_options
+@rendering_options
+@click.option(
+    "--format",
+    "form",
+    metavar="FORMAT",
+    default="text",
+    show_default=True,
+    help="How to print the findings: text, concise, json, sarif, github, gitlab, markdown, junit, "
+    "rdjson, checkstyle, azure, sonar, or a plugin's; --output takes its place.",
+)
+@click.option(
+    "--output",
+    "outputs",
+    multiple=True,
+    metavar="FORMAT:FILE",
+    help="Write this format to a file ('-' for standard output); may be given several times.",
+)
+@click.option(
+    "--output-all",
+    "outputs_all",
+    multiple=True,
+    metavar="FORMAT:FILE",
+    help="The same for all that is found in what there is, as if --since or --staged were not "
+    "given: code scanning takes what it is not told for fixed.",
+)
+@click.option(
+    "--output-changes",
+    "outputs_changes",
+    multiple=True,
+    metavar="FORMAT:FILE",
+    help="The same for what only rules about changes find, which --output-all leaves out.",
+)
+@click.option(
+    "--sarif-category",
+    metavar="NAME",
+    default="",
+    help="In SARIF: what tells this run from others over the same commit, so that code scanning "
+    "keeps the alerts of both.",
+)
+@click.option(
+    "--fail-on",
+    type=click.Choice(_FAIL_LEVELS),
+    default="error",
+    show_default=True,
+    help="The lowest severity that makes the exit status 1.",
+)
+@click.option("--require-complete", is_flag=True, help="Exit 1 if anything was not checked.")
+@click.option(
+    "--fix", "fixing", is_flag=True, help="Change the files where an edit is surely right."
+)
+@click.option("--dry-run", is_flag=True, help="With --fix: print what would change, as a diff.")
+@click.option(
+    "--since",
+    metavar="REF",
+    help="Report only what the change since this revision causes or touches, and what rules about "
+    "changes find; the work tree is compared with the commit at which it left REF.",
+)
+@click.option(
+    "--settings-from",
+    metavar="REF",
+    help="With --since: the settings of this revision count, so that a change is not judged by "
+    "settings of its own.",
+)
+@click.option("--exit-zero", is_flag=True, help="Exit 0 whatever is found.")
+@click.option(
+    "--stdin-filename",
+    metavar="FILE",
+    shell_complete=complete_files,
+    help="The file that standard input is, as an editor has it; checked in its place.",
+)
+@click.option(
+    "--show-settings",
+    is_flag=True,
+    help="Instead print the settings of the run as YAML, each with the place that states it.",
+)
+@click.option(
+    "--staged",
+    is_flag=True,
+    help="Report only what the staged changes cause or touch, as they would be committed; for a "
+    "hook before commits. Run by hand with nothing staged: everything.",
+)
+@click.option(
+    "--context",
+    multiple=True,
+    metavar="PATH",
+    shell_complete=complete_files,
+    help="Without clusters in the settings: what stands there decides about the PATHs too, and is "
+    "not checked itself.",
+)
+@click.option("--allow-empty", is_flag=True, help="Exit 0 even if there is nothing to check.")
+@click.option(
+    "--preset",
+    type=click.Choice(("default", "pedantic", "strict")),
+    help="Which set of rules runs, unless some are selected; each holds the one before it "
+    "(see `qoslint rules`).",
+)
+@click.option(
+    "--select",
+    multiple=True,
+    metavar="CODE",
+    shell_complete=complete_rule_codes,
+    help="Run only these rules, whatever the preset; here and below, QOS1 means all that start so, "
+    "and several stand behind each other or between commas.",
+)
+@click.option(
+    "--extend",
+    multiple=True,
+    metavar="CODE",
+    shell_complete=complete_rule_codes,
+    help="Run these rules too.",
+)
+@click.option(
+    "--ignore",
+    multiple=True,
+    metavar="CODE",
+    shell_complete=complete_rule_codes,
+    help="Do not run these rules.",
+)
+@click.option("--baseline", metavar="FILE", help="Accept the findings that this file knows.")
+@click.option(
+    "--write-baseline",
+    metavar="FILE",
+    help="Write all findings to a baseline, which accepts them; with --baseline only those of it "
+    "that still occur.",
+)
+@click.option(
+    "--require-current-baseline",
+    is_flag=True,
+    help="Exit 1 if the baseline holds findings that no longer occur.",
+)
+@color_option
+def command(**params: Any) -> int:  # noqa: ANN401 - click converts each parameter
+    """Check manifests for admission failures and QoS problems.
+
+    PATHs are files or directories (default: the current directory). Exit status: 0 if clean, 1 for
+    findings at or above --fail-on, 2 if the check could not run.
+
+    \b
+    Use - for standard input. Other PATHs then only supply LimitRanges and classes,
+    and are not checked:
+      helm template web charts/web | qoslint check - platform/
+    """
+
+    options = CheckOptions(**params)
+    for conflict in find_option_conflicts(options):
+        raise UsageError(conflict)
+    plugins = load_plugins()
+    outputs = options.list_outputs()
+    for output in outputs:
+        load_reporter(output.format_name, plugins.formats)  # fail early on an unknown format
+    if options.show_settings:
+        _show_config(options, plugins)
+        return 0
+    result = _run_check(options, plugins)
+    if result is None:
+        return 0
+    (report, texts), full_report = result
+    if not (options.allow_empty or options.is_change) and _is_empty(report):
+        raise UsageError(
+            f"there is nothing to check {_describe_paths(options.paths)} (see --allow-empty)"
+        )
+    for scope, format_name, file in outputs:
+        selected = select_report(report, full_report, scope)._replace(
+            category=options.sarif_category
+        )
+        style = choose_style(options.color) if file == "-" else PLAIN_STYLE
+        write_output(render_report(format_name, selected, texts.get, style, plugins.formats), file)
+    return _decide_exit_status(report, options)
+
+
+def _show_config(options: CheckOptions, plugins: PluginRegistry) -> None:
+
+    project = find_project(options.paths, options.config, options.context)
+    config = options.apply_to_config(load_cli_config(project, plugins, options.renderer))
+    write_output(dump_config(config, options.get_override_flags()))
+
+
+def _run_check(options: CheckOptions, plugins: PluginRegistry) -> tuple[CheckResult, Report] | None:
+    """Return the requested result and the full report, or None if nothing relevant is staged."""
+
+    since, until = options.since, None
+    if options.staged:
+        scope, since, until = _detect_hook_request(
+            find_project(options.paths, options.config, options.context).root
+        )
+        if scope is HookScope.NOTHING:
+            print_stderr("qoslint: nothing that is staged decides about pods")
+            return None
+        if scope is HookScope.EVERYTHING:
+            return _check_working_tree(options, plugins)
+    elif since is None:
+        return _check_working_tree(options, plugins)
+
+    with show_progress():
+        return _check_revision_range(since, until, options, plugins)
+
+
+def _check_working_tree(
+    options: CheckOptions, plugins: PluginRegistry
+) -> tuple[CheckResult, Report]:
+
+    stdin_filename = options.stdin_filename
+    project = find_project(
+        (stdin_filename,) if stdin_filename else options.paths, options.config, options.context
+    )
+    overrides = {project.paths[0]: read_stdin()} if stdin_filename else {}
+    config = options.apply_to_config(load_cli_config(project, plugins, options.renderer))
+    with show_progress():
+        if options.fixing:
+            run_fix = _preview_fixes if options.dry_run else _apply_fixes
+            result = run_fix(project.paths, config)
+        else:
+            result = commands.check(project.paths, config, overrides)
+    if options.write_baseline:
+        report = _write_baseline(options.write_baseline, result.report, config.selection)
+        result = result._replace(report=report)
+    return result, result.report
+
+
+def _is_empty(report: Report) -> bool:
+    coverage = report.coverage
+    return not coverage.objects and not coverage.not_understood
+
+
+def _describe_paths(paths: tuple[str, ...]) -> str:
+    if "-" in paths:
+        return "in standard input"
+    return f"under {', '.join(repr(path) for path in paths) or 'the current folder'}"
+
+
+def _decide_exit_status(report: Report, options: CheckOptions) -> int:
+    for failure in report.failed_checks:
+        print_stderr(f"qoslint: a check failed, its findings are missing: {failure}")
+    if report.failed_checks:
+        return 2
+    unmet = [*_describe_unmet_requirements(report, options)]
+    for line in unmet:
+        print_stderr(f"qoslint: {line}")
+    has_failed = bool(unmet) or _count_failing_findings(report, options.fail_on) > 0
+    return int(has_failed and not options.exit_zero)
+
+
+def _describe_unmet_requirements(report: Report, options: CheckOptions) -> Iterator[str]:
+    """Explain failures caused by options, which not every format shows."""
+
+    if options.require_complete and report.coverage.gaps:
+        yield f"--require-complete: not checked: {describe_coverage_gaps(report.coverage)}."
+    # Failing on errors needs no explanation.
+    if options.fail_on != "error" and (count := _count_failing_findings(report, options.fail_on)):
+        yield (
+            f"--fail-on {options.fail_on}: {format_count(count, 'finding')} of that severity or "
+            "above."
+        )
+    if options.require_current_baseline:
+        for notice in report_stale_entries(report.stale_baseline):
+            yield f"--require-current-baseline: {notice.message}"
+
+
+def _count_failing_findings(report: Report, fail_on: str) -> int:
+    if fail_on == "never":
+        return 0
+    min_severity = Severity[fail_on.upper()]
+    return sum(finding.severity >= min_severity for finding in report.findings)

@@ -1,0 +1,1 @@
+"""Lookup, parsing and validation of the configuration."""

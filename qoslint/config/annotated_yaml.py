@@ -1,0 +1,71 @@
+"""Generation of YAML in which every line has an explanatory comment."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator, Mapping
+from typing import NamedTuple
+
+from qoslint.core.schema import Json
+from qoslint.output.escaping import sanitize_text
+from qoslint.source.edit.changes import UnsafeEditError
+from qoslint.source.edit.splices import format_scalar
+
+
+class AnnotatedLine(NamedTuple):
+    """A line of YAML with a trailing comment."""
+
+    text: str
+    comment: str
+    enabled: bool = True
+    """False if the line is commented out."""
+    column: int = -1
+    """The 0-based column of the `#` that disables the line; -1 uses the indentation."""
+
+    def __str__(self) -> str:
+        """Format the line, collapsing any line breaks in its comment."""
+        column = self.indent if self.column < 0 else self.column
+        text = self.text if self.enabled else f"{self.text[:column]}# {self.text[column:]}"
+        return f"{text} # {sanitize_text(' '.join(self.comment.split()))}"
+
+    @property
+    def indent(self) -> int:
+        """The number of leading spaces."""
+        return len(self.text) - len(self.text.lstrip(" "))
+
+
+def comment_out(lines: Iterable[AnnotatedLine]) -> Iterator[AnnotatedLine]:
+    """Disable the lines at a common column, so that they can be uncommented as a block."""
+    lines = list(lines)
+    column = min((line.indent for line in lines), default=0)
+    return (line._replace(enabled=False, column=column) for line in lines)
+
+
+def format_flow_value(value: Json) -> str:
+    """Format a value as single-line YAML, escaping unprintable characters."""
+    if isinstance(value, list | tuple):
+        return f"[{', '.join(map(format_flow_value, value))}]"
+    if isinstance(value, Mapping):
+        entries = (
+            f"{format_flow_value(key)}: {format_flow_value(entry)}" for key, entry in value.items()
+        )
+        return "{" + ", ".join(entries) + "}"
+    try:
+        return format_scalar(value)
+    except UnsafeEditError:
+        return json.dumps(value).replace("\x7f", "\\x7f")
+
+
+def is_yaml_safe(*texts: str) -> bool:
+    """Return whether all texts can be written as YAML scalars without escapes."""
+    try:
+        for text in texts:
+            format_scalar(text)
+    except UnsafeEditError:
+        return False
+    return True
+
+
+def format_file_line(file: str, line: int | None = None) -> str:
+    """Format a location such as `apps/web.yaml:3`."""
+    return file if line is None else f"{file}:{line}"

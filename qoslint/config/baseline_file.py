@@ -1,0 +1,64 @@
+"""Reading and writing of baseline files (`schemas/baseline.schema.json`)."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+
+from qoslint.config.file import (
+    ConfigFile,
+    check_size_limit,
+    check_value_limit,
+    parse_config_text,
+    read_input_text,
+)
+from qoslint.core.errors import UsageError
+from qoslint.core.findings import FindingKey
+
+_SCHEMA_VERSION = 1
+
+
+def read_baseline(name: str, path: Path | None = None) -> Mapping[FindingKey, int]:
+    """Read the accepted count per finding key from `path`, which defaults to `name`.
+
+    Raises:
+        UsageError: The file does not exist.
+        ConfigError: The file is not a valid baseline.
+    """
+    path = path or Path(name)
+    if not os.path.lexists(path):
+        raise UsageError(f"the baseline {name!r} does not exist; --write-baseline writes one")
+    text = read_input_text(path, name)
+    check_size_limit(name, text)
+    file = parse_config_text(text, Path(), name, "")
+    check_value_limit(name, file.data)
+    file.validate("baseline")
+    return Counter(dict(_parse_entries(file)))
+
+
+def _parse_entries(file: ConfigFile) -> Iterator[tuple[FindingKey, int]]:
+    seen: set[FindingKey] = set()
+    for index, entry in enumerate(file.data["accepted"]):
+        key = FindingKey(entry["rule"], entry["object"], entry["field"])
+        if key in seen:
+            raise file.error(
+                ("accepted", index), "an entry before is the same: add up their counts"
+            )
+        seen.add(key)
+        yield key, entry.get("count", 1)
+
+
+def format_baseline(counts: Mapping[FindingKey, int]) -> str:
+    """Serialize a baseline as sorted JSON, one entry per line for readable diffs."""
+    ordered = sorted(counts.items(), key=lambda item: (item[0].object, item[0]))
+    lines = ",\n".join(f"    {json.dumps(_build_entry(key, count))}" for key, count in ordered)
+    accepted = f"[\n{lines}\n  ]" if lines else "[]"
+    return f'{{\n  "schemaVersion": {_SCHEMA_VERSION},\n  "accepted": {accepted}\n}}\n'
+
+
+def _build_entry(key: FindingKey, count: int) -> Mapping[str, object]:
+    entry = {"object": key.object, "rule": key.rule, "field": key.field}
+    return {**entry, "count": count} if count > 1 else entry

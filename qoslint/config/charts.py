@@ -1,0 +1,189 @@
+"""The `charts` section: the environments that each Helm chart is rendered for."""
+
+from __future__ import annotations
+
+import json
+import posixpath
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from qoslint.config.file import ConfigFile
+from qoslint.config.paths import (
+    ConfigPathError,
+    MissingPathError,
+    glob_directories,
+    glob_environment_files,
+    is_pattern,
+    is_regular_file,
+    list_files,
+    resolve_file,
+)
+from qoslint.core.errors import format_suggestion
+from qoslint.core.schema import Json
+from qoslint.core.span import FieldPath
+from qoslint.model.clusters.spec import ClusterSpec
+from qoslint.render.options import ChartEnvironment
+from qoslint.render.records import HelmParameter
+
+_CHART_FILE = "Chart.yaml"
+_ENTRY_PATH_LENGTH = len(("charts", 0))
+MAX_ENVIRONMENTS = 10_000
+"""A limit on pattern expansion, far above the needs of real repositories."""
+
+_DeclaredEnvironments = Iterator[tuple[FieldPath, str, ChartEnvironment]]
+"""(config field, chart directory, environment) triples; the root directory is "."."""
+
+
+class ConfiguredCharts(NamedTuple):
+    """The configured charts, keyed by directory; the root directory is ""."""
+
+    environments: Mapping[str, tuple[ChartEnvironment, ...]]
+    """Each chart's environments, in declaration order."""
+    entries: Mapping[str, tuple[FieldPath, ...]]
+    """The `charts` entries that declare them."""
+
+
+def parse_charts(file: ConfigFile, clusters: Sequence[ClusterSpec]) -> ConfiguredCharts:
+    """Parse the `charts` section; raise ConfigError for an invalid entry."""
+    versions = {spec.name: spec.kubernetes for spec in clusters if spec.declared}
+    by_chart: dict[str, dict[str, ChartEnvironment]] = {}
+    entries: dict[str, dict[FieldPath, None]] = {}
+    for count, (field, directory, environment) in enumerate(_parse_environments(file)):
+        key = "" if directory == "." else directory
+        chart = by_chart.setdefault(key, {})
+        if environment.name in chart:
+            raise file.field_error(
+                field, f"is a second environment {environment.name!r} of {directory!r}"
+            )
+        if count == MAX_ENVIRONMENTS:
+            raise file.field_error(field, f"makes more than {MAX_ENVIRONMENTS} environments")
+        version = versions.get(environment.name)
+        chart[environment.name] = environment._replace(kubernetes=version)
+        entries.setdefault(key, {})[field[:_ENTRY_PATH_LENGTH]] = None
+    return ConfiguredCharts(
+        {directory: tuple(chart.values()) for directory, chart in by_chart.items()},
+        {directory: tuple(paths) for directory, paths in entries.items()},
+    )
+
+
+def assign_charts(
+    clusters: Sequence[ClusterSpec], charts: Mapping[str, Sequence[ChartEnvironment]]
+) -> tuple[ClusterSpec, ...]:
+    """Add to each declared cluster the charts that have an environment of its name."""
+    charts_by_environment: dict[str, list[str]] = {}
+    for directory, environments in charts.items():
+        for environment in environments:
+            charts_by_environment.setdefault(environment.name, []).append(directory or ".")
+    return tuple(
+        spec._replace(charts=tuple(charts_by_environment.get(spec.name, ())))
+        if spec.declared
+        else spec
+        for spec in clusters
+    )
+
+
+def _parse_environments(file: ConfigFile) -> _DeclaredEnvironments:
+    for index, entry in enumerate(file.data.get("charts", ())):
+        field: FieldPath = ("charts", index)
+        charts = _find_chart_dirs(file, (*field, "path"))
+        explicit = entry.get("environments", {})
+        if not explicit and "valuesPattern" not in entry:
+            raise file.field_error(field, "needs `environments`, or a `valuesPattern`")
+        for name, environment in explicit.items():
+            for directory in charts:
+                environment_field = (*field, "environments", name)
+                yield (
+                    environment_field,
+                    directory,
+                    _parse_environment(file, environment_field, directory, name, environment),
+                )
+        if "valuesPattern" in entry:
+            yield from _expand_values_pattern(file, (*field, "valuesPattern"), charts, explicit)
+
+
+def _find_chart_dirs(file: ConfigFile, field: FieldPath) -> Sequence[str]:
+    pattern = file.get_value(field)
+    if not is_pattern(pattern):
+        directory = file.resolve_path(field)
+        if not is_regular_file(file.root, posixpath.join(directory, _CHART_FILE)):
+            raise file.field_error(field, f"names {pattern!r}, which holds no {_CHART_FILE}")
+        return [directory]
+    try:
+        matches = list(glob_directories(file.root, file.directory, pattern))
+    except ConfigPathError as error:
+        raise file.field_error(field, str(error)) from error
+    charts = [
+        match for match in matches if is_regular_file(file.root, posixpath.join(match, _CHART_FILE))
+    ]
+    if not charts:
+        raise file.field_error(
+            field, f"is {pattern!r}, which no folder with a {_CHART_FILE} matches"
+        )
+    return charts
+
+
+def _parse_environment(
+    file: ConfigFile, field: FieldPath, directory: str, name: str, entry: Mapping[str, Json]
+) -> ChartEnvironment:
+    values = range(len(entry.get("values", ())))
+    return ChartEnvironment(
+        name,
+        tuple(_resolve_values_file(file, (*field, "values", index), directory) for index in values),
+        tuple(
+            _parse_parameter(file, (*field, "set", key), key, value)
+            for key, value in entry.get("set", {}).items()
+        ),
+        entry.get("namespace"),
+        entry.get("release"),
+    )
+
+
+def _resolve_values_file(file: ConfigFile, field: FieldPath, chart: str) -> str:
+    """Resolve a path relative to the chart, or to the root if it starts with a slash."""
+    raw_path = file.get_value(field)
+    base, path = _split_base_dir(chart, raw_path)
+    try:
+        return resolve_file(file.root, base, path)
+    except MissingPathError as error:
+        parent = posixpath.dirname(posixpath.normpath(posixpath.join(base, path)))
+        hint = format_suggestion(posixpath.basename(path), list_files(file.root, parent))
+        scope = "" if raw_path.startswith("/") else f" in the chart {chart!r}"
+        raise file.field_error(
+            field, f"names {raw_path!r}, which does not exist{scope}{hint}"
+        ) from error
+    except ConfigPathError as error:
+        raise file.field_error(field, str(error)) from error
+
+
+def _expand_values_pattern(
+    file: ConfigFile, field: FieldPath, charts: Sequence[str], explicit: Mapping[str, Json]
+) -> _DeclaredEnvironments:
+    """Yield an environment for each matching file, except those declared explicitly."""
+    pattern = file.get_value(field)
+    matched = False
+    for directory in charts:
+        base, path = _split_base_dir(directory, pattern)
+        try:
+            matches = list(glob_environment_files(file.root, base, path))
+        except ConfigPathError as error:
+            raise file.field_error(field, str(error)) from error
+        matched = matched or bool(matches)
+        for values, name in matches:
+            if name not in explicit:
+                yield field, directory, ChartEnvironment(name, (values,))
+    if not matched:
+        scope = f"the chart {charts[0]!r}" if len(charts) == 1 else f"the {len(charts)} charts"
+        raise file.field_error(field, f"is {pattern!r}, which no file in {scope} matches")
+
+
+def _split_base_dir(chart: str, raw_path: str) -> tuple[str, str]:
+    return ("", raw_path[1:]) if raw_path.startswith("/") else (chart, raw_path)
+
+
+def _parse_parameter(file: ConfigFile, field: FieldPath, key: str, value: Json) -> HelmParameter:
+    """Convert a `set` entry to a Helm parameter; strings are passed literally."""
+    location = file.locate(field)
+    if isinstance(value, str):
+        return HelmParameter(key, value, literal=True, location=location)
+    # Helm parses integers, booleans and null, and treats other numbers as strings.
+    return HelmParameter(key, json.dumps(value), location=location)

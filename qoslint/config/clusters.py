@@ -1,0 +1,218 @@
+"""The `clusters` section and its `injectors` lists."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import cache
+from types import MappingProxyType
+from typing import NamedTuple, TypeAlias
+
+from qoslint.config.file import ConfigFile
+from qoslint.config.nodes import NodeListReader, build_node_reader
+from qoslint.config.paths import ConfigPathError, glob_directories
+from qoslint.core.errors import format_suggestion
+from qoslint.core.span import FieldPath
+from qoslint.engine.plugins.registry import PluginRegistry
+from qoslint.k8s.api.features import (
+    DEFAULT_VERSION,
+    FeatureError,
+    KubernetesVersion,
+    list_gate_names,
+    resolve_features,
+)
+from qoslint.model.clusters.spec import ClusterSpec
+from qoslint.model.injection.injectors import (
+    Injector,
+    InjectorError,
+    load_injectors,
+    parse_injector,
+)
+from qoslint.model.nodes.presets import load_node_profiles
+from qoslint.model.nodes.profile import parse_supported_version
+
+_InjectorReader = Callable[[FieldPath], tuple[Injector, ...]]
+"""A function that parses the `injectors` list at a field path."""
+
+
+def _build_injector_reader(
+    file: ConfigFile, get_known: Callable[[], Mapping[str, Injector]]
+) -> _InjectorReader:
+
+    @cache
+    def read_injectors(path: FieldPath) -> tuple[Injector, ...]:
+        return tuple(_require_unique_injectors(file, path, parse_entries(path)))
+
+    def parse_entries(path: FieldPath) -> Iterator[Injector]:
+        for index, entry in enumerate(file.get_value(path)):
+            field = (*path, index)
+            if isinstance(entry, dict):
+                yield _parse_inline_injector(file, field)
+            elif entry in get_known():
+                yield get_known()[entry]
+            else:
+                hint = format_suggestion(entry, get_known())
+                raise file.field_error(
+                    field, f"names the injector {entry!r}, which is not known{hint}"
+                )
+
+    return read_injectors
+
+
+def _parse_inline_injector(file: ConfigFile, field: FieldPath) -> Injector:
+    try:
+        return parse_injector(file.get_value(field))
+    except InjectorError as error:
+        raise file.field_error((*field, *error.path), error.message) from error
+
+
+def _require_unique_injectors(
+    file: ConfigFile, path: FieldPath, injectors: Iterator[Injector]
+) -> Iterator[Injector]:
+    names: set[str] = set()
+    for index, injector in enumerate(injectors):
+        if injector.name in names:
+            raise file.field_error((*path, index), f"is a second injector named {injector.name!r}")
+        names.add(injector.name)
+        yield injector
+
+
+MAX_CLUSTERS = 10_000
+"""A limit on pattern expansion, far above the needs of real repositories."""
+
+_TOP_LEVEL: FieldPath = ()
+
+ClusterEntry: TypeAlias = tuple[FieldPath, ClusterSpec]
+"""The path of a config entry and a cluster that it declares."""
+
+
+def parse_clusters(file: ConfigFile, plugins: PluginRegistry) -> tuple[ClusterEntry, ...]:
+    """Parse the clusters of a schema-valid config; raise ConfigError for a bad value.
+
+    Without a `clusters` section, the result is one implicit cluster with an empty entry path.
+    """
+    readers = _ListReaders(
+        build_node_reader(file, cache(lambda: load_node_profiles(plugins.node_profiles))),
+        _build_injector_reader(file, cache(lambda: load_injectors(plugins.injectors))),
+    )
+    if "clusters" not in file.data:
+        return (
+            (
+                _TOP_LEVEL,
+                _parse_common_fields(file, _TOP_LEVEL, readers)._replace(
+                    complete=False, declared=False
+                ),
+            ),
+        )
+    return tuple(_require_unique_clusters(file, _expand_entries(file, readers)))
+
+
+class _ListReaders(NamedTuple):
+    """Cached readers of the lists that clusters can share."""
+
+    read_nodes: NodeListReader
+    read_injectors: _InjectorReader
+
+
+def _expand_entries(file: ConfigFile, readers: _ListReaders) -> Iterator[ClusterEntry]:
+    for index, entry in enumerate(file.data["clusters"]):
+        field: FieldPath = ("clusters", index)
+        common = _parse_common_fields(file, field, readers)
+        if "each" in entry:
+            for name, directory in _expand_pattern(file, (*field, "each")):
+                yield field, common._replace(name=name, paths=(directory,))
+        else:
+            yield (
+                field,
+                common._replace(name=entry["name"], paths=_resolve_paths(file, (*field, "paths"))),
+            )
+
+
+def _require_unique_clusters(
+    file: ConfigFile, declared: Iterable[ClusterEntry]
+) -> Iterator[ClusterEntry]:
+    names: set[str] = set()
+    for field, spec in declared:
+        if spec.name in names:
+            raise file.field_error(field, f"is a second cluster named {spec.name!r}")
+        if len(names) == MAX_CLUSTERS:
+            raise file.field_error(field, f"makes more than {MAX_CLUSTERS} clusters")
+        names.add(spec.name)
+        yield field, spec
+
+
+def _parse_common_fields(file: ConfigFile, field: FieldPath, readers: _ListReaders) -> ClusterSpec:
+    """Parse all fields of a cluster except its name and paths."""
+    entry = file.get_value(field)
+    version = _parse_version(file, field)
+    nodes_path = _find_inherited_field(file, field, "nodes")
+    injectors_path = _find_inherited_field(file, field, "injectors")
+    return ClusterSpec(
+        context=_resolve_paths(file, (*field, "context")) if "context" in entry else (),
+        kubernetes=str(version),
+        feature_gates=_parse_feature_gates(file, field, version),
+        complete=entry.get("complete", True),
+        namespace=entry.get("namespace", "default"),
+        nodes=readers.read_nodes(nodes_path, version) if nodes_path else (),
+        injectors=readers.read_injectors(injectors_path) if injectors_path else (),
+    )
+
+
+def _find_inherited_field(file: ConfigFile, field: FieldPath, key: str) -> FieldPath | None:
+    """Return the path of `key` in the entry, else at the top level, else None."""
+    return next(((*path, key) for path in (field, _TOP_LEVEL) if key in file.get_value(path)), None)
+
+
+def _parse_version(file: ConfigFile, field: FieldPath) -> KubernetesVersion:
+    path = _find_inherited_field(file, field, "kubernetes")
+    if path is None:
+        return DEFAULT_VERSION
+    try:
+        return parse_supported_version(file.get_value(path))
+    except ValueError as error:
+        raise file.field_error(path, str(error)) from error
+
+
+def _parse_feature_gates(
+    file: ConfigFile, field: FieldPath, version: KubernetesVersion
+) -> Mapping[str, bool]:
+    cluster_gates = file.get_value(field).get("featureGates", {})
+    gates: dict[str, bool] = {**file.data.get("featureGates", {}), **cluster_gates}
+    try:
+        resolve_features(version, gates)
+    except FeatureError as error:
+        known = list_gate_names(version)
+        hint = "" if error.gate in known else format_suggestion(error.gate, known)
+        path = _find_offending_gate(file, field, error)
+        raise file.field_error(
+            path, f"does not work in Kubernetes {version}: {error}{hint}"
+        ) from error
+    return MappingProxyType(gates)
+
+
+def _find_offending_gate(file: ConfigFile, field: FieldPath, error: FeatureError) -> FieldPath:
+    """Return the path of the invalid gate, or of a disabled gate that it depends on."""
+    cluster_gates, global_gates = (
+        file.get_value(path).get("featureGates", {}) for path in (field, _TOP_LEVEL)
+    )
+    for gate in (error.gate, *cluster_gates, *global_gates):
+        if gate in str(error) and (gate in cluster_gates or gate in global_gates):
+            return (*(field if gate in cluster_gates else _TOP_LEVEL), "featureGates", gate)
+    return (*(field if cluster_gates else _TOP_LEVEL), "featureGates")
+
+
+def _resolve_paths(file: ConfigFile, field: FieldPath) -> tuple[str, ...]:
+    return tuple(file.resolve_path((*field, index)) for index in range(len(file.get_value(field))))
+
+
+def _expand_pattern(file: ConfigFile, field: FieldPath) -> Iterator[tuple[str, str]]:
+    """Yield (cluster name, directory) pairs, using full paths if base names collide."""
+    pattern = file.get_value(field)
+    try:
+        directories = list(glob_directories(file.root, file.directory, pattern))
+    except ConfigPathError as error:
+        raise file.field_error(field, str(error)) from error
+    if not directories:
+        raise file.field_error(field, f"is {pattern!r}, which no folder matches")
+    names = [path.rpartition("/")[2] for path in directories]
+    unique = len(set(names)) == len(names)
+    yield from zip(names if unique else directories, directories, strict=True)

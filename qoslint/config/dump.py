@@ -1,0 +1,164 @@
+"""The effective config as a valid `.qoslint.yaml`, with the origin of each value."""
+
+from __future__ import annotations
+
+import json
+import posixpath
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
+
+from qoslint.config.annotated_yaml import AnnotatedLine, format_file_line, format_flow_value
+from qoslint.config.loader import Config
+from qoslint.core.schema import Json
+from qoslint.core.span import FieldPath, get_at_path
+from qoslint.model.clusters.spec import ClusterSpec
+from qoslint.output.escaping import sanitize_text
+from qoslint.render.options import ChartEnvironment
+from qoslint.render.records import HelmParameter
+from qoslint.source.worktree import MANIFEST_SUFFIXES
+
+_DEFAULT = "default"
+_INHERITED_KEYS = ("kubernetes", "featureGates", "nodes", "injectors")
+"""Top-level keys that serve as defaults for clusters."""
+
+
+class _ConfigView(NamedTuple):
+    config: Config
+    options: Mapping[str, str]
+    """The command-line option that sets or extends each config key."""
+
+    def find_declared(self, *paths: FieldPath) -> FieldPath | None:
+        """Return the first of `paths` that the config file sets, or None."""
+        file = self.config.file
+        return next((p for p in paths if file and get_at_path(file.data, p) is not None), None)
+
+    def describe_origin(self, name: str, *paths: FieldPath) -> str:
+        """Return the `file:line` and option that set a key, or `default`."""
+        file, path = self.config.file, self.find_declared(*paths)
+        origins = [format_file_line(file.name, file.find_line(path))] if file and path else []
+        if name in self.options:
+            origins.append(self.options[name])
+        return " and ".join(origins) or _DEFAULT
+
+    def get_raw_value(self, *paths: FieldPath) -> Json:
+        """Return the first value set at `paths`, with file paths relative to the root."""
+        file, path = self.config.file, self.find_declared(*paths)
+        if file is None or path is None:
+            return None
+        return _rebase_paths(file.get_value(path), file.directory)
+
+
+def dump_config(config: Config, options: Mapping[str, str]) -> str:
+    """Format the config as YAML; `options` maps keys to the CLI options that set them."""
+    file = config.file.name if config.file else "none was found"
+    header = f"# Settings of {config.root}, to which paths are relative. Their file: {file}."
+    lines = _build_lines(_ConfigView(config, options))
+    return "".join(f"{line}\n" for line in (sanitize_text(header), *lines))
+
+
+def _build_lines(view: _ConfigView) -> Iterator[AnnotatedLine]:
+    config = view.config
+    rendering = config.rendering
+    yield _build_line("renderer", rendering.renderer, view)
+    yield _build_line("remotes", dict(rendering.remotes), view)
+    yield from _dump_clusters(view)
+    if rendering.charts:
+        yield AnnotatedLine("charts:", view.describe_origin("charts", ("charts",)))
+        for directory, environments in rendering.charts.items():
+            origin = " and ".join(
+                view.describe_origin("", field) for field in config.chart_entries[directory]
+            )
+            yield AnnotatedLine(f"  - path: {format_flow_value(directory or '.')}", origin)
+            by_name = {
+                environment.name: _dump_environment(environment) for environment in environments
+            }
+            yield AnnotatedLine(
+                f"    environments: {format_flow_value(by_name)}", "its values, from the root"
+            )
+    selection = config.selection
+    yield AnnotatedLine("rules:", view.describe_origin("rules", ("rules",)))
+    for name in ("preset", "select", "extend", "ignore", "strict"):
+        value = getattr(selection, name)
+        if value:
+            yield _build_line(name, value, view, "rules")
+    for name in ("severity", "options", "exceptions"):
+        value = view.get_raw_value(("rules", name))
+        if value:
+            yield _build_line(name, value, view, "rules")
+    if expected := view.get_raw_value(("expect",)):
+        yield _build_line("expect", expected, view)
+
+
+def _build_line(name: str, value: Json, view: _ConfigView, *parents: str) -> AnnotatedLine:
+    indent = "  " * len(parents)
+    return AnnotatedLine(
+        f"{indent}{name}: {format_flow_value(value)}", view.describe_origin(name, (*parents, name))
+    )
+
+
+def _dump_clusters(view: _ConfigView) -> Iterator[AnnotatedLine]:
+    specs = view.config.clusters
+    if not specs[0].declared:
+        yield from _dump_inherited_keys(specs[0], view.config.cluster_entries[0], "", view)
+        return
+    yield AnnotatedLine("clusters:", view.describe_origin("clusters", ("clusters",)))
+    for spec, field in zip(specs, view.config.cluster_entries, strict=True):
+        yield AnnotatedLine(
+            f"  - name: {format_flow_value(spec.name)}",
+            view.describe_origin("", (*field, "name"), (*field, "each")),
+        )
+        origin = view.describe_origin("", (*field, "paths"), (*field, "each"))
+        yield AnnotatedLine(f"    paths: {format_flow_value(spec.paths)}", origin)
+        if spec.context:
+            origin = view.describe_origin("", (*field, "context"))
+            yield AnnotatedLine(f"    context: {format_flow_value(spec.context)}", origin)
+        yield AnnotatedLine(
+            f"    complete: {format_flow_value(spec.complete)}",
+            view.describe_origin("", (*field, "complete")),
+        )
+        yield AnnotatedLine(
+            f"    namespace: {format_flow_value(spec.namespace)}",
+            view.describe_origin("", (*field, "namespace")),
+        )
+        yield from _dump_inherited_keys(spec, field, "    ", view)
+
+
+def _dump_inherited_keys(
+    spec: ClusterSpec, field: FieldPath, indent: str, view: _ConfigView
+) -> Iterator[AnnotatedLine]:
+    values: dict[str, Json] = {
+        "kubernetes": spec.kubernetes,
+        "featureGates": dict(spec.feature_gates),
+        "nodes": view.get_raw_value((*field, "nodes"), ("nodes",)) or [],
+        "injectors": view.get_raw_value((*field, "injectors"), ("injectors",)) or [],
+    }
+    for name in _INHERITED_KEYS:
+        origin = view.describe_origin(name, (*field, name), (name,))
+        yield AnnotatedLine(f"{indent}{name}: {format_flow_value(values[name])}", origin)
+
+
+def _dump_environment(environment: ChartEnvironment) -> dict[str, Json]:
+    fields: dict[str, Json] = {
+        "values": [f"/{values}" for values in environment.values],
+        "set": {
+            parameter.name: _decode_parameter(parameter) for parameter in environment.parameters
+        },
+        "namespace": environment.namespace,
+        "release": environment.release,
+    }
+    return {name: value for name, value in fields.items() if value}
+
+
+def _decode_parameter(parameter: HelmParameter) -> Json:
+    return parameter.value if parameter.literal else json.loads(parameter.value)
+
+
+def _rebase_paths(value: Json, directory: str) -> Json:
+    """Make the file paths in a list of profiles relative to the root."""
+    if isinstance(value, list):
+        return [_rebase_paths(item, directory) for item in value]
+    if isinstance(value, str) and value.endswith(MANIFEST_SUFFIXES):
+        return posixpath.normpath(posixpath.join(directory, value))
+    if isinstance(value, dict) and "kubeletConfig" in value:
+        return {**value, "kubeletConfig": _rebase_paths(value["kubeletConfig"], directory)}
+    return value

@@ -1,0 +1,1 @@
+"""Generation of a starter config from a repository's files (`qoslint init`)."""

@@ -1,0 +1,233 @@
+"""The `Config` record and its construction from a config file."""
+
+from __future__ import annotations
+
+import datetime
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import partial
+from pathlib import Path as FilePath
+from types import MappingProxyType
+from typing import NamedTuple
+
+from qoslint.config.charts import assign_charts, parse_charts
+from qoslint.config.clusters import parse_clusters
+from qoslint.config.file import ConfigFile
+from qoslint.config.lookup import ProjectInputs
+from qoslint.core.errors import format_suggestion
+from qoslint.core.findings import Notice, Severity
+from qoslint.core.schema import Json
+from qoslint.core.span import FieldPath, format_field_path
+from qoslint.engine.plugins.registry import PluginRegistry
+from qoslint.engine.registry import RuleException, RuleSelection, load_pages, validate_rule_options
+from qoslint.engine.rule_pages import RulePack
+from qoslint.k8s.api.features import VERIFIED_VERSIONS, KubernetesVersion
+from qoslint.k8s.api.pod import MEMORY
+from qoslint.model.clusters.expectations import (
+    ConfiguredExpectations,
+    Expectation,
+    ExpectedCondition,
+    ExpectFits,
+    ExpectKilledAfter,
+    ExpectOutlives,
+    ExpectProtected,
+    ExpectQos,
+    parse_priority_comparison,
+)
+from qoslint.model.clusters.spec import ClusterSpec
+from qoslint.model.manifests.selectors import build_pod_selector
+from qoslint.model.nodes.profile import freeze_json
+from qoslint.render.options import DEFAULT_RENDER_OPTIONS, RenderOptions
+from qoslint.source.paths import is_under_any
+
+
+def _parse_expect_section(
+    file: ConfigFile, clusters: Iterable[ClusterSpec]
+) -> tuple[ConfiguredExpectations, ...]:
+    nodes = {node.name for spec in clusters for node in spec.nodes}
+    return tuple(
+        ConfiguredExpectations(
+            build_pod_selector(entry["pods"]),
+            tuple(
+                Expectation(expectation, None, f"{format_field_path(field)} of {file.name}")
+                for expectation in _parse_expect_entry(file, field, nodes)
+            ),
+        )
+        for index, entry in enumerate(file.data.get("expect", ()))
+        for field in [("expect", index)]
+    )
+
+
+def _parse_expect_entry(
+    file: ConfigFile, field: FieldPath, nodes: set[str]
+) -> Iterator[ExpectedCondition]:
+    entry = file.get_value(field)
+    if "signals" in entry and "outlives" not in entry:
+        raise file.field_error((*field, "signals"), "has no meaning without outlives")
+    if "qos" in entry:
+        yield ExpectQos(entry["qos"])
+    if "priority" in entry:
+        try:
+            yield parse_priority_comparison(entry["priority"])
+        except ValueError as error:
+            raise file.field_error((*field, "priority"), str(error)) from error
+    for index, name in enumerate(entry.get("fits", ())):
+        if name not in nodes:
+            hint = format_suggestion(name, nodes) or "; list it in nodes"
+            path = (*field, "fits", index)
+            raise file.field_error(path, f"names the node profile {name!r}, which is unknown{hint}")
+    if "fits" in entry:
+        yield ExpectFits(tuple(entry["fits"]))
+    if "outlives" in entry:
+        resources = tuple(entry.get("signals", ExpectOutlives._field_defaults["resources"]))
+        yield ExpectOutlives(build_pod_selector(entry["outlives"]), resources)
+    if "killedAfter" in entry:
+        yield ExpectKilledAfter(build_pod_selector(entry["killedAfter"]))
+    if entry.get("protected"):
+        yield ExpectProtected()
+
+
+class Config(NamedTuple):
+    """The effective configuration of a run, with defaults filled in."""
+
+    root: FilePath
+    """The directory that all file names are relative to; nothing outside it is read."""
+    file: ConfigFile | None
+    """The config file; None if the project has none."""
+    clusters: tuple[ClusterSpec, ...]
+    """The declared clusters, or the one implicit cluster."""
+    selection: RuleSelection
+    plugins: PluginRegistry
+    notices: tuple[Notice, ...] = ()
+    """Caveats about the accuracy of results under this config."""
+    rendering: RenderOptions = DEFAULT_RENDER_OPTIONS
+    stdin: bytes | None = None
+    """The content of standard input, if it is being checked."""
+    context_paths: tuple[str, ...] = ()
+    """Files and directories that are read for context but not checked."""
+    cluster_entries: tuple[FieldPath, ...] = ((),)
+    """The config entry of each cluster; an empty path for the implicit cluster."""
+    chart_entries: Mapping[str, tuple[FieldPath, ...]] = MappingProxyType({})
+    """The `charts` entries of each chart directory."""
+
+
+_KEYS_WITH_RULE_CODES = {"exceptions", "strict"}
+_IMPLICIT_CLUSTER = ClusterSpec(complete=False, declared=False)
+
+
+def load_config(project: ProjectInputs, plugins: PluginRegistry) -> Config:
+    """Validate the project's config file, if any, and fill in the defaults.
+
+    Raises:
+        ConfigError: The config is invalid; the message starts with `file:line:`.
+    """
+    file = project.file
+    if file is None:
+        return _add_stdin_and_context(
+            Config(project.root, None, (_IMPLICIT_CLUSTER,), RuleSelection(), plugins), project
+        )
+    file.validate("settings")
+    entries, specs = zip(*parse_clusters(file, plugins), strict=True)
+    expectations = _parse_expect_section(file, specs)
+    charts = parse_charts(file, specs)
+    clusters = assign_charts(
+        [spec._replace(expectations=expectations) for spec in specs], charts.environments
+    )
+    notices = (*_report_approximate_nodes(clusters), *_report_unverified_versions(clusters))
+    selection = _parse_rules(file, plugins.rule_packs)
+    rendering = RenderOptions(
+        renderer=file.data.get("renderer", "auto"),
+        kubernetes=partial(_find_cluster_version, clusters),
+        remotes={url: file.resolve_path(("remotes", url)) for url in file.data.get("remotes", {})},
+        charts=charts.environments,
+    )
+    config = Config(project.root, file, clusters, selection, plugins, notices, rendering)
+    with_entries = config._replace(cluster_entries=entries, chart_entries=charts.entries)
+    return _add_stdin_and_context(with_entries, project)
+
+
+def _add_stdin_and_context(config: Config, project: ProjectInputs) -> Config:
+    """Add stdin and context paths; declared clusters use the latter only with stdin."""
+    if project.stdin is None and config.clusters[0].declared:
+        return config
+    clusters = (
+        spec._replace(context=(*spec.context, *project.context_paths)) if spec.declared else spec
+        for spec in config.clusters
+    )
+    return config._replace(
+        clusters=tuple(clusters), stdin=project.stdin, context_paths=project.context_paths
+    )
+
+
+def _find_cluster_version(clusters: Sequence[ClusterSpec], file: str) -> str:
+    """Return the Kubernetes version of the cluster that owns `file`, or of the first."""
+    owners = (spec for spec in clusters if is_under_any(spec.paths, file))
+    return next(owners, clusters[0]).kubernetes
+
+
+def _parse_rules(file: ConfigFile, packs: Sequence[RulePack]) -> RuleSelection:
+    rules: Mapping[str, Json] = file.data.get("rules", {})
+    for path, message in validate_rule_options(rules.get("options", {}), packs):
+        raise file.field_error(("rules", "options", *path), message)
+    known_codes = (
+        {page.code for page in load_pages(packs)} if rules.keys() & _KEYS_WITH_RULE_CODES else ()
+    )
+    for path, code in _list_rule_references(rules):
+        if not any(known_code.startswith(code) for known_code in known_codes):
+            raise file.field_error(
+                ("rules", *path), f"names no rule{format_suggestion(code, known_codes)}"
+            )
+    severity = {code: Severity[name.upper()] for code, name in rules.get("severity", {}).items()}
+    return RuleSelection(
+        preset=rules.get("preset", "default"),
+        select=tuple(rules.get("select", ())),
+        extend=tuple(rules.get("extend", ())),
+        ignore=tuple(rules.get("ignore", ())),
+        severity=severity,
+        options=freeze_json(rules.get("options", {})),
+        strict=tuple(rules.get("strict", ())),
+        exceptions=tuple(
+            RuleException(**{**entry, "expires": _parse_expiry(file, index, entry)})
+            for index, entry in enumerate(rules.get("exceptions", ()))
+        ),
+    )
+
+
+def _list_rule_references(rules: Mapping[str, Json]) -> Iterator[tuple[FieldPath, str]]:
+    for index, exception in enumerate(rules.get("exceptions", ())):
+        yield ("exceptions", index, "rule"), exception["rule"]
+    for index, code in enumerate(rules.get("strict", ())):
+        yield ("strict", index), code
+
+
+def _parse_expiry(file: ConfigFile, index: int, entry: Mapping[str, str]) -> datetime.date | None:
+    if "expires" not in entry:
+        return None
+    try:
+        return datetime.date.fromisoformat(entry["expires"])
+    except ValueError as error:
+        path: FieldPath = ("rules", "exceptions", index, "expires")
+        message = f"must be a date such as 2027-06-30, not {entry['expires']!r}"
+        raise file.field_error(path, message) from error
+
+
+def _report_unverified_versions(clusters: Iterable[ClusterSpec]) -> Iterator[Notice]:
+    for version in sorted(
+        {KubernetesVersion.parse(spec.kubernetes) for spec in clusters} - {*VERIFIED_VERSIONS}
+    ):
+        yield Notice(
+            f"Kubernetes {version} is computed as its source says; the results were not compared "
+            f"with the real code, as those of {VERIFIED_VERSIONS[0]} to {VERIFIED_VERSIONS[-1]} "
+            "were."
+        )
+
+
+def _report_approximate_nodes(clusters: Iterable[ClusterSpec]) -> Iterator[Notice]:
+    nodes = {node.name: node for spec in clusters for node in spec.nodes}
+    for name, node in sorted(nodes.items()):
+        if node.approximate:
+            yield Notice(
+                f"Nodes of the profile {name} have {node.capacity[MEMORY]} to "
+                f"{node.approximate.max_memory} of memory, and scores are those of the least: "
+                "take the capacity of a node of yours for exact ones.",
+                node.ref.object.source,
+            )

@@ -1,0 +1,131 @@
+"""Lookup of the project root and config file from command-line paths."""
+
+from __future__ import annotations
+
+import os
+import posixpath
+import sys
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from qoslint.config.file import ConfigFile, read_config_file
+from qoslint.config.paths import find_git_root, make_absolute
+from qoslint.core.errors import UsageError
+from qoslint.source.worktree import MAX_FILE_BYTES, STDIN
+
+
+def read_stdin() -> bytes:
+    """Read standard input; raise UsageError if it exceeds the file size limit."""
+    content = sys.stdin.buffer.read(MAX_FILE_BYTES + 1)
+    if len(content) > MAX_FILE_BYTES:
+        raise UsageError(f"standard input is larger than {MAX_FILE_BYTES >> 20} MiB")
+    return content
+
+
+_STDIN_ARGUMENT = "-"
+CONFIG_FILE_NAME = ".qoslint.yaml"
+PYPROJECT_FILE_NAME = "pyproject.toml"
+
+
+class ProjectInputs(NamedTuple):
+    """The project root, the requested paths relative to it and the config file, if any."""
+
+    root: Path
+    paths: tuple[str, ...]
+    file: ConfigFile | None
+    stdin: bytes | None = None
+    """The content of standard input, if `-` was requested."""
+    context_paths: tuple[str, ...] = ()
+    """Paths that are read but not checked: `--context`, and paths that accompany `-`."""
+
+
+def find_project(
+    paths: Sequence[str], config_path: str | None = None, context: Sequence[str] = ()
+) -> ProjectInputs:
+    """Find the project root and config file for command-line paths.
+
+    The root is the Git root of the paths' common ancestor, else the enclosing GitHub workspace,
+    else the ancestor itself. Without `config_path`, the nearest `.qoslint.yaml` or `pyproject.toml`
+    with `[tool.qoslint]` between the ancestor and the root is used. The path `-` reads standard
+    input and counts as the current directory.
+
+    Raises:
+        UsageError: A path does not exist or leaves the root through a symlink.
+        ConfigError: The config file cannot be read.
+    """
+    requested = [_require_existing(path) for path in paths if path != _STDIN_ARGUMENT]
+    uses_stdin = _STDIN_ARGUMENT in paths
+    starts = [Path.cwd()] if uses_stdin or not requested else []
+    starts += requested
+    absolute_context = [_require_existing(path) for path in context]
+    ancestor = Path(
+        os.path.commonpath([_get_directory(path) for path in (*starts, *absolute_context)])
+    )
+    root = find_git_root(ancestor) or _find_github_workspace(ancestor) or ancestor
+    for path in (*starts, *absolute_context):
+        if not Path(os.path.realpath(path)).is_relative_to(root.resolve()):
+            raise UsageError(f"'{path}' leads out of '{root}' through a symbolic link")
+    start = starts[0] if uses_stdin else ancestor
+    file = (
+        _read_explicit_config(config_path, root)
+        if config_path
+        else next(_search_config_files(start, root), None)
+    )
+    relative = tuple(path.relative_to(root).as_posix() for path in requested or starts)
+    context_paths = tuple(path.relative_to(root).as_posix() for path in absolute_context)
+    if uses_stdin:
+        context_paths = (*context_paths, *(relative if requested else ()))
+        return ProjectInputs(root.resolve(), (STDIN,), file, read_stdin(), context_paths)
+    return ProjectInputs(root.resolve(), relative, file, context_paths=context_paths)
+
+
+def _require_existing(path: str) -> Path:
+    """Return the absolute path, leaving symlinks unresolved so they can be rejected."""
+    absolute_path = make_absolute(path)
+    if not os.path.lexists(absolute_path):
+        raise UsageError(f"'{path}' does not exist")
+    return absolute_path
+
+
+def _get_directory(path: Path) -> Path:
+    return path if path.is_dir() and not path.is_symlink() else path.parent
+
+
+def _find_github_workspace(directory: Path) -> Path | None:
+    # In a job container without Git, the checkout has no `.git` directory.
+    workspace = os.environ.get("GITHUB_WORKSPACE")
+    return Path(workspace) if workspace and directory.is_relative_to(workspace) else None
+
+
+def _read_explicit_config(config_path: str, root: Path) -> ConfigFile:
+    path = _require_existing(config_path)
+    is_in_root = path.is_relative_to(root)
+    file = (
+        _read_config_in_root(path, root)
+        if is_in_root
+        else read_config_file(path, root.resolve(), config_path, "")
+    )
+    if file is None:
+        raise UsageError(f"'{config_path}' has no table [tool.qoslint]")
+    return file
+
+
+def _search_config_files(ancestor: Path, root: Path) -> Iterator[ConfigFile]:
+    for directory in (ancestor, *ancestor.parents):
+        for path in (directory / CONFIG_FILE_NAME, directory / PYPROJECT_FILE_NAME):
+            # A symlinked pyproject.toml belongs to another project.
+            is_linked = path.name == PYPROJECT_FILE_NAME and path.is_symlink()
+            if (
+                os.path.lexists(path)
+                and not is_linked
+                and (file := _read_config_in_root(path, root))
+            ):
+                yield file
+        if directory == root:
+            return
+
+
+def _read_config_in_root(path: Path, root: Path) -> ConfigFile | None:
+    name = path.relative_to(root).as_posix()
+    return read_config_file(path, root.resolve(), name, posixpath.dirname(name))

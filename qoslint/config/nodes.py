@@ -1,0 +1,175 @@
+"""Loading of node profiles from the config, from separate files and from kubectl."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import cache
+from pathlib import Path
+
+from qoslint.config.file import (
+    ConfigFile,
+    parse_config_text,
+    read_config_documents,
+    read_config_file,
+    read_input_text,
+)
+from qoslint.config.lookup import read_stdin
+from qoslint.core.errors import ConfigError, format_suggestion
+from qoslint.core.findings import FieldPart, FieldRef, ObjectId
+from qoslint.core.schema import Json
+from qoslint.core.span import FieldPath
+from qoslint.k8s.api.features import KubernetesVersion, resolve_features
+from qoslint.model.manifests.objects import as_mapping, as_str
+from qoslint.model.nodes.kubelet import build_kubelet
+from qoslint.model.nodes.kubelet_sources import find_kubelet_sources
+from qoslint.model.nodes.live_nodes import ImportedProfiles, import_node_profiles
+from qoslint.model.nodes.profile import KubeletField, NodeProfile, ProfileError, parse_node_profile
+from qoslint.source.document import Document
+from qoslint.source.encoding import NotTextError, decode_text
+from qoslint.source.locations import locate_field
+from qoslint.source.worktree import MANIFEST_SUFFIXES
+
+_SUPPORTED_FORMATS_HINT = (
+    "it needs a KubeletConfiguration, or a file of Karpenter, eksctl, kubeadm, k3s, OpenShift, "
+    "Talos or Cluster API that configures kubelets"
+)
+
+
+def _read_kubelet_file(path: Path, name: str) -> Mapping[str, KubeletField]:
+    """Read the fields of the file's only kubelet configuration; flags take precedence."""
+    documents = list(read_config_documents(path, name))
+    sources = [source for document in documents for source in find_kubelet_sources(document)]
+    if not sources:
+        raise ConfigError(
+            f"{name}:{_find_kind_line(documents)}: {_describe_missing_kubelet(documents)}; "
+            f"{_SUPPORTED_FORMATS_HINT}"
+        )
+    fields: dict[str, KubeletField] = {}
+    for from_flags in (False, True):
+        matching = [
+            source for source in sources if source.fields and source.from_flags is from_flags
+        ]
+        if len(matching) > 1:
+            first, second, *_ = matching
+            raise ConfigError(
+                f"{name}:{_find_ref_line(second.ref, documents)}: the file configures kubelets a "
+                f"second time, by {second.name} after {first.name}; name a file that holds one of "
+                "them"
+            )
+        fields.update(*(source.fields for source in matching))
+    return fields
+
+
+def _describe_missing_kubelet(documents: list[Document]) -> str:
+    if not documents:
+        return "the file is empty"
+    kind = as_str(as_mapping(documents[0].data).get("kind"))
+    return f"the kind {kind!r} configures no kubelet" if kind else "no kubelet is configured here"
+
+
+def _find_kind_line(documents: list[Document]) -> int:
+    return locate_field(documents[0], ("kind",), FieldPart.ENTRY)[0].start.line if documents else 1
+
+
+def _find_ref_line(ref: FieldRef, documents: list[Document]) -> int:
+    document = documents[ref.object.document]
+    return locate_field(document, (*ref.object.root, *ref.path))[0].start.line
+
+
+NodeListReader = Callable[[FieldPath, KubernetesVersion], tuple[NodeProfile, ...]]
+"""A function that parses the `nodes` list at a field path for a Kubernetes version."""
+
+
+def build_node_reader(
+    file: ConfigFile, get_presets: Callable[[], Mapping[str, Json]]
+) -> NodeListReader:
+    """Return a caching reader of `nodes` lists, which raises ConfigError for bad entries.
+
+    An entry is an inline profile, a file path or a name from `get_presets`.
+    """
+
+    @cache
+    def read_profile_file(path: str) -> ConfigFile:
+        loaded = read_config_file(file.root / path, file.root, path, path.rpartition("/")[0])
+        assert loaded is not None, "only TOML can lack settings"
+        loaded.validate("node-profile")
+        return loaded
+
+    @cache
+    def read_nodes(path: FieldPath, version: KubernetesVersion) -> tuple[NodeProfile, ...]:
+        return tuple(_require_unique_nodes(file, path, parse_entries(path, version)))
+
+    def parse_entries(path: FieldPath, version: KubernetesVersion) -> Iterator[NodeProfile]:
+        for index, entry in enumerate(file.get_value(path)):
+            field = (*path, index)
+            if isinstance(entry, dict):
+                yield _parse_profile(file, field, version)
+            elif entry.endswith(MANIFEST_SUFFIXES):
+                yield _parse_profile(read_profile_file(file.resolve_path(field)), (), version)
+            elif entry in get_presets():
+                yield parse_node_profile(get_presets()[entry], version, _build_ref(file, field))
+            else:
+                hint = (
+                    format_suggestion(entry, get_presets())
+                    or "; name a YAML file, or write the profile here"
+                )
+                raise file.field_error(
+                    field, f"names the node profile {entry!r}, which is unknown{hint}"
+                )
+
+    return read_nodes
+
+
+def _parse_profile(file: ConfigFile, field: FieldPath, version: KubernetesVersion) -> NodeProfile:
+    data = file.get_value(field)
+    base_fields: Mapping[str, KubeletField] = {}
+    if "kubeletConfig" in data:
+        path = file.resolve_path((*field, "kubeletConfig"))
+        base_fields = _read_kubelet_file(file.root / path, path)
+    try:
+        profile = parse_node_profile(data, version, _build_ref(file, field), base_fields)
+        build_kubelet(profile, resolve_features(profile.version))
+    except ProfileError as error:
+        raise file.field_error((*field, *error.path), error.message) from error
+    return profile
+
+
+def _build_ref(file: ConfigFile, field: FieldPath) -> FieldRef:
+    return FieldRef(ObjectId(file.name, 0, ()), field)
+
+
+def _require_unique_nodes(
+    file: ConfigFile, path: FieldPath, profiles: Iterator[NodeProfile]
+) -> Iterator[NodeProfile]:
+    names: set[str] = set()
+    for index, profile in enumerate(profiles):
+        if profile.name in names:
+            raise file.field_error((*path, index), f"is a second node named {profile.name!r}")
+        names.add(profile.name)
+        yield profile
+
+
+_STDIN_ARGUMENT = "-"
+
+
+def read_kubectl_nodes(files: Iterable[str]) -> ImportedProfiles:
+    """Derive node profiles from files of kubectl output; `-` is standard input.
+
+    Raises:
+        ConfigError: A file cannot be read.
+        UsageError: The files describe no nodes.
+    """
+    return import_node_profiles(_read_kubectl_documents(files))
+
+
+def _read_kubectl_documents(files: Iterable[str]) -> Iterator[Json]:
+    for name in dict.fromkeys(files):
+        text = _read_stdin_text() if name == _STDIN_ARGUMENT else read_input_text(Path(name), name)
+        yield parse_config_text(text, Path(), name, "").data
+
+
+def _read_stdin_text() -> str:
+    try:
+        return decode_text(read_stdin())
+    except NotTextError as error:
+        raise ConfigError(f"standard input is {error.reason}") from error

@@ -1,0 +1,1 @@
+"""Readers of measured resource usage, one module per format."""

@@ -1,0 +1,141 @@
+"""Loading of usage files: format detection and matching to workloads."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from qoslint.analysis.eviction.measurements import (
+    NO_MEASUREMENTS,
+    ClusterMeasurements,
+    MeasuredUsage,
+    MeasurementNotice,
+    UsageResource,
+    build_pod_owner,
+    find_usage_above_capacity,
+    match_measurements,
+)
+from qoslint.config.file import ConfigFile, parse_config_text, read_input_text
+from qoslint.config.usage import krr, kubectl_top, native, prometheus
+from qoslint.core.errors import ConfigError, format_suggestion_sentence
+from qoslint.core.findings import Notice
+from qoslint.core.schema import Json
+from qoslint.core.span import FieldPath
+from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
+
+
+class UsageFile(NamedTuple):
+    """The measurements of one file."""
+
+    name: str
+    usages: tuple[MeasuredUsage, ...]
+    unused: tuple[MeasurementNotice, ...]
+    """Entries that cannot be attributed to a pod."""
+    find_line: Callable[[FieldPath], int]
+
+    def build_notice(self, unused: MeasurementNotice) -> Notice:
+        """Return a notice at the line of an unused entry."""
+        return Notice(unused.message, self.name, self.find_line(unused.ref.path))
+
+
+class _UsageFormat(NamedTuple):
+    """A YAML or JSON usage format."""
+
+    key: str
+    """The top-level key that identifies the format."""
+    description: str
+    parse: Callable[[ConfigFile, UsageResource | None], Iterable[MeasuredUsage | MeasurementNotice]]
+
+
+_FORMATS = (
+    _UsageFormat(
+        "usage",
+        "a usage file of qoslint (YAML with `usage`)",
+        lambda file, _: native.parse_entries(file),
+    ),
+    _UsageFormat("data", "an answer of Prometheus' query API", prometheus.parse_response),
+    _UsageFormat("status", "an answer of Prometheus' query API", prometheus.parse_response),
+    _UsageFormat("scans", "KRR's JSON (krr simple -f json)", lambda file, _: krr.parse_scans(file)),
+)
+_KUBECTL_TOP_DESCRIPTION = "what `kubectl top pod --containers` prints"
+
+
+def read_usage(path: Path, name: str, default_resource: UsageResource | None = None) -> UsageFile:
+    """Read a usage file of at most 20 MiB; `name` identifies it in messages.
+
+    `default_resource` applies to Prometheus series without a metric name.
+
+    Raises:
+        ConfigError: The file is unreadable, invalid or in an unknown format.
+    """
+    return parse_usage(read_input_text(path, name), name, default_resource)
+
+
+def parse_usage(text: str, name: str, default_resource: UsageResource | None = None) -> UsageFile:
+    """Parse the text of a usage file; see `read_usage`."""
+    if kubectl_top.is_table(text):
+        usages = tuple(kubectl_top.parse_table(name, text))
+        return UsageFile(name, usages, (), _find_table_line)
+    file = parse_config_text(text, Path(), name, "")
+    entries = tuple(_detect_format(file).parse(file, default_resource))
+    return UsageFile(
+        name,
+        tuple(entry for entry in entries if isinstance(entry, MeasuredUsage)),
+        tuple(entry for entry in entries if isinstance(entry, MeasurementNotice)),
+        file.find_line if file.document is not None else _find_table_line,
+    )
+
+
+def _detect_format(file: ConfigFile) -> _UsageFormat:
+    data: Json = file.data
+    keys = data if isinstance(data, dict) else {}
+    for usage_format in _FORMATS:
+        if usage_format.key in keys:
+            return usage_format
+    descriptions = list(
+        dict.fromkeys(
+            [*(usage_format.description for usage_format in _FORMATS), _KUBECTL_TOP_DESCRIPTION]
+        )
+    )
+    suggestions = (
+        format_suggestion_sentence(key, ["usage", "scans", "data"]) for key in list(keys)[:10]
+    )
+    raise ConfigError(
+        f"{file.name}:1: the file holds no measured usage that is known: "
+        f"{', '.join(descriptions[:-1])} or "
+        f"{descriptions[-1]}.{next(filter(None, suggestions), '')}"
+    )
+
+
+def _find_table_line(path: FieldPath) -> int:
+    return int(path[0]) + 1 if path else 1
+
+
+class LoadedUsage(NamedTuple):
+    """Measured usage by cluster name, and notices about unused measurements."""
+
+    by_cluster: Mapping[str, ClusterMeasurements]
+    notices: tuple[Notice, ...]
+
+    def for_cluster(self, cluster: EvaluatedCluster) -> ClusterMeasurements:
+        """Return the measured usage of a cluster's pods."""
+        return self.by_cluster.get(cluster.cluster.name, NO_MEASUREMENTS)
+
+
+def load_usage(files: Iterable[str], clusters: Sequence[EvaluatedCluster]) -> LoadedUsage:
+    """Read usage files and match them to workloads; raise ConfigError for a bad file."""
+    usage_files = {name: read_usage(Path(name), name) for name in files}
+    usages = [usage for file in usage_files.values() for usage in file.usages]
+    unused = [entry for file in usage_files.values() for entry in file.unused]
+    by_cluster: dict[str, ClusterMeasurements] = {}
+    for cluster in clusters if usage_files else ():
+        joined = match_measurements(usages, map(build_pod_owner, cluster.workloads))
+        by_cluster[cluster.cluster.name] = joined
+        unused += joined.notices
+        for kubelet in cluster.kubelets:
+            unused += find_usage_above_capacity(joined, kubelet.node)
+    notices = (
+        usage_files[entry.ref.object.source].build_notice(entry) for entry in dict.fromkeys(unused)
+    )
+    return LoadedUsage(by_cluster, tuple(notices))

@@ -1,0 +1,1 @@
+"""Shared records and utilities: findings, spans, errors, cache and processes."""

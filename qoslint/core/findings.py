@@ -1,0 +1,282 @@
+"""Records for problems, findings, their locations and the final report."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from enum import IntEnum, StrEnum
+from types import MappingProxyType
+from typing import NamedTuple, TypeAlias
+
+from qoslint.core.span import FieldPath, Span
+
+
+class Severity(IntEnum):
+    """The severity of a finding, ordered so that `--fail-on` can compare it."""
+
+    NOTE = 1
+    WARNING = 2
+    ERROR = 3
+
+    def __str__(self) -> str:
+        """Return the lowercase name, such as `error`."""
+        return self.name.lower()
+
+
+class ObjectId(NamedTuple):
+    """An object's identity: source id, document index and path in the document.
+
+    `root` is empty except for the items of a List.
+    """
+
+    source: str
+    document: int
+    root: FieldPath
+
+
+class FieldPart(StrEnum):
+    """The part of a field to point at: its key, its value or both."""
+
+    KEY = "key"
+    VALUE = "value"
+    ENTRY = "entry"
+
+
+class FieldRef(NamedTuple):
+    """A reference to a field of an object, resolved to a `Location` when reported."""
+
+    object: ObjectId
+    path: FieldPath
+    part: FieldPart = FieldPart.ENTRY
+
+
+OBJECT = "\ufdd0"
+"""Placeholder for the object's label in a problem message (a Unicode noncharacter)."""
+
+HERE = ObjectId("", 0, ())
+"""Placeholder for the pod under check; paths are then relative to its PodSpec."""
+
+
+class RelatedField(NamedTuple):
+    """A secondary field of a problem, with a message that explains its role."""
+
+    ref: FieldRef
+    message: str
+
+
+EditValue: TypeAlias = "str | int | float | bool | Mapping[str, EditValue] | None"
+"""A value that a fix may write: a scalar or a small mapping."""
+
+
+class SetField(NamedTuple):
+    """A proposed edit that sets a field, creating it if necessary."""
+
+    ref: FieldRef
+    value: EditValue
+
+
+class RemoveField(NamedTuple):
+    """A proposed edit that removes a field."""
+
+    ref: FieldRef
+
+
+Edit: TypeAlias = SetField | RemoveField
+
+
+class Problem(NamedTuple):
+    """The output of a check: a one-sentence message, which may use `OBJECT`, at a field."""
+
+    ref: FieldRef
+    message: str
+    related: tuple[RelatedField, ...] = ()
+    severity: Severity | None = None
+    """An override of the rule's severity, for rules with several cases."""
+    object_label: str = ""
+    """The affected object, such as `PriorityClass high`, if the check covers many."""
+    group_key: str = ""
+    """Problems of one rule with the same non-empty key are merged into one finding."""
+    edits: tuple[Edit, ...] = ()
+    """Edits that together fix the problem; set only if the fix is unambiguous."""
+
+
+class Location(NamedTuple):
+    """A span in a file; `exact` is false if it only points at a parent of the field."""
+
+    file: str
+    span: Span
+    exact: bool = True
+
+
+class RelatedLocation(NamedTuple):
+    """A secondary location of a finding."""
+
+    location: Location
+    message: str
+
+
+class Replacement(NamedTuple):
+    """A text edit that replaces a span; an empty span is an insertion."""
+
+    file: str
+    span: Span
+    text: str
+
+
+class FindingKey(NamedTuple):
+    """The identity of a finding, independent of line numbers and wording.
+
+    `field` identifies list items by name: `spec.containers[app].resources.limits.memory`.
+    """
+
+    rule: str
+    object: str
+    field: str
+
+
+@dataclass(frozen=True, slots=True)
+class Finding:
+    """A reported rule violation at a source location.
+
+    `objects` holds labels such as `Deployment shop/api`; `field` is a Kubernetes field path.
+    """
+
+    rule: str
+    severity: Severity
+    message: str
+    location: Location
+    objects: tuple[str, ...] = ()
+    clusters: tuple[str, ...] = ()
+    field: str = ""
+    related: tuple[RelatedLocation, ...] = ()
+    fixes: tuple[Replacement, ...] = ()
+    """Replacements that together fix the finding; empty if there is no safe fix."""
+    group_key: str = ""
+    """The `Problem.group_key` that merged several locations into this finding."""
+    occurrences: tuple[tuple[FindingKey, str], ...] = ()
+    """(key, cluster name) pairs; the name is empty outside any cluster."""
+
+    @property
+    def stable_keys(self) -> tuple[FindingKey, ...]:
+        """The distinct keys of the finding, one per object and field."""
+        return tuple(dict.fromkeys(key for key, _ in self.occurrences))
+
+
+class SuppressedFinding(NamedTuple):
+    """A finding hidden by a suppression or the baseline."""
+
+    finding: Finding
+    suppressed_by: str
+    """`comment`, `annotation`, `exception` or `baseline`."""
+    reason: str
+    """The user's justification; empty for the baseline."""
+
+
+GAP_NOT_UNDERSTOOD = "file not understood"
+
+
+class Notice(NamedTuple):
+    """A message about a coverage gap or an assumption, reported apart from findings."""
+
+    message: str
+    file: str | None = None
+    line: int | None = None
+    unread_count: int = 0
+    """The number of files that this notice reports as not understood."""
+
+
+class RuleInfo(NamedTuple):
+    """Metadata of a rule that ran, for use in reports."""
+
+    code: str
+    name: str
+    summary: str
+    help: str
+    """A one-line remedy."""
+    severity: Severity
+    confidence: str
+    tags: tuple[str, ...] = ()
+    guide: str = ""
+    """The rule page as Markdown, without the examples."""
+
+
+class Coverage(NamedTuple):
+    """Counts of the checked and unchecked files, targets and workloads.
+
+    `files` is the sum of `read` and all values of `skipped` and `not_understood`.
+    """
+
+    files: int
+    read: int
+    skipped: Mapping[str, int]
+    not_understood: Mapping[str, int]
+    objects: int
+    workloads: int
+    pods: Mapping[str, int]
+    """Pod counts by status: `Guaranteed`, `Burstable`, `BestEffort`, `refused`, `unknown`."""
+    other_kinds: Mapping[str, int]
+    """Counts by kind of the objects that create no pods."""
+    unassigned_files: tuple[str, ...] = ()
+    """Files whose workloads belong to no cluster and were not evaluated."""
+    admission_unknown: int = 0
+    """The number of pods with a known QoS class but an unknown admission result."""
+    targets: int = 0
+    """The number of charts, kustomizations and GitOps objects to render."""
+    unrendered: Mapping[str, int] = MappingProxyType({})
+    """Counts by reason of the targets that were not rendered."""
+
+    @property
+    def gaps(self) -> Mapping[str, int]:
+        """Counts of unchecked items by category; empty if coverage is complete."""
+        counts = {
+            GAP_NOT_UNDERSTOOD: sum(self.not_understood.values()),
+            "target not rendered": sum(self.unrendered.values()),
+            "workload in no cluster": len(self.unassigned_files),
+            "pod unknown": self.pods.get("unknown", 0),
+            "pod of unknown admission": self.admission_unknown,
+        }
+        return {label: count for label, count in counts.items() if count}
+
+
+class ContainerScore(NamedTuple):
+    """The oom_score_adj that the kubelet writes for one container on one node."""
+
+    container: str
+    oom_score_adj: int
+
+
+class PodSummary(NamedTuple):
+    """A row of the pod table: status, priority and OOM scores."""
+
+    cluster: str
+    namespace: str
+    kind: str
+    name: str
+    status: str
+    """A key of `Coverage.pods`."""
+    reason: str = ""
+    """A short reason if the pod is rejected or unknown: `LimitRanger: maximum memory ...`."""
+    classes: tuple[str, ...] = ()
+    """The possible QoS classes of an unknown pod."""
+    priority: int | None = None
+    scores: Mapping[str, tuple[ContainerScore, ...]] = MappingProxyType({})
+    """Scores of the long-running containers for each node profile that can run the pod."""
+
+
+class Report(NamedTuple):
+    """The sorted result of `check`, and the input of every output format."""
+
+    findings: tuple[Finding, ...]
+    notices: tuple[Notice, ...]
+    rules: tuple[RuleInfo, ...]
+    coverage: Coverage
+    kubernetes: tuple[str, ...]
+    failed_checks: tuple[str, ...] = ()
+    """One message for each check that raised; any entry causes exit status 2."""
+    pods: tuple[PodSummary, ...] = ()
+    """Every effective pod, sorted by cluster, namespace, kind and name."""
+    category: str = ""
+    """The code scanning category, which distinguishes runs on the same commit."""
+    suppressed: tuple[SuppressedFinding, ...] = ()
+    stale_baseline: Mapping[FindingKey, int] = MappingProxyType({})
+    """Counts of the baseline entries that no longer occur."""

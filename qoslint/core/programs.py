@@ -1,0 +1,53 @@
+"""Lookup of programs on the PATH, excluding those in the checked repository."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+
+class RejectedProgram(NamedTuple):
+    """A program that is not used. `reason` completes a sentence that starts with `path`."""
+
+    path: str
+    version: str
+    """A version such as `3.13.9`, or "" if unknown."""
+    reason: str
+
+    def __str__(self) -> str:
+        """Return the whole sentence, without a final period."""
+        return f"{self.path} {self.reason}"
+
+
+def find_on_path(
+    name: str, root: Path, search_path: str | None = None
+) -> Iterator[Path | RejectedProgram]:
+    """Yield the programs called `name` in PATH order, rejecting those under `root`.
+
+    `search_path` defaults to the PATH of the process. Relative entries are ignored.
+    """
+    suffix = ".exe" if os.name == "nt" else ""
+    resolved_root = root.resolve()
+    directories = os.environ.get("PATH", "") if search_path is None else search_path
+    seen = set()
+    for directory in directories.split(os.pathsep):
+        path = Path(directory, f"{name}{suffix}")
+        if not path.is_absolute() or not os.access(path, os.X_OK) or not path.is_file():
+            continue
+        if path.resolve() in seen:
+            continue
+        seen.add(path.resolve())
+        if any(candidate.is_relative_to(resolved_root) for candidate in (path, path.resolve())):
+            yield RejectedProgram(
+                str(path), "", "lies in what is checked, of which nothing is started"
+            )
+        else:
+            yield path
+
+
+def fingerprint_programs(name: str, root: Path) -> str:
+    """Identify the programs called `name` by path, size and mtime, without running them."""
+    programs = [(path, path.stat()) for path in find_on_path(name, root) if isinstance(path, Path)]
+    return ", ".join(f"{path} {stat.st_size} {stat.st_mtime_ns}" for path, stat in programs)

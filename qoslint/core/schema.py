@@ -1,0 +1,240 @@
+"""Validation against the bundled JSON Schemas, with readable error messages."""
+
+from __future__ import annotations
+
+import functools
+import heapq
+import json
+import re
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any, NamedTuple, TypeAlias
+
+from jsonschema import Draft202012Validator, ValidationError
+
+from qoslint.core.errors import format_suggestion
+from qoslint.core.package_data import find_data_dir
+from qoslint.core.span import FieldPath, format_field_path
+
+Json: TypeAlias = Any
+"""A parsed JSON value whose shape a schema checks at run time."""
+
+
+_MAX_VALUE_LENGTH = 60
+_MAX_PATH_LENGTH = 500
+
+_TYPE_NAMES = {
+    "object": "a mapping",
+    "array": "a list",
+    "string": "a string",
+    "integer": "a whole number",
+    "number": "a number",
+    "boolean": "true or false",
+    "null": "nothing",
+}
+
+_CLI_ONLY_OPTIONS = {"baseline": "--baseline FILE", "failon": "--fail-on SEVERITY"}
+
+
+class SchemaProblem(NamedTuple):
+    """A schema violation; the message includes the field path."""
+
+    path: FieldPath
+    message: str
+
+
+def _translate_error(error: ValidationError) -> Iterator[SchemaProblem]:
+    path: FieldPath = tuple(error.absolute_path)
+    constraint: Json = error.validator_value
+    instance: Json = error.instance
+    if error.validator == "additionalProperties":
+        for key, known in _find_unknown_keys(error):
+            hint = format_suggestion(key, known) or _suggest_cli_option(key)
+            message = f"unknown key {_format_value(key)}{_format_parent(path)}{hint}"
+            yield SchemaProblem((*path, key), message)
+    elif error.validator == "required":
+        for key in constraint:
+            if key not in instance:
+                yield SchemaProblem(path, f"missing key {key!r}{_format_parent(path)}")
+    elif "propertyNames" in error.schema_path:
+        yield SchemaProblem((*path, instance), _describe_invalid_key(error, path))
+    else:
+        yield SchemaProblem(
+            path, f"{_format_path(path) or 'the document'} {_describe_invalid_value(error)}"
+        )
+
+
+def _suggest_cli_option(key: str) -> str:
+    """Return a hint if `key` is a command-line option rather than a config key."""
+    normalized = key.replace("_", "").replace("-", "").lower()
+    if normalized not in _CLI_ONLY_OPTIONS:
+        return ""
+    option = _CLI_ONLY_OPTIONS[normalized]
+    return (
+        f": give {option} on the command line, in a hook's `args`, or as the input "
+        f"`{option.strip('-').split()[0]}` of the action"
+    )
+
+
+def _find_unknown_keys(error: ValidationError) -> Iterator[tuple[str, Iterable[str]]]:
+    schema: Json = error.schema
+    instance: Json = error.instance
+    known = schema.get("properties", {})
+    missing = [key for key in known if key not in instance]
+    for key in instance:
+        if key not in known and not _matches_any(key, schema.get("patternProperties", {})):
+            yield key, missing
+
+
+def _matches_any(key: str, patterns: Iterable[str]) -> bool:
+    return any(re.search(pattern, key) for pattern in patterns)
+
+
+def _describe_invalid_key(error: ValidationError, path: FieldPath) -> str:
+    steps = list(error.absolute_schema_path)
+    if "dependentSchemas" in steps:
+        other = steps[steps.index("dependentSchemas") + 1]
+        return (
+            f"key {_format_value(error.instance)}{_format_parent(path)} cannot stand beside "
+            f"{other!r}"
+        )
+    return f"key{_format_parent(path)} {_describe_invalid_value(error)}"
+
+
+def _describe_invalid_value(error: ValidationError) -> str:
+    """Return the clause, such as `must be a list`, that follows the field path."""
+    constraint: Json = error.validator_value
+    instance: Json = error.instance
+    match error.validator:
+        case "type":
+            names = [constraint] if isinstance(constraint, str) else constraint
+            expected = _join_alternatives([_TYPE_NAMES[name] for name in names])
+            quotes = "; put it in quotes" if "string" in names and _is_number(instance) else ""
+            return f"must be {expected}, not {_describe_value(instance)}{quotes}"
+        case "enum":
+            hint = format_suggestion(instance, constraint) if isinstance(instance, str) else ""
+            return (
+                f"must be {_join_alternatives(list(map(_format_value, constraint)))}, not "
+                f"{_format_value(instance)}{hint}"
+            )
+        case "const":
+            return f"must be {_format_value(constraint)}, not {_format_value(instance)}"
+        case "pattern":
+            schema: Json = error.schema
+            examples = [repr(example) for example in schema.get("examples", ())]
+            requirement = (
+                f"look like {_join_alternatives(examples)}" if examples else f"match {constraint!r}"
+            )
+            return f"must {requirement}, not {_format_value(instance)}"
+        case "minLength" | "minItems" | "minProperties":
+            return (
+                f"must have at least {constraint} {_get_size_unit(error)}"
+                if instance
+                else "must not be empty"
+            )
+        case "maxLength" | "maxItems" | "maxProperties":
+            return f"must have at most {constraint} {_get_size_unit(error)}, not {len(instance)}"
+        case "minimum":
+            return f"must be at least {constraint}, not {_format_value(instance)}"
+        case "maximum":
+            return f"must be at most {constraint}, not {_format_value(instance)}"
+    return f"is not valid: {error.message[:_MAX_VALUE_LENGTH]}"
+
+
+def _get_size_unit(error: ValidationError) -> str:
+    return {"Length": "characters", "Items": "items"}.get(str(error.validator)[3:], "keys")
+
+
+def _format_parent(path: FieldPath) -> str:
+    return f" in {_format_path(path)}" if path else ""
+
+
+def _format_path(path: FieldPath) -> str:
+    text = format_field_path(path)
+    return text if len(text) <= _MAX_PATH_LENGTH else f"...{text[-_MAX_PATH_LENGTH:]}"
+
+
+def _is_number(value: object) -> bool:
+    return isinstance(value, int | float) and not isinstance(value, bool)
+
+
+def _describe_value(value: object) -> str:
+    match value:
+        case None:
+            return "nothing"
+        case dict():
+            return "a mapping"
+        case list():
+            return "a list"
+        case str():
+            return f"the string {_format_value(value)}"
+        case bool():
+            return _format_value(value)
+    return f"the number {_format_value(value)}"
+
+
+def _format_value(value: object) -> str:
+    text = repr(value) if isinstance(value, str) else json.dumps(value)
+    return text if len(text) <= _MAX_VALUE_LENGTH else f"{text[:_MAX_VALUE_LENGTH]}..."
+
+
+def _join_alternatives(words: list[str]) -> str:
+    return " or ".join([", ".join(words[:-1]), words[-1]]) if len(words) > 1 else words[0]
+
+
+_SUFFIX = ".schema.json"
+_MAX_ERRORS = 1000
+_DROPPED_KEYWORDS = frozenset({"$schema", "$id", "$ref", "title", "description"})
+"""Keywords removed by inlining. Properties with these names stay: they are not strings."""
+
+
+def validate_json(data: Json, name: str) -> Iterator[SchemaProblem]:
+    """Yield the violations of the bundled schema `name`, such as `node-profile`.
+
+    Unknown keys come first, because a misspelled key often explains a missing one. Only the first
+    1,000 errors, ordered by path, are reported.
+    """
+    schema = _load_schema(name)
+    # jsonschema visits mapping keys in arbitrary order, so the errors must be sorted.
+    errors = Draft202012Validator(schema).iter_errors(data)
+    reported = set()
+    for error in heapq.nsmallest(_MAX_ERRORS, errors, key=_error_sort_key):
+        for problem in _translate_error(error):
+            # Each missing key has its own `required` error, and each expands to all missing keys.
+            if problem not in reported:
+                reported.add(problem)
+                yield problem
+
+
+def _error_sort_key(error: ValidationError) -> tuple[bool, list[str | int]]:
+    return error.validator != "additionalProperties", list(error.absolute_path)
+
+
+@functools.cache
+def _load_schema(name: str) -> Json:
+    files = find_data_dir("schemas").iterdir()
+    schemas = {file.name: json.loads(file.read_text("utf-8")) for file in files}
+    return _inline_refs(schemas[name + _SUFFIX], name + _SUFFIX, schemas)
+
+
+def _inline_refs(schema: Json, current_file: str, schemas: Mapping[str, Json]) -> Json:
+    """Replace every `$ref` with its target from the bundled schemas.
+
+    This halves validation time. It requires that no schema is recursive and that a `$ref` has only
+    annotations as siblings.
+    """
+    if isinstance(schema, list):
+        return [_inline_refs(item, current_file, schemas) for item in schema]
+    if not isinstance(schema, dict):
+        return schema
+    inlined = {
+        key: _inline_refs(value, current_file, schemas)
+        for key, value in schema.items()
+        if not (key == "$defs" or (key in _DROPPED_KEYWORDS and isinstance(value, str)))
+    }
+    if "$ref" not in schema:
+        return inlined
+    file, _, pointer = schema["$ref"].partition("#")
+    target = schemas[file or current_file]
+    for step in pointer.split("/")[1:]:
+        target = target[step]
+    return {**_inline_refs(target, file or current_file, schemas), **inlined}

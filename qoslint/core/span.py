@@ -1,0 +1,99 @@
+"""Field paths into JSON values, and positions and spans in text.
+
+As in SARIF, lines and columns are 1-based, columns count code points and ends are exclusive.
+"""
+
+from __future__ import annotations
+
+import bisect
+import itertools
+import re
+from array import array
+from collections.abc import Iterable, Mapping
+from typing import NamedTuple, TypeAlias
+
+FieldPath: TypeAlias = tuple[str | int, ...]
+"""A sequence of mapping keys and list indexes."""
+
+
+def get_at_path(value: object, path: Iterable[str | int]) -> object:
+    """Return the value at `path`, or None if it does not exist."""
+    for step in path:
+        if isinstance(value, Mapping) and isinstance(step, str):
+            value = value.get(step)
+        elif isinstance(value, list) and isinstance(step, int) and 0 <= step < len(value):
+            value = value[step]
+        else:
+            return None
+    return value
+
+
+_PLAIN_KEY = re.compile(r"[A-Za-z0-9_-]+")
+# Editors and GitHub end lines at LF, CRLF and a lone CR; YAML 1.1's other breaks are text to them.
+_LINE_END = re.compile(r"\r\n|\n|\r")
+
+
+class Position(NamedTuple):
+    """A 1-based line and column, the column counted in code points."""
+
+    line: int
+    column: int
+
+
+class Span(NamedTuple):
+    """A range of text; `end` is exclusive."""
+
+    start: Position
+    end: Position
+
+
+FILE_START = Span(Position(1, 1), Position(1, 1))
+"""The fallback span for findings that have no specific line."""
+
+
+def format_field_path(path: FieldPath) -> str:
+    """Format a path like Kubernetes: `spec.containers[0].resources.limits[nvidia.com/gpu]`."""
+    text = ""
+    for step in path:
+        if isinstance(step, int) or not _PLAIN_KEY.fullmatch(step):
+            text += f"[{step}]"
+        else:
+            text += f".{step}" if text else step
+    return text
+
+
+def split_lines(text: str) -> list[str]:
+    """Split text at LF, CRLF and CR; a final line break adds no empty line."""
+    lines = _LINE_END.split(text)
+    return lines if lines[-1] else lines[:-1]
+
+
+class LineIndex:
+    """An index that converts between string offsets and positions."""
+
+    def __init__(self, text: str) -> None:
+        """Index the line starts of `text` once."""
+        self._text = text
+        # An array keeps memory low for millions of lines.
+        self._starts = array("L", [0])
+        if "\r" in text:
+            self._starts.extend(match.end() for match in _LINE_END.finditer(text))
+        else:
+            lengths = map(len, text.split("\n")[:-1])
+            self._starts.extend(itertools.accumulate(map((1).__add__, lengths)))
+
+    def position(self, index: int) -> Position:
+        """Return the position of the code point at `index`."""
+        line = bisect.bisect_right(self._starts, index)
+        return Position(line, index - self._starts[line - 1] + 1)
+
+    def index(self, position: Position) -> int:
+        """Return the string offset of `position`."""
+        return self._starts[position.line - 1] + position.column - 1
+
+    def line(self, number: int) -> str:
+        """Return line `number` without its line break, or "" past the last line."""
+        if number > len(self._starts):
+            return ""
+        end = self._starts[number] if number < len(self._starts) else len(self._text)
+        return self._text[self._starts[number - 1] : end].rstrip("\r\n")

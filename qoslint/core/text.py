@@ -1,0 +1,24 @@
+"""Lists and counts in messages."""
+
+from collections.abc import Iterable
+from itertools import islice
+
+_MAX_LISTED = 4
+
+
+def join_with_and(parts: Iterable[str]) -> str:
+    """Join parts as `a`, `a and b` or `a, b and c`."""
+    *rest, last = [*parts] or [""]
+    return f"{', '.join(rest)} and {last}" if rest else last
+
+
+def join_truncated(names: Iterable[str], count: int) -> str:
+    """Join the first few of `count` names: `a, b, c, d and 3 more`."""
+    shown = list(islice(names, _MAX_LISTED))
+    omitted = count - len(shown)
+    return join_with_and((*shown, f"{omitted} more")) if omitted > 0 else join_with_and(shown)
+
+
+def format_count(number: int, noun: str) -> str:
+    """Format a count with its noun: `1 Job`, `3 Jobs`."""
+    return f"{number} {noun}" if number == 1 else f"{number} {noun}s"

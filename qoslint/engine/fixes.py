@@ -1,0 +1,77 @@
+"""Automatic fixes: conversion of proposed field edits into text replacements."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+
+from qoslint.core.findings import Edit, Finding, Replacement, SetField
+from qoslint.core.span import FieldPath, LineIndex
+from qoslint.engine.runner import Violation
+from qoslint.source.document import Document
+from qoslint.source.edit.changes import DELETE, NewValue
+from qoslint.source.edit.replacements import apply_splices, compute_replacements, select_disjoint
+from qoslint.source.edit.splices import Splice
+from qoslint.source.locations import DocumentIndex
+
+
+def compute_fixes(
+    groups: Iterable[Sequence[Violation]], documents: DocumentIndex
+) -> list[tuple[Replacement, ...]]:
+    """Return for each violation group the replacements that fix all of it, if any."""
+    fixes: list[tuple[Replacement, ...]] = []
+    by_document: defaultdict[tuple[str, int], list[tuple[int, list[Edit]]]] = defaultdict(list)
+    for index, group in enumerate(groups):
+        fixes.append(())
+        edits = [edit for violation in group for edit in violation.edits]
+        document_keys = {(edit.ref.object.source, edit.ref.object.document) for edit in edits}
+        if len(document_keys) == 1 and all(violation.edits for violation in group):
+            by_document[document_keys.pop()].append((index, edits))
+    for key in sorted(by_document):
+        document = documents[key]
+        # Rendered output cannot be edited.
+        if not isinstance(document, Document) or document.source.rendered is not None:
+            continue
+        changes = [list(map(_resolve_edit, edits)) for _, edits in by_document[key]]
+        verified = compute_replacements(document, changes)
+        for (index, _), replacement in zip(by_document[key], verified, strict=True):
+            fixes[index] = replacement
+    return fixes
+
+
+def apply_fixes(
+    findings: Iterable[Finding], texts: Mapping[str, str]
+) -> tuple[Mapping[str, str], tuple[Finding, ...]]:
+    """Apply non-overlapping fixes; return the new texts by file and the fixed findings."""
+    by_file: defaultdict[str, list[Finding]] = defaultdict(list)
+    for finding in findings:
+        for file in {replacement.file for replacement in finding.fixes}:
+            by_file[file].append(finding)
+    changed = {}
+    fixed = []
+    for file, fixable in by_file.items():
+        lines = LineIndex(texts[file])
+        splices = [
+            [_convert_to_offsets(lines, replacement) for replacement in candidate.fixes]
+            for candidate in fixable
+        ]
+        selected = list(
+            select_disjoint(
+                [[(splice.start, splice.end) for splice in fix_splices] for fix_splices in splices]
+            )
+        )
+        changed[file] = apply_splices(
+            texts[file], (splice for index in selected for splice in splices[index])
+        )
+        fixed += [fixable[index] for index in selected]
+    return changed, tuple(fixed)
+
+
+def _convert_to_offsets(lines: LineIndex, replacement: Replacement) -> Splice:
+    start, end = replacement.span
+    return Splice(lines.index(start), lines.index(end), replacement.text)
+
+
+def _resolve_edit(edit: Edit) -> tuple[FieldPath, NewValue]:
+    path = (*edit.ref.object.root, *edit.ref.path)
+    return path, NewValue(edit.value) if isinstance(edit, SetField) else DELETE

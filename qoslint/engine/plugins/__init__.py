@@ -1,0 +1,1 @@
+"""Plugin hooks, loading and validation."""

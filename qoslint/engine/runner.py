@@ -1,0 +1,237 @@
+"""Collection of check subjects, and execution of the checks on them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any, NamedTuple, TypeAlias
+
+from qoslint.analysis.declared_objects import DeclaredObject, build_declared_object
+from qoslint.core.findings import HERE, OBJECT, Edit, FieldRef, Problem, RelatedField, Severity
+from qoslint.core.span import FieldPath
+from qoslint.engine.registry import CheckFunction, Rule
+from qoslint.k8s.admission.scope import ScopeObjectError
+from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, iter_namespaces
+from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.model.manifests.objects import KubeObject, truncate_label
+from qoslint.model.manifests.quantities import JvmSize
+from qoslint.model.manifests.workloads import Workload
+from qoslint.model.nodes.configuration import NodeConfiguration
+from qoslint.source.document import InvalidDocument
+
+
+class AffectedObject(NamedTuple):
+    """The object that a violation is reported for; `evaluated` is set for workloads."""
+
+    label: str
+    cluster: str
+    evaluated: EvaluatedWorkload | None = None
+
+
+class CheckSubject(NamedTuple):
+    """The argument of one check call and the objects that its result applies to."""
+
+    value: Any
+    affected_objects: tuple[AffectedObject, ...]
+
+
+ChangeSubjects: TypeAlias = Mapping[str, tuple[CheckSubject, ...]]
+"""The subjects of rules that compare revisions, keyed by check function name."""
+
+
+def collect_subjects(
+    invalid_documents: Iterable[InvalidDocument],
+    clusters: Iterable[EvaluatedCluster],
+    nodes: Iterable[NodeConfiguration] = (),
+    values: Iterable[tuple[DeclaredObject, str]] = (),
+) -> Mapping[str, tuple[CheckSubject, ...]]:
+    """Return the subjects by check function name, in file and cluster order.
+
+    `values` holds the Helm values of unavailable charts, each with its cluster name.
+    """
+    all_clusters = tuple(clusters)
+    return {
+        "check_document": tuple(
+            CheckSubject(document, (AffectedObject(_label_invalid_document(document), ""),))
+            for document in invalid_documents
+        ),
+        "check_object": (
+            *_collect_object_subjects(all_clusters),
+            *map(_build_values_subject, values),
+        ),
+        "check_workload": tuple(
+            CheckSubject(evaluated, (_build_affected_object(evaluated),))
+            for cluster in all_clusters
+            for evaluated in cluster.workloads
+        ),
+        "check_pod": tuple(
+            CheckSubject(evaluation, tuple(map(_build_affected_object, complete)))
+            for cluster in all_clusters
+            for evaluation, workloads in cluster.evaluations
+            # Skip templates that an operator completes: their final pod is unknown.
+            if (
+                complete := [member for member in workloads if not member.workload.operator_changes]
+            )
+        ),
+        "check_namespace": tuple(
+            CheckSubject(
+                namespace, (AffectedObject(f"Namespace {namespace.name}", cluster.cluster.name),)
+            )
+            for cluster in all_clusters
+            for namespace in iter_namespaces(cluster)
+        ),
+        "check_cluster": tuple(
+            CheckSubject(
+                cluster, (AffectedObject(f"cluster {cluster.cluster.name}", cluster.cluster.name),)
+            )
+            for cluster in all_clusters
+        ),
+        "check_node": tuple(
+            CheckSubject(node, (AffectedObject(node.name, node.cluster),)) for node in nodes
+        ),
+        "check_repository": (CheckSubject(all_clusters, (AffectedObject("the repository", ""),)),),
+        "check_suppression": (),  # run later, once the other results are known
+    }
+
+
+def _label_invalid_document(document: InvalidDocument) -> str:
+    rendered = document.source.rendered
+    return rendered.target if rendered else document.source.path
+
+
+def _build_values_subject(entry: tuple[DeclaredObject, str]) -> CheckSubject:
+    declared, cluster = entry
+    obj = declared.object
+    name = f"{obj.namespace}/{obj.name}" if obj.namespace else obj.name
+    return CheckSubject(declared, (AffectedObject(truncate_label(f"{obj.kind} {name}"), cluster),))
+
+
+def _build_affected_object(evaluated: EvaluatedWorkload) -> AffectedObject:
+    return AffectedObject(evaluated.label, evaluated.cluster, evaluated)
+
+
+def _collect_object_subjects(clusters: Iterable[EvaluatedCluster]) -> Iterator[CheckSubject]:
+    """Yield one subject per object, covering all of its clusters."""
+    affected_by_object: dict[KubeObject, list[AffectedObject]] = {}
+    workloads: dict[KubeObject, dict[FieldPath, Workload]] = {}
+    errors: dict[KubeObject, tuple[ScopeObjectError, ...]] = {}
+    sizes: dict[KubeObject, tuple[JvmSize, ...]] = {}
+    for evaluated in clusters:
+        cluster = evaluated.cluster
+        sizes.update(cluster.jvm_sizes)
+        errors.update(
+            (item.object, item.errors)
+            for item in cluster.find_invalid_objects()
+            if not item.unresolved
+        )
+        for workload in cluster.workloads:
+            workloads.setdefault(workload.object, {})[workload.spec_path] = workload
+        for obj in cluster.objects:
+            label = truncate_label(f"{obj.kind} {cluster.qualified_name(obj)}")
+            affected_by_object.setdefault(obj, []).append(AffectedObject(label, cluster.name))
+    for obj, affected in affected_by_object.items():
+        object_workloads = workloads.get(obj, {}).values()
+        yield CheckSubject(
+            build_declared_object(obj, object_workloads, errors.get(obj, ()), sizes.get(obj, ())),
+            tuple(affected),
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class Violation:
+    """A problem bound to a rule and one affected object."""
+
+    rule: Rule
+    severity: Severity
+    ref: FieldRef
+    template: str
+    """The message with the `OBJECT` placeholder intact, used for deduplication."""
+    related: tuple[RelatedField, ...]
+    affected: AffectedObject
+    edits: tuple[Edit, ...] = ()
+    group_key: str = ""
+
+    @property
+    def message(self) -> str:
+        """The message with the affected object's label filled in."""
+        return self.template.replace(OBJECT, self.affected.label)
+
+
+@dataclass(frozen=True, slots=True)
+class CheckFailure:
+    """An exception from a check, as one line with the rule, subject and error."""
+
+    message: str
+
+
+def filter_runnable(rules: Iterable[Rule], subjects: Collection[str]) -> tuple[Rule, ...]:
+    """Return the rules whose check name is in `subjects`; change rules need two revisions."""
+    return tuple(rule for rule in rules if rule.check[0] in subjects)
+
+
+def run_checks(
+    rules: Iterable[Rule], subjects: Mapping[str, Iterable[CheckSubject]]
+) -> Iterator[Violation | CheckFailure]:
+    """Run each rule on its subjects, which are keyed by check function name.
+
+    An exception in a check yields a `CheckFailure` for that subject, and the run continues.
+    """
+    by_name: dict[str, list[tuple[Rule, CheckFunction]]] = {}
+    for rule in rules:
+        name, check = rule.check
+        by_name.setdefault(name, []).append((rule, check))
+    # Run all rules on one subject before the next, so they share derived data. Most calls find
+    # nothing, so keep that path free of extra calls.
+    for name, checks in by_name.items():
+        for subject in subjects[name]:
+            for rule, check in checks:
+                try:
+                    problems = [*check(subject.value)]
+                except Exception as error:
+                    yield _build_failure(rule, subject, error)
+                    continue
+                if problems:
+                    yield from _expand_problems(rule, problems, subject)
+
+
+def _build_failure(rule: Rule, subject: CheckSubject, error: Exception) -> CheckFailure:
+    label = subject.affected_objects[0].label
+    return CheckFailure(f"{rule.page.code} on {label}: {type(error).__name__}: {error}")
+
+
+def _expand_problems(
+    rule: Rule, problems: Iterable[Problem], subject: CheckSubject
+) -> Iterator[Violation]:
+    for problem in problems:
+        for affected in subject.affected_objects:
+            yield _build_violation(rule, problem, affected)
+
+
+def _build_violation(rule: Rule, problem: Problem, affected: AffectedObject) -> Violation:
+    if problem.object_label:
+        affected = affected._replace(label=problem.object_label)
+    return Violation(
+        rule=rule,
+        severity=_resolve_severity(rule, problem),
+        ref=_rebase_ref(problem.ref, affected),
+        template=problem.message,
+        related=tuple(
+            related._replace(ref=_rebase_ref(related.ref, affected)) for related in problem.related
+        ),
+        affected=affected,
+        edits=tuple(edit._replace(ref=_rebase_ref(edit.ref, affected)) for edit in problem.edits),
+        group_key=problem.group_key,
+    )
+
+
+def _resolve_severity(rule: Rule, problem: Problem) -> Severity:
+    """Prefer the problem's severity unless the config overrides the rule's."""
+    if problem.severity is None or rule.severity is not rule.page.severity:
+        return rule.severity
+    return problem.severity
+
+
+def _rebase_ref(ref: FieldRef, affected: AffectedObject) -> FieldRef:
+    if ref.object == HERE and affected.evaluated is not None:
+        return affected.evaluated.field_ref(ref.path, ref.part)
+    return ref

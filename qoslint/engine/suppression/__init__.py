@@ -1,0 +1,1 @@
+"""Suppression by comments, annotations, config exceptions and baselines."""

@@ -1,0 +1,148 @@
+"""Collection of suppressions from comments, annotations and config exceptions."""
+
+from __future__ import annotations
+
+import contextlib
+import re
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from qoslint.core.findings import FieldPart, FieldRef, Location, ObjectId
+from qoslint.core.span import FILE_START, FieldPath, get_at_path
+from qoslint.engine.registry import RuleException
+from qoslint.engine.suppression.coverage import ScanCoverage
+from qoslint.engine.suppression.matching import (
+    LineScope,
+    ObjectScope,
+    PatternScope,
+    ScopedSuppression,
+)
+from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.model.manifests.objects import KubeObject, as_str_map, truncate_label
+from qoslint.model.manifests.suppressions import (
+    COMMENT_MARKER,
+    IGNORE_ANNOTATION,
+    Suppression,
+    SuppressionForm,
+    is_ignore_annotation,
+    parse_suppression_annotation,
+    parse_suppression_comment,
+)
+from qoslint.source.comments import DirectiveComment, find_template_comments, find_yaml_comments
+from qoslint.source.document import Document, LocationQuery
+from qoslint.source.loader import YamlError
+
+_TEMPLATE_COMMENT = re.compile(r"\{\{-?\s?/\*")
+
+
+def collect_suppressions(
+    scanned: ScanCoverage, exceptions: Sequence[RuleException], config_name: str
+) -> Iterator[ScopedSuppression]:
+    """Yield all suppressions; `config_name` is the file that declares `exceptions`."""
+    files = {file: _scan_comments(text) for file, text in scanned.texts.items()}
+    yield from _collect_from_files(files, scanned.checked_files)
+    yield from _collect_from_rendered(scanned.rendered, files, scanned.checked_files)
+    yield from collect_annotation_suppressions(scanned.clusters, scanned.covers_object)
+    yield from collect_exception_suppressions(exceptions, config_name, scanned.covers_pattern)
+
+
+def collect_exception_suppressions(
+    exceptions: Iterable[RuleException], config_name: str, covers_pattern: Callable[[str], bool]
+) -> Iterator[ScopedSuppression]:
+    """Yield a suppression for each `rules.exceptions` entry."""
+    for index, exception in enumerate(exceptions):
+        until = exception.expires.isoformat() if exception.expires else ""
+        yield ScopedSuppression(
+            SuppressionForm.EXCEPTION,
+            Suppression(exception.rule, exception.reason, until),
+            PatternScope(exception.object, exception.container),
+            FieldRef(ObjectId(config_name, 0, ()), ("rules", "exceptions", index)),
+            config_name,
+            covers_pattern(exception.object),
+        )
+
+
+class _FileComments(NamedTuple):
+    """The qoslint comments of a file, and whether it is a template."""
+
+    comments: Sequence[DirectiveComment]
+    is_template: bool
+
+
+def _scan_comments(text: str) -> _FileComments:
+    if _TEMPLATE_COMMENT.search(text) is None:
+        with contextlib.suppress(YamlError):
+            return _FileComments(tuple(find_yaml_comments(text, COMMENT_MARKER)), "{{" in text)
+    return _FileComments(tuple(find_template_comments(text, COMMENT_MARKER)), is_template=True)
+
+
+def _collect_from_files(
+    files: Mapping[str, _FileComments], checked_files: Container[str]
+) -> Iterator[ScopedSuppression]:
+    for file, parsed in files.items():
+        for comment in parsed.comments:
+            scope = LineScope(file, comment.first_line, comment.last_line)
+            origin = Location(file, comment.span)
+            for suppression in parse_suppression_comment(comment.text):
+                # Only the rendered text shows which template lines were used.
+                is_fully_checked = file in checked_files and not parsed.is_template
+                yield ScopedSuppression(
+                    SuppressionForm.COMMENT, suppression, scope, origin, file, is_fully_checked
+                )
+
+
+def _collect_from_rendered(
+    documents: Iterable[Document], files: Mapping[str, _FileComments], checked_files: Container[str]
+) -> Iterator[ScopedSuppression]:
+    """Yield suppressions in rendered text, located at the identical template comment."""
+    by_text: dict[tuple[str, str], Location] = {}
+    for file, parsed in files.items():
+        for comment in parsed.comments:
+            by_text.setdefault((file, comment.text), Location(file, comment.span))
+    first = {document.source.id: document for document in reversed([*documents])}
+    for source_id, document in first.items():
+        rendered = document.source.rendered
+        assert rendered is not None, "only what was rendered is asked for"
+        file = rendered.source_map.guess_location(LocationQuery(document, (), FieldPart.KEY)).file
+        for comment in _scan_comments(document.source.text).comments:
+            unknown = Location(file, FILE_START, exact=False)
+            origin = by_text.get((file, comment.text), unknown)
+            scope = LineScope(source_id, comment.first_line, comment.last_line)
+            is_fully_checked = origin is not unknown and file in checked_files
+            for suppression in parse_suppression_comment(comment.text):
+                yield ScopedSuppression(
+                    SuppressionForm.COMMENT, suppression, scope, origin, file, is_fully_checked
+                )
+
+
+def collect_annotation_suppressions(
+    clusters: Iterable[EvaluatedCluster], covers_object: Callable[[KubeObject], bool]
+) -> Iterator[ScopedSuppression]:
+    """Yield the suppressions in annotations of objects and of their pod templates."""
+    visited: dict[ObjectId, None] = {}
+    for cluster in clusters:
+        metadata: dict[ObjectId, list[FieldPath]] = {}
+        for evaluated in cluster.workloads:
+            workload = evaluated.workload
+            if workload.metadata_path not in (None, ("metadata",)):
+                metadata.setdefault(workload.object.id, []).append(workload.metadata_path or ())
+        for obj in cluster.cluster.objects:
+            if obj.id not in visited:
+                visited[obj.id] = None
+                name = truncate_label(f"{obj.kind} {cluster.cluster.qualified_name(obj)}")
+                for path in (("metadata",), *metadata.get(obj.id, ())):
+                    yield from _read_annotations(obj, path, name, covers_object)
+
+
+def _read_annotations(
+    obj: KubeObject, metadata: FieldPath, name: str, covers_object: Callable[[KubeObject], bool]
+) -> Iterator[ScopedSuppression]:
+    for key, value in as_str_map(get_at_path(obj.data, (*metadata, "annotations"))).items():
+        if is_ignore_annotation(key):
+            container = key[len(IGNORE_ANNOTATION) + 1 :] or None
+            scope = ObjectScope(obj.id, container)
+            origin = obj.field_ref((*metadata, "annotations", key))
+            for suppression in parse_suppression_annotation(value):
+                yield ScopedSuppression(
+                    SuppressionForm.ANNOTATION, suppression, scope, origin, name, covers_object(obj)
+                )

@@ -1,0 +1,136 @@
+"""Tracking of fully checked files and objects, to detect unused suppressions safely."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from qoslint.engine.suppression.matching import qualify_label
+from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.model.admission.summary import UNKNOWN, get_pod_status
+from qoslint.model.manifests.objects import KubeObject, truncate_label
+from qoslint.model.manifests.suppressions import COMMENT_MARKER
+from qoslint.render.discovery.result import Discovery
+from qoslint.render.parsing import UnreadReason
+from qoslint.source.document import Document
+from qoslint.source.locations import DocumentIndex
+from qoslint.source.paths import PathSet
+
+
+class ScanCoverage(NamedTuple):
+    """The inputs that a run fully checked, and those that may contain suppressions."""
+
+    documents: DocumentIndex
+    clusters: Sequence[EvaluatedCluster]
+    rendered: tuple[Document, ...]
+    """Rendered documents whose text may contain qoslint comments."""
+    texts: Mapping[str, str]
+    """Source texts that may contain qoslint comments, keyed by file."""
+    checked_files: frozenset[str]
+    """Files whose deployed objects were all checked."""
+    is_complete: bool
+    """Whether the whole project was read and rendered without gaps."""
+    unknown_workloads: frozenset[str]
+    """Workloads whose pods are not fully known, as `namespace/Kind/name`."""
+
+    @property
+    def commented_sources(self) -> frozenset[str]:
+        """The files and rendered source ids that may contain qoslint comments."""
+        return frozenset([*self.texts, *(document.source.id for document in self.rendered)])
+
+    @property
+    def checked_labels(self) -> frozenset[str]:
+        """The paths of fully checked files and the labels of fully checked objects."""
+        labels = (
+            truncate_label(f"{obj.kind} {evaluated.cluster.qualified_name(obj)}")
+            for evaluated in self.clusters
+            for obj in evaluated.cluster.objects
+            if self.covers_object(obj)
+        )
+        return self.checked_files.union(labels)
+
+    def covers_object(self, obj: KubeObject) -> bool:
+        """Return whether every input file of `obj` was fully checked."""
+        rendered = obj.document.source.rendered
+        files = rendered.inputs if rendered else (obj.file,)
+        return self.checked_files.issuperset(files)
+
+    def covers_pattern(self, pattern: str) -> bool:
+        """Return whether every object that could match `pattern` was checked."""
+        if "*" in pattern:
+            return self.is_complete and not self.unknown_workloads
+        return self.is_complete and pattern not in self.unknown_workloads
+
+
+def compute_scan_coverage(
+    documents: DocumentIndex,
+    requested: Discovery,
+    clusters: Sequence[EvaluatedCluster],
+    unassigned_files: Iterable[str],
+    paths: Iterable[str],
+    read: Callable[[str], str | None],
+) -> ScanCoverage:
+    """Compute the coverage of a run on `paths`; `read` returns a file's text or None."""
+    sources = {
+        item.source.id: item.source
+        for items in (requested.documents, requested.values, requested.invalid, requested.unparsed)
+        for item in items
+    }
+    plain = {entry.path: entry.text for entry in sources.values() if entry.rendered is None}
+    inputs = {
+        file for entry in sources.values() if entry.rendered for file in entry.rendered.inputs
+    }
+    texts = {
+        file: text
+        for file in sorted({*plain, *inputs, *_list_chart_files(requested)})
+        if (text := plain[file] if file in plain else read(file)) is not None
+        and COMMENT_MARKER in text
+    }
+    rendered = (
+        document
+        for document in requested.documents
+        if document.source.rendered is not None and COMMENT_MARKER in document.source.text
+    )
+    unchecked = {*unassigned_files, *_list_unchecked_files(requested)}
+    unknown = [
+        entry
+        for evaluated in clusters
+        for entry in evaluated.workloads
+        if get_pod_status(entry) == UNKNOWN or entry.workload.operator_changes
+    ]
+    requested_paths = PathSet.from_paths(paths)
+    files = {*plain, *inputs} - unchecked - {*_list_workload_files(unknown)}
+    return ScanCoverage(
+        documents,
+        clusters,
+        tuple(rendered),
+        texts,
+        # A file requested by itself may have related files that were not read.
+        frozenset(filter(requested_paths.contains_parent, files)),
+        is_complete=not unchecked and not requested_paths.paths.isdisjoint((".", "")),
+        unknown_workloads=frozenset(qualify_label(entry.label) for entry in unknown),
+    )
+
+
+def _list_chart_files(requested: Discovery) -> Iterator[str]:
+    """Yield values files and templates, whose comments are validated even if unrendered."""
+    yield from requested.skipped.get(UnreadReason.VALUES, ())
+    yield from requested.not_understood.get(UnreadReason.CHART_TEMPLATE, ())
+
+
+def _list_unchecked_files(requested: Discovery) -> Iterator[str]:
+    for item in requested.invalid:
+        yield item.source.path
+        yield from item.source.rendered.inputs if item.source.rendered else ()
+    for files in requested.not_understood.values():
+        yield from files
+    for target in requested.unrendered:
+        yield from target.files
+
+
+def _list_workload_files(workloads: Iterable[EvaluatedWorkload]) -> Iterator[str]:
+    for evaluated in workloads:
+        source = evaluated.workload.object.document.source
+        yield source.path
+        yield from source.rendered.inputs if source.rendered else ()

@@ -1,0 +1,145 @@
+"""Removal of suppressed violations, and checking of the suppressions themselves."""
+
+from __future__ import annotations
+
+import datetime
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import NamedTuple, TypeAlias
+
+from qoslint.core.errors import format_suggestion
+from qoslint.core.findings import FieldRef, Location, SuppressedFinding
+from qoslint.engine.deduplication import ViolationGroups, build_findings, group_violations
+from qoslint.engine.locations import LocatedViolation, find_comment_anchors
+from qoslint.engine.registry import Rule, import_check, load_pages
+from qoslint.engine.rule_pages import RulePack, RulePage
+from qoslint.engine.runner import AffectedObject, CheckFailure, CheckSubject, Violation, run_checks
+from qoslint.engine.suppression.coverage import ScanCoverage
+from qoslint.engine.suppression.matching import ScopedSuppression, match_suppressions
+from qoslint.model.manifests.suppressions import EvaluatedSuppression
+from qoslint.source.locations import DocumentIndex
+
+RefLocator: TypeAlias = Callable[[Iterable[FieldRef]], Mapping[FieldRef, Location]]
+_CHECK_NAME = "check_suppression"
+_UNSUPPRESSIBLE_CHECKS = (_CHECK_NAME, "check_new_suppression")
+"""Checks whose findings cannot be suppressed, or a bad suppression could hide itself."""
+_MAX_HINTS = 200
+
+
+class RuleContext(NamedTuple):
+    """The rules that ran, all rule packs and the code prefixes of strict rules."""
+
+    active: Sequence[Rule]
+    packs: Sequence[RulePack]
+    strict: tuple[str, ...]
+
+
+class SuppressionResult(NamedTuple):
+    """The remaining violations, the suppressed ones and any failed checks."""
+
+    remaining: tuple[LocatedViolation, ...]
+    suppressed: tuple[tuple[LocatedViolation, tuple[ScopedSuppression, ...]], ...] = ()
+    failures: tuple[CheckFailure, ...] = ()
+
+
+def apply_suppressions(
+    items: Sequence[LocatedViolation],
+    suppressions: Sequence[ScopedSuppression],
+    scanned: ScanCoverage,
+    rules: RuleContext,
+    locate: RefLocator,
+) -> SuppressionResult:
+    """Remove suppressed violations and add those found in the suppressions themselves."""
+    if not suppressions:
+        return SuppressionResult(tuple(items))
+    today = datetime.date.today()
+    anchors = find_comment_anchors(items, scanned.documents, scanned.commented_sources)
+    matches = match_suppressions(
+        items, anchors, suppressions, rules.strict, scanned.documents, today
+    )
+    suppression_rules = list(filter_suppression_rules(rules.active))
+    results = [
+        (scoped, item)
+        for scoped, suppression in _evaluate_suppressions(suppressions, matches.used, rules, today)
+        for item in run_checks(
+            suppression_rules,
+            {_CHECK_NAME: (CheckSubject(suppression, (AffectedObject(scoped.owner, ""),)),)},
+        )
+    ]
+    refs = [scoped.origin for scoped, _ in results if isinstance(scoped.origin, FieldRef)]
+    locations = locate(refs) if refs else {}
+    suppression_violations = tuple(
+        LocatedViolation(
+            item, locations[scoped.origin] if isinstance(scoped.origin, FieldRef) else scoped.origin
+        )
+        for scoped, item in results
+        if isinstance(item, Violation)
+    )
+    failures = tuple(item for _, item in results if isinstance(item, CheckFailure))
+    return SuppressionResult(
+        (*matches.remaining, *suppression_violations), matches.suppressed, failures
+    )
+
+
+def filter_suppression_rules(rules: Iterable[Rule]) -> Iterator[Rule]:
+    """Yield the rules that check suppressions and thus depend on all other rules."""
+    return (rule for rule in rules if rule.check[0] == _CHECK_NAME)
+
+
+def _evaluate_suppressions(
+    suppressions: Iterable[ScopedSuppression],
+    used: frozenset[ScopedSuppression],
+    rules: RuleContext,
+    today: datetime.date,
+) -> Iterator[tuple[ScopedSuppression, EvaluatedSuppression]]:
+    """Evaluate each suppression once, even if it applies to several renders of a chart."""
+    active_codes = {rule.page.code for rule in rules.active}
+    pages = {page.code: page for page in load_pages(rules.packs)}
+    by_origin: dict[tuple[Location | FieldRef, str], list[ScopedSuppression]] = {}
+    for item in suppressions:
+        by_origin.setdefault((item.origin, item.suppression.code), []).append(item)
+    pages_by_prefix: dict[str, list[RulePage]] = {}
+    hint_count = 0
+    for (_, code), instances in by_origin.items():
+        declared = instances[0].suppression
+        if code not in pages_by_prefix:
+            pages_by_prefix[code] = [page for page in pages.values() if page.code.startswith(code)]
+        matching = pages_by_prefix[code]
+        hint = None
+        if code and not matching:
+            hint_count += 1
+            hint = format_suggestion(code, pages) if hint_count <= _MAX_HINTS else ""
+        # For a code prefix, only the rules of the default preset need to have run.
+        required = [item for item in matching if item.preset == "default"] or matching
+        is_used = any(item in used for item in instances)
+        is_known = is_used or (
+            active_codes.issuperset(item.code for item in required)
+            and any(item.is_fully_checked for item in instances)
+        )
+        suppression = EvaluatedSuppression(
+            instances[0].form,
+            declared,
+            unknown_code_hint=hint,
+            strict=bool(code) and code.startswith(rules.strict),
+            unsuppressible=bool(matching)
+            and all(import_check(item)[0] in _UNSUPPRESSIBLE_CHECKS for item in matching),
+            expired=not declared.is_active_on(today),
+            used=is_used if is_known else None,
+        )
+        yield instances[0], suppression
+
+
+def build_suppressed_findings(
+    suppressed: Iterable[tuple[LocatedViolation, Sequence[ScopedSuppression]]],
+    baselined: ViolationGroups,
+    documents: DocumentIndex,
+) -> Iterator[SuppressedFinding]:
+    """Yield findings for the suppressed and baselined violations."""
+    by_reason: dict[tuple[str, str], list[LocatedViolation]] = {}
+    for item, (innermost, *_) in suppressed:
+        key = str(innermost.form), innermost.suppression.reason
+        by_reason.setdefault(key, []).append(item)
+    for (form, reason), items in by_reason.items():
+        for finding in build_findings(group_violations(items), documents):
+            yield SuppressedFinding(finding, form, reason)
+    for finding in build_findings(baselined, documents):
+        yield SuppressedFinding(finding, "baseline", "")

@@ -1,0 +1,1 @@
+"""Read-only access to Git revisions, without running hooks or filters."""

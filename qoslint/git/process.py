@@ -1,0 +1,168 @@
+"""Safe execution of Git plumbing commands. No other module starts Git.
+
+The config of an untrusted repository can name programs to run. These commands trigger none of them:
+no hook, filter, textconv, external diff, pager, file system monitor or lazy fetch. The user's own
+config is honored, because it lists the trusted repositories (`safe.directory`).
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from types import MappingProxyType
+from typing import NamedTuple
+
+from qoslint.core.errors import UsageError
+from qoslint.core.process import MIB, ProcessLimits, ProcessResult, RunningProcess, start_process
+from qoslint.core.programs import RejectedProgram, find_on_path
+
+_LIMITS = ProcessLimits(seconds=120, cpu_seconds=120, memory=2048 * MIB, output=256 * MIB)
+_CONFIG_OVERRIDES = (
+    "core.fsmonitor=false",
+    f"core.hooksPath={os.devnull}",
+    f"core.attributesFile={os.devnull}",
+    "core.quotePath=false",
+    "core.untrackedCache=false",
+    "protocol.allow=never",
+    "safe.bareRepository=explicit",
+    "submodule.recurse=false",
+)
+_ENVIRONMENT: Mapping[str, str] = MappingProxyType(
+    {
+        "GIT_ALLOW_PROTOCOL": "",
+        "GIT_ATTR_NOSYSTEM": "1",
+        "GIT_NO_LAZY_FETCH": "1",
+        "GIT_NO_REPLACE_OBJECTS": "1",
+        "GIT_OPTIONAL_LOCKS": "0",
+        "GIT_TERMINAL_PROMPT": "0",
+        "LC_ALL": "C",
+    }
+)
+_INHERITED_VARIABLES = (
+    "HOME",
+    "XDG_CONFIG_HOME",
+    "GIT_CONFIG_GLOBAL",
+    "GIT_CONFIG_SYSTEM",
+    # `git commit --all` and `git commit FILE` stage into a temporary index.
+    "GIT_INDEX_FILE",
+)
+_FATAL = re.compile(r"^(?:fatal|error): (?P<message>.+)$", re.MULTILINE)
+_MAX_MESSAGE_LENGTH = 300
+
+
+class Git(NamedTuple):
+    """The git executable and the repository that it reads."""
+
+    program: Path
+    root: Path
+    """The top-level directory of the work tree."""
+
+
+class GitError(UsageError):
+    """A failed Git command."""
+
+    def __init__(self, message: str, stderr: str = "") -> None:
+        """Store Git's error output for callers to inspect."""
+        super().__init__(message)
+        self.stderr = stderr
+
+
+def find_git(root: Path) -> Git:
+    """Find a git executable outside the repository at `root`.
+
+    Raises:
+        UsageError: There is none on the PATH, or `root` is not a Git repository.
+    """
+    program = next(
+        (
+            candidate
+            for candidate in find_on_path("git", root)
+            if not isinstance(candidate, RejectedProgram)
+        ),
+        None,
+    )
+    if program is None:
+        raise UsageError(
+            "no git is on the PATH, and only git can read another revision: install it, or add its "
+            "folder to the PATH"
+        )
+    if not (root / ".git").exists():
+        raise UsageError(
+            f"'{root}' is in no Git repository, so that there is no other revision of it to "
+            "compare with: run qoslint inside a clone"
+        )
+    return Git(program, root)
+
+
+def run_git(git: Git, *arguments: str, stdin: bytes = b"") -> bytes:
+    """Run a plumbing command and return its output. Raise GitError if it fails."""
+    return _check_output(git, arguments[0], run_git_unchecked(git, *arguments, stdin=stdin))
+
+
+def run_git_unchecked(git: Git, *arguments: str, stdin: bytes = b"") -> ProcessResult:
+    """Run a plumbing command and return its result, whatever the exit status."""
+    with _start_git(git, arguments, stdin) as process:
+        return process.wait()
+
+
+@contextmanager
+def run_git_in_background(git: Git, *arguments: str) -> Iterator[Callable[[], bytes]]:
+    """Start a command, and yield a function that waits for it and acts like `run_git`."""
+    with _start_git(git, arguments, b"") as process:
+        yield lambda: _check_output(git, arguments[0], process.wait())
+
+
+@contextmanager
+def _start_git(git: Git, arguments: Sequence[str], stdin: bytes) -> Iterator[RunningProcess]:
+    options = [part for override in _CONFIG_OVERRIDES for part in ("-c", override)]
+    inherited = {name: os.environ[name] for name in _INHERITED_VARIABLES if name in os.environ}
+    with ExitStack() as stack:
+        try:
+            process = stack.enter_context(
+                start_process(
+                    [str(git.program), "--no-pager", "--literal-pathspecs", *options, *arguments],
+                    stdin=stdin,
+                    cwd=git.root,
+                    environment={**inherited, **_ENVIRONMENT},
+                    limits=_LIMITS,
+                )
+            )
+        except OSError as error:
+            raise GitError(f"{git.program} cannot be started: {error.strerror}") from error
+        yield process
+
+
+def _check_output(git: Git, command: str, result: ProcessResult) -> bytes:
+    if result.status or result.exceeded:
+        raise _build_error(git, command, result)
+    return result.stdout
+
+
+def _build_error(git: Git, command: str, result: ProcessResult) -> GitError:
+    stderr = result.stderr.decode("utf-8", "replace")
+    if result.exceeded:
+        return GitError(f"git {command} {result.exceeded}: the repository is too large for it")
+    if "dubious ownership" in stderr or "safe.directory" in stderr:
+        return GitError(
+            f"git does not read '{git.root}', for it belongs to another user; if you trust it: "
+            f"git config --global --add safe.directory '{git.root}'",
+            stderr,
+        )
+    if "not a git repository" in stderr:
+        return GitError(
+            f"'{git.root}' is no Git repository, or what its .git leads to is gone: run qoslint "
+            "inside a whole clone",
+            stderr,
+        )
+    if "promisor" in stderr or "lazy fetching" in stderr or "missing blob" in stderr:
+        return GitError(
+            "this is a partial clone, and nothing is fetched on the way: fetch what is missing "
+            "with `git fetch --refetch --no-filter`",
+            stderr,
+        )
+    match = _FATAL.search(stderr)
+    message = match["message"] if match else stderr.strip() or f"exit status {result.status}"
+    return GitError(f"git {command} failed: {message[:_MAX_MESSAGE_LENGTH]}", stderr)

@@ -1,0 +1,185 @@
+"""Commits, merge bases and the index.
+
+The index is never written as a tree, because the repository may be read-only.
+"""
+
+from __future__ import annotations
+
+import os
+import shlex
+from collections.abc import Iterable, Iterator
+from contextlib import ExitStack
+from functools import cached_property
+from typing import NamedTuple
+
+from qoslint.core.errors import UsageError
+from qoslint.git.process import Git, run_git, run_git_in_background, run_git_unchecked
+
+_MAX_NAME_LENGTH = 200
+_UNSHALLOW_ADVICE = (
+    "fetch the rest with `git fetch --unshallow`, or set `fetch-depth: 0` for actions/checkout"
+)
+
+
+class Commit(NamedTuple):
+    """A commit: the revision name that the user gave, and its object id."""
+
+    name: str
+    id: str
+
+
+def resolve_revision(git: Git, name: str) -> Commit:
+    """Resolve a revision name to a commit. Raise UsageError if there is none."""
+    short_name = name[:_MAX_NAME_LENGTH]
+    if not name or name.startswith("-") or not name.isprintable():
+        raise UsageError(f"{short_name!r} is no name of a revision")
+    commit_id = find_commit(git, name)
+    if commit_id is None:
+        raise UsageError(f"there is no revision {short_name!r} here{_suggest_remedy(git, name)}")
+    return Commit(name, commit_id)
+
+
+def find_merge_base(git: Git, base: Commit, head: Commit, unrelated_advice: str) -> Commit:
+    """Return the commit at which `head` diverged from `base`.
+
+    Raises:
+        UsageError: The clone is too shallow, or the histories are unrelated. In the second case the
+            message ends with `unrelated_advice`.
+    """
+    if base.id == head.id:
+        return base
+    result = run_git_unchecked(git, "merge-base", base.id, head.id)
+    commit_ids = result.stdout.decode("ascii", "replace").split()
+    if result.status == 0 and commit_ids:
+        return Commit(base.name, commit_ids[0])
+    if result.status != 1:
+        run_git(git, "merge-base", base.id, head.id)
+    if is_shallow(git):
+        raise UsageError(
+            f"this clone is shallow, and does not reach back to where {head.name} left "
+            f"{base.name}: {_UNSHALLOW_ADVICE}"
+        )
+    raise UsageError(f"{base.name} and {head.name} have no commit in common: {unrelated_advice}")
+
+
+def is_shallow(git: Git) -> bool:
+    """Return whether the repository is a shallow clone."""
+    return run_git(git, "rev-parse", "--is-shallow-repository").strip() == b"true"
+
+
+def find_commit(git: Git, name: str) -> str | None:
+    """Return the object id of a revision's commit, or None if there is none."""
+    result = run_git_unchecked(
+        git, "rev-parse", "--verify", "--quiet", "--end-of-options", f"{name}^{{commit}}"
+    )
+    if result.status == 1 and not result.stderr.strip():
+        return None
+    if result.status:
+        stderr = result.stderr
+        if b"dubious" in stderr or b"not a git repository" in stderr:
+            run_git(git, "rev-parse", "--is-shallow-repository")
+        return None
+    return result.stdout.decode("ascii", "replace").strip()
+
+
+def _suggest_remedy(git: Git, name: str) -> str:
+    if find_commit(git, f"refs/remotes/origin/{name}"):
+        return f"; did you mean 'origin/{name}'?"
+    if is_shallow(git):
+        return f": this clone is shallow, and may lack it; {_UNSHALLOW_ADVICE}"
+    if name == "HEAD":
+        return ": the repository has no commit yet"
+    return f": fetch it, as with `git fetch origin {shlex.quote(name[:_MAX_NAME_LENGTH])}`"
+
+
+_IGNORED_OPTIONS = ("--others", "--ignored", "--exclude-standard")
+
+INDEX = Commit("the index", "")
+"""The pseudo-commit for the staged content."""
+
+
+class StagedChange(NamedTuple):
+    """A file that the next commit would add, change or delete."""
+
+    path: str
+    mode: str
+    id: str | None
+    """The blob id; None for a deletion."""
+
+
+def resolve_head(git: Git) -> Commit:
+    """Return HEAD, or the empty tree if there is no commit yet.
+
+    Git knows the empty tree without it being written.
+    """
+    hash_empty_tree = ("hash-object", "-t", "tree", "--stdin")
+    return Commit(
+        "HEAD", find_commit(git, "HEAD") or run_git(git, *hash_empty_tree).decode().strip()
+    )
+
+
+def require_no_conflicts(git: Git) -> None:
+    """Raise UsageError if the index has unmerged files."""
+    if run_git(git, "ls-files", "--unmerged"):
+        raise UsageError("the index has conflicts: resolve them and stage the result")
+
+
+def iter_staged_changes(git: Git, head: Commit) -> Iterator[StagedChange]:
+    """Yield the differences between `head` and the index. A rename is two changes.
+
+    Files from `git add --intent-to-add` are excluded, because they would not be committed.
+    """
+    options = ("--cached", "--raw", "--no-abbrev", "--no-renames", "--ita-invisible-in-index")
+    output = run_git(git, "diff-index", "-z", *options, "--no-ext-diff", "--no-textconv", head.id)
+    parts = output.removesuffix(b"\0").split(b"\0") if output else []
+    for fields, path in zip(parts[::2], parts[1::2], strict=True):
+        _, mode, _, object_id, status = fields.decode("ascii").split(" ")
+        yield StagedChange(os.fsdecode(path), mode, None if status == "D" else object_id)
+
+
+def list_staged_files(git: Git) -> tuple[str, ...]:
+    """Return the files that the next commit would add, change or delete."""
+    return tuple(change.path for change in iter_staged_changes(git, resolve_head(git)))
+
+
+class WorktreeFiles:
+    """The tracked and ignored files of the work tree, listed in the background."""
+
+    def __init__(self, git: Git, stack: ExitStack) -> None:
+        """Start `git ls-files`. Closing `stack` stops any command that is still running."""
+        self._index = stack.enter_context(
+            run_git_in_background(git, "ls-files", "-z", "-t", "--stage")
+        )
+        self._ignored = stack.enter_context(
+            run_git_in_background(git, "ls-files", "-z", *_IGNORED_OPTIONS)
+        )
+
+    @cached_property
+    def index(self) -> bytes:
+        """The output of `git ls-files -z -t --stage`."""
+        return self._index()
+
+    @property
+    def tracked(self) -> tuple[str, ...]:
+        """The files in the index."""
+        return tuple(_decode_paths(line.partition(b"\t")[2] for line in self.index.split(b"\0")))
+
+    @cached_property
+    def ignored(self) -> tuple[str, ...]:
+        """The ignored files in the work tree."""
+        return tuple(_decode_paths(self._ignored().split(b"\0")))
+
+
+def list_tracked_files(git: Git) -> tuple[str, ...]:
+    """Return the files in the index."""
+    return tuple(_decode_paths(run_git(git, "ls-files", "-z").split(b"\0")))
+
+
+def list_untracked_files(git: Git) -> tuple[str, ...]:
+    """Return the files that are neither tracked nor ignored."""
+    output = run_git(git, "ls-files", "-z", "--others", "--exclude-standard")
+    return tuple(_decode_paths(output.split(b"\0")))
+
+
+def _decode_paths(parts: Iterable[bytes]) -> Iterator[str]:
+    return (os.fsdecode(name) for name in parts if name)

@@ -1,0 +1,121 @@
+"""Temporary directories for the files of a revision."""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import os
+import tempfile
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+
+from qoslint.core.errors import UsageError
+from qoslint.source.paths import iter_parents
+from qoslint.source.worktree import MAX_DIRECTORY_DEPTH, UnreadableFileError, WorkTree
+
+MAX_IN_MEMORY_BYTES = 64 << 20
+_SHARED_MEMORY = Path("/dev/shm")
+_FILE_OVERHEAD = 4 << 10
+"""The bytes reserved for a file's name and its last, partly used page."""
+_INVALID_NAME_ERRNOS = (errno.ENAMETOOLONG, errno.EILSEQ, errno.EINVAL)
+_CREATE_FLAGS = os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC
+
+
+class SnapshotDirectory:
+    """A directory that records the files written to it."""
+
+    def __init__(self, root: Path) -> None:
+        """Wrap an existing, empty directory."""
+        self.root = root
+        self.files: dict[str, int] = {}
+        """File sizes in bytes, by path."""
+
+    def write(self, path: str, content: bytes) -> None:
+        """Write a new file, unless its path exists, is invalid or is nested too deeply.
+
+        Raises:
+            UsageError: Writing fails for another reason, such as a full disk.
+        """
+        if path.count("/") > MAX_DIRECTORY_DEPTH:
+            return
+        target = f"{self.root}/{path}"
+        try:
+            try:
+                _write_new_file(target, content)
+            except FileNotFoundError:
+                _make_directories(target.rpartition("/")[0])
+                _write_new_file(target, content)
+        except (FileExistsError, NotADirectoryError, IsADirectoryError, ValueError):
+            return
+        except OSError as error:
+            if error.errno in _INVALID_NAME_ERRNOS:
+                return
+            raise UsageError(
+                f"a revision cannot be unpacked into '{self.root}', for '{path}' cannot be "
+                f"written: {error.strerror}; TMPDIR names a folder with more room"
+            ) from error
+        self.files[path] = len(content)
+
+    def mark_as_root(self, repository: Path) -> None:
+        """Copy `.git/config`, which ends upward searches and provides the remote URLs."""
+        config = b""
+        with contextlib.suppress(UnreadableFileError):
+            config = WorkTree(repository).read(".git/config")
+        self.write(".git/config", config)
+
+    def clear(self) -> None:
+        """Remove the recorded files, which is faster than walking the directory."""
+        for file in self.files:
+            with contextlib.suppress(OSError):
+                os.unlink(f"{self.root}/{file}")  # noqa: PTH108 - pathlib is slower
+        for file in reversed(self.files):
+            # Stop at the first directory that is not empty or is already gone.
+            with contextlib.suppress(OSError):
+                for directory in iter_parents(file):
+                    os.rmdir(f"{self.root}/{directory}")  # noqa: PTH106 - pathlib is slower
+
+
+@contextlib.contextmanager
+def create_snapshot_directory(sizes: Iterable[int]) -> Iterator[SnapshotDirectory]:
+    """Yield a temporary directory for files of these sizes in bytes."""
+    with tempfile.TemporaryDirectory(
+        prefix="qoslint-revision-", dir=choose_temp_root(sizes)
+    ) as name:
+        directory = SnapshotDirectory(Path(name).resolve())
+        try:
+            yield directory
+        finally:
+            directory.clear()
+
+
+def choose_temp_root(sizes: Iterable[int]) -> Path | None:
+    """Return /dev/shm, which is faster, if the files fit and TMPDIR is not set.
+
+    None selects the default temporary directory.
+    """
+    needed = sum(size + _FILE_OVERHEAD for size in sizes)
+    if (
+        "TMPDIR" in os.environ
+        or needed > MAX_IN_MEMORY_BYTES
+        or not os.access(_SHARED_MEMORY, os.W_OK)
+    ):
+        return None
+    free = os.statvfs(_SHARED_MEMORY)
+    return _SHARED_MEMORY if free.f_bavail * free.f_frsize > 2 * needed else None
+
+
+def _make_directories(directory: str) -> None:
+    try:
+        os.mkdir(directory)  # noqa: PTH102 - pathlib is slower
+    except FileNotFoundError:
+        _make_directories(directory.rpartition("/")[0])
+        os.mkdir(directory)  # noqa: PTH102 - pathlib is slower
+
+
+def _write_new_file(target: str, content: bytes) -> None:
+    descriptor = os.open(target, _CREATE_FLAGS, 0o600)
+    try:
+        while content:
+            content = content[os.write(descriptor, content) :]
+    finally:
+        os.close(descriptor)

@@ -1,0 +1,1 @@
+"""A pure port of Kubernetes logic: no I/O, standard library only."""

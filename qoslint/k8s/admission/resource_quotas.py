@@ -1,0 +1,363 @@
+"""ResourceQuota objects and the ResourceQuota admission plugin.
+
+Mirrors `pkg/apis/core/validation/validation.go ValidateResourceQuota`,
+`pkg/apis/core/helper/helpers.go` (both unchanged in v1.31 to v1.36),
+`pkg/quota/v1/evaluator/core/pods.go` and
+`staging/src/k8s.io/apiserver/pkg/admission/plugin/resourcequota/controller.go CheckRequest`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+from qoslint.k8s.api.admission_outcome import AdmissionCause, AdmissionRejection, AdmissionStage
+from qoslint.k8s.api.decoding import (
+    decode_mapping,
+    decode_resource_list,
+    decode_string,
+    decode_strings,
+    enumerate_items,
+)
+from qoslint.k8s.api.features import Features
+from qoslint.k8s.api.metadata import ObjectMeta, decode_object_meta, validate_object_meta
+from qoslint.k8s.api.pod import (
+    CPU,
+    EPHEMERAL_STORAGE,
+    MEMORY,
+    NO_RESOURCES,
+    Container,
+    FieldPath,
+    Pod,
+    ResourceList,
+    is_hugepage,
+)
+from qoslint.k8s.api.pod_resources import is_pod_level_resources_set, pod_limits, pod_requests
+from qoslint.k8s.api.qos import QOSClass
+from qoslint.k8s.api.quantity import Quantity, QuantityFormat, new_quantity
+from qoslint.k8s.api.validation.field import ROOT_FIELD, APIField, FieldError, invalid, required
+from qoslint.k8s.api.validation.names import is_dns1123_subdomain
+from qoslint.k8s.api.validation.resources import (
+    is_extended_resource_name,
+    is_standard_quota_resource_name,
+    validate_resource_name,
+    validate_resource_quantity_value,
+)
+
+SCOPE_BEST_EFFORT = "BestEffort"
+SCOPE_NOT_BEST_EFFORT = "NotBestEffort"
+SCOPE_TERMINATING = "Terminating"
+SCOPE_NOT_TERMINATING = "NotTerminating"
+SCOPE_PRIORITY_CLASS = "PriorityClass"
+SCOPE_CROSS_NAMESPACE_POD_AFFINITY = "CrossNamespacePodAffinity"
+SCOPE_VOLUME_ATTRIBUTES_CLASS = "VolumeAttributesClass"
+
+_BOOLEAN_SCOPES = (
+    SCOPE_BEST_EFFORT,
+    SCOPE_NOT_BEST_EFFORT,
+    SCOPE_TERMINATING,
+    SCOPE_NOT_TERMINATING,
+    SCOPE_CROSS_NAMESPACE_POD_AFFINITY,
+)
+_SCOPES = (*_BOOLEAN_SCOPES, SCOPE_PRIORITY_CLASS, SCOPE_VOLUME_ATTRIBUTES_CLASS)
+_CONFLICTING_SCOPES = (
+    (SCOPE_BEST_EFFORT, SCOPE_NOT_BEST_EFFORT),
+    (SCOPE_TERMINATING, SCOPE_NOT_TERMINATING),
+)
+_COMPUTE_KEYS = frozenset(
+    f"{prefix}{name}" for prefix in ("", "requests.", "limits.") for name in (CPU, MEMORY)
+)
+
+
+@dataclass(frozen=True, slots=True)
+class ScopeRequirement:
+    """A scope that a pod must be in, or an item of `scopeSelector.matchExpressions`."""
+
+    scope: str
+    operator: str = "Exists"
+    values: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class ResourceQuota:
+    """A ResourceQuota as the API server stores it."""
+
+    metadata: ObjectMeta
+    hard: ResourceList = NO_RESOURCES
+    scopes: tuple[str, ...] = ()
+    scope_selector: tuple[ScopeRequirement, ...] = ()
+
+    @property
+    def name(self) -> str:
+        """The name of the quota."""
+        return self.metadata.name
+
+    def iter_requirements(self) -> Iterator[ScopeRequirement]:
+        """Yield the requirements of both `scopes` and `scopeSelector`."""
+        for scope in self.scopes:
+            yield ScopeRequirement(scope)
+        yield from self.scope_selector
+
+
+def decode_resource_quota(data: object) -> ResourceQuota:
+    """Decode a ResourceQuota object, or raise DecodeError."""
+    root = decode_mapping(data, ())
+    spec = decode_mapping(root.get("spec"), ("spec",))
+    selector_path: FieldPath = ("spec", "scopeSelector")
+    selector = decode_mapping(spec.get("scopeSelector"), selector_path)
+    return ResourceQuota(
+        decode_object_meta(root.get("metadata"), ("metadata",)),
+        hard=decode_resource_list(spec, "hard", ("spec",)).round_up_milli(),
+        scopes=decode_strings(spec, "scopes", ("spec",)),
+        scope_selector=tuple(
+            _decode_requirement(item, path)
+            for path, item in enumerate_items(selector, "matchExpressions", selector_path)
+        ),
+    )
+
+
+def _decode_requirement(value: object, path: FieldPath) -> ScopeRequirement:
+    data = decode_mapping(value, path)
+    return ScopeRequirement(
+        decode_string(data, "scopeName", path),
+        decode_string(data, "operator", path),
+        decode_strings(data, "values", path),
+    )
+
+
+def validate_resource_quota(quota: ResourceQuota) -> Iterator[FieldError]:
+    """Yield the errors for which the API server would reject the ResourceQuota."""
+    yield from validate_object_meta(
+        quota.metadata, ROOT_FIELD.child("metadata"), is_dns1123_subdomain
+    )
+    spec = ROOT_FIELD.child("spec")
+    for name, quantity in quota.hard.items():
+        subfield = spec.child("hard").key(name)
+        for message in validate_resource_name(name):
+            yield invalid(subfield, name, message)
+        if "/" not in name and not is_standard_quota_resource_name(name):
+            yield invalid(subfield, name, "must be a standard resource for quota")
+        for message in validate_resource_quantity_value(name, quantity):
+            yield invalid(subfield, str(quantity), message)
+    yield from _validate_scopes(quota, spec.child("scopes"))
+    selector = spec.child("scopeSelector").child("matchExpressions")
+    yield from _validate_scope_selector(quota, selector)
+
+
+def _validate_scopes(quota: ResourceQuota, field: APIField) -> Iterator[FieldError]:
+    for scope in quota.scopes:
+        if scope not in _SCOPES:
+            yield invalid(field, list(quota.scopes), "unsupported scope")
+        if any(not _is_scope_valid_for(scope, name) for name in quota.hard):
+            yield invalid(field, list(quota.scopes), "unsupported scope applied to resource")
+    yield from _validate_scope_conflicts(quota, frozenset(quota.scopes), field)
+
+
+def _is_scope_valid_for(scope: str, resource: str) -> bool:
+    """Mirror `helpers.go IsResourceQuotaScopeValidForResource`."""
+    if not is_standard_quota_resource_name(resource):
+        return True
+    if scope == SCOPE_BEST_EFFORT:
+        return resource == "pods"
+    if scope in _SCOPES and scope != SCOPE_VOLUME_ATTRIBUTES_CLASS:
+        return resource == "pods" or resource in _COMPUTE_KEYS
+    return True
+
+
+def _validate_scope_conflicts(
+    quota: ResourceQuota, scopes: frozenset[str], field: APIField
+) -> Iterator[FieldError]:
+    for pair in _CONFLICTING_SCOPES:
+        if scopes.issuperset(pair):
+            yield invalid(field, list(quota.scopes), "conflicting scopes")
+
+
+def _validate_scope_selector(quota: ResourceQuota, field: APIField) -> Iterator[FieldError]:
+    for index, requirement in enumerate(quota.scope_selector):
+        # Kubernetes omits the index from the message, so only the path identifies the item.
+        subfield = field.item(index).printed_as(field)
+        if requirement.scope not in _SCOPES:
+            yield invalid(subfield.child("scopeName"), requirement.scope, "unsupported scope")
+        if any(not _is_scope_valid_for(requirement.scope, name) for name in quota.hard):
+            yield invalid(subfield, requirement.scope, "unsupported scope applied to resource")
+        yield from _validate_operator(requirement, subfield)
+    scopes = frozenset(requirement.scope for requirement in quota.scope_selector)
+    yield from _validate_scope_conflicts(quota, scopes, field)
+
+
+def _validate_operator(requirement: ScopeRequirement, field: APIField) -> Iterator[FieldError]:
+    operator = field.child("operator")
+    if requirement.scope in _BOOLEAN_SCOPES and requirement.operator != "Exists":
+        yield invalid(
+            operator,
+            requirement.operator,
+            "must be 'Exist' when scope is any of ResourceQuotaScopeTerminating, "
+            "ResourceQuotaScopeNotTerminating, ResourceQuotaScopeBestEffort, "
+            "ResourceQuotaScopeNotBestEffort or ResourceQuotaScopeCrossNamespacePodAffinity",
+        )
+    match requirement.operator:
+        case "In" | "NotIn":
+            if not requirement.values:
+                yield required(
+                    field.child("values"),
+                    "must be at least one value when `operator` is 'In' or 'NotIn' for scope "
+                    "selector",
+                )
+        case "Exists" | "DoesNotExist":
+            if requirement.values:
+                yield invalid(
+                    field.child("values"),
+                    list(requirement.values),
+                    "must be no value when `operator` is 'Exist' or 'DoesNotExist' for scope "
+                    "selector",
+                )
+        case _:
+            yield invalid(operator, requirement.operator, "not a valid selector operator")
+
+
+RESOURCE_QUOTA_KIND = "ResourceQuota"
+
+_REQUIRED_KEYS = {
+    key: (block, name)
+    for name in (CPU, MEMORY)
+    for key, block in (
+        (name, "requests"),
+        (f"requests.{name}", "requests"),
+        (f"limits.{name}", "limits"),
+    )
+}
+"""The keys that every container must have where a quota tracks them (`validationSet`)."""
+
+_COMPUTE_RESOURCES = (CPU, MEMORY, EPHEMERAL_STORAGE)
+
+
+def enforce_quotas(
+    pod: Pod, qos: QOSClass, quotas: Sequence[ResourceQuota], features: Features
+) -> Iterator[AdmissionRejection]:
+    """Yield one rejection for each quota that rejects the pod (`CheckRequest`).
+
+    Current usage is unknown, so `exceeded quota` is reported, with a usage of 0, only if the pod
+    alone exceeds the quota. The API server reports only one quota, in an undefined order.
+    """
+    matching = [
+        (index, quota) for index, quota in enumerate(quotas) if quota_matches_pod(quota, pod, qos)
+    ]
+    rejections = list(_check_required_keys(pod, matching, features))
+    yield from rejections
+    # The API server compares amounts only if no required request or limit is missing.
+    if matching and not rejections:
+        usage = compute_quota_usage(pod, features)
+        for index, quota in matching:
+            yield from _check_hard_limits(usage, quota, index)
+
+
+def quota_matches_pod(quota: ResourceQuota, pod: Pod, qos: QOSClass) -> bool:
+    """Return whether the pod is in all scopes of the quota (`podMatchesScopeFunc`)."""
+    return all(_is_in_scope(item, pod, qos) for item in quota.iter_requirements())
+
+
+def _is_in_scope(requirement: ScopeRequirement, pod: Pod, qos: QOSClass) -> bool:
+    if requirement.scope == SCOPE_PRIORITY_CLASS:
+        return _matches_priority_class(requirement, pod.priority_class_name)
+    terminating = pod.active_deadline_seconds is not None and pod.active_deadline_seconds >= 0
+    return {
+        SCOPE_TERMINATING: terminating,
+        SCOPE_NOT_TERMINATING: not terminating,
+        SCOPE_BEST_EFFORT: qos is QOSClass.BEST_EFFORT,
+        SCOPE_NOT_BEST_EFFORT: qos is not QOSClass.BEST_EFFORT,
+        SCOPE_CROSS_NAMESPACE_POD_AFFINITY: pod.cross_namespace_affinity,
+    }.get(requirement.scope, False)
+
+
+def _matches_priority_class(requirement: ScopeRequirement, name: str) -> bool:
+    """Return whether the requirement selects the PriorityClass name (`podMatchesSelector`).
+
+    A pod without a class has no name to compare, so only the negative operators select it.
+    """
+    match requirement.operator:
+        case "In":
+            return name in requirement.values if name else False
+        case "NotIn":
+            return name not in requirement.values
+        case "Exists":
+            return bool(name)
+        case "DoesNotExist":
+            return not name
+    return False
+
+
+def _check_required_keys(
+    pod: Pod, quotas: Sequence[tuple[int, ResourceQuota]], features: Features
+) -> Iterator[AdmissionRejection]:
+    """Reject containers that lack a request or limit that a quota tracks (`Constraints`).
+
+    An explicit zero is enough. Pods with pod-level resources are exempt.
+    """
+    if features.is_enabled("PodLevelResources") and is_pod_level_resources_set(pod.resources):
+        return
+    for index, quota in quotas:
+        missing = {
+            key: containers
+            for key in quota.hard
+            if key in _REQUIRED_KEYS
+            and (containers := list(_find_containers_without(pod, *_REQUIRED_KEYS[key])))
+        }
+        if missing:
+            parts = (
+                f"{key} for: {','.join(sorted({item.name for _, item in containers}))}"
+                for key, containers in missing.items()
+            )
+            message = f"failed quota: {quota.name}: must specify {'; '.join(parts)}"
+            key, containers = next(iter(missing.items()))
+            path = (*containers[0][0], "resources", *_REQUIRED_KEYS[key])
+            yield AdmissionRejection(
+                AdmissionStage.RESOURCE_QUOTA, message, path, _build_cause(index, key)
+            )
+
+
+def _find_containers_without(
+    pod: Pod, block: str, name: str
+) -> Iterator[tuple[FieldPath, Container]]:
+    for path, container in pod.containers_with_paths():
+        resources = container.resources
+        if name not in (resources.requests if block == "requests" else resources.limits):
+            yield path, container
+
+
+def compute_quota_usage(pod: Pod, features: Features) -> ResourceList:
+    """Return the pod's usage by quota key (`PodUsageFunc`, `podComputeUsageHelper`)."""
+    pod_count = new_quantity(1, QuantityFormat.DECIMAL_SI)
+    usage: dict[str, Quantity] = {"pods": pod_count, "count/pods": pod_count}
+    for name, quantity in pod_requests(pod, features).items():
+        if name in _COMPUTE_RESOURCES or is_hugepage(name):
+            usage[name] = quantity
+        if name in _COMPUTE_RESOURCES or is_hugepage(name) or is_extended_resource_name(name):
+            usage[f"requests.{name}"] = quantity
+    for name, quantity in pod_limits(pod, features).items():
+        if name in _COMPUTE_RESOURCES:
+            usage[f"limits.{name}"] = quantity
+    return ResourceList(usage)
+
+
+def _check_hard_limits(
+    usage: ResourceList, quota: ResourceQuota, index: int
+) -> Iterator[AdmissionRejection]:
+    exceeded = {
+        key: quantity
+        for key, quantity in usage.items()
+        if key in quota.hard and quantity.nanos > quota.hard[key].nanos
+    }
+    if exceeded:
+        requested = ",".join(f"{key}={quantity}" for key, quantity in exceeded.items())
+        used = ",".join(f"{key}=0" for key in exceeded)
+        limited = ",".join(f"{key}={quota.hard[key]}" for key in exceeded)
+        message = (
+            f"exceeded quota: {quota.name}, requested: {requested}, used: {used}, "
+            f"limited: {limited}"
+        )
+        cause = _build_cause(index, next(iter(exceeded)))
+        yield AdmissionRejection(AdmissionStage.RESOURCE_QUOTA, message, ("containers",), cause)
+
+
+def _build_cause(index: int, key: str) -> AdmissionCause:
+    return AdmissionCause(index, RESOURCE_QUOTA_KIND, ("spec", "hard", key))

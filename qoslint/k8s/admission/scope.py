@@ -1,0 +1,161 @@
+"""The cluster objects that affect pod admission in one namespace."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from itertools import islice
+from typing import NamedTuple, TypeVar
+
+from qoslint.k8s.admission import limit_ranges as admission_limit_ranges
+from qoslint.k8s.admission import resource_quotas
+from qoslint.k8s.admission import runtime_classes as admission_runtime_classes
+from qoslint.k8s.admission.limit_ranges import LimitRange, decode_limit_range, validate_limit_range
+from qoslint.k8s.admission.resource_quotas import (
+    ResourceQuota,
+    decode_resource_quota,
+    validate_resource_quota,
+)
+from qoslint.k8s.admission.runtime_classes import (
+    RuntimeClass,
+    decode_runtime_class,
+    validate_runtime_class,
+)
+from qoslint.k8s.api import priority
+from qoslint.k8s.api.admission_outcome import AdmissionStage
+from qoslint.k8s.api.decoding import DecodeError
+from qoslint.k8s.api.features import Features
+from qoslint.k8s.api.pod import FieldPath
+from qoslint.k8s.api.priority import PriorityClass, decode_priority_class, validate_priority_class
+from qoslint.k8s.api.validation.field import MAX_ERRORS, FieldError
+
+_T = TypeVar("_T")
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class AdmissionScope:
+    """A cluster's PriorityClasses and RuntimeClasses and a namespace's LimitRanges and quotas.
+
+    Build it with `load_scope`, which excludes invalid objects. The two `system-` PriorityClasses
+    are implicit. If `complete` is false, a class that is not listed is unknown instead of missing.
+    Scopes compare by identity.
+    """
+
+    features: Features
+    limit_ranges: tuple[LimitRange, ...] = ()
+    priority_classes: tuple[PriorityClass, ...] = ()
+    runtime_classes: tuple[RuntimeClass, ...] = ()
+    quotas: tuple[ResourceQuota, ...] = ()
+    complete: bool = True
+
+
+@dataclass(frozen=True, slots=True)
+class ScopeObjectError:
+    """A decoding or validation error in an object passed to `load_scope`."""
+
+    kind: str
+    index: int
+    """The index among the input objects of its kind."""
+    stage: AdmissionStage
+    message: str
+    path: FieldPath
+
+
+class ScopeInputIndexes(NamedTuple):
+    """For each object in a scope, its index among the input objects of its kind."""
+
+    limit_ranges: tuple[int, ...]
+    priority_classes: tuple[int, ...]
+    runtime_classes: tuple[int, ...]
+    quotas: tuple[int, ...]
+
+
+class LoadedScope(NamedTuple):
+    """A scope, the input indexes of its objects, and the errors of the excluded objects."""
+
+    scope: AdmissionScope
+    input_indexes: ScopeInputIndexes
+    errors: tuple[ScopeObjectError, ...]
+
+
+def load_scope(
+    features: Features,
+    *,
+    limit_ranges: Sequence[object] = (),
+    priority_classes: Sequence[object] = (),
+    runtime_classes: Sequence[object] = (),
+    quotas: Sequence[object] = (),
+    complete: bool = True,
+) -> LoadedScope:
+    """Build a scope from JSON objects, excluding those that the API server would reject."""
+    errors: list[ScopeObjectError] = []
+    valid_ranges = _load_valid_objects(
+        admission_limit_ranges.LIMIT_RANGE_KIND,
+        limit_ranges,
+        decode_limit_range,
+        validate_limit_range,
+        errors,
+    )
+    valid_priorities = _load_valid_objects(
+        priority.PRIORITY_CLASS_KIND,
+        priority_classes,
+        decode_priority_class,
+        validate_priority_class,
+        errors,
+    )
+    valid_runtimes = _load_valid_objects(
+        admission_runtime_classes.RUNTIME_CLASS_KIND,
+        runtime_classes,
+        decode_runtime_class,
+        validate_runtime_class,
+        errors,
+    )
+    valid_quotas = _load_valid_objects(
+        resource_quotas.RESOURCE_QUOTA_KIND,
+        quotas,
+        decode_resource_quota,
+        validate_resource_quota,
+        errors,
+    )
+    scope = AdmissionScope(
+        features,
+        tuple(valid_ranges.values()),
+        tuple(valid_priorities.values()),
+        tuple(valid_runtimes.values()),
+        tuple(valid_quotas.values()),
+        complete,
+    )
+    input_indexes = ScopeInputIndexes(
+        tuple(valid_ranges), tuple(valid_priorities), tuple(valid_runtimes), tuple(valid_quotas)
+    )
+    return LoadedScope(scope, input_indexes, tuple(errors))
+
+
+def _load_valid_objects(
+    kind: str,
+    objects: Sequence[object],
+    decode: Callable[[object], _T],
+    validate: Callable[[_T], Iterator[FieldError]],
+    errors: list[ScopeObjectError],
+) -> dict[int, _T]:
+    """Return the valid objects by input index, and append the others' errors to `errors`."""
+    valid: dict[int, _T] = {}
+    for index, data in enumerate(objects):
+        try:
+            obj = decode(data)
+        except DecodeError as error:
+            errors.append(
+                ScopeObjectError(kind, index, AdmissionStage.DECODE, error.message, error.path)
+            )
+            continue
+        problems = [
+            ScopeObjectError(
+                kind, index, AdmissionStage.VALIDATION, str(problem), problem.field.path
+            )
+            for problem in islice(validate(obj), MAX_ERRORS)
+        ]
+        if problems:
+            errors.extend(problems)
+        else:
+            valid[index] = obj
+    return valid

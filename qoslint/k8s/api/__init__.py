@@ -1,0 +1,1 @@
+"""Kubernetes API types, with their decoding and defaulting."""

@@ -1,0 +1,1 @@
+"""Node-pressure eviction: ranking, messages and simulation."""

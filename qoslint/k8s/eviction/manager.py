@@ -1,0 +1,397 @@
+"""One pass of the kubelet's eviction manager, as a pure state transition.
+
+Mirrors `pkg/kubelet/eviction/eviction_manager.go synchronize` and the functions it calls in
+`pkg/kubelet/eviction/helpers.go` (v1.31 to v1.36; the grace of soft evictions changes in v1.32).
+Times are nanoseconds, as Go counts them.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from enum import StrEnum
+from types import MappingProxyType
+from typing import NamedTuple, TypeAlias
+
+from qoslint.k8s.api.features import Features
+from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, Pod, is_critical_pod
+from qoslint.k8s.api.pod_resources import pod_limits
+from qoslint.k8s.api.quantity import ZERO, Quantity, QuantityFormat, new_quantity
+from qoslint.k8s.eviction.pod_stats import PodStats
+from qoslint.k8s.eviction.ranking import build_rank_input, rank_for_eviction, select_victims
+from qoslint.k8s.kubelet.thresholds import (
+    MEMORY_SIGNALS,
+    FilesystemLayout,
+    NodeCondition,
+    Signal,
+    Threshold,
+    get_threshold_quantity,
+    signal_to_node_condition,
+)
+
+
+def check_local_storage_limits(
+    pod: Pod, stats: PodStats | None, filesystems: FilesystemLayout, features: Features
+) -> str | None:
+    """Return the eviction message if the pod exceeds a local storage limit, else None.
+
+    The limits are each emptyDir's `sizeLimit` (also in memory), the sum of the declared container
+    limits, and each container's limit. Critical pods are exempt. Mirrors `eviction_manager.go
+    localStorageEviction`.
+    """
+    if stats is None or is_critical_pod(pod):
+        return None
+    return next(_iter_limit_messages(pod, stats, filesystems, features), None)
+
+
+def _iter_limit_messages(
+    pod: Pod, stats: PodStats, filesystems: FilesystemLayout, features: Features
+) -> Iterator[str]:
+    yield from _check_empty_dir_limits(pod, stats)
+    if not _has_storage_limit(pod):
+        return
+    limit = pod_limits(pod, features).get(EPHEMERAL_STORAGE)
+    if limit is not None and _to_byte_quantity(stats.ephemeral_storage).nanos > limit.nanos:
+        yield (f"Pod ephemeral local storage usage exceeds the total limit of containers {limit}. ")
+    yield from _check_container_limits(pod, stats, filesystems)
+
+
+def _has_storage_limit(pod: Pod) -> bool:
+    """Check cheaply for an ephemeral-storage limit, which most pods lack."""
+    blocks = [item.resources for item in (*pod.containers, *pod.init_containers)]
+    blocks += [pod.resources] if pod.resources is not None else []
+    return any(EPHEMERAL_STORAGE in item.limits for item in blocks)
+
+
+def _check_empty_dir_limits(pod: Pod, stats: PodStats) -> Iterator[str]:
+    used = {volume.name: _to_byte_quantity(volume.fs.used_bytes) for volume in stats.volumes}
+    for volume in pod.volumes:
+        limit = volume.size_limit
+        if limit is None or limit.sign <= 0 or volume.name not in used:
+            continue
+        if used[volume.name].nanos > limit.nanos:
+            name, quoted_limit = _quote(volume.name), _quote(limit)
+            yield f"Usage of EmptyDir volume {name} exceeds the limit {quoted_limit}. "
+
+
+def _check_container_limits(
+    pod: Pod, stats: PodStats, filesystems: FilesystemLayout
+) -> Iterator[str]:
+    limits = {}
+    for container in pod.containers:
+        limit = container.resources.limits.get(EPHEMERAL_STORAGE, ZERO)
+        if limit.value() != 0:
+            limits[container.name] = limit
+    for container_stats in stats.containers:
+        used = _to_byte_quantity(container_stats.logs.used_bytes)
+        if filesystems is FilesystemLayout.NODEFS:
+            used += _to_byte_quantity(container_stats.rootfs.used_bytes)
+        if container_stats.name in limits and limits[container_stats.name].nanos < used.nanos:
+            limit = limits[container_stats.name]
+            yield (
+                f"Container {container_stats.name} exceeded its local ephemeral storage limit "
+                f"{_quote(limit)}. "
+            )
+
+
+def _to_byte_quantity(used: int | None) -> Quantity:
+    return new_quantity(used or 0, QuantityFormat.BINARY_SI)
+
+
+def _quote(value: object) -> str:
+    return json.dumps(str(value))
+
+
+IMMEDIATE_EVICTION_GRACE_PERIOD_SECONDS = 1
+"""The grace period for hard thresholds and local storage limits."""
+
+_NANOS = 10**9
+
+
+class SignalObservation(NamedTuple):
+    """The available amount and capacity, in bytes or counts, and the sample time if known."""
+
+    available: int
+    capacity: int
+    time: int | None = None
+
+
+SignalObservations: TypeAlias = Mapping[Signal, SignalObservation]
+_NO_OBSERVATIONS: SignalObservations = MappingProxyType({})
+
+
+class GarbageKind(StrEnum):
+    """Data that the kubelet garbage-collects under disk pressure before evicting pods."""
+
+    DEAD_CONTAINERS = "dead containers"
+    UNUSED_IMAGES = "unused images"
+
+
+class EvictionConfig(NamedTuple):
+    """The eviction configuration (`pkg/kubelet/eviction/types.go Config`).
+
+    The thresholds include those that the kubelet adds for containerfs.
+    """
+
+    thresholds: tuple[Threshold, ...]
+    features: Features
+    filesystems: FilesystemLayout = FilesystemLayout.NODEFS
+    max_pod_grace_period_seconds: int = 0
+    pressure_transition_period: int = 5 * 60 * _NANOS
+    local_storage_capacity_isolation: bool = True
+
+
+class ActivePod(NamedTuple):
+    """A running pod and its stats, None if the kubelet has none."""
+
+    pod: Pod
+    stats: PodStats | None
+
+
+class EvictionState(NamedTuple):
+    """The state that the eviction manager carries from one pass to the next."""
+
+    met: tuple[Threshold, ...] = ()
+    """Thresholds met in the last pass whose grace period had elapsed."""
+    first_observed: Mapping[Threshold, int] = MappingProxyType({})
+    condition_last_observed: Mapping[NodeCondition, int] = MappingProxyType({})
+    observations: SignalObservations = _NO_OBSERVATIONS
+
+
+class EvictionVictim(NamedTuple):
+    """The index of an evicted pod and its grace period in seconds; below 1 counts as 1."""
+
+    pod: int
+    grace_period_override: int
+
+
+class LocalStorageEviction(NamedTuple):
+    """An eviction for exceeding a local storage limit, with the pod's status message."""
+
+    victim: EvictionVictim
+    message: str
+
+
+class ReclaimAction(NamedTuple):
+    """The kubelet's response to one threshold.
+
+    Exactly one of `victims` is evicted; there are several only if they tie. It is empty if deleting
+    `garbage` was enough or every pod is critical. `skipped_critical` lists the critical pods ranked
+    before or tied with the victims.
+    """
+
+    threshold: Threshold
+    garbage: tuple[GarbageKind, ...]
+    ranking: tuple[tuple[int, ...], ...]
+    skipped_critical: tuple[int, ...]
+    victims: tuple[EvictionVictim, ...]
+
+
+class SyncResult(NamedTuple):
+    """The result of one eviction pass.
+
+    The kubelet performs exactly one of `reclaims`, preferring memory. There are several only if its
+    choice is undefined (an unstable sort of a Go map).
+    """
+
+    conditions: tuple[NodeCondition, ...]
+    local_storage: tuple[LocalStorageEviction, ...]
+    reclaims: tuple[ReclaimAction, ...]
+    state: EvictionState
+
+
+def synchronize(
+    config: EvictionConfig,
+    state: EvictionState,
+    now: int,
+    pods: Sequence[ActivePod],
+    observations: SignalObservations,
+    observe_after_gc: Callable[[tuple[GarbageKind, ...]], SignalObservations],
+) -> SyncResult:
+    """Run one eviction pass at time `now`, in nanoseconds.
+
+    `observe_after_gc` returns the observations after deleting the given garbage, and is called only
+    for disk signals. The result identifies pods by their index in `pods`.
+    """
+    if not config.thresholds and not config.local_storage_capacity_isolation:
+        return SyncResult((), (), (), state)
+    met = thresholds_met(config.thresholds, observations)
+    unresolved = find_unresolved_thresholds(state.met, observations)
+    first_observed = {
+        item: state.first_observed.get(item, now) for item in _merge_thresholds(met, unresolved)
+    }
+    last_observed = dict(state.condition_last_observed) | {
+        signal_to_node_condition(e.signal): now for e in first_observed
+    }
+    period = config.pressure_transition_period
+    conditions = tuple(
+        sorted(item for item, observed_at in last_observed.items() if now - observed_at < period)
+    )
+    due = tuple(
+        item
+        for item, observed_at in first_observed.items()
+        if now - observed_at >= item.grace_period
+    )
+    next_state = EvictionState(
+        due, MappingProxyType(first_observed), MappingProxyType(last_observed), observations
+    )
+
+    local_evictions = tuple(_find_local_storage_evictions(config, pods))
+    if local_evictions:
+        return SyncResult(conditions, local_evictions, (), next_state)
+    updated = [item for item in due if _has_updated_stats(item, observations, state.observations)]
+    reclaims = tuple(
+        _plan_reclaim(config, threshold, pods, observe_after_gc)
+        for threshold in _prioritize_thresholds(updated)
+    )
+    return SyncResult(conditions, (), reclaims, next_state)
+
+
+def thresholds_met(
+    thresholds: Iterable[Threshold], observations: SignalObservations
+) -> tuple[Threshold, ...]:
+    """Return the thresholds that are met, ignoring signals without an observation."""
+    return tuple(
+        threshold
+        for threshold in thresholds
+        if (observation := observations.get(threshold.signal)) is not None
+        and get_threshold_quantity(threshold.value, observation.capacity).nanos
+        > observation.available * _NANOS
+    )
+
+
+def find_unresolved_thresholds(
+    thresholds: Iterable[Threshold], observations: SignalObservations
+) -> tuple[Threshold, ...]:
+    """Return the thresholds that are still met when their minimum reclaim is added.
+
+    `thresholdsMet` with enforceMinReclaim.
+    """
+    return tuple(
+        threshold
+        for threshold in thresholds
+        if (observation := observations.get(threshold.signal)) is not None
+        and _compute_reclaim_target(threshold, observation.capacity).nanos
+        > observation.available * _NANOS
+    )
+
+
+def _compute_reclaim_target(threshold: Threshold, capacity: int) -> Quantity:
+    value = get_threshold_quantity(threshold.value, capacity)
+    if threshold.min_reclaim is None:
+        return value
+    return value + get_threshold_quantity(threshold.min_reclaim, capacity)
+
+
+def get_reclaimable_garbage(
+    signal: Signal, filesystems: FilesystemLayout
+) -> tuple[GarbageKind, ...]:
+    """Return the garbage deleted before pods are evicted (`buildSignalToNodeReclaimFuncs`)."""
+    if signal in MEMORY_SIGNALS or signal is Signal.PID:
+        return ()
+    on_images = signal in (Signal.IMAGEFS, Signal.IMAGEFS_INODES)
+    on_nodefs = signal in (Signal.NODEFS, Signal.NODEFS_INODES)
+    if filesystems is FilesystemLayout.SPLIT:
+        return (GarbageKind.UNUSED_IMAGES,) if on_images else (GarbageKind.DEAD_CONTAINERS,)
+    if filesystems is FilesystemLayout.IMAGEFS and on_nodefs:
+        return ()
+    return GarbageKind.DEAD_CONTAINERS, GarbageKind.UNUSED_IMAGES
+
+
+def compute_grace_period_override(config: EvictionConfig, threshold: Threshold, pod: Pod) -> int:
+    """Return the grace period in seconds; the pod worker raises values below 1 to 1.
+
+    Until v1.31 a soft eviction may give a pod more than its own terminationGracePeriodSeconds.
+    """
+    if threshold.grace_period == 0:
+        return IMMEDIATE_EVICTION_GRACE_PERIOD_SECONDS
+    max_seconds, pod_seconds = (
+        config.max_pod_grace_period_seconds,
+        pod.termination_grace_period_seconds,
+    )
+    return (
+        max_seconds
+        if pod_seconds is None or not config.features.since(32)
+        else min(max_seconds, pod_seconds)
+    )
+
+
+def _merge_thresholds(
+    met: Iterable[Threshold], unresolved: Iterable[Threshold]
+) -> Iterator[Threshold]:
+    """Deduplicate thresholds, ignoring their minimum reclaim (`mergeThresholds`)."""
+    seen = set()
+    for threshold in (*met, *unresolved):
+        quantity = threshold.value.quantity
+        value = threshold.value.percentage if quantity is None else quantity.nanos
+        identity = (threshold.signal, threshold.grace_period, quantity is None, value)
+        if identity not in seen:
+            seen.add(identity)
+            yield threshold
+
+
+def _has_updated_stats(
+    threshold: Threshold, observations: SignalObservations, last: SignalObservations
+) -> bool:
+    """Return whether the signal was sampled since the last pass (`thresholdsUpdatedStats`)."""
+    observation, before = observations.get(threshold.signal), last.get(threshold.signal)
+    if observation is None:
+        return False
+    if before is None or before.time is None or observation.time is None:
+        return True
+    return observation.time > before.time
+
+
+def _prioritize_thresholds(thresholds: Sequence[Threshold]) -> Sequence[Threshold]:
+    """Return the memory thresholds if there are any, else all (`byEvictionPriority`)."""
+    memory = [threshold for threshold in thresholds if threshold.signal in MEMORY_SIGNALS]
+    return memory or thresholds
+
+
+def _find_local_storage_evictions(
+    config: EvictionConfig, pods: Sequence[ActivePod]
+) -> Iterator[LocalStorageEviction]:
+    if not config.local_storage_capacity_isolation:
+        return
+    for index, (pod, stats) in enumerate(pods):
+        message = check_local_storage_limits(pod, stats, config.filesystems, config.features)
+        if message is not None:
+            victim = EvictionVictim(index, IMMEDIATE_EVICTION_GRACE_PERIOD_SECONDS)
+            yield LocalStorageEviction(victim, message)
+
+
+def _plan_reclaim(
+    config: EvictionConfig,
+    threshold: Threshold,
+    pods: Sequence[ActivePod],
+    observe_after_gc: Callable[[tuple[GarbageKind, ...]], SignalObservations],
+) -> ReclaimAction:
+    garbage = get_reclaimable_garbage(threshold.signal, config.filesystems)
+    if garbage and not find_unresolved_thresholds(config.thresholds, observe_after_gc(garbage)):
+        return ReclaimAction(threshold, garbage, (), (), ())
+    candidates = [
+        build_rank_input(pod, stats, threshold.signal, config.filesystems, config.features)
+        for pod, stats in pods
+    ]
+    ranking = rank_for_eviction(candidates, threshold.signal)
+    critical = {index for index, candidate in enumerate(candidates) if candidate.critical}
+    victims = select_victims(ranking, critical)
+    return ReclaimAction(
+        threshold,
+        garbage,
+        ranking,
+        tuple(_find_skipped_critical(ranking, victims, critical)),
+        tuple(
+            EvictionVictim(i, compute_grace_period_override(config, threshold, pods[i].pod))
+            for i in victims
+        ),
+    )
+
+
+def _find_skipped_critical(
+    ranking: Sequence[Sequence[int]], victims: Sequence[int], critical: set[int]
+) -> Iterator[int]:
+    for group in ranking:
+        yield from (index for index in group if index in critical)
+        if any(index in victims for index in group):
+            return

@@ -1,0 +1,1 @@
+"""Go's integer arithmetic, parsing and formatting."""

@@ -1,0 +1,1 @@
+"""Kubelet configuration, node allocatable, cgroups and OOM scores."""

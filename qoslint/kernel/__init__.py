@@ -1,1 +1,0 @@
-"""Kubernetes' arithmetic: JSON values in, answers out; pure, standard library only."""

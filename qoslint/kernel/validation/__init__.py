@@ -1,1 +1,0 @@
-"""What the API server refuses: one module for each group of Kubernetes' validation functions."""

@@ -1,0 +1,1 @@
+"""Admission of each workload's pods, and their QoS classes and OOM scores."""

@@ -1,0 +1,175 @@
+"""Evaluation of a whole cluster, and lookup of its namespaces and workloads."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+
+from qoslint.core.errors import UsageError, find_closest_match
+from qoslint.k8s.api.features import Features, resolve_features
+from qoslint.model.admission.effective_pod import EffectivePod, EvaluatedWorkload
+from qoslint.model.admission.pipeline import admit_workloads
+from qoslint.model.admission.pod_evaluation import PodEvaluation, evaluate_pod
+from qoslint.model.clusters.cluster import Cluster
+from qoslint.model.clusters.scopes import NamespaceScope
+from qoslint.model.manifests.objects import KubeObject, truncate_label
+from qoslint.model.nodes.kubelet import Kubelet, build_kubelet
+from qoslint.model.nodes.profile import NodeProfile, ProfileError
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class EvaluatedCluster:
+    """A cluster with its evaluated workloads, sorted by namespace, kind and name."""
+
+    cluster: Cluster
+    kubelets: tuple[Kubelet, ...]
+    workloads: tuple[EvaluatedWorkload, ...]
+    evaluations: tuple[tuple[PodEvaluation, tuple[EvaluatedWorkload, ...]], ...]
+    """Each pod evaluation with the workloads that share it. Omits rejected and unknown pods."""
+
+
+def evaluate_cluster(cluster: Cluster) -> EvaluatedCluster:
+    """Admit and evaluate all workloads. Identical pods of a namespace are evaluated once."""
+    kubelets = tuple(
+        build_cluster_kubelet(cluster.name, cluster.features, node) for node in cluster.nodes
+    )
+    workloads = tuple(sorted(admit_workloads(cluster), key=_workload_sort_key))
+    by_pod: dict[EffectivePod, list[EvaluatedWorkload]] = {}
+    for evaluated in workloads:
+        if evaluated.effective:
+            by_pod.setdefault(evaluated.effective, []).append(evaluated)
+    evaluations = tuple(
+        (evaluation, tuple(group))
+        for effective, group in by_pod.items()
+        if (evaluation := evaluate_pod(effective, kubelets))
+    )
+    return EvaluatedCluster(cluster, kubelets, workloads, evaluations)
+
+
+def _workload_sort_key(evaluated: EvaluatedWorkload) -> tuple[str, str, str, str, int]:
+    obj = evaluated.workload.object
+    return (evaluated.namespace, obj.kind, obj.name, obj.file, obj.id.document)
+
+
+def build_cluster_kubelet(cluster: str, cluster_features: Features, node: NodeProfile) -> Kubelet:
+    """Build a node's kubelet, with the cluster's feature gates if the versions match.
+
+    Raises:
+        UsageError: The kubelet would not start.
+    """
+    same_version = node.version == cluster_features.version
+    try:
+        return build_kubelet(
+            node, cluster_features if same_version else resolve_features(node.version)
+        )
+    except ProfileError as error:
+        message = f"cluster {cluster}: the profile {node.name} {error.message}"
+        raise UsageError(message) from error
+
+
+_MAX_LISTED = 10
+
+
+def find_workload(
+    name: str, clusters: Iterable[EvaluatedCluster]
+) -> tuple[tuple[EvaluatedWorkload, EvaluatedCluster], ...]:
+    """Look up a workload by name, returning one entry per cluster and pod template.
+
+    Accepts `api`, `shop/api`, `Deployment/api`, `Deployment/shop/api` and `shop/Deployment/api`.
+    The kind is case-insensitive.
+
+    Raises:
+        UsageError: The name is unknown or ambiguous.
+    """
+    workloads = [(workload, cluster) for cluster in clusters for workload in cluster.workloads]
+    matches = [
+        (workload, cluster) for workload, cluster in workloads if _matches_name(name, workload)
+    ]
+    full_names = list(dict.fromkeys(format_workload_name(workload) for workload, _ in matches))
+    if len(full_names) > 1:
+        raise UsageError(f"{name!r} means {len(full_names)} workloads: {_format_names(full_names)}")
+    if not matches:
+        raise UsageError(
+            "there is no workload "
+            f"{name!r}{_suggest_workload(name, [workload for workload, _ in workloads])}"
+        )
+    return tuple(matches)
+
+
+def format_workload_name(evaluated: EvaluatedWorkload) -> str:
+    """Return the unambiguous name of a workload, such as `Deployment/shop/api`."""
+    obj = evaluated.workload.object
+    return truncate_label(f"{obj.kind}/{evaluated.namespace}/{obj.name}")
+
+
+def _matches_name(name: str, evaluated: EvaluatedWorkload) -> bool:
+    obj = evaluated.workload.object
+    *qualifiers, last = name.replace(" ", "/").split("/")
+    if last != obj.name:
+        return False
+    kind = obj.kind.lower()
+    match qualifiers:
+        case []:
+            return True
+        case [first]:
+            return first == evaluated.namespace or first.lower() == kind
+        case [first, second]:
+            return (first.lower(), second) == (kind, evaluated.namespace) or (
+                first == evaluated.namespace and second.lower() == kind
+            )
+    return False
+
+
+def _suggest_workload(name: str, workloads: Iterable[EvaluatedWorkload]) -> str:
+    names: dict[str, str] = {}
+    for evaluated in workloads:
+        for alias in _iter_aliases(evaluated):
+            names.setdefault(alias, format_workload_name(evaluated))
+    suggestion = find_closest_match(name, names)
+    return "" if suggestion is None else f", did you mean {names[suggestion]!r}?"
+
+
+def _iter_aliases(evaluated: EvaluatedWorkload) -> Iterator[str]:
+    obj = evaluated.workload.object
+    yield obj.name
+    yield f"{evaluated.namespace}/{obj.name}"
+    yield f"{obj.kind}/{obj.name}"
+    yield f"{obj.kind}/{evaluated.namespace}/{obj.name}"
+
+
+def _format_names(names: list[str]) -> str:
+    omitted = len(names) - _MAX_LISTED
+    rest = f" and {omitted} more" if omitted > 0 else ""
+    return f"{', '.join(names[:_MAX_LISTED])}{rest}"
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class EvaluatedNamespace:
+    """A namespace with its admission scope and evaluated workloads."""
+
+    name: str
+    cluster: EvaluatedCluster
+    namespace_scope: NamespaceScope
+    """The scope objects that name this namespace or are cluster-scoped."""
+    workloads: tuple[EvaluatedWorkload, ...]
+    """Sorted by kind and name."""
+    checked_objects: frozenset[KubeObject]
+    """The cluster's objects that findings may be reported for, excluding context."""
+
+    @property
+    def object(self) -> KubeObject | None:
+        """The Namespace object, or None if it is not in the repository."""
+        return self.cluster.cluster.namespaces.get(self.name)
+
+
+def iter_namespaces(evaluated: EvaluatedCluster) -> Iterator[EvaluatedNamespace]:
+    """Yield the namespaces that are declared or contain workloads or scope objects, sorted."""
+    by_namespace: dict[str, list[EvaluatedWorkload]] = {}
+    for workload in evaluated.workloads:
+        by_namespace.setdefault(workload.namespace, []).append(workload)
+    checked = frozenset(evaluated.cluster.objects)
+    for name in sorted(
+        {*by_namespace, *evaluated.cluster.namespaces, *evaluated.cluster.constrained_namespaces}
+    ):
+        scope = evaluated.cluster.get_scope(name)
+        yield EvaluatedNamespace(name, evaluated, scope, tuple(by_namespace.get(name, ())), checked)

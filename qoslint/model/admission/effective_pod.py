@@ -1,0 +1,221 @@
+"""Admission results: the effective pod and the evaluated workload."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from qoslint.core.findings import OBJECT, FieldPart, FieldRef
+from qoslint.core.span import FieldPath, get_at_path
+from qoslint.core.text import join_truncated
+from qoslint.k8s.admission.chain import admit_pod
+from qoslint.k8s.api.admission_outcome import AdmissionOutcome
+from qoslint.k8s.api.pod import Pod
+from qoslint.k8s.api.qos import QOSClass
+from qoslint.model.admission.rejections import WorkloadRejection
+from qoslint.model.admission.steps import AdmissionStep, build_admission_step
+from qoslint.model.clusters.expectations import Expectation
+from qoslint.model.clusters.scopes import NamespaceScope
+from qoslint.model.injection.webhooks import NO_INJECTION, InjectionPlan, InjectionTrigger
+from qoslint.model.manifests.objects import truncate_label
+from qoslint.model.manifests.workloads import UNKNOWN_KIND, Workload
+
+_QOS_INPUT_KINDS = ("LimitRange", "PodLevelResources")
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class EffectivePod:
+    """A pod after defaulting and admission, shared by identical pods of a namespace."""
+
+    authored: Pod
+    namespace_scope: NamespaceScope
+    outcomes: tuple[AdmissionOutcome, ...]
+    """All possible outcomes, where Kubernetes leaves an order undefined."""
+    primary_outcome: AdmissionOutcome
+    """The first outcome that does not reject the pod, or the first if all do."""
+    namespace: str
+    injection: InjectionPlan = NO_INJECTION
+
+    @property
+    def steps(self) -> tuple[AdmissionStep, ...]:
+        """The changes of the primary outcome, in order."""
+        return tuple(
+            build_admission_step(change, self.namespace_scope, self.namespace)
+            for change in self.primary_outcome.changes
+        )
+
+    @property
+    def pod(self) -> Pod:
+        """The pod of the primary outcome, as it was when admission ended."""
+        return self.primary_outcome.pod
+
+    @property
+    def injected_containers(self) -> tuple[tuple[FieldPath, str], ...]:
+        """The path of each injected container, with the injector's name."""
+        paths = (path for path, _ in self.pod.containers_with_paths())
+        origins = zip(paths, self.primary_outcome.origins, strict=False)
+        return tuple(
+            (path, origin.injector) for path, origin in origins if origin.authored_path is None
+        )
+
+    @property
+    def admitted(self) -> bool | None:
+        """Whether the pod is admitted. None if unknown or dependent on an undefined order."""
+        results = {outcome.admitted for outcome in self.outcomes}
+        if len(results) > 1 or (self.injection.unknown and self._is_admission_uncertain(*results)):
+            return None
+        return results.pop()
+
+    def _is_admission_uncertain(self, admitted: bool | None) -> bool:
+        """Return whether an unknown mutation could change the admission result."""
+        if any(mutation.unrestricted for mutation in self.injection.unknown):
+            return True
+        scope, pod = self.namespace_scope.scope, self.authored
+        bounded = scope.limit_ranges or scope.quotas or pod.resources is not None
+        return admitted is not False and bool(bounded)
+
+    @property
+    def possible_classes(self) -> tuple[QOSClass, ...]:
+        """The QoS classes that the pod can have if admitted, sorted.
+
+        Unknown injected containers can make a Guaranteed or BestEffort pod Burstable.
+        """
+        classes = {
+            outcome.qos
+            for outcome in self.outcomes
+            if outcome.qos and outcome.admitted is not False
+        }
+        if any(mutation.unrestricted for mutation in self.injection.unknown):
+            classes = set(QOSClass)
+        elif classes and self.injection.unknown:
+            classes.add(QOSClass.BURSTABLE)
+        return tuple(sorted(classes))
+
+    @property
+    def qos(self) -> QOSClass | None:
+        """The QoS class. None if the pod is rejected or its class is unknown."""
+        return get_common_qos(self.outcomes) if len(self.possible_classes) == 1 else None
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class EvaluatedWorkload:
+    """A workload with the admission result of its pods.
+
+    `effective` is None if the workload object is rejected or has unresolved inputs.
+    """
+
+    workload: Workload
+    cluster: str
+    namespace: str
+    rejections: tuple[WorkloadRejection, ...] = ()
+    effective: EffectivePod | None = None
+    unresolved_inputs: tuple[str, ...] = ()
+    """Descriptions of the missing values that prevented admission from running."""
+    expectations: tuple[Expectation, ...] = ()
+    """Expectations from annotations and the configuration."""
+
+    @property
+    def admitted(self) -> bool | None:
+        """Whether the pods are admitted. None if unknown."""
+        if self.effective:
+            return self.effective.admitted
+        return False if self.rejections else None
+
+    @property
+    def qos(self) -> QOSClass | None:
+        """The QoS class. None if the pods are rejected or their class is unknown."""
+        return None if self.effective is None else self.effective.qos
+
+    @property
+    def unknowns(self) -> tuple[str, ...]:
+        """Descriptions of the inputs that the result depends on but the repository lacks."""
+        if not self.effective:
+            return self.unresolved_inputs
+        mutations = (
+            f"{'mutation' if mutation.unrestricted else 'injection'} by {mutation.mutator}"
+            for mutation in self.effective.injection.unknown
+        )
+        return (
+            *(
+                f"{unknown.kind} {unknown.name}"
+                for unknown in self.effective.primary_outcome.unknowns
+            ),
+            *dict.fromkeys(mutations),
+        )
+
+    def field_ref(self, path: FieldPath = (), part: FieldPart = FieldPart.ENTRY) -> FieldRef:
+        """Map a path in the effective pod to the nearest field of the manifest."""
+        path = self.effective.primary_outcome.to_authored_path(path) if self.effective else path
+        return self.workload.field_ref(path, part)
+
+    def quantity_ref(self, path: FieldPath) -> FieldRef:
+        """Return a reference to a quantity, or to the limit that a request defaults to."""
+        limit = (*path[:-2], "limits", *path[-1:])
+        if path[-2:-1] == ("requests",) and self.effective:
+            declared = [
+                get_at_path(
+                    self.workload.pod_spec,
+                    self.effective.primary_outcome.to_authored_path(candidate),
+                )
+                for candidate in (path, limit)
+            ]
+            if declared[0] is None and declared[1] is not None:
+                return self.field_ref(limit)
+        return self.field_ref(path)
+
+    def trigger_ref(self, trigger: InjectionTrigger) -> FieldRef:
+        """Return a reference to the field that triggers an injection."""
+        if trigger.cause is not None:
+            return trigger.cause
+        metadata = self.workload.metadata_path
+        if not trigger.field or metadata is None:
+            return self.workload.field_ref((), FieldPart.KEY)
+        return self.workload.object.field_ref((*metadata, *trigger.field))
+
+    @property
+    def pods_phrase(self) -> str:
+        """A phrase for the pods in a message, with `OBJECT` for the workload's name."""
+        return OBJECT if self.workload.object.kind == "Pod" else f"every pod of {OBJECT}"
+
+    @property
+    def label(self) -> str:
+        """The display name, such as `Deployment shop/api`."""
+        obj = self.workload.object
+        return truncate_label(f"{obj.kind} {self.namespace}/{obj.name}")
+
+
+def get_common_qos(outcomes: Iterable[AdmissionOutcome]) -> QOSClass | None:
+    """Return the QoS class shared by all outcomes that do not reject the pod.
+
+    Returns None if there is no such outcome, they disagree, or the class is unknown.
+    """
+    possible = [outcome for outcome in outcomes if outcome.admitted is not False]
+    unknowns = (unknown for outcome in possible for unknown in outcome.unknowns)
+    if any(unknown.kind in _QOS_INPUT_KINDS for unknown in unknowns):
+        return None
+    classes = {outcome.qos for outcome in possible}
+    return classes.pop() if len(classes) == 1 else None
+
+
+def admit_without_injectors(effective: EffectivePod) -> tuple[AdmissionOutcome, ...]:
+    """Run admission for the authored pod again, without injectors."""
+    return admit_pod(effective.authored, effective.namespace_scope.scope)
+
+
+def explain_unknown_rank(evaluated: EvaluatedWorkload) -> str:
+    """Return a clause on why the eviction rank is unknown, or an empty string."""
+    effective, workload = evaluated.effective, evaluated.workload
+    if effective is None or evaluated.qos is None:
+        return f"it depends on what is not known: {', '.join(evaluated.unknowns)}"
+    if workload.operator_changes:
+        return workload.operator_changes
+    if UNKNOWN_KIND in workload.tags:
+        return f"what the controller of a {workload.object.kind} makes of its pods is unknown"
+    missing_classes = [
+        unknown.name
+        for unknown in effective.primary_outcome.unknowns
+        if unknown.kind == "PriorityClass"
+    ]
+    if missing_classes:
+        return f"PriorityClass {join_truncated(missing_classes, len(missing_classes))} is not known"
+    return ""

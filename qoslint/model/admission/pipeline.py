@@ -1,0 +1,273 @@
+"""The admission pipeline: decode each workload, admit its pod and collect rejections."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import cache
+
+from qoslint.core.span import FieldPath, format_field_path, get_at_path
+from qoslint.k8s.admission.chain import admit_pod, validate_workload
+from qoslint.k8s.api.admission_outcome import AdmissionOutcome, AdmissionRejection, AdmissionStage
+from qoslint.k8s.api.decoding import DecodeError
+from qoslint.k8s.api.features import Features
+from qoslint.k8s.api.pod import Container, Pod
+from qoslint.k8s.api.workloads import (
+    BarePod,
+    WorkloadObject,
+    decode_pod_spec,
+    decode_workload,
+    get_pod_template,
+)
+from qoslint.model.admission.effective_pod import (
+    EffectivePod,
+    EvaluatedWorkload,
+    admit_without_injectors,
+)
+from qoslint.model.admission.rejections import (
+    RejectionReason,
+    WorkloadRejection,
+    classify_rejection,
+)
+from qoslint.model.admission.steps import describe_admission_order, format_cause, locate_cause
+from qoslint.model.clusters.cluster import Cluster
+from qoslint.model.clusters.expectations import (
+    build_expectation_lookup,
+    read_annotated_expectations,
+)
+from qoslint.model.clusters.scopes import NamespaceScope
+from qoslint.model.injection.webhooks import InjectionPlan
+from qoslint.model.manifests.placeholders import find_placeholders
+from qoslint.model.manifests.workloads import KUSTOMIZED, PATCHED, REMOVED_API, Workload
+
+
+def decode_authored_pod(
+    workload: Workload, features: Features
+) -> tuple[Pod | None, tuple[AdmissionRejection, ...]]:
+    """Decode the pod template, returning the pod and the API server's rejections.
+
+    The pod is None if the workload object is rejected. The metadata of a bare Pod is validated only
+    after the mutating plugins, so those rejections are returned together with the pod.
+    """
+    obj = workload.object
+    if REMOVED_API in workload.tags:
+        message = f'no matches for kind "{obj.kind}" in version "{obj.api_version}"'
+        return None, (AdmissionRejection(AdmissionStage.DECODE, message, ("apiVersion",)),)
+    decoded, all_rejections = _decode_and_validate(workload, features)
+    rejections = tuple(
+        rejection for rejection in all_rejections if not _is_filled_in_later(rejection, workload)
+    )
+    if isinstance(decoded, BarePod) and decoded.template is None:
+        return decoded.spec, rejections
+    if rejections:
+        return None, rejections
+    template = None if decoded is None else get_pod_template(decoded)
+    return _decode_embedded_pod(workload) if template is None else (template.spec, ())
+
+
+def _decode_and_validate(
+    workload: Workload, features: Features
+) -> tuple[WorkloadObject | None, tuple[AdmissionRejection, ...]]:
+    """Return the decoded object (None if custom or undecodable) and its rejections."""
+    try:
+        decoded = decode_workload(workload.object.data)
+    except DecodeError as error:
+        return None, (AdmissionRejection(AdmissionStage.DECODE, error.message, error.path),)
+    return decoded, () if decoded is None else validate_workload(decoded, features)
+
+
+def _is_filled_in_later(rejection: AdmissionRejection, workload: Workload) -> bool:
+    """Return whether the rejected field may be set before the API server sees it.
+
+    A kustomization adds selectors and labels; a template engine replaces placeholders.
+    """
+    if rejection.stage is AdmissionStage.VALIDATION and KUSTOMIZED in workload.tags:
+        return True
+    value = get_at_path(workload.object.data, rejection.path)
+    return next(find_placeholders(value), None) is not None
+
+
+def _decode_embedded_pod(workload: Workload) -> tuple[Pod | None, tuple[AdmissionRejection, ...]]:
+    """Decode only the PodSpec, for objects that cannot be decoded as a whole."""
+    try:
+        pod = decode_pod_spec(workload.pod_spec, workload.pod_annotations)
+        return (_fill_names_and_images(pod) if workload.is_custom else pod), ()
+    except DecodeError as error:
+        path = (*workload.spec_path, *error.path)
+        return None, (AdmissionRejection(AdmissionStage.DECODE, error.message, path),)
+
+
+def _fill_names_and_images(pod: Pod) -> Pod:
+    """Add missing container names and images, which custom controllers often supply."""
+
+    def complete(containers: tuple[Container, ...], kind: str) -> tuple[Container, ...]:
+        return tuple(
+            container._replace(
+                image=container.image or "-", name=container.name or f"{kind}-{index}"
+            )
+            for index, container in enumerate(containers)
+        )
+
+    return pod._replace(
+        containers=complete(pod.containers, "container"),
+        init_containers=complete(pod.init_containers, "init"),
+    )
+
+
+def collect_object_rejections(
+    workload: Workload, rejections: tuple[AdmissionRejection, ...]
+) -> Iterator[WorkloadRejection]:
+    """Classify the rejections of the workload object itself."""
+    for rejection in rejections:
+        reason = classify_rejection(rejection, rejection.path, workload)
+        yield WorkloadRejection(rejection.stage, rejection.message, rejection.path, reason)
+
+
+def collect_pod_rejections(
+    workload: Workload,
+    effective: EffectivePod,
+    metadata_rejections: tuple[AdmissionRejection, ...],
+    namespace: str,
+) -> Iterator[WorkloadRejection]:
+    """Yield the pod's rejections, with paths into the workload's manifest.
+
+    A rejection that depends on an undefined order or on a mutating policy names that condition.
+    """
+    namespace_scope = effective.namespace_scope
+    always_rejected = all(outcome.admitted is False for outcome in effective.outcomes)
+    mutators = [
+        mutation.mutator for mutation in effective.injection.unknown if mutation.unrestricted
+    ]
+    unless = f", unless {' or '.join(mutators)} changes the pod" if mutators else ""
+    rejected = any(outcome.rejections for outcome in effective.outcomes)
+    injected = rejected and _is_rejected_by_injection(effective)
+    for outcome in effective.outcomes[:1] if always_rejected else effective.outcomes:
+        condition = (
+            unless
+            if always_rejected
+            else f", if {describe_admission_order(outcome, namespace_scope)}{unless}"
+        )
+        for rejection in outcome.rejections:
+            in_metadata = rejection in metadata_rejections
+            pod_spec_path = outcome.to_authored_path(rejection.path)
+            path = rejection.path if in_metadata else (*workload.spec_path, *pod_spec_path)
+            cause = rejection.cause
+            yield WorkloadRejection(
+                rejection.stage,
+                f"{rejection.message}{condition}",
+                path,
+                RejectionReason.INJECTED
+                if injected
+                else classify_rejection(rejection, path, workload),
+                locate_cause(cause, namespace_scope) if cause else None,
+                format_cause(cause, namespace_scope, namespace) if cause else "",
+                condition,
+                _find_injected_container(rejection.path, outcome),
+            )
+
+
+def _is_rejected_by_injection(effective: EffectivePod) -> bool:
+    """Return whether the pod would not be rejected without injectors."""
+    if not effective.injection.applied:
+        return False
+    return all(outcome.admitted is not False for outcome in admit_without_injectors(effective))
+
+
+def _find_injected_container(path: FieldPath, outcome: AdmissionOutcome) -> str:
+    """Return the name of the injected container at `path`, or an empty string."""
+    origin = outcome.find_origin(path)
+    if origin is None or origin.authored_path is not None:
+        return ""
+    return next(
+        container.name
+        for container_path, container in outcome.pod.containers_with_paths()
+        if container_path == path[:2]
+    )
+
+
+_BLOCKING_SCOPE_KINDS = ("LimitRange", "ResourceQuota")
+_AMBIGUOUS_NAMESPACE = "the namespace, which decides the class and is not the one in the file"
+
+
+def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
+    """Run admission for each workload, in the order of `cluster.workloads`."""
+
+    @cache
+    def build_effective_pod(
+        authored: Pod,
+        metadata_rejections: tuple[AdmissionRejection, ...],
+        namespace_scope: NamespaceScope,
+        namespace: str,
+        injection: InjectionPlan,
+    ) -> EffectivePod:
+        outcomes = admit_pod(
+            authored, namespace_scope.scope, metadata_rejections, injection.injections
+        )
+        primary = next(
+            (outcome for outcome in outcomes if outcome.admitted is not False), outcomes[0]
+        )
+        return EffectivePod(authored, namespace_scope, outcomes, primary, namespace, injection)
+
+    def is_namespace_dependent(
+        workload: Workload,
+        pod: Pod,
+        metadata_rejections: tuple[AdmissionRejection, ...],
+        current: EffectivePod,
+    ) -> bool:
+        """Return whether the QoS class differs in another namespace the pod may get."""
+        for other in cluster.iter_alternative_namespaces(workload.object):
+            injection = cluster.webhooks.plan_injection(workload, other)
+            namespace_scope = cluster.get_alternative_scope(workload.object, other)
+            if (
+                build_effective_pod(
+                    pod, metadata_rejections, namespace_scope, other, injection
+                ).possible_classes
+                != current.possible_classes
+            ):
+                return True
+        return False
+
+    def evaluate(workload: Workload) -> EvaluatedWorkload:
+        namespace = cluster.resolve_namespace(workload.object)
+        namespace_scope = cluster.get_object_scope(workload.object)
+        if unresolved := tuple(_find_unresolved_inputs(workload, namespace_scope)):
+            return EvaluatedWorkload(
+                workload, cluster.name, namespace, unresolved_inputs=unresolved
+            )
+        pod, rejections = decode_authored_pod(workload, cluster.features)
+        if pod is None:
+            reported = tuple(collect_object_rejections(workload, rejections))
+            return EvaluatedWorkload(workload, cluster.name, namespace, reported)
+        injection = cluster.webhooks.plan_injection(workload, namespace)
+        effective = build_effective_pod(pod, rejections, namespace_scope, namespace, injection)
+        if is_namespace_dependent(workload, pod, rejections, effective):
+            return EvaluatedWorkload(
+                workload, cluster.name, namespace, unresolved_inputs=(_AMBIGUOUS_NAMESPACE,)
+            )
+        reported = tuple(collect_pod_rejections(workload, effective, rejections, namespace))
+        return EvaluatedWorkload(workload, cluster.name, namespace, reported, effective)
+
+    select_expectations = build_expectation_lookup(cluster.expectations)
+
+    def evaluate_with_expectations(workload: Workload) -> EvaluatedWorkload:
+        evaluated = evaluate(workload)
+        expectations = (
+            *read_annotated_expectations(workload),
+            *select_expectations(workload, evaluated.namespace),
+        )
+        return replace(evaluated, expectations=expectations) if expectations else evaluated
+
+    return map(evaluate_with_expectations, cluster.workloads)
+
+
+def _find_unresolved_inputs(workload: Workload, namespace_scope: NamespaceScope) -> Iterator[str]:
+    """Describe the values that are filled in later and prevent admission from running."""
+    for path in workload.unresolved:
+        yield f"placeholder in {format_field_path(path)}"
+    for invalid in namespace_scope.invalid:
+        if invalid.unresolved and invalid.object.kind in _BLOCKING_SCOPE_KINDS:
+            yield f"placeholder in {invalid.object.kind} {invalid.object.name}"
+    if PATCHED in workload.tags:
+        yield "resources that a kustomize patch changes"
+    if workload.is_custom and not workload.pod_spec.get("containers"):
+        yield "containers that the controller adds"

@@ -1,0 +1,120 @@
+"""Coverage statistics and per-pod summaries of a run."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping
+
+from qoslint.core.findings import ContainerScore, Coverage, PodSummary
+from qoslint.k8s.api.pod import ContainerType
+from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.model.admission.pod_evaluation import PodEvaluation
+from qoslint.model.clusters.inventory import Inventory
+from qoslint.render.discovery.result import Discovery
+
+REJECTED = "refused"
+UNKNOWN = "unknown"
+
+
+def compute_coverage(
+    discovery: Discovery, inventory: Inventory, clusters: Iterable[EvaluatedCluster]
+) -> Coverage:
+    """Count the files, objects and pod templates of a run by status."""
+    checked_sources = frozenset(document.source.id for document in discovery.documents)
+    other_kinds = Counter(passed.kind for passed in discovery.unparsed)
+    other_kinds.update(
+        obj.kind for obj in inventory.non_workloads if obj.id.source in checked_sources
+    )
+    workload_items = [
+        item
+        for item in inventory.items
+        if item.workloads and item.object.id.source in checked_sources
+    ]
+    workloads = [evaluated for cluster in clusters for evaluated in cluster.workloads]
+    evaluated_objects = {evaluated.workload.object for evaluated in workloads}
+    remaining = [item for item in workload_items if item.object not in evaluated_objects]
+    # A duplicate of an evaluated workload counts as evaluated.
+    contents = (
+        {item.content_id() for item in workload_items if item.object in evaluated_objects}
+        if remaining
+        else ()
+    )
+    unassigned = [item for item in remaining if item.content_id() not in contents]
+    pods = Counter(map(get_pod_status, workloads))
+    return Coverage(
+        files=discovery.file_count,
+        read=len(discovery.read),
+        skipped={reason: len(paths) for reason, paths in discovery.skipped.items()},
+        not_understood={reason: len(paths) for reason, paths in discovery.not_understood.items()},
+        objects=len(workload_items) + other_kinds.total(),
+        workloads=sum(len(item.workloads) for item in workload_items),
+        targets=discovery.target_count,
+        unrendered=Counter(str(entry.reason) for entry in discovery.unrendered),
+        unassigned_files=tuple(item.object.file for item in unassigned),
+        pods=dict(sorted(pods.items())),
+        admission_unknown=sum(
+            entry.admitted is None and get_pod_status(entry) != UNKNOWN for entry in workloads
+        ),
+        other_kinds=dict(sorted(other_kinds.items())),
+    )
+
+
+def get_pod_status(evaluated: EvaluatedWorkload) -> str:
+    """Return the name of the QoS class, `REJECTED` or `UNKNOWN`."""
+    if evaluated.admitted is False:
+        return REJECTED
+    if evaluated.effective is None or evaluated.rejections:
+        return UNKNOWN  # any rejection here is conditional
+    classes = evaluated.effective.possible_classes
+    return str(classes[0]) if len(classes) == 1 else UNKNOWN
+
+
+def summarize_pods(clusters: Iterable[EvaluatedCluster]) -> Iterator[PodSummary]:
+    """Yield a summary per pod template, sorted by cluster, namespace, kind and name."""
+    for cluster in sorted(clusters, key=lambda entry: entry.cluster.name):
+        evaluations = {
+            id(evaluated): evaluation
+            for evaluation, workloads in cluster.evaluations
+            for evaluated in workloads
+        }
+        for evaluated in cluster.workloads:
+            yield _summarize_pod(evaluated, evaluations.get(id(evaluated)))
+
+
+def _summarize_pod(evaluated: EvaluatedWorkload, evaluation: PodEvaluation | None) -> PodSummary:
+    status = get_pod_status(evaluated)
+    effective = evaluated.effective
+    return PodSummary(
+        cluster=evaluated.cluster,
+        namespace=evaluated.namespace,
+        kind=evaluated.workload.object.kind,
+        name=evaluated.workload.object.name,
+        status=status,
+        reason=_explain_status(evaluated) if status in (REJECTED, UNKNOWN) else "",
+        classes=tuple(map(str, effective.possible_classes))
+        if effective and status == UNKNOWN
+        else (),
+        priority=effective.pod.priority if effective and status != REJECTED else None,
+        scores=_group_scores_by_node(evaluation) if evaluation else {},
+    )
+
+
+def _explain_status(evaluated: EvaluatedWorkload) -> str:
+    if evaluated.rejections:
+        first = evaluated.rejections[0]
+        return f"{first.stage}: {first.message}"
+    return ", ".join(evaluated.unknowns) or "depends on an order that Kubernetes does not define"
+
+
+def _group_scores_by_node(evaluation: PodEvaluation) -> Mapping[str, tuple[ContainerScore, ...]]:
+    containers = [container for _, container in evaluation.effective.pod.containers_with_paths()]
+    return {
+        kubelet.node.name: tuple(
+            ContainerScore(container.name, score)
+            for container, score in zip(containers, scores, strict=True)
+            if container.type is not ContainerType.INIT
+        )
+        for kubelet, scores in zip(evaluation.kubelets, evaluation.scores, strict=True)
+        if scores
+    }

@@ -1,0 +1,118 @@
+"""Message fragments shared by several rules."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import groupby
+
+from qoslint.core.findings import RelatedField
+from qoslint.core.span import FieldPath, get_at_path
+from qoslint.core.text import format_count, join_truncated
+from qoslint.k8s.api.pod import (
+    CPU,
+    Container,
+    ContainerType,
+    Pod,
+    is_critical_pod,
+    is_node_critical_pod,
+)
+from qoslint.k8s.api.qos import GuaranteedObstacle
+from qoslint.k8s.api.quantity import Quantity, QuantityFormat, new_quantity
+from qoslint.model.admission.steps import AdmissionStep
+from qoslint.model.manifests.objects import CONTAINER_LISTS
+from qoslint.model.manifests.workloads import Workload
+
+_KIB = 1024
+_MIB = 2**20
+
+_RESOURCE_NAMES = {CPU: "CPU"}
+_CONTAINER_NOUNS = {
+    ContainerType.CONTAINER: "container",
+    ContainerType.INIT: "init container",
+    ContainerType.SIDECAR: "sidecar",
+}
+
+
+def format_exact_bytes(count: int) -> str:
+    """Format bytes without rounding: `512Mi`, `3839Mi + 1 byte`, `700 bytes`."""
+    rest = count % _KIB
+    if count and count < _MIB and (rest or count < _KIB):
+        return format_count(count, "byte")
+    whole = new_quantity(count - rest, QuantityFormat.BINARY_SI).canonical()
+    return f"{whole} + {format_count(rest, 'byte')}" if rest else whole
+
+
+def format_decimal(quantity: Quantity) -> str:
+    """Format a quantity without a suffix: `1.5` for `1500m`."""
+    whole, part = divmod(abs(quantity.nanos), 10**9)
+    fraction = f"{part:09}".rstrip("0")
+    sign = "-" if quantity.nanos < 0 else ""
+    return f"{sign}{whole}.{fraction}" if fraction else f"{sign}{whole}"
+
+
+def format_resource_name(resource: str) -> str:
+    """Return the display name of a resource: `CPU`, `memory`."""
+    return _RESOURCE_NAMES.get(resource, resource)
+
+
+def describe_container(container: Container | None) -> str:
+    """Return a phrase such as `init container 'setup'`. None means the pod-level block."""
+    if container is None:
+        return "the pod-level block"
+    return f"{_CONTAINER_NOUNS[container.type]} {container.name!r}"
+
+
+def capitalize_first(text: str) -> str:
+    """Capitalize the first letter and leave the rest unchanged."""
+    return f"{text[:1].upper()}{text[1:]}"
+
+
+def describe_obstacle(obstacle: GuaranteedObstacle) -> str:
+    """Return a phrase to follow "has", such as `no memory limit`."""
+    name = format_resource_name(obstacle.resource)
+    if obstacle.limit is None:
+        return f"no {name} limit"
+    if obstacle.limit.nanos == 0:
+        return f"a {name} limit of 0"
+    if obstacle.request is None:
+        return f"no {name} request"
+    return f"{name} request {obstacle.request} below its limit {obstacle.limit}"
+
+
+def describe_best_effort_risk(pod: Pod) -> str:
+    """Return a sentence on how memory pressure affects a BestEffort pod."""
+    if is_node_critical_pod(pod):
+        return (
+            "As system-node-critical it is not evicted and its containers keep oom_score_adj -997, "
+            "but nothing reserves or bounds what it uses."
+        )
+    killed = (
+        "of processes that use the same amount of memory, the kernel kills one of this pod first "
+        "(oom_score_adj 1000)"
+    )
+    if is_critical_pod(pod):
+        return f"Its priority {pod.priority} keeps it from eviction, yet {killed}."
+    return f"It is in the first group to be evicted when a node runs low on memory, and, {killed}."
+
+
+def describe_defaults(steps: Sequence[AdmissionStep]) -> str:
+    """List the distinct values set by steps: `requests.cpu 100m and limits.cpu 500m`."""
+    values = dict.fromkeys(f"{step.field} {step.after}" for step in steps)
+    return join_truncated(values, len(values))
+
+
+def locate_defaults(steps: Iterable[AdmissionStep]) -> Iterator[RelatedField]:
+    """Yield a related location for each object that supplied defaults in `steps`."""
+    for actor, group in groupby(steps, key=lambda step: step.actor):
+        actor_steps = list(group)
+        if cause := actor_steps[0].cause:
+            yield RelatedField(cause, f"{actor} fills in {describe_defaults(actor_steps)}")
+
+
+def format_container_clause(workload: Workload, path: FieldPath) -> str:
+    """Return ` because of container 'app'`, or nothing if `path` is not in a container."""
+    subpath = path[len(workload.spec_path) :]
+    if len(subpath) < 2 or subpath[0] not in CONTAINER_LISTS:
+        return ""
+    name = get_at_path(workload.pod_spec, (*subpath[:2], "name"))
+    return f" because of container {name!r}"

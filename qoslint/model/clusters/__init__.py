@@ -1,0 +1,1 @@
+"""Grouping of objects into clusters and namespace scopes."""

@@ -1,0 +1,185 @@
+"""An index of the repository's objects by file and kind."""
+
+from __future__ import annotations
+
+import bisect
+import posixpath
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
+from typing import TypeAlias
+
+from qoslint.model.clusters.scopes import is_namespaced, is_scope_object
+from qoslint.model.manifests.kinds import KindRegistry, WorkloadKind
+from qoslint.model.manifests.objects import KubeObject, as_str, iter_objects
+from qoslint.model.manifests.workloads import KUSTOMIZED, PATCHED, Workload, extract_workloads
+from qoslint.render.discovery.patches import PatchedObject
+from qoslint.render.discovery.result import Discovery
+from qoslint.source.document import Document
+
+
+class ValueInterner:
+    """A table that assigns the same id to equal JSON values.
+
+    Lists and mappings shared through YAML aliases are visited once. They are cached by `id()`, so
+    they must outlive the interner.
+    """
+
+    def __init__(self) -> None:
+        """Create an empty table."""
+        self._ids: dict[object, int] = {}
+        self._ids_by_address: dict[int, int] = {}
+
+    def intern(self, value: object) -> int:
+        """Return the id of `value`."""
+        if not isinstance(value, dict | list):
+            # True equals 1 in Python, but not in Kubernetes.
+            return self._intern_key((type(value), value))
+        value_id = self._ids_by_address.get(id(value))
+        if value_id is None:
+            value_id = self._ids_by_address[id(value)] = self._intern_key(self._build_key(value))
+        return value_id
+
+    def _build_key(self, value: dict[str, object] | list[object]) -> object:
+        if isinstance(value, dict):
+            return frozenset((key, self.intern(item)) for key, item in value.items())
+        return tuple(self.intern(item) for item in value)
+
+    def _intern_key(self, key: object) -> int:
+        return self._ids.setdefault(key, len(self._ids))
+
+
+InventoryKey: TypeAlias = tuple[str, str, str, str]
+"""The identity in a cluster: group, kind, namespace (empty if cluster-scoped) and name."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class InventoryItem:
+    """An object with its pod templates."""
+
+    object: KubeObject
+    workloads: tuple[Workload, ...]
+    interner: ValueInterner
+    kind: WorkloadKind | None = None
+    """The entry in the table of kinds, if any."""
+    renamed: bool = False
+    """Whether a kustomization changes the object's name."""
+
+    @property
+    def directory(self) -> str:
+        """The directory of the file, empty for the root.
+
+        A chart environment counts as a subdirectory.
+        """
+        return posixpath.join(posixpath.dirname(self.object.file), self.object.variant)
+
+    @property
+    def sort_key(self) -> tuple[str, int]:
+        """The file and document number."""
+        return self.object.file, self.object.document.number
+
+    @property
+    def is_relevant(self) -> bool:
+        """Whether the object needs to be assigned to a cluster."""
+        return (
+            bool(self.workloads)
+            or self.is_supporting
+            or (self.kind is not None and self.kind.is_relevant)
+        )
+
+    @property
+    def is_supporting(self) -> bool:
+        """Whether it affects other objects' pods, like a Namespace, LimitRange or VPA."""
+        has_targets = self.kind is not None and bool(self.kind.targets)
+        return has_targets or self.is_namespace or is_scope_object(self.object)
+
+    @property
+    def is_namespace(self) -> bool:
+        """Whether it is a Namespace."""
+        return self.object.kind == "Namespace" and self.object.group == ""
+
+    def key(self, default_namespace: str) -> InventoryKey | None:
+        """Return the object's identity, or None if its name is generated or changed later."""
+        obj = self.object
+        if self.renamed or not as_str(obj.metadata.get("name")):
+            return None
+        namespace = (obj.namespace or default_namespace) if is_namespaced(obj.kind) else ""
+        return obj.group, obj.kind, namespace, obj.name
+
+    def content_id(self) -> int:
+        """Return a number shared by the inventory's objects with equal content."""
+        return self.interner.intern(self.object.data)
+
+
+class Inventory:
+    """The relevant objects of a repository, sorted by file for fast lookup by path."""
+
+    items: tuple[InventoryItem, ...]
+    non_workloads: tuple[KubeObject, ...]
+    """All objects without a pod template, including supporting objects."""
+    by_kind: Mapping[tuple[str, str], tuple[KubeObject, ...]]
+    """`non_workloads` by API group and kind."""
+    kustomize_namespaces: Mapping[str, tuple[str, ...]]
+    """The namespaces that kustomizations set for each file."""
+
+    def __init__(self, discovery: Discovery, kinds: KindRegistry) -> None:
+        """Index the discovered objects in file and document order."""
+        ordered = sorted(discovery.documents, key=_document_sort_key)
+        interner = ValueInterner()
+        all_items = [
+            InventoryItem(
+                obj,
+                tuple(_add_kustomize_tags(extract_workloads(obj, kinds), discovery)),
+                interner,
+                kinds.find(obj.group, obj.kind),
+                renamed=not obj.is_rendered and obj.file in discovery.renamed,
+            )
+            for document in ordered
+            for obj in iter_objects(document)
+        ]
+        self.items = tuple(item for item in all_items if item.is_relevant)
+        self.non_workloads = tuple(item.object for item in all_items if not item.workloads)
+        by_kind: dict[tuple[str, str], list[KubeObject]] = {}
+        for obj in self.non_workloads:
+            by_kind.setdefault((obj.group, obj.kind), []).append(obj)
+        self.by_kind = {key: tuple(group) for key, group in by_kind.items()}
+        self.kustomize_namespaces = discovery.namespaces
+        self._files = [item.object.file for item in self.items]
+
+    def iter_under(self, paths: Iterable[str]) -> Iterator[InventoryItem]:
+        """Yield each item under `paths` once, in order. "." matches every file."""
+        next_index = 0
+        for start, end in sorted(self._find_range(path) for path in paths):
+            yield from self.items[max(start, next_index) : end]
+            next_index = max(next_index, end)
+
+    def _find_range(self, path: str) -> tuple[int, int]:
+        if path in (".", ""):
+            return 0, len(self.items)
+        # Try the path as a file first. A directory's files are contiguous, and "0" follows "/".
+        start, end = bisect.bisect_left(self._files, path), bisect.bisect_right(self._files, path)
+        if start == end:
+            start = bisect.bisect_left(self._files, f"{path}/")
+            end = bisect.bisect_left(self._files, f"{path}0")
+        return start, end
+
+
+def _document_sort_key(document: Document) -> tuple[str, str, int]:
+    return document.source.path, document.source.id, document.number
+
+
+def _add_kustomize_tags(workloads: Iterable[Workload], discovery: Discovery) -> Iterator[Workload]:
+    for workload in workloads:
+        obj = workload.object
+        if obj.is_rendered or obj.file not in discovery.kustomized:
+            yield workload
+            continue
+        tags = (KUSTOMIZED, PATCHED) if _is_patched(obj, discovery) else (KUSTOMIZED,)
+        yield replace(workload, tags=(*workload.tags, *tags))
+
+
+def _is_patched(obj: KubeObject, discovery: Discovery) -> bool:
+    return any(
+        PatchedObject(obj.file, kind, name) in discovery.patched
+        for kind in (obj.kind, "")
+        for name in (obj.name, "")
+    )

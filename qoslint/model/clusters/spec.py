@@ -1,0 +1,60 @@
+"""Cluster definitions from the configuration, and the kinds to parse for them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from types import MappingProxyType
+from typing import NamedTuple
+
+from qoslint.model.clusters.expectations import ConfiguredExpectations
+from qoslint.model.injection.injectors import Injector
+from qoslint.model.injection.policies import POLICY_KINDS
+from qoslint.model.manifests.kinds import KindRegistry
+from qoslint.model.nodes.kubelet_sources import NODE_KINDS
+from qoslint.model.nodes.profile import NodeProfile
+from qoslint.render.gitops.objects import DEPLOYING_KINDS
+from qoslint.render.parsing import KindFilter
+
+
+class ClusterSpec(NamedTuple):
+    """The definition of a cluster, before objects are assigned to it.
+
+    `paths` are files and directories relative to the config root. Objects under `context` affect
+    admission but are not checked. `charts` are the directories, inside or outside `paths`, of
+    charts that have an environment named after the cluster; only that environment belongs to it.
+
+    `declared` is False for the cluster inferred when the config lists none: it contains every file
+    and may be split into variants. `complete` is False if the real cluster may have more objects
+    than the repository.
+    """
+
+    name: str = "default"
+    paths: tuple[str, ...] = (".",)
+    context: tuple[str, ...] = ()
+    kubernetes: str = "1.36"
+    feature_gates: Mapping[str, bool] = MappingProxyType({})
+    complete: bool = True
+    namespace: str = "default"
+    nodes: tuple[NodeProfile, ...] = ()
+    injectors: tuple[Injector, ...] = ()
+    declared: bool = True
+    expectations: tuple[ConfiguredExpectations, ...] = ()
+    charts: tuple[str, ...] = ()
+
+    @property
+    def required_paths(self) -> tuple[str, ...]:
+        """The paths to read even if only a part of the cluster is checked."""
+        return (*self.paths, *self.charts, *self.context) if self.declared else ()
+
+
+def build_kind_filter(kinds: KindRegistry, clusters: Iterable[ClusterSpec]) -> KindFilter:
+    """Return the filter that selects the documents to parse.
+
+    In addition to `kinds`, it selects GitOps objects, mutating policies and the size sources of
+    injectors, so that a source without sizes can be distinguished from a missing one.
+    """
+    injectors = (injector for spec in clusters for injector in spec.injectors)
+    size_kinds = {source.kind for injector in injectors for source in injector.size_sources}
+    policy_kinds = {kind for _, kind in POLICY_KINDS}
+    names = kinds.names | NODE_KINDS
+    return KindFilter(names, names | DEPLOYING_KINDS | policy_kinds | size_kinds)

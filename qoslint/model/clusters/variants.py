@@ -1,0 +1,304 @@
+"""Inference of clusters (variants) when the configuration declares none.
+
+Files with conflicting definitions of an object, such as `overlays/staging` and `overlays/prod`,
+cannot belong to one cluster. The path segments in which they differ are variant labels. A directory
+belongs to every variant that has all the labels in its path.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import pairwise
+from typing import NamedTuple, TypeAlias
+
+from qoslint.core.findings import Notice
+from qoslint.model.clusters.inventory import Inventory, InventoryItem, InventoryKey
+from qoslint.model.clusters.members import (
+    ClusterMembers,
+    build_object_notice,
+    deduplicate_items,
+    drop_replaced_by_stdin,
+    format_item_files,
+    format_object_key,
+    group_by_key,
+)
+from qoslint.model.clusters.spec import ClusterSpec
+
+VariantLabels: TypeAlias = frozenset[str]
+
+
+class LabelGroup(NamedTuple):
+    """The items of all directories whose paths contain the same variant labels."""
+
+    labels: VariantLabels
+    ordered_labels: tuple[str, ...]
+    """The labels in path order."""
+    items: tuple[InventoryItem, ...]
+
+
+EMPTY_GROUP = LabelGroup(frozenset(), (), ())
+
+
+class LabelIndex:
+    """An index of groups by variant label."""
+
+    def __init__(self, groups: Iterable[LabelGroup]) -> None:
+        """Index each group under its smallest label."""
+        self.groups = tuple(groups)
+        self._by_label: dict[str, list[LabelGroup]] = {}
+        for group in self.groups:
+            self._by_label.setdefault(min(group.labels, default=""), []).append(group)
+
+    def find_subsets(self, labels: VariantLabels) -> Iterator[LabelGroup]:
+        """Yield the groups whose labels are a subset of `labels`."""
+        for label in ("", *sorted(labels)):
+            for group in self._by_label.get(label, ()):
+                if group.labels <= labels:
+                    yield group
+
+
+def find_variant_labels(conflicts: Iterable[list[InventoryItem]]) -> VariantLabels:
+    """Return the first path segments that differ between conflicting definitions."""
+    labels: set[str] = set()
+    for items in conflicts:
+        directories = sorted((item.directory.split("/"), item.content_id()) for item in items)
+        for (left, content), (right, other_content) in pairwise(directories):
+            if content != other_content:
+                labels.update(_find_first_difference(left, right))
+    return frozenset(labels - {""})
+
+
+def group_by_labels(
+    items: Iterable[InventoryItem], variant_labels: VariantLabels
+) -> Iterator[LabelGroup]:
+    """Group items by the labels in their directory, in order of first appearance."""
+    orders: dict[str, tuple[str, ...]] = {}
+    grouped: dict[VariantLabels, list[InventoryItem]] = {}
+    for item in items:
+        if item.directory not in orders:
+            segments = item.directory.split("/")
+            orders[item.directory] = tuple(
+                dict.fromkeys(s for s in segments if s in variant_labels)
+            )
+        grouped.setdefault(frozenset(orders[item.directory]), []).append(item)
+    for labels, group in grouped.items():
+        yield LabelGroup(labels, orders[group[0].directory], tuple(group))
+
+
+def _find_first_difference(left: list[str], right: list[str]) -> list[str]:
+    """Return each path's segment after the common prefix, if it has one."""
+    shared = sum(1 for _ in _iter_common_prefix(left, right))
+    return [*left[shared : shared + 1], *right[shared : shared + 1]]
+
+
+def _iter_common_prefix(left: list[str], right: list[str]) -> Iterator[str]:
+    for a, b in zip(left, right, strict=False):
+        if a != b:
+            return
+        yield a
+
+
+MAX_ENVIRONMENTS = 8
+"""More variants than this are treated as a collection; see `_are_environments`."""
+
+_MAX_LISTED = 8
+
+
+def infer_variants(spec: ClusterSpec, inventory: Inventory) -> Iterator[ClusterMembers]:
+    """Yield the members of each inferred cluster, sorted by name."""
+    all_items = drop_replaced_by_stdin(inventory.items, spec.namespace)
+    items = [item for item in all_items if not item.is_namespace]
+    by_key = group_by_key(items, spec.namespace)
+    conflicts = {
+        key: definitions
+        for key, definitions in by_key.items()
+        if len(definitions) > 1 and len(deduplicate_items(definitions)) > 1
+    }
+    index = LabelIndex(group_by_labels(all_items, find_variant_labels(conflicts.values())))
+    environments = _find_maximal_groups(index.groups)
+    if _are_environments(spec, environments, index.groups, conflicts):
+        variants = list(_split_environments(spec, index, environments))
+    else:
+        variants = list(_split_collection(spec, index))
+    variants.sort(key=lambda members: members.name)
+    notices = [
+        *_report_split(conflicts, variants),
+        *_report_duplicate_workloads(spec, variants),
+        *_report_unassigned(spec, items, variants),
+    ]
+    yield variants[0]._replace(notices=tuple(notices))
+    yield from variants[1:]
+
+
+def _are_environments(
+    spec: ClusterSpec,
+    environments: Sequence[LabelGroup],
+    groups: Iterable[LabelGroup],
+    conflicts: Mapping[InventoryKey, list[InventoryItem]],
+) -> bool:
+    """Return whether the variants are environments, which share all unlabeled objects.
+
+    They are if at least half of their objects conflict, or if a supporting object does, so that
+    each workload is evaluated against each of its definitions. Otherwise they are an unrelated
+    collection, such as examples, and each workload is evaluated once.
+    """
+    if len(environments) > MAX_ENVIRONMENTS:
+        return False
+    if any(definitions[0].is_supporting for definitions in conflicts.values()):
+        return True
+    keys = [
+        item.key(spec.namespace)
+        for group in groups
+        for item in group.items
+        if group.labels and not item.is_namespace
+    ]
+    return 2 * sum(key in conflicts for key in keys) >= len(keys)
+
+
+def _find_maximal_groups(groups: Iterable[LabelGroup]) -> list[LabelGroup]:
+    """Return the groups with maximal label sets, at most `MAX_ENVIRONMENTS` + 1."""
+    maximal: list[LabelGroup] = []
+    candidates = (group for group in groups if not all(item.is_namespace for item in group.items))
+    for group in sorted(candidates, key=lambda group: -len(group.labels)):
+        if len(maximal) > MAX_ENVIRONMENTS:
+            break
+        if not any(group.labels <= other.labels for other in maximal):
+            maximal.append(group)
+    return maximal or [EMPTY_GROUP]
+
+
+def _split_environments(
+    spec: ClusterSpec, index: LabelIndex, environments: Sequence[LabelGroup]
+) -> Iterator[ClusterMembers]:
+    variants = [_collect_members(spec, environment, index) for environment in environments]
+    yield from variants
+    # A workload that every environment overrides must still be evaluated.
+    workloads = (item for group in index.groups for item in group.items if not item.is_supporting)
+    assigned = (item for members in variants for item in members.workloads)
+    unassigned = _find_missing(spec, workloads, assigned)
+    for group in index.groups:
+        group_items = tuple(item for item in group.items if item in unassigned)
+        if group_items:
+            yield _collect_members(spec, group, index)._replace(workloads=group_items)
+
+
+def _split_collection(spec: ClusterSpec, index: LabelIndex) -> Iterator[ClusterMembers]:
+    with_pods = [
+        group for group in index.groups if not all(item.is_supporting for item in group.items)
+    ]
+    for group in with_pods or [EMPTY_GROUP]:
+        members = _collect_members(spec, group, index)
+        group_items = set(group.items)
+        assigned = tuple(item for item in members.workloads if item in group_items)
+        yield members._replace(workloads=assigned, is_environment=False)
+
+
+def _collect_members(spec: ClusterSpec, group: LabelGroup, index: LabelIndex) -> ClusterMembers:
+    """Collect the most specific definition of each object within the group's labels."""
+    specificity = {
+        item: len(other.labels)
+        for other in index.find_subsets(group.labels)
+        for item in other.items
+    }
+    items = sorted(specificity, key=lambda item: item.sort_key)
+    overridden: set[InventoryItem] = set()
+    conflicts: list[tuple[InventoryItem, ...]] = []
+    for definitions in group_by_key(items, spec.namespace).values():
+        best = _select_most_specific(definitions, specificity)
+        if len(best) > 1 and best[0].is_supporting:
+            # Conflicting workloads can all be evaluated, but choosing among conflicting supporting
+            # objects would be a guess.
+            conflicts.append(tuple(best))
+            best = []
+        overridden.update(set(definitions).difference(best))
+    selected = [item for item in items if item not in overridden]
+    return ClusterMembers(
+        name="/".join(group.ordered_labels) or spec.name,
+        workloads=tuple(item for item in selected if not item.is_supporting),
+        supporting=tuple(item for item in selected if item.is_supporting),
+        conflicts=tuple(conflicts),
+    )
+
+
+def _select_most_specific(
+    definitions: list[InventoryItem], specificity: Mapping[InventoryItem, int]
+) -> list[InventoryItem]:
+    """Return the distinct definitions with the most labels; only one for a Namespace."""
+    if len(definitions) == 1:
+        return definitions
+    max_specificity = max(specificity[item] for item in definitions)
+    best = deduplicate_items([item for item in definitions if specificity[item] == max_specificity])
+    return best[:1] if best[0].is_namespace else best
+
+
+def _find_missing(
+    spec: ClusterSpec, items: Iterable[InventoryItem], present: Iterable[InventoryItem]
+) -> dict[InventoryItem, None]:
+    """Return the items that have no equal in `present`, in order."""
+    present = set(present)
+    absent = [item for item in items if item not in present]
+    if not absent:
+        return {}
+    known = {(item.key(spec.namespace), item.content_id()) for item in present}
+    return {
+        item: None for item in absent if (item.key(spec.namespace), item.content_id()) not in known
+    }
+
+
+def _report_split(
+    conflicts: Mapping[InventoryKey, list[InventoryItem]], variants: Sequence[ClusterMembers]
+) -> Iterator[Notice]:
+    if len(variants) == 1:
+        return
+    key, items = next(iter(conflicts.items()))
+    names = [members.name for members in variants]
+    suffix = f" and {len(names) - _MAX_LISTED} more" if len(names) > _MAX_LISTED else ""
+    yield build_object_notice(
+        items[0].object,
+        f"Objects are defined in different ways ({len(conflicts)} of them, first "
+        f"{format_object_key(key)} in {format_item_files(items)}), so the files are taken for "
+        f"{len(names)} clusters: {', '.join(names[:_MAX_LISTED])}{suffix}. Declare `clusters` in "
+        "the settings to say which files belong together.",
+    )
+
+
+def _report_duplicate_workloads(
+    spec: ClusterSpec, variants: Sequence[ClusterMembers]
+) -> Iterator[Notice]:
+    """Yield a notice if a cluster has conflicting definitions of a workload."""
+    duplicates = {
+        key: definitions
+        for members in variants
+        for key, definitions in group_by_key(members.workloads, spec.namespace).items()
+        if len(definitions) > 1
+    }
+    if duplicates:
+        key, items = next(iter(duplicates.items()))
+        suffix = f", like {len(duplicates) - 1} more workloads" if len(duplicates) > 1 else ""
+        yield build_object_notice(
+            items[0].object,
+            f"{format_object_key(key)} is defined in different ways in one place{suffix}, in "
+            f"{format_item_files(items)}; each definition is judged.",
+        )
+
+
+def _report_unassigned(
+    spec: ClusterSpec, items: Iterable[InventoryItem], variants: Sequence[ClusterMembers]
+) -> Iterator[Notice]:
+    """Yield a notice if conflicts exclude supporting objects from every cluster."""
+    supporting = (item for item in items if item.is_supporting)
+    unassigned = _find_missing(
+        spec, supporting, (item for members in variants for item in members.supporting)
+    )
+    if unassigned:
+        first = next(iter(unassigned)).object
+        suffix = (
+            f", and so are {len(unassigned) - 1} more objects that decide"
+            if len(unassigned) > 1
+            else ""
+        )
+        yield build_object_notice(
+            first,
+            f"{first.kind} {first.name} in {first.file} is in no cluster, for other files define "
+            f"it in other ways{suffix}; pods are judged without.",
+        )

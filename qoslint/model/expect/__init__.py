@@ -1,1 +1,0 @@
-"""Expectations: what somebody wants pods to be, and whether that holds."""

@@ -1,0 +1,1 @@
+"""Sidecar injectors and mutating admission policies."""

@@ -1,0 +1,468 @@
+"""Simulation of injection webhooks: the containers added to a pod and their sizes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from types import MappingProxyType
+from typing import NamedTuple
+
+from qoslint.core.findings import FieldRef
+from qoslint.core.span import FieldPath, get_at_path
+from qoslint.k8s.admission.injection import ContainerInjection, Injection
+from qoslint.k8s.api.pod import Container, ContainerType, ResourceList, Resources
+from qoslint.k8s.api.quantity import Quantity, QuantityError, parse_quantity, quantity_from_json
+from qoslint.model.injection.injectors import (
+    InjectedContainer,
+    InjectionCondition,
+    Injector,
+    ResourceField,
+    SelectionRule,
+    SizeSource,
+    load_injectors,
+)
+from qoslint.model.injection.policies import AdmissionRequest, MutatingPolicy
+from qoslint.model.manifests.objects import Fields, KubeObject, as_mapping, iter_authored_containers
+from qoslint.model.manifests.placeholders import find_placeholders
+from qoslint.model.manifests.selectors import LabelOperator, LabelRequirements, matches_labels
+from qoslint.model.manifests.workloads import Workload
+
+MAX_SIZE_OBJECTS = 100
+"""The limit on objects per size source, because each is examined for every pod."""
+
+_RESOURCE_LISTS = ("requests", "limits")
+
+
+class UnknownSizeError(ValueError):
+    """An injected container's size is unknown. The message is a clause with the reason."""
+
+
+class SizingContext(NamedTuple):
+    """The inputs, other than the profile, that determine an injected container's size."""
+
+    annotations: Mapping[str, str]
+    namespace: str
+    objects: Mapping[SizeSource, tuple[KubeObject, ...]]
+    """The objects that match each size source."""
+
+
+def compute_injected_resources(
+    container: InjectedContainer, injector: Injector, sizing: SizingContext
+) -> Resources:
+    """Return the profile's defaults, overridden by size sources and then annotations.
+
+    Raises:
+        UnknownSizeError: A size is missing, ambiguous or not a quantity.
+    """
+    sizes: dict[ResourceField, Quantity] = {
+        (key, name): quantity
+        for key, quantities in zip(_RESOURCE_LISTS, container.resources[:2], strict=True)
+        for name, quantity in quantities.items()
+    }
+    for source in container.size_sources:
+        sizes = _apply_size_source(sizes, source, sizing)
+    annotated = {key: field for key, field in container.annotations if key in sizing.annotations}
+    if annotated and container.drops_defaults:
+        sizes = {}
+    for key, field in annotated.items():
+        _apply_size_annotation(sizes, key, field, injector, sizing.annotations[key])
+    return Resources(_build_resource_list(sizes, "requests"), _build_resource_list(sizes, "limits"))
+
+
+def _build_resource_list(sizes: Mapping[ResourceField, Quantity], list_name: str) -> ResourceList:
+    return ResourceList(
+        (name, quantity) for (key, name), quantity in sizes.items() if key == list_name
+    )
+
+
+def _apply_size_annotation(
+    sizes: dict[ResourceField, Quantity],
+    key: str,
+    field: ResourceField,
+    injector: Injector,
+    value: str,
+) -> None:
+    if value == "" and injector.empty_unsets:
+        sizes.pop(field, None)
+        return
+    try:
+        sizes[field] = parse_quantity(value)
+    except QuantityError as error:
+        if next(find_placeholders(value), None) is not None or not injector.ignores_invalid:
+            raise UnknownSizeError(f"annotation {key} is no quantity") from error
+
+
+def _apply_size_source(
+    sizes: dict[ResourceField, Quantity], source: SizeSource, sizing: SizingContext
+) -> dict[ResourceField, Quantity]:
+    objects = list(_find_size_objects(source, sizing))
+    if not objects and source.required:
+        raise UnknownSizeError(f"its size stands in {_add_article(source.kind)} that is not known")
+    results = [_override_sizes(sizes, source, obj) for obj in objects]
+    if any(result != results[0] for result in results):
+        names = " and ".join(obj.name for obj in objects[:2])
+        raise UnknownSizeError(f"{source.kind} {names} give it different sizes")
+    return results[0] if results else sizes
+
+
+def _add_article(kind: str) -> str:
+    return f"an {kind}" if kind[:1] in "AEIOU" else f"a {kind}"
+
+
+def _find_size_objects(source: SizeSource, sizing: SizingContext) -> Iterator[KubeObject]:
+    reference = sizing.annotations.get(source.name_annotation, "true")
+    by_name = reference.lower() != "true"
+    namespace, _, name = reference.rpartition("/")
+    candidates = sizing.objects.get(source, ())
+    if len(candidates) > MAX_SIZE_OBJECTS:
+        raise UnknownSizeError(f"more than {MAX_SIZE_OBJECTS} {source.kind}s may hold its size")
+    for obj in candidates:
+        target_namespace = (namespace or sizing.namespace) if by_name else sizing.namespace
+        if source.same_namespace and obj.namespace not in (None, target_namespace):
+            continue
+        if not by_name or obj.name == name:
+            yield obj
+
+
+def _override_sizes(
+    sizes: dict[ResourceField, Quantity], source: SizeSource, obj: KubeObject
+) -> dict[ResourceField, Quantity]:
+    """Merge the object's sizes into a copy of `sizes`. A null removes a value."""
+    block = as_mapping(get_at_path(obj.data, source.resources))
+    merged = dict(sizes)
+    for key in _RESOURCE_LISTS:
+        entries = block.get(key)
+        if not isinstance(entries, dict):
+            continue
+        if source.replaces_list:
+            merged = {field: quantity for field, quantity in merged.items() if field[0] != key}
+        for name, value in entries.items():
+            merged.pop((key, name), None)
+            if value is not None:
+                merged[key, name] = _parse_size(value, obj)
+    return merged
+
+
+def _parse_size(value: object, obj: KubeObject) -> Quantity:
+    try:
+        return quantity_from_json(value)
+    except QuantityError as error:
+        message = f"{obj.kind} {obj.name} gives it a size that is no quantity"
+        raise UnknownSizeError(message) from error
+
+
+INJECTION_HINTS = ("inject", "dapr.io/enabled", "istio.io/rev", "datadoghq.com/")
+"""Substrings of the label and annotation keys that enable a built-in injector.
+
+They avoid loading the profiles, which is slow, for repositories that use no injector.
+"""
+
+INJECTOR_WEBHOOKS = (
+    "sidecar-injector.istio.io",
+    "linkerd-proxy-injector.linkerd.io",
+    "vault.hashicorp.com",
+    "sidecar-injector.dapr.io",
+    "admission.datadoghq.com",
+    "mpod.kb.io",
+)
+"""The webhook name suffixes of the built-in injectors."""
+
+
+class InjectionTrigger(NamedTuple):
+    """The trigger of an injection: a pod metadata `field`, or a `cause` in another object."""
+
+    field: FieldPath = ()
+    cause: FieldRef | None = None
+
+
+class UnknownMutation(NamedTuple):
+    """A mutation whose effect is unknown. `reason` is a clause for messages."""
+
+    mutator: str
+    reason: str
+    trigger: InjectionTrigger
+    unrestricted: bool = False
+    """Whether it may change any field, rather than only add containers."""
+
+
+class AppliedInjector(NamedTuple):
+    """An injector that applies to a pod, with its effect and trigger.
+
+    `size_annotations` are the keys of the size annotations that the pod sets or inherits.
+    """
+
+    injector: Injector
+    injection: Injection
+    trigger: InjectionTrigger
+    size_annotations: frozenset[str]
+
+
+class InjectionPlan(NamedTuple):
+    """The known injections and unknown mutations for the pods of a workload."""
+
+    applied: tuple[AppliedInjector, ...] = ()
+    unknown: tuple[UnknownMutation, ...] = ()
+
+    @property
+    def injections(self) -> tuple[Injection, ...]:
+        """The injections to pass to admission."""
+        return tuple(applied.injection for applied in self.applied)
+
+
+NO_INJECTION = InjectionPlan()
+
+_NO_ANNOTATIONS: Mapping[str, str] = MappingProxyType({})
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Webhooks:
+    """The injectors and mutating policies of a cluster."""
+
+    injectors: tuple[Injector, ...]
+    namespaces: Mapping[str, KubeObject]
+    size_objects: Mapping[SizeSource, tuple[KubeObject, ...]]
+    """The objects that match each size source."""
+    policies: tuple[MutatingPolicy, ...]
+    complete: bool
+
+    def plan_injection(self, workload: Workload, namespace: str) -> InjectionPlan:
+        """Return the mutations that apply to the workload's pods in `namespace`."""
+        labels, annotations = workload.pod_labels, workload.pod_annotations
+        namespace_object = self.namespaces.get(namespace)
+        may_mutate = (
+            self.injectors
+            or self.policies
+            or _has_injection_hint(labels, annotations, namespace_object)
+        )
+        if not may_mutate or "static" in workload.tags:
+            return NO_INJECTION
+        pod = _TargetPod(workload.pod_spec, labels, annotations, namespace, namespace_object)
+        plans = [self._plan_injector(injector, pod) for injector in self.injectors]
+        declared = {injector.product for injector in self.injectors}
+        return InjectionPlan(
+            tuple(entry for plan in plans for entry in plan.applied),
+            (
+                *(entry for plan in plans for entry in plan.unknown),
+                *_find_undeclared_injectors(pod, declared),
+                *self._match_policies(
+                    AdmissionRequest(workload.object.kind, labels, namespace, namespace_object)
+                ),
+            ),
+        )
+
+    def _match_policies(self, request: AdmissionRequest) -> Iterator[UnknownMutation]:
+        for policy in self.policies:
+            if policy.selects(request):
+                trigger = InjectionTrigger(cause=policy.ref)
+                yield UnknownMutation(policy.name, policy.description, trigger, policy.unrestricted)
+
+    @property
+    def namespace_dependent_mutators(self) -> tuple[str, ...]:
+        """The names of the mutators for which a missing Namespace is assumed unlabeled.
+
+        Injectors count only in a complete cluster; otherwise their effect is reported as unknown.
+        """
+        injectors = self.injectors if self.complete else ()
+        names = [injector.product for injector in injectors if _depends_on_namespace(injector)]
+        names += [policy.name for policy in self.policies if policy.uses_namespace_labels]
+        return tuple(dict.fromkeys(names))
+
+    def _plan_injector(self, injector: Injector, pod: _TargetPod) -> InjectionPlan:
+        pod = pod.inherit_annotations(injector.inherited_annotations)
+        rule = pod.find_rule(injector)
+        if (
+            rule is None
+            and pod.namespace_object is None
+            and not self.complete
+            and _can_namespace_enable(injector, pod)
+        ):
+            reason = f"Namespace {pod.namespace} decides, which is not in the repository"
+            return InjectionPlan(
+                unknown=(UnknownMutation(injector.product, reason, InjectionTrigger()),)
+            )
+        if rule is None or not rule.inject:
+            return NO_INJECTION
+        reasons = (entry.reason for entry in injector.unsupported if pod.matches(entry.condition))
+        reason = next(reasons, "")
+        added: tuple[ContainerInjection, ...] = ()
+        if not reason:
+            sizing = SizingContext(pod.annotations, pod.namespace, self.size_objects)
+            try:
+                added = tuple(_build_containers(injector, pod, sizing))
+            except UnknownSizeError as error:
+                reason = str(error)
+        trigger = pod.find_trigger(rule.condition)
+        if reason:
+            return InjectionPlan(unknown=(UnknownMutation(injector.product, reason, trigger),))
+        injection = Injection(injector.name, added, injector.priority_class_name)
+        size_keys = (key for entry in injector.containers for key, _ in entry.annotations)
+        size_annotations = frozenset(key for key in size_keys if key in pod.annotations)
+        return InjectionPlan((AppliedInjector(injector, injection, trigger, size_annotations),))
+
+
+def _has_injection_hint(
+    labels: Fields, annotations: Fields, namespace_object: KubeObject | None
+) -> bool:
+    keys = [*labels, *annotations]
+    if namespace_object is not None:
+        keys += (*namespace_object.labels, *namespace_object.annotations)
+    return any(hint in key for key in keys for hint in INJECTION_HINTS)
+
+
+def _find_undeclared_injectors(pod: _TargetPod, declared: set[str]) -> Iterator[UnknownMutation]:
+    """Yield built-in injectors that the pod or namespace enables but the config omits."""
+    if not _has_injection_hint(pod.labels, pod.annotations, pod.namespace_object):
+        return
+    products = set(declared)
+    for injector in load_injectors().values():
+        if injector.product in products:
+            continue
+        target = pod.inherit_annotations(injector.inherited_annotations)
+        rule = target.find_rule(injector)
+        if rule is not None and rule.inject:
+            products.add(injector.product)
+            reason = "no injector of the settings says what it adds"
+            yield UnknownMutation(injector.product, reason, target.find_trigger(rule.condition))
+
+
+def _build_containers(
+    injector: Injector, pod: _TargetPod, sizing: SizingContext
+) -> Iterator[ContainerInjection]:
+    for template in injector.containers:
+        if template.when and not any(map(pod.matches, template.when)):
+            continue
+        container = Container(
+            name=template.name,
+            type=template.type,
+            resources=compute_injected_resources(template, injector, sizing),
+            image=injector.name,
+            restart_policy="Always" if template.type is ContainerType.SIDECAR else None,
+        )
+        yield ContainerInjection(container, template.first, template.merges)
+
+
+class _TargetPod(NamedTuple):
+    """The pod attributes that injectors select on. `namespace_object` is None if unknown."""
+
+    spec: Fields
+    labels: Mapping[str, str]
+    annotations: Mapping[str, str]
+    namespace: str
+    namespace_object: KubeObject | None
+    inherited: Mapping[str, str] = _NO_ANNOTATIONS
+
+    def inherit_annotations(self, keys: Iterable[str]) -> _TargetPod:
+        """Return a copy with the annotations `keys` defaulted from the namespace."""
+        namespace_annotations = (
+            {} if self.namespace_object is None else self.namespace_object.annotations
+        )
+        inherited = {
+            k: namespace_annotations[k]
+            for k in keys
+            if k in namespace_annotations and k not in self.annotations
+        }
+        if not inherited:
+            return self
+        return self._replace(annotations={**self.annotations, **inherited}, inherited=inherited)
+
+    def find_rule(self, injector: Injector) -> SelectionRule | None:
+        """Return the injector's first matching selection rule, or None."""
+        return next((rule for rule in injector.selection if self.matches(rule.condition)), None)
+
+    def matches(self, condition: InjectionCondition) -> bool:
+        """Return whether the pod and its namespace match the condition."""
+        namespace_object = self.namespace_object
+        return (
+            self.matches_pod_fields(condition)
+            and matches_labels(
+                condition.namespace_labels, namespace_object.labels if namespace_object else {}
+            )
+            and matches_labels(
+                condition.namespace_annotations,
+                namespace_object.annotations if namespace_object else {},
+            )
+        )
+
+    def matches_pod_fields(self, condition: InjectionCondition) -> bool:
+        """Return whether the condition matches, ignoring namespace metadata."""
+        return (
+            matches_labels(condition.labels, self.labels)
+            and matches_labels(condition.annotations, self.annotations)
+            and (not condition.namespaces or self.namespace in condition.namespaces)
+            and (
+                not condition.containers
+                or not self.container_names.isdisjoint(condition.containers)
+            )
+            and condition.host_network in (None, self.spec.get("hostNetwork") is True)
+        )
+
+    @property
+    def container_names(self) -> frozenset[object]:
+        """The names of the authored containers."""
+        names = (container.get("name") for _, container in iter_authored_containers(self.spec))
+        return frozenset(name for name in names if isinstance(name, str))
+
+    def find_trigger(self, condition: InjectionCondition) -> InjectionTrigger:
+        """Return the pod or namespace metadata field that satisfies the condition."""
+        namespace_object = self.namespace_object
+        for key in _iter_present_keys(condition.labels, self.labels):
+            return InjectionTrigger(("labels", key))
+        for key in _iter_present_keys(condition.annotations, self.annotations):
+            if key in self.inherited and namespace_object is not None:
+                return InjectionTrigger(
+                    cause=namespace_object.field_ref(("metadata", "annotations", key))
+                )
+            return InjectionTrigger(("annotations", key))
+        for key in _iter_present_keys(
+            condition.namespace_labels, namespace_object.labels if namespace_object else {}
+        ):
+            return InjectionTrigger(
+                cause=namespace_object.field_ref(("metadata", "labels", key))
+                if namespace_object
+                else None
+            )
+        for key in _iter_present_keys(
+            condition.namespace_annotations,
+            namespace_object.annotations if namespace_object else {},
+        ):
+            return InjectionTrigger(
+                cause=namespace_object.field_ref(("metadata", "annotations", key))
+                if namespace_object
+                else None
+            )
+        return InjectionTrigger()
+
+
+def _iter_present_keys(selector: LabelRequirements, labels: Mapping[str, str]) -> Iterator[str]:
+    for requirement in selector:
+        if requirement.operator is not LabelOperator.DOES_NOT_EXIST and requirement.key in labels:
+            yield requirement.key
+
+
+def _can_namespace_enable(injector: Injector, pod: _TargetPod) -> bool:
+    """Return whether the metadata of an unknown namespace could enable the injector."""
+    for rule in injector.selection:
+        requirements = rule.condition.annotations
+        pod_requirements = tuple(
+            t
+            for t in requirements
+            if t.key in pod.annotations or t.key not in injector.inherited_annotations
+        )
+        uses_namespace = _has_namespace_selector(rule) or pod_requirements != requirements
+        if (
+            rule.inject
+            and uses_namespace
+            and pod.matches_pod_fields(rule.condition._replace(annotations=pod_requirements))
+        ):
+            return True
+    return False
+
+
+def _depends_on_namespace(injector: Injector) -> bool:
+    return bool(injector.inherited_annotations) or any(
+        map(_has_namespace_selector, injector.selection)
+    )
+
+
+def _has_namespace_selector(rule: SelectionRule) -> bool:
+    return bool(rule.condition.namespace_labels or rule.condition.namespace_annotations)

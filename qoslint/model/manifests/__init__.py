@@ -1,0 +1,1 @@
+"""Kubernetes objects and pod templates as they are written in manifests."""

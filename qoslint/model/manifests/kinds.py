@@ -1,0 +1,206 @@
+"""The registry of workload kinds and the paths of their pod templates.
+
+The data is in `qoslint/data/kinds/*.yaml`. Kinds that only resemble a pod, such as Prometheus, are
+listed without templates.
+"""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Iterable, Iterator, Mapping
+from types import MappingProxyType
+from typing import Any, NamedTuple, TypeAlias
+
+from qoslint.core.package_data import find_data_dir
+from qoslint.core.span import FieldPath
+from qoslint.model.manifests.autoscalers import SCALER_KINDS
+from qoslint.source.document import load_yaml
+
+KindTable: TypeAlias = Mapping[str, Any]
+"""Kind definitions that conform to `schemas/kinds.schema.json`."""
+
+PathPattern: TypeAlias = tuple[str, ...]
+"""A path that may contain the wildcards `ANY_ITEM` (lists) and `ANY_KEY` (mappings)."""
+
+ANY_ITEM = "[]"
+ANY_KEY = "*"
+
+SCOPE_KINDS = frozenset({"LimitRange", "ResourceQuota", "PriorityClass", "RuntimeClass"})
+"""The kinds that affect the admission of other objects' pods."""
+
+_OTHER_KINDS = frozenset({"Namespace", "PodDisruptionBudget", *(kind for _, kind in SCALER_KINDS)})
+"""Further kinds that rules inspect."""
+
+
+class PodTemplatePaths(NamedTuple):
+    """The paths of a pod template within a kind.
+
+    The pod count is the product of the `replicas` fields, with `default_replicas` for missing ones.
+    If both are unset, the object does not determine the count.
+    """
+
+    spec: PathPattern
+    metadata: PathPattern | None
+    replicas: tuple[PathPattern, ...] = ()
+    default_replicas: int | None = None
+    operator_changes: str = ""
+    """A clause that describes how the operator changes the pods, or empty."""
+
+
+class WorkloadKind(NamedTuple):
+    """The definition of one kind of one API group."""
+
+    group: str
+    kind: str
+    templates: tuple[PodTemplatePaths, ...] = ()
+    embedded_objects: tuple[PathPattern, ...] = ()
+    """The paths of embedded objects that have their own kind."""
+    built_by: str = ""
+    """The controller that builds the pods of a kind without templates."""
+    served_versions: tuple[str, ...] | None = None
+    """The versions that a supported API server serves; None for a custom resource."""
+    resources: tuple[PathPattern, ...] = ()
+    priority_class: tuple[PathPattern, ...] = ()
+    targets: tuple[PathPattern, ...] = ()
+    """The paths of references to workloads whose pods it changes."""
+    jvm_sizes: tuple[PathPattern, ...] = ()
+    """The paths of sizes in JVM notation, where `512m` is 512 MiB."""
+
+    @property
+    def is_relevant(self) -> bool:
+        """Whether its objects are checked even without a pod template."""
+        return bool(self.targets or self.jvm_sizes)
+
+    @property
+    def is_builtin(self) -> bool:
+        """Whether the kind is built into Kubernetes, so that its pod template is required."""
+        return self.served_versions is not None
+
+
+class KindRegistry(NamedTuple):
+    """Workload kinds by API group and kind."""
+
+    table: Mapping[tuple[str, str], WorkloadKind]
+
+    def find(self, group: str, kind: str) -> WorkloadKind | None:
+        """Return the definition of a kind, or None if it is unknown."""
+        return self.table.get((group, kind))
+
+    @property
+    def names(self) -> frozenset[str]:
+        """The names of all kinds relevant to a cluster.
+
+        These are workloads, scope objects, Namespaces, PodDisruptionBudgets, autoscalers and
+        kubelet configurations.
+        """
+        workloads = frozenset(kind for _, kind in self.table)
+        return workloads | SCOPE_KINDS | _OTHER_KINDS
+
+
+@functools.cache
+def load_builtin_kinds() -> tuple[KindTable, ...]:
+    """Load the kind tables bundled with qoslint."""
+    files = sorted(find_data_dir("kinds").glob("*.yaml"))
+    tables: tuple[Any, ...] = tuple(load_yaml(file.read_text("utf-8")) for file in files)
+    return tables
+
+
+def build_kind_registry(tables: Iterable[KindTable]) -> KindRegistry:
+    """Merge kind tables into a registry. Later entries override earlier ones."""
+    kinds = (kind for table in tables for kind in parse_kind_table(table))
+    return KindRegistry(MappingProxyType({(kind.group, kind.kind): kind for kind in kinds}))
+
+
+def parse_kind_table(table: KindTable) -> Iterator[WorkloadKind]:
+    """Yield a definition for each group and kind in the table."""
+    for entry in table["kinds"]:
+        for group in entry["groups"]:
+            for kind in entry["kinds"]:
+                yield _parse_kind(group, kind, entry)
+
+
+def parse_path_pattern(text: str) -> PathPattern:
+    """Parse a dotted path such as `spec.tasks[].template.spec`."""
+    return tuple(
+        step
+        for name in text.split(".")
+        for step in (
+            (name.removesuffix(ANY_ITEM), ANY_ITEM) if name.endswith(ANY_ITEM) else (name,)
+        )
+    )
+
+
+def match_path_pattern(value: object, pattern: PathPattern) -> Iterator[tuple[FieldPath, object]]:
+    """Yield the path and value of each match of `pattern`, in document order."""
+    yield from _match_steps(value, pattern, ())
+
+
+def bind_wildcards(
+    pattern: PathPattern, path: FieldPath, matched_pattern: PathPattern
+) -> FieldPath:
+    """Fill the wildcards of `pattern` from `path`, a match of `matched_pattern`."""
+    if ANY_ITEM not in pattern and ANY_KEY not in pattern:
+        return pattern
+    bindings = iter(
+        step
+        for step, name in zip(path, matched_pattern, strict=True)
+        if name in (ANY_ITEM, ANY_KEY)
+    )
+    return tuple(next(bindings) if name in (ANY_ITEM, ANY_KEY) else name for name in pattern)
+
+
+def _match_steps(
+    value: object, pattern: PathPattern, path: FieldPath
+) -> Iterator[tuple[FieldPath, object]]:
+    if not pattern:
+        yield path, value
+        return
+    step, *rest = pattern
+    if step == ANY_ITEM:
+        for index, item in enumerate(value if isinstance(value, list) else ()):
+            yield from _match_steps(item, tuple(rest), (*path, index))
+    elif isinstance(value, dict):
+        for key in value if step == ANY_KEY else (step,):
+            if key in value:
+                yield from _match_steps(value[key], tuple(rest), (*path, key))
+
+
+def _parse_kind(group: str, kind: str, entry: Mapping[str, Any]) -> WorkloadKind:
+    return WorkloadKind(
+        group=group,
+        kind=kind,
+        templates=tuple(_parse_template_paths(template) for template in entry.get("pods", ())),
+        embedded_objects=_parse_patterns(entry.get("objects", ())),
+        built_by=entry.get("builtBy", ""),
+        served_versions=tuple(entry["served"]) if "served" in entry else None,
+        resources=_parse_patterns(entry.get("resources", ())),
+        priority_class=_parse_patterns(entry.get("priorityClass", ())),
+        targets=_parse_patterns(entry.get("targets", ())),
+        jvm_sizes=_parse_patterns(entry.get("jvmSizes", ())),
+    )
+
+
+def _parse_template_paths(template: Mapping[str, Any]) -> PodTemplatePaths:
+    spec = parse_path_pattern(template["spec"])
+    default_metadata = (*spec[:-1], "metadata")
+    replicas = template.get("replicas", ())
+    fixed = isinstance(replicas, int)
+    return PodTemplatePaths(
+        spec=spec,
+        metadata=_parse_optional_pattern(template["metadata"])
+        if "metadata" in template
+        else default_metadata,
+        replicas=()
+        if fixed
+        else _parse_patterns([replicas] if isinstance(replicas, str) else replicas),
+        default_replicas=replicas if fixed else template.get("default"),
+        operator_changes=template.get("partial", ""),
+    )
+
+
+def _parse_optional_pattern(text: str | None) -> PathPattern | None:
+    return None if text is None else parse_path_pattern(text)
+
+
+def _parse_patterns(texts: Iterable[str]) -> tuple[PathPattern, ...]:
+    return tuple(parse_path_pattern(text) for text in texts)

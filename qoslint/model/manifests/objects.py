@@ -1,0 +1,196 @@
+"""Kubernetes objects in parsed documents, and type-safe access to their fields.
+
+Documents are untrusted, so no field is assumed to have the right type.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import TypeAlias
+
+from qoslint.core.findings import FieldPart, FieldRef, ObjectId
+from qoslint.core.span import FieldPath
+from qoslint.source.document import Document, is_source_under
+from qoslint.source.paths import PathSet
+
+Fields: TypeAlias = Mapping[str, object]
+"""A JSON object."""
+
+_MAX_NESTING = 20
+"""The maximum depth to which nested Lists are flattened."""
+
+_MAX_LABEL_LENGTH = 600
+"""Enough for any valid kind, namespace and name together."""
+
+_TEMPLATE_GROUPS = ("template.openshift.io", "")
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class KubeObject:
+    """An object in a document, compared by identity.
+
+    `namespace` is None if neither the manifest nor its render target sets one. `name` falls back to
+    `generateName`, then to the empty string.
+    """
+
+    id: ObjectId
+    document: Document
+    api_version: str
+    kind: str
+    namespace: str | None
+    name: str
+    data: Fields
+    in_template: bool = False
+    """Whether it is in an OpenShift Template, whose values may be `${PARAMETER}`s."""
+
+    @property
+    def group(self) -> str:
+        """The API group, empty for the core group."""
+        return self.api_version.rpartition("/")[0]
+
+    @property
+    def version(self) -> str:
+        """The version in the API group: `v1`."""
+        return self.api_version.rpartition("/")[2]
+
+    @property
+    def file(self) -> str:
+        """The path of the object's source file, relative to the root."""
+        return self.document.source.path
+
+    @property
+    def is_rendered(self) -> bool:
+        """Whether the object is renderer output rather than written in its file."""
+        return self.document.source.rendered is not None
+
+    @property
+    def variant(self) -> str:
+        """The environment that its chart was rendered for. Empty if there is only one."""
+        rendered = self.document.source.rendered
+        return rendered.variant if rendered else ""
+
+    def is_under(self, paths: PathSet) -> bool:
+        """Return whether its file, or one that it was rendered from, is under `paths`."""
+        return is_source_under(self.document.source, paths)
+
+    @property
+    def labels(self) -> dict[str, str]:
+        """The object's labels, without non-string entries."""
+        return as_str_map(self.metadata.get("labels"))
+
+    @property
+    def annotations(self) -> dict[str, str]:
+        """The object's annotations, without non-string entries."""
+        return as_str_map(self.metadata.get("annotations"))
+
+    @property
+    def metadata(self) -> Fields:
+        """The object's metadata. Empty if missing or not a mapping."""
+        return as_mapping(self.data.get("metadata"))
+
+    def field_ref(self, path: FieldPath = (), part: FieldPart = FieldPart.ENTRY) -> FieldRef:
+        """Return a reference to the field at `path`."""
+        return FieldRef(self.id, path, part)
+
+
+def iter_objects(document: Document) -> Iterator[KubeObject]:
+    """Yield the document's object, or the items of a List or OpenShift Template."""
+    yield from _flatten_objects(document, document.data, (), ("", ""), in_template=False)
+
+
+def as_mapping(value: object) -> Fields:
+    """Return the value if it is a mapping, otherwise an empty one."""
+    return value if isinstance(value, dict) else {}
+
+
+def as_list(value: object) -> list[object]:
+    """Return the value if it is a list, otherwise an empty one."""
+    return value if isinstance(value, list) else []
+
+
+def as_str(value: object) -> str:
+    """Return the value if it is a string, otherwise an empty one."""
+    return value if isinstance(value, str) else ""
+
+
+def as_str_map(value: object) -> dict[str, str]:
+    """Return the string-to-string entries of a mapping."""
+    return {
+        key: entry
+        for key, entry in as_mapping(value).items()
+        if isinstance(key, str) and isinstance(entry, str)
+    }
+
+
+def _flatten_objects(
+    document: Document,
+    data: object,
+    root: FieldPath,
+    default_type: tuple[str, str],
+    *,
+    in_template: bool,
+) -> Iterator[KubeObject]:
+    if not isinstance(data, dict):
+        return
+    # Items of a typed list, as the API returns them, carry no kind and apiVersion of their own.
+    api_version = as_str(data.get("apiVersion")) or default_type[0]
+    kind = as_str(data.get("kind")) or default_type[1]
+    if not kind:
+        return
+    field = _find_items_field(api_version, kind, data)
+    if field and len(root) < 2 * _MAX_NESTING:
+        item_type = (
+            ("", "") if kind in ("List", "Template") else (api_version, kind[: -len("List")])
+        )
+        for index, item in enumerate(data[field]):
+            yield from _flatten_objects(
+                document,
+                item,
+                (*root, field, index),
+                item_type,
+                in_template=in_template or field == "objects",
+            )
+        return
+    metadata = as_mapping(data.get("metadata"))
+    yield KubeObject(
+        id=ObjectId(document.source.id, document.number, root),
+        document=document,
+        api_version=api_version,
+        kind=kind,
+        namespace=as_str(metadata.get("namespace")) or _get_render_namespace(document),
+        name=as_str(metadata.get("name")) or as_str(metadata.get("generateName")),
+        data=data,
+        in_template=in_template,
+    )
+
+
+def _get_render_namespace(document: Document) -> str | None:
+    rendered = document.source.rendered
+    return None if rendered is None else rendered.namespace
+
+
+def _find_items_field(api_version: str, kind: str, data: Fields) -> str:
+    """Return the field that contains nested objects, or an empty string."""
+    if kind.endswith("List") and isinstance(data.get("items"), list):
+        return "items"
+    group = api_version.rpartition("/")[0]
+    if kind == "Template" and group in _TEMPLATE_GROUPS and isinstance(data.get("objects"), list):
+        return "objects"
+    return ""
+
+
+def truncate_label(label: str) -> str:
+    """Truncate a display name to 600 characters, more than any valid name needs."""
+    return label if len(label) <= _MAX_LABEL_LENGTH else f"{label[: _MAX_LABEL_LENGTH - 1]}…"
+
+
+CONTAINER_LISTS = ("initContainers", "containers")
+"""The container fields of a template. Ephemeral containers exist only in running pods."""
+
+
+def iter_authored_containers(pod_spec: Fields) -> Iterator[tuple[FieldPath, Fields]]:
+    """Yield each container's path and fields. The fields are empty for a non-mapping."""
+    for field in CONTAINER_LISTS:
+        for index, container in enumerate(as_list(pod_spec.get(field))):
+            yield (field, index), as_mapping(container)

@@ -1,0 +1,68 @@
+"""Detection of placeholders that are substituted before the API server sees an object.
+
+A `${CPU}` for Flux or an OpenShift Template, or a quoted `{{ .Values.cpu }}`, is not an error.
+Results that depend on it are unknown.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.core.span import FieldPath
+from qoslint.model.manifests.objects import as_list, as_mapping, iter_authored_containers
+
+_BRACKETS = (("${", "}"), ("{{", "}}"))
+
+# Commands, arguments and environment variables often contain such syntax, so only the fields that
+# affect QoS class, admission and rank are searched.
+_POD_FIELDS = (
+    "resources",
+    "overhead",
+    "priorityClassName",
+    "priority",
+    "preemptionPolicy",
+    "runtimeClassName",
+    "restartPolicy",
+)
+_CONTAINER_FIELDS = ("resources", "restartPolicy")
+
+
+def find_pod_placeholders(pod_spec: object) -> Iterator[FieldPath]:
+    """Yield the paths of the QoS-relevant PodSpec fields that contain a placeholder."""
+    if not isinstance(pod_spec, dict):
+        return
+    for key in _POD_FIELDS:
+        yield from find_placeholders(pod_spec.get(key), (key,))
+    for path, container in iter_authored_containers(pod_spec):
+        for key in _CONTAINER_FIELDS:
+            yield from find_placeholders(container.get(key), (*path, key))
+        for index, port in enumerate(as_list(container.get("ports"))):
+            protocol = as_mapping(port).get("protocol")
+            yield from find_placeholders(protocol, (*path, "ports", index, "protocol"))
+
+
+def find_placeholders(value: object, path: FieldPath = ()) -> Iterator[FieldPath]:
+    """Yield the path of each string in `value` with a placeholder, prefixed by `path`.
+
+    Values shared through YAML aliases are visited once, to bound the work.
+    """
+    return _walk_placeholders(value, path, set())
+
+
+def _walk_placeholders(value: object, path: FieldPath, seen: set[int]) -> Iterator[FieldPath]:
+    if isinstance(value, str):
+        if has_placeholder(value):
+            yield path
+    elif isinstance(value, dict | list) and id(value) not in seen:
+        seen.add(id(value))
+        for key, item in value.items() if isinstance(value, dict) else enumerate(value):
+            yield from _walk_placeholders(item, (*path, key), seen)
+
+
+def has_placeholder(text: str) -> bool:
+    """Return whether the text contains `${...}` or `{{...}}`."""
+    for opening, closing in _BRACKETS:
+        start = text.find(opening)
+        if start >= 0 and text.find(closing, start + len(opening)) >= 0:
+            return True
+    return False

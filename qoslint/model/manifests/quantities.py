@@ -1,0 +1,133 @@
+"""Resource quantities and JVM memory sizes as they are written in manifests."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
+
+from qoslint.core.span import FieldPath, get_at_path
+from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, MEMORY, is_hugepage
+from qoslint.k8s.api.quantity import Quantity, QuantityError, parse_quantity, quantity_from_json
+from qoslint.model.manifests.kinds import ANY_KEY, WorkloadKind, match_path_pattern
+from qoslint.model.manifests.objects import (
+    Fields,
+    KubeObject,
+    as_list,
+    as_mapping,
+    iter_authored_containers,
+)
+from qoslint.model.manifests.workloads import Workload
+
+# The Spark and Flink configuration keys whose values are sizes.
+_JVM_SIZE_KEY = re.compile(
+    r"spark\.(?:driver|executor)\.memory(?:Overhead)?|spark\.executor\.pyspark\.memory"
+    r"|spark\.memory\.offHeap\.size"
+    r"|(?:jobmanager|taskmanager)\.memory\.[a-z.-]+\.(?:size|min|max)"
+)
+
+
+class JvmSize(NamedTuple):
+    """A Spark or Flink memory size as written, and its path in the object.
+
+    It is an integer with b, k, kb, m, mb, g, gb, t or tb, all powers of 1024. See Spark's
+    `common/utils/src/main/java/org/apache/spark/network/util/JavaUtils.java byteStringAs` and
+    `flink-core-api .../configuration/MemorySize.java parse`.
+    """
+
+    path: FieldPath
+    text: str
+
+
+def find_jvm_sizes(obj: KubeObject, kind: WorkloadKind) -> Iterator[JvmSize]:
+    """Yield the JVM memory sizes at the paths that the object's kind defines."""
+    for pattern in kind.jvm_sizes:
+        for path, value in match_path_pattern(obj.data, pattern):
+            is_size = pattern[-1] != ANY_KEY or _JVM_SIZE_KEY.fullmatch(str(path[-1]))
+            if is_size and isinstance(value, str):
+                yield JvmSize(path, value)
+
+
+KIB = parse_quantity("1Ki")
+"""A byte quantity below this probably has the wrong suffix (QOS701)."""
+
+_RESOURCES_FIELDS = ("requests", "limits")
+_LIMIT_RANGE_FIELDS = ("max", "min", "default", "defaultRequest", "maxLimitRequestRatio")
+
+
+class AuthoredQuantity(NamedTuple):
+    """An entry of a resource list: its path in the object, resource name and raw value."""
+
+    path: FieldPath
+    resource: str
+    value: object
+
+    @property
+    def quantity(self) -> Quantity | None:
+        """The parsed value, or None if Kubernetes rejects it (QOS702)."""
+        try:
+            return quantity_from_json(self.value)
+        except QuantityError:
+            return None
+
+    @property
+    def is_bytes(self) -> bool:
+        """Whether it is an amount of memory, disk or huge pages."""
+        resource = self._base_resource
+        return resource in (MEMORY, EPHEMERAL_STORAGE) or is_hugepage(resource)
+
+    @property
+    def is_cpu(self) -> bool:
+        """Whether it is an amount of CPU."""
+        return self._base_resource == CPU
+
+    @property
+    def _base_resource(self) -> str:
+        """The resource name without a quota prefix. Empty for a ratio."""
+        if self.path[-2] == "maxLimitRequestRatio":
+            return ""
+        return self.resource.removeprefix("requests.").removeprefix("limits.")
+
+
+def find_authored_quantities(
+    obj: KubeObject, workloads: Iterable[Workload]
+) -> Iterator[AuthoredQuantity]:
+    """Yield the resource list entries of a workload, LimitRange, quota or RuntimeClass."""
+    for path, resources in _iter_resource_lists(obj, workloads):
+        for resource, value in as_mapping(resources).items():
+            yield AuthoredQuantity((*path, resource), resource, value)
+
+
+def _iter_resource_lists(
+    obj: KubeObject, workloads: Iterable[Workload]
+) -> Iterator[tuple[FieldPath, object]]:
+    for workload in workloads:
+        yield from _iter_pod_resource_lists(workload.pod_spec, workload.spec_path)
+    match obj.group, obj.kind:
+        case "", "LimitRange":
+            path: FieldPath = ("spec", "limits")
+            for index, item in enumerate(as_list(get_at_path(obj.data, path))):
+                yield from _iter_present_fields(item, (*path, index), _LIMIT_RANGE_FIELDS)
+        case "", "ResourceQuota":
+            yield from _iter_present_fields(obj.data.get("spec"), ("spec",), ("hard",))
+        case "node.k8s.io", "RuntimeClass":
+            yield from _iter_present_fields(obj.data.get("overhead"), ("overhead",), ("podFixed",))
+
+
+def _iter_pod_resource_lists(spec: Fields, path: FieldPath) -> Iterator[tuple[FieldPath, object]]:
+    yield from _iter_present_fields(spec, path, ("overhead",))
+    yield from _iter_present_fields(spec.get("resources"), (*path, "resources"), _RESOURCES_FIELDS)
+    for container_path, container in iter_authored_containers(spec):
+        resources_path = (*path, *container_path, "resources")
+        yield from _iter_present_fields(
+            container.get("resources"), resources_path, _RESOURCES_FIELDS
+        )
+
+
+def _iter_present_fields(
+    parent: object, path: FieldPath, keys: Iterable[str]
+) -> Iterator[tuple[FieldPath, object]]:
+    if isinstance(parent, dict):
+        for key in keys:
+            if key in parent:
+                yield (*path, key), parent[key]

@@ -1,0 +1,141 @@
+"""Label selectors, pod selectors and wildcard name patterns."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Mapping
+from enum import StrEnum
+from typing import NamedTuple, TypeAlias
+
+from qoslint.core.schema import Json
+from qoslint.model.manifests.objects import as_list, as_mapping, as_str
+
+
+def matches_any_wildcard(name: str, patterns: Iterable[str]) -> bool:
+    """Return whether any of the patterns matches the whole name."""
+    return any(matches_wildcard(name, pattern) for pattern in patterns)
+
+
+def matches_wildcard(name: str, pattern: str) -> bool:
+    """Return whether the pattern matches the whole name. Only `*` is special."""
+    # The first occurrence of each piece is always good enough, so there is no backtracking.
+    first, *pieces = pattern.split("*")
+    if not pieces:
+        return name == first
+    *inner, last = pieces
+    if not name.startswith(first):
+        return False
+    position = len(first)
+    for piece in inner:
+        index = name.find(piece, position)
+        if index < 0:
+            return False
+        position = index + len(piece)
+    return len(name) - position >= len(last) and name.endswith(last)
+
+
+class PodSelector(NamedTuple):
+    """A selector of pods by namespace, workload kind, workload name and pod labels.
+
+    An unset field matches everything. `*` is a wildcard, except in labels.
+    """
+
+    namespace: str | None = None
+    kind: str | None = None
+    name: str | None = None
+    labels: tuple[tuple[str, str], ...] = ()
+
+    def selects(self, namespace: str, kind: str, name: str, labels: Mapping[str, str]) -> bool:
+        """Return whether the pods of the described workload match."""
+        pairs = ((namespace, self.namespace), (kind, self.kind), (name, self.name))
+        return all(
+            pattern is None or matches_wildcard(text, pattern) for text, pattern in pairs
+        ) and all(labels.get(key) == value for key, value in self.labels)
+
+
+def build_pod_selector(data: Mapping[str, Json]) -> PodSelector:
+    """Build a selector from schema-valid config data."""
+    labels = tuple(sorted(data.get("labels", {}).items()))
+    return PodSelector(data.get("namespace"), data.get("kind"), data.get("name"), labels)
+
+
+_REQUIREMENT = re.compile(
+    r"(?P<key>[^\s=!]+)(?:(?P<sign>!?=)(?P<value>.*)| (?P<word>\w+) \((?P<list>.*)\))?"
+)
+
+
+class LabelOperator(StrEnum):
+    """A label selector operator. The two negative ones match a missing key."""
+
+    IN = "In"
+    NOT_IN = "NotIn"
+    EXISTS = "Exists"
+    DOES_NOT_EXIST = "DoesNotExist"
+
+
+class LabelRequirement(NamedTuple):
+    """A requirement on one label or annotation."""
+
+    key: str
+    operator: LabelOperator
+    values: tuple[str, ...] = ()
+
+    def matches(self, labels: Mapping[str, str]) -> bool:
+        """Return whether the labels meet the requirement.
+
+        Mirrors `staging/src/k8s.io/apimachinery/pkg/labels/selector.go Requirement.Matches`.
+        """
+        value = labels.get(self.key)
+        match self.operator:
+            case LabelOperator.IN:
+                return value in self.values
+            case LabelOperator.NOT_IN:
+                return value not in self.values
+            case LabelOperator.EXISTS:
+                return value is not None
+        return value is None
+
+
+LabelRequirements: TypeAlias = tuple[LabelRequirement, ...]
+
+
+def matches_labels(selector: LabelRequirements, labels: Mapping[str, str]) -> bool:
+    """Return whether the labels meet all requirements. An empty selector always matches."""
+    return all(requirement.matches(labels) for requirement in selector)
+
+
+def parse_label_requirement(expression: str) -> LabelRequirement:
+    """Parse kubectl's syntax: `key`, `!key`, `key=a`, `key!=a` or `key in (a,b)`."""
+    expression = expression.strip()  # the schema's pattern allows a trailing newline
+    if expression.startswith("!"):
+        return LabelRequirement(expression[1:], LabelOperator.DOES_NOT_EXIST)
+    match = _REQUIREMENT.fullmatch(expression)
+    assert match is not None, "the schema lets no other test pass"
+    if match["sign"]:
+        operator = LabelOperator.IN if match["sign"] == "=" else LabelOperator.NOT_IN
+        return LabelRequirement(match["key"], operator, (match["value"],))
+    if match["word"]:
+        operator = LabelOperator.IN if match["word"] == "in" else LabelOperator.NOT_IN
+        return LabelRequirement(match["key"], operator, tuple(match["list"].split(",")))
+    return LabelRequirement(match["key"], LabelOperator.EXISTS)
+
+
+def parse_label_selector(value: object) -> LabelRequirements | None:
+    """Parse the JSON of a LabelSelector. Returns None if an operator is unknown."""
+    try:
+        return tuple(_iter_requirements(value))
+    except ValueError:
+        return None
+
+
+def _iter_requirements(value: object) -> Iterator[LabelRequirement]:
+    fields = as_mapping(value)
+    for key, expected in as_mapping(fields.get("matchLabels")).items():
+        yield LabelRequirement(key, LabelOperator.IN, (as_str(expected),))
+    for entry in as_list(fields.get("matchExpressions")):
+        expression = as_mapping(entry)
+        yield LabelRequirement(
+            as_str(expression.get("key")),
+            LabelOperator(as_str(expression.get("operator"))),
+            tuple(map(as_str, as_list(expression.get("values")))),
+        )

@@ -1,1 +1,0 @@
-"""Usage that was measured, and whose pods it is."""

@@ -1,0 +1,1 @@
+"""Node profiles and kubelet configuration."""

@@ -1,0 +1,1 @@
+"""Formatting of results for people and for other tools."""

@@ -1,0 +1,1 @@
+"""Text and Markdown output of the commands other than `check` and `explain`."""

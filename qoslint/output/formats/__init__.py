@@ -1,0 +1,1 @@
+"""Output formats of `qoslint check`. Each format module exports `render`."""

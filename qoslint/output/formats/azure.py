@@ -1,0 +1,51 @@
+"""The `azure` format: Azure Pipelines logging commands."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from qoslint.core.findings import Report, Severity
+from qoslint.output.escaping import escape_hidden, sanitize_text
+from qoslint.output.formats.findings import (
+    ReportedFinding,
+    format_message_with_related,
+    prepare_findings_by_severity,
+)
+from qoslint.output.formats.registry import SourceTextLookup
+from qoslint.output.style import Style
+
+# Azure has no level below warning.
+_ISSUE_TYPES = {Severity.ERROR: "error", Severity.WARNING: "warning", Severity.NOTE: "warning"}
+# `%` must come first, because the other escapes contain it.
+_DATA_ESCAPES = (("%", "%AZP25"), ("\r", "%0D"), ("\n", "%0A"))
+_PROPERTY_ESCAPES = (*_DATA_ESCAPES, (";", "%3B"), ("]", "%5D"))
+
+
+def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
+    """Render one command per finding, most severe first."""
+    return "".join(
+        f"{_format_command(result)}\n" for result in prepare_findings_by_severity(report)
+    )
+
+
+def _format_command(result: ReportedFinding) -> str:
+    finding = result.finding
+    line, column = finding.location.span.start
+    properties = {
+        "type": _ISSUE_TYPES[finding.severity],
+        "sourcepath": escape_hidden(finding.location.file),
+        "linenumber": line,
+        "columnnumber": column,
+        "code": sanitize_text(finding.rule),
+    }
+    encoded = "".join(
+        f"{key}={_escape(str(value), _PROPERTY_ESCAPES)};" for key, value in properties.items()
+    )
+    message = _escape(format_message_with_related(finding, result.clusters), _DATA_ESCAPES)
+    return f"##vso[task.logissue {encoded}]{message}"
+
+
+def _escape(text: str, escapes: Iterable[tuple[str, str]]) -> str:
+    for character, escape in escapes:
+        text = text.replace(character, escape)
+    return text

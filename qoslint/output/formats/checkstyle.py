@@ -1,0 +1,44 @@
+"""The `checkstyle` format: Checkstyle XML."""
+
+from __future__ import annotations
+
+from itertools import groupby
+from xml.etree import ElementTree as ET
+
+from qoslint.core.findings import Report, Severity
+from qoslint.output.escaping import escape_hidden, sanitize_text, serialize_xml
+from qoslint.output.formats.findings import (
+    ReportedFinding,
+    format_message_with_related,
+    prepare_findings,
+)
+from qoslint.output.formats.registry import SourceTextLookup
+from qoslint.output.style import Style
+
+# The only version that old consumers accept.
+_VERSION = "4.3"
+_SEVERITIES = {Severity.ERROR: "error", Severity.WARNING: "warning", Severity.NOTE: "info"}
+
+
+def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
+    """Render the findings grouped by file."""
+    root = ET.Element("checkstyle", version=_VERSION)
+    for name, group in groupby(
+        prepare_findings(report), key=lambda result: result.finding.location.file
+    ):
+        file = ET.SubElement(root, "file", name=escape_hidden(name))
+        file.extend(map(_build_error, group))
+    return serialize_xml(root)
+
+
+def _build_error(result: ReportedFinding) -> ET.Element:
+    finding = result.finding
+    line, column = finding.location.span.start
+    return ET.Element(
+        "error",
+        line=str(line),
+        column=str(column),
+        severity=_SEVERITIES[finding.severity],
+        message=format_message_with_related(finding, result.clusters),
+        source=f"qoslint.{sanitize_text(finding.rule)}",
+    )

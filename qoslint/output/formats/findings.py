@@ -1,0 +1,220 @@
+"""Ordering, fingerprints, locations and messages of findings, shared by all formats."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import struct
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from functools import cache
+from typing import NamedTuple, TypeAlias
+
+from qoslint.core.findings import Finding, Location, Report
+from qoslint.core.span import LineIndex, Position, Span
+from qoslint.output.escaping import sanitize_text
+from qoslint.output.formats.registry import SourceTextLookup
+
+_HASH_WINDOW = 100
+_HASH_FACTOR = 37
+_HASH_MASK = (1 << 64) - 1
+_END_OF_FILE = "\uffff"
+
+
+def compute_fingerprints(findings: Iterable[Finding]) -> tuple[str, ...]:
+    """Return a unique fingerprint per finding, independent of line numbers and wording.
+
+    It hashes the rule, the field and the objects. A source shared by the objects replaces them, so
+    adding an object changes nothing; a finding without objects uses its file. Duplicates are
+    numbered in order.
+    """
+
+    seen: Counter[str] = Counter()
+    result = []
+    for finding in findings:
+        owner = [finding.group_key] if finding.group_key else sorted(finding.objects)
+        owner = owner or [finding.location.file]
+        identity = json.dumps([finding.rule, owner, finding.field])
+        digest = hashlib.sha256(identity.encode("ascii")).hexdigest()[:32]
+        seen[digest] += 1
+        result.append(f"{digest}:{seen[digest]}")
+    return tuple(result)
+
+
+def compute_line_hashes(text: str, lines: Collection[int]) -> Mapping[int, str]:
+    """Compute GitHub's `primaryLocationLineHash` for the given 1-based lines.
+
+    Matches codeql-action `src/fingerprints.ts`: a polynomial hash, modulo 2^64, of the 100 UTF-16
+    code units from the start of the line, skipping spaces and tabs and continuing across lines. The
+    number after the colon counts occurrences of the same hash.
+    """
+    # `re.sub` would allocate a string for every piece between two spaces.
+    normalized = text.replace("\r\n", "\n").replace("\r", "\n").replace(" ", "").replace("\t", "")
+    normalized += _END_OF_FILE + "\0" * _HASH_WINDOW
+    windows = {
+        _encode_window(normalized, start)
+        for line, start in _iter_line_starts(normalized, lines)
+        if line in lines
+    }
+    seen: Counter[bytes] = Counter()
+    hashes = {}
+    for line, start in _iter_line_starts(normalized, lines):
+        units = _encode_window(normalized, start)
+        if units in windows:
+            seen[units] += 1
+            if line in lines:
+                hashes[line] = f"{_hash_window(units):x}:{seen[units]}"
+    return hashes
+
+
+def _iter_line_starts(normalized: str, lines: Collection[int]) -> Iterator[tuple[int, int]]:
+    """Yield (line number, offset) up to the last of `lines`."""
+    start = 0
+    for line in range(1, max(lines, default=0) + 1):
+        yield line, start
+        start = normalized.find("\n", start) + 1
+        if not start:
+            return
+
+
+def _encode_window(normalized: str, start: int) -> bytes:
+    return normalized[start : start + _HASH_WINDOW].encode("utf-16-le", "surrogatepass")[
+        : 2 * _HASH_WINDOW
+    ]
+
+
+def _hash_window(units: bytes) -> int:
+    value = 0
+    for unit in struct.unpack(f"<{_HASH_WINDOW}H", units):
+        value = (_HASH_FACTOR * value + unit) & _HASH_MASK
+    return value
+
+
+LineLookup: TypeAlias = Callable[[str], LineIndex]
+"""A function from a reported file to its lines, which are empty if it is unavailable."""
+
+
+def make_line_lookup(texts: SourceTextLookup) -> LineLookup:
+    """Return a lookup that reads and splits each file only once."""
+
+    @cache
+    def get_lines(file: str) -> LineIndex:
+        return LineIndex(texts(file) or "")
+
+    return get_lines
+
+
+def format_location(location: Location) -> str:
+    """Format the start of a location as `apps/api.yaml:12:5`."""
+    line, column = location.span.start
+    return f"{sanitize_text(location.file)}:{line}:{column}"
+
+
+def clip_to_first_line(location: Location, lines: LineLookup) -> Span:
+    """Clip a span to its first line: review tools only show spans that are inside the diff."""
+    span = location.span
+    line = lines(location.file).line(span.start.line).rstrip()
+    if span.end.line == span.start.line or len(line) < span.start.column:
+        return span
+    return Span(span.start, Position(span.start.line, len(line) + 1))
+
+
+def to_utf8_column(position: Position, lines: LineIndex) -> int | None:
+    """Return the 1-based column in UTF-8 bytes, or None if it is past the end of the line."""
+    prefix = _get_line_prefix(position, lines)
+    return None if prefix is None else len(prefix.encode("utf-8", "surrogatepass")) + 1
+
+
+def to_utf16_offset(position: Position, lines: LineIndex) -> int | None:
+    """Return the 0-based column in UTF-16 units, or None if it is past the end of the line."""
+    prefix = _get_line_prefix(position, lines)
+    return None if prefix is None else len(prefix.encode("utf-16-le", "surrogatepass")) // 2
+
+
+def _get_line_prefix(position: Position, lines: LineIndex) -> str | None:
+    line = lines.line(position.line)
+    return line[: position.column - 1] if position.column <= len(line) + 1 else None
+
+
+class ReportedFinding(NamedTuple):
+    """A finding with the fingerprint that identifies it across runs."""
+
+    finding: Finding
+    fingerprint: str
+    clusters: tuple[str, ...]
+    """The clusters to mention; empty if the report has only one cluster."""
+
+
+def prepare_findings(report: Report) -> tuple[ReportedFinding, ...]:
+    """Return the sorted findings with their fingerprints."""
+    findings, show_clusters = sort_findings(report), has_multiple_clusters(report)
+    return tuple(
+        ReportedFinding(finding, fingerprint, finding.clusters if show_clusters else ())
+        for finding, fingerprint in zip(findings, compute_fingerprints(findings), strict=True)
+    )
+
+
+def prepare_findings_by_severity(report: Report) -> tuple[ReportedFinding, ...]:
+    """Return the fingerprinted findings, most severe first, for formats that truncate."""
+    return tuple(sorted(prepare_findings(report), key=lambda result: -result.finding.severity))
+
+
+def sort_findings(report: Report) -> tuple[Finding, ...]:
+    """Return the findings sorted by file, position, severity and rule."""
+    return tuple(sorted(report.findings, key=_finding_sort_key))
+
+
+def has_multiple_clusters(report: Report) -> bool:
+    """Return whether the report's pods belong to more than one cluster."""
+    return len({pod.cluster for pod in report.pods}) > 1
+
+
+def _finding_sort_key(finding: Finding) -> tuple[object, ...]:
+    return (
+        finding.location.file,
+        finding.location.span,
+        -finding.severity,
+        finding.rule,
+        finding.message,
+        finding.objects,
+        finding.field,
+    )
+
+
+_MAX_LISTED = 5
+_CLUSTER_NOUNS = ("cluster", "clusters")
+
+
+def join_truncated(texts: Sequence[str], separator: str) -> str:
+    """Join the first five texts and count the rest."""
+    omitted = len(texts) - _MAX_LISTED
+    return separator.join(texts[:_MAX_LISTED]) + (f" and {omitted} more" if omitted > 0 else "")
+
+
+def describe_affected(objects: Sequence[str], clusters: Sequence[str]) -> Iterator[str]:
+    """Yield sentences that list the clusters and, if there are several, the objects."""
+    if len(objects) > 1:
+        yield f"Objects: {join_truncated(objects, ', ')}."
+    if clusters:
+        yield f"In {_CLUSTER_NOUNS[len(clusters) > 1]} {join_truncated(clusters, ', ')}."
+
+
+def format_message(finding: Finding, clusters: Sequence[str]) -> str:
+    """Return the finding's message followed by the affected objects and clusters."""
+    objects = [*map(sanitize_text, finding.objects)]
+    return " ".join(
+        [
+            sanitize_text(finding.message),
+            *describe_affected(objects, [*map(sanitize_text, clusters)]),
+        ]
+    )
+
+
+def format_message_with_related(finding: Finding, clusters: Sequence[str]) -> str:
+    """Return the result of `format_message` followed by the related locations."""
+    related = [
+        f"{sanitize_text(note.message)} ({format_location(note.location)})"
+        for note in finding.related
+    ]
+    suffix = [f"Related: {join_truncated(related, '; ')}."] if related else []
+    return " ".join([format_message(finding, clusters), *suffix])

@@ -1,0 +1,43 @@
+"""The `gitlab` format: a GitLab Code Quality report."""
+
+from __future__ import annotations
+
+import json
+
+from qoslint.core.findings import Report, Severity
+from qoslint.output.escaping import escape_hidden, sanitize_text
+from qoslint.output.formats.findings import (
+    ReportedFinding,
+    format_message_with_related,
+    prepare_findings,
+)
+from qoslint.output.formats.registry import SourceTextLookup
+from qoslint.output.style import Style
+
+_SEVERITIES = {Severity.ERROR: "critical", Severity.WARNING: "major", Severity.NOTE: "info"}
+
+
+def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
+    """Render the findings as a JSON array.
+
+    Fingerprints are stable when lines move, and unique because GitLab drops duplicates.
+    """
+    return (
+        json.dumps([_build_issue(result) for result in prepare_findings(report)], indent=2) + "\n"
+    )
+
+
+def _build_issue(result: ReportedFinding) -> dict[str, object]:
+    finding = result.finding
+    rule = sanitize_text(finding.rule)
+    return {
+        # GitLab does not display `check_name`.
+        "description": f"{rule}: {format_message_with_related(finding, result.clusters)}",
+        "check_name": rule,
+        "fingerprint": result.fingerprint,
+        "severity": _SEVERITIES[finding.severity],
+        "location": {
+            "path": escape_hidden(finding.location.file),
+            "lines": {"begin": finding.location.span.start.line},
+        },
+    }

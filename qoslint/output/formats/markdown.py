@@ -1,0 +1,84 @@
+"""The `markdown` format: a table for job summaries and pull request comments."""
+
+from __future__ import annotations
+
+import html
+from collections.abc import Iterator, Mapping
+from itertools import islice
+
+from qoslint.core.findings import Report
+from qoslint.core.text import format_count
+from qoslint.output.escaping import (
+    MAX_MARKDOWN_ROWS,
+    escape_markdown,
+    sanitize_text,
+    take_fitting_lines,
+)
+from qoslint.output.formats.findings import (
+    ReportedFinding,
+    format_message,
+    prepare_findings_by_severity,
+)
+from qoslint.output.formats.registry import SourceTextLookup
+from qoslint.output.formats.summary import format_conclusion, format_summary
+from qoslint.output.style import PLAIN_PALETTE, Style
+
+_MAX_TABLE_LENGTH = 45_000
+_MAX_SUMMARY_LENGTH = 10_000
+_MARKER = "<!-- qoslint -->"
+"""Lets a bot find its previous comment."""
+
+
+def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
+    """Render the overall result, the findings (most severe first) and the coverage."""
+    return "\n".join(_format_report(report)) + "\n"
+
+
+def _format_report(report: Report) -> Iterator[str]:
+    conclusion = [*format_conclusion(report, PLAIN_PALETTE)]
+    details = [*format_summary(report, PLAIN_PALETTE)][: -len(conclusion)]
+    yield _MARKER
+    yield "### qoslint"
+    yield ""
+    yield from map(escape_markdown, conclusion)
+    yield ""
+    yield from _format_table(report)
+    yield "<details><summary>What was checked</summary>"
+    yield ""
+    # Markdown is not interpreted inside <pre>.
+    yield "<pre>"
+    yield from take_fitting_lines(
+        _MAX_SUMMARY_LENGTH, (html.escape(line) for line in details if line)
+    )
+    yield "</pre>"
+    yield ""
+    yield "</details>"
+
+
+def _format_table(report: Report) -> Iterator[str]:
+    if not report.findings:
+        return
+    names = {rule.code: rule.name for rule in report.rules}
+    yield "| Severity | Where | Rule | What |"
+    yield "| --- | --- | --- | --- |"
+    findings = prepare_findings_by_severity(report)
+    rows = [
+        *take_fitting_lines(
+            _MAX_TABLE_LENGTH,
+            (_format_row(result, names) for result in islice(findings, MAX_MARKDOWN_ROWS)),
+        )
+    ]
+    yield from rows
+    yield ""
+    if omitted := len(findings) - len(rows):
+        yield f"{format_count(omitted, 'more finding')} not shown here."
+        yield ""
+
+
+def _format_row(result: ReportedFinding, names: Mapping[str, str]) -> str:
+    finding = result.finding
+    location = f"{finding.location.file}:{finding.location.span.start.line}"
+    rule = f"{finding.rule} {names.get(finding.rule, '')}".rstrip()
+    cells = (location, rule, format_message(finding, result.clusters))
+    escaped = (escape_markdown(sanitize_text(cell)) for cell in cells)
+    return f"| {' | '.join([str(finding.severity), *escaped])} |"

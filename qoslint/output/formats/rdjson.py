@@ -1,0 +1,91 @@
+"""The `rdjson` format: reviewdog diagnostics with suggested fixes."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Sequence
+
+from qoslint.core.findings import Finding, Location, Replacement, Report, Severity
+from qoslint.core.span import Position, Span
+from qoslint.output.escaping import escape_hidden, sanitize_text
+from qoslint.output.formats.findings import (
+    LineLookup,
+    ReportedFinding,
+    clip_to_first_line,
+    format_message_with_related,
+    make_line_lookup,
+    prepare_findings,
+    to_utf8_column,
+)
+from qoslint.output.formats.registry import SourceTextLookup
+from qoslint.output.style import Style
+
+_SEVERITIES = {Severity.ERROR: "ERROR", Severity.WARNING: "WARNING", Severity.NOTE: "INFO"}
+
+
+def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
+    """Render the findings as a reviewdog DiagnosticResult."""
+    lines = make_line_lookup(texts)
+    document = {
+        "source": {"name": "qoslint"},
+        "diagnostics": [
+            _build_diagnostic(result, texts, lines) for result in prepare_findings(report)
+        ],
+    }
+    return json.dumps(document, indent=2) + "\n"
+
+
+def _build_diagnostic(
+    result: ReportedFinding, texts: SourceTextLookup, lines: LineLookup
+) -> dict[str, object]:
+    finding = result.finding
+    location = finding.location
+    span = clip_to_first_line(location, lines)
+    return {
+        "message": format_message_with_related(finding, result.clusters),
+        "location": {
+            "path": escape_hidden(location.file),
+            "range": _build_range(location._replace(span=span), lines),
+        },
+        "severity": _SEVERITIES[finding.severity],
+        "code": {"value": sanitize_text(finding.rule)},
+        "suggestions": list(_build_suggestions(finding, texts, lines)),
+    }
+
+
+def _build_range(location: Location, lines: LineLookup) -> dict[str, object]:
+    """Build a range, omitting byte columns if the source line is unavailable."""
+    return {
+        name: _build_position(position, location.file, lines)
+        for name, position in zip(("start", "end"), location.span, strict=True)
+    }
+
+
+def _build_position(position: Position, file: str, lines: LineLookup) -> dict[str, int]:
+    column = to_utf8_column(position, lines(file))
+    return {"line": position.line} | ({} if column is None else {"column": column})
+
+
+def _build_suggestions(
+    finding: Finding, texts: SourceTextLookup, lines: LineLookup
+) -> Iterator[dict[str, object]]:
+    """Yield the whole fix as one suggestion: several would be offered as alternatives."""
+    fixes = sorted(finding.fixes, key=lambda fix: fix.span)
+    files = {fix.file for fix in fixes}
+    if files != {finding.location.file} or (text := texts(finding.location.file)) is None:
+        return
+    span = Span(fixes[0].span.start, fixes[-1].span.end)
+    yield {
+        "range": _build_range(Location(finding.location.file, span), lines),
+        "text": _merge_replacements(fixes, text, lines),
+    }
+
+
+def _merge_replacements(fixes: Sequence[Replacement], text: str, lines: LineLookup) -> str:
+    """Return the text from the first to the last of the sorted fixes, with all applied."""
+    index = lines(fixes[0].file).index
+    parts, offset = [], index(fixes[0].span.start)
+    for fix in fixes:
+        parts += [text[offset : index(fix.span.start)], fix.text]
+        offset = index(fix.span.end)
+    return "".join(parts)

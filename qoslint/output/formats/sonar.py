@@ -1,0 +1,82 @@
+"""The `sonar` format: generic issues for SonarQube 10.3 and later."""
+
+from __future__ import annotations
+
+import json
+
+from qoslint.core.findings import Location, Report, RuleInfo, Severity
+from qoslint.output.escaping import escape_hidden, sanitize_text
+from qoslint.output.formats.findings import (
+    LineLookup,
+    ReportedFinding,
+    clip_to_first_line,
+    format_message,
+    make_line_lookup,
+    prepare_findings,
+    to_utf16_offset,
+)
+from qoslint.output.formats.registry import SourceTextLookup
+from qoslint.output.style import Style
+
+_IMPACTS = {Severity.ERROR: "HIGH", Severity.WARNING: "MEDIUM", Severity.NOTE: "LOW"}
+
+
+def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
+    """Render rules and issues as JSON. SonarQube takes an issue's severity from its rule."""
+    lines = make_line_lookup(texts)
+    document = {
+        "rules": [_build_rule(rule) for rule in report.rules],
+        "issues": [_build_issue(result, lines) for result in prepare_findings(report)],
+    }
+    return json.dumps(document, indent=2) + "\n"
+
+
+def _build_rule(rule: RuleInfo) -> dict[str, object]:
+    return {
+        "id": sanitize_text(rule.code),
+        "name": sanitize_text(rule.name),
+        "description": sanitize_text(" ".join(filter(None, [rule.summary, rule.help])))
+        or rule.code,
+        "engineId": "qoslint",
+        "cleanCodeAttribute": "COMPLETE",
+        "impacts": [{"softwareQuality": "RELIABILITY", "severity": _IMPACTS[rule.severity]}],
+    }
+
+
+def _build_issue(result: ReportedFinding, lines: LineLookup) -> dict[str, object]:
+    finding = result.finding
+    return {
+        "ruleId": sanitize_text(finding.rule),
+        "primaryLocation": _build_location(
+            format_message(finding, result.clusters), finding.location, lines
+        ),
+        "secondaryLocations": [
+            _build_location(sanitize_text(related.message), related.location, lines)
+            for related in finding.related
+        ],
+    }
+
+
+def _build_location(message: str, location: Location, lines: LineLookup) -> dict[str, object]:
+    return {
+        "message": message,
+        "filePath": escape_hidden(location.file),
+        "textRange": _build_text_range(location, lines),
+    }
+
+
+def _build_text_range(location: Location, lines: LineLookup) -> dict[str, int]:
+    """Build a range with UTF-16 offsets, or only a line if the range is empty or invalid.
+
+    SonarQube rejects the whole report if one range is invalid.
+    """
+    span = clip_to_first_line(location, lines)
+    start, end = (to_utf16_offset(position, lines(location.file)) for position in span)
+    if start is None or end is None or span.start >= span.end:
+        return {"startLine": span.start.line}
+    return {
+        "startLine": span.start.line,
+        "endLine": span.end.line,
+        "startColumn": start,
+        "endColumn": end,
+    }

@@ -1,0 +1,171 @@
+"""Building blocks of human-readable output: quantities, labels, locations and wrapping."""
+
+from __future__ import annotations
+
+import re
+import textwrap
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import TypeAlias
+
+from qoslint.core.schema import Json
+from qoslint.core.text import format_count, join_with_and
+from qoslint.k8s.api.quantity import QuantityError, QuantityFormat, new_quantity, parse_quantity
+from qoslint.output.escaping import sanitize_text
+
+BYTE_RESOURCES = ("memory", "ephemeral-storage")
+
+_MIB = 2**20
+_NANOS = 10**9
+
+
+def format_amount(field: str, text: str) -> str:
+    """Format a quantity with its rounding: `512Mi`, `1500m (1.5 bytes, counted as 2 bytes)`."""
+    fraction = _format_fractional_bytes(field, text)
+    return (
+        f"{text} ({fraction}, counted as {format_count(parse_quantity(text).value(), 'byte')})"
+        if fraction
+        else text
+    )
+
+
+def format_exact_amount(field: str, text: str) -> str:
+    """Format a quantity that Kubernetes does not round: `1500m (1.5 bytes)`."""
+    fraction = _format_fractional_bytes(field, text)
+    return f"{text} ({fraction})" if fraction else text
+
+
+def format_amounts(quantities: Mapping[str, str]) -> str:
+    """Format quantities by resource: `cpu 100m and memory 256Mi`."""
+    parts = (f"{name} {format_amount(name, quantity)}" for name, quantity in quantities.items())
+    return join_with_and(parts) or "nothing"
+
+
+def format_exact_amounts(quantities: Mapping[str, str]) -> str:
+    """Format quantities by resource, without rounding: `memory 4500m (4.5 bytes)`."""
+    parts = (
+        f"{name} {format_exact_amount(name, quantity)}" for name, quantity in quantities.items()
+    )
+    return join_with_and(parts) or "nothing"
+
+
+def _format_fractional_bytes(field: str, text: str) -> str:
+    """Return text such as `1.5 bytes`, or "" unless the value is a fractional byte count."""
+    if field.rpartition(".")[2] not in BYTE_RESOURCES:
+        return ""
+    try:
+        whole, billionths = divmod(parse_quantity(text).nanos, 10**9)
+    except QuantityError:
+        return ""
+    if whole < 0 or not billionths:
+        return ""
+    return f"{format_decimal(whole, billionths, 9)} bytes"
+
+
+def format_decimal(whole: int, fraction: int, digits: int) -> str:
+    """Format a fixed-point number without trailing zeros: (0, 50000, 5) gives `0.5`."""
+    return f"{whole}.{fraction:0{digits}}".rstrip("0").rstrip(".")
+
+
+def describe_memory_size(count: int) -> str:
+    """Describe a byte count: `512Mi of memory`, `1000 bytes of memory`."""
+    if count % 1024:
+        return f"{format_count(count, 'byte')} of memory"
+    return f"{new_quantity(count, QuantityFormat.BINARY_SI).canonical()} of memory"
+
+
+def format_cpu_quota(quota: int, period: int) -> str:
+    """Format a CFS quota in microseconds: `0.5 CPU (50000 of each 100000 µs)`."""
+    hundred_thousandths, inexact = divmod(quota * 100_000, period)
+    cpus = format_decimal(*divmod(hundred_thousandths, 100_000), 5)
+    return f"{cpus}{'…' if inexact else ''} CPU ({quota} of each {period} µs)"
+
+
+def format_mebibytes(text: str) -> str:
+    """Format a quantity in Mi, truncated to one decimal. Values below 1Mi are unchanged."""
+    nanos = parse_quantity(text).nanos
+    size, sign = abs(nanos), "-" if nanos < 0 else ""
+    if size < _MIB * _NANOS:
+        return text
+    tenths, rest = divmod(size * 10, _MIB * _NANOS)
+    whole = format_decimal(tenths // 10, tenths % 10, 1)
+    return f"{sign}{f'{tenths // 10}.{tenths % 10}' if rest else whole}Mi"
+
+
+ContainerLabeler: TypeAlias = Callable[[str], str]
+"""A function from a container name to its label, such as `init container 'setup'`."""
+
+_LINE_PREFIX = re.compile(r" *(?:[-*] |[0-9]+\. )?")
+"""Indentation and an optional list marker."""
+
+
+def sanitize_document(value: Json) -> Json:
+    """Apply `sanitize_text` to every string and key of a JSON value."""
+    if isinstance(value, str):
+        return sanitize_text(value)
+    if isinstance(value, list):
+        return [sanitize_document(item) for item in value]
+    if isinstance(value, dict):
+        return {sanitize_text(key): sanitize_document(item) for key, item in value.items()}
+    return value
+
+
+def wrap_lines(lines: Iterable[str], width: int) -> Iterator[str]:
+    """Wrap lines to `width` with a hanging indent, without breaking words."""
+    for line in lines:
+        if len(line) <= width:
+            yield line.rstrip(" ")
+            continue
+        prefix = _LINE_PREFIX.match(line)
+        yield from textwrap.wrap(
+            line,
+            width,
+            subsequent_indent=" " * (prefix.end() if prefix else 0),
+            break_long_words=False,
+            break_on_hyphens=False,
+        ) or [""]
+
+
+def format_file_line(at: Json) -> str:
+    """Format a JSON location as `apps/api.yaml:12`."""
+    return f"{at['file']}:{at['line']}"
+
+
+def append_locations(parts: Iterable[tuple[str, Json | None]]) -> Iterator[str]:
+    """Append its location to each text, omitting a file name that repeats."""
+    file = None
+    for text, at in parts:
+        if at is None:
+            yield text
+        else:
+            location = format_file_line(at) if at["file"] != file else f"line {at['line']}"
+            yield append_parenthetical(text, location)
+            file = at["file"]
+
+
+def append_parenthetical(text: str, note: str) -> str:
+    """Append `note` in parentheses, merging it into a trailing parenthetical."""
+    if text.endswith(")") and " (" in text:
+        return f"{text[:-1]}; {note})"
+    return f"{text} ({note})"
+
+
+def format_workload_label(pod: Json) -> str:
+    """Return a label such as `Deployment shop/api`."""
+    return f"{pod['kind']} {pod['namespace']}/{pod['name']}"
+
+
+def format_container_label(name: str, type: str) -> str:
+    """Return a label such as `sidecar 'proxy'` or `init container 'setup'`."""
+    kind = {"init": "init container", "sidecar": "sidecar"}.get(type, "container")
+    return f"{kind} '{name}'"
+
+
+def make_container_labeler(pod: Json) -> ContainerLabeler:
+    """Return a function that labels the containers of `pod` with their type."""
+    evaluation, authored = pod["result"]["verdict"], pod["authored"]
+    declared = authored["containers"] if authored else []
+    types = {
+        container["name"]: container["type"]
+        for container in (*(evaluation["containers"] if evaluation else ()), *declared)
+    }
+    return lambda name: format_container_label(name, types.get(name, ""))

@@ -1,1 +1,0 @@
-"""Plugins: what can be added to qoslint, which is what it ships itself as well."""

@@ -1,1 +1,0 @@
-"""Argo CD: what Applications and ApplicationSets deploy."""

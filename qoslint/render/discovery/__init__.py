@@ -1,0 +1,1 @@
+"""Discovery of the files to parse and the targets to render."""

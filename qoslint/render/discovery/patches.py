@@ -1,0 +1,117 @@
+"""Detection of the objects whose requests or limits a Kustomize patch changes.
+
+This works without a build, to show which files do not have their final resources.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Container, Iterator, Mapping
+from functools import cache
+from itertools import islice
+from typing import Any, NamedTuple, TypeAlias
+
+from qoslint.core.fields import list_items
+from qoslint.render.kustomize.references import Kustomizations, iter_components, iter_included_files
+from qoslint.source.document import Document, Source, parse_documents
+from qoslint.source.paths import join_path
+
+_RESOURCES = re.compile(r"\bresources\b")
+_LITERAL = re.compile(r"[\w.-]*+")
+_PATCH_FIELDS = ("patches", "patchesJson6902", "patchesStrategicMerge")
+_MAX_NAME_LENGTH = 253
+_MAX_TARGETS = 100_000
+
+
+class PatchedObject(NamedTuple):
+    """An object in a file. An empty kind or name matches any."""
+
+    file: str
+    kind: str
+    name: str
+
+
+_KindAndName: TypeAlias = tuple[str, str]
+"""An empty kind or name matches any."""
+
+_TargetsByDirectory: TypeAlias = Mapping[str, frozenset[_KindAndName]]
+
+
+def find_patched_objects(
+    kustomizations: Kustomizations, kinds: Container[str], read: Callable[[str], str | None]
+) -> frozenset[PatchedObject]:
+    """Return the objects targeted by a patch that mentions `resources`.
+
+    `kinds` selects the patch documents to parse. `read` returns the text of a file, or None if it
+    is unreadable.
+    """
+
+    @cache
+    def parse_targets(text: str) -> frozenset[_KindAndName]:
+        return frozenset(_parse_patch_targets(text, kinds))
+
+    by_directory = {
+        directory: frozenset(_iter_patch_targets(directory, content, parse_targets, read))
+        for directory, content in kustomizations.items()
+    }
+    return frozenset(islice(_iter_patched_objects(kustomizations, by_directory), _MAX_TARGETS))
+
+
+def _iter_patched_objects(
+    kustomizations: Kustomizations, by_directory: _TargetsByDirectory
+) -> Iterator[PatchedObject]:
+    for directory in kustomizations:
+        targets = by_directory[directory].union(
+            *(by_directory[component] for component in iter_components(directory, kustomizations))
+        )
+        for file in iter_included_files(directory, kustomizations) if targets else ():
+            for kind, name in targets:
+                yield PatchedObject(file, kind, name)
+
+
+def _iter_patch_targets(
+    directory: str,
+    content: Mapping[str, object],
+    parse_targets: Callable[[str], frozenset[_KindAndName]],
+    read: Callable[[str], str | None],
+) -> Iterator[_KindAndName]:
+    for key in _PATCH_FIELDS:
+        for item in list_items(content.get(key)):
+            target, text = _read_patch(directory, item, read)
+            if text is None or not _RESOURCES.search(text):
+                continue
+            if target:
+                yield _as_literal(target.get("kind")), _as_literal(target.get("name"))
+            else:
+                yield from parse_targets(text)
+
+
+def _read_patch(
+    directory: str, item: object, read: Callable[[str], str | None]
+) -> tuple[Mapping[str, object], str | None]:
+    """Return a patch's `target` (empty if it has none) and its text."""
+    if isinstance(item, str):
+        return {}, item if "\n" in item else read(join_path(directory, item))
+    if not isinstance(item, dict):
+        return {}, None
+    target = item.get("target")
+    selector: dict[str, Any] = target if isinstance(target, dict) else {}
+    path, inline = item.get("path"), item.get("patch")
+    if isinstance(path, str):
+        return selector, read(join_path(directory, path))
+    return selector, inline if isinstance(inline, str) else None
+
+
+def _parse_patch_targets(text: str, kinds: Container[str]) -> Iterator[_KindAndName]:
+    for item in parse_documents(Source("patch", "patch", text), kinds):
+        data = item.data if isinstance(item, Document) else None
+        metadata = data.get("metadata") if isinstance(data, dict) else None
+        if isinstance(data, dict) and isinstance(metadata, dict):
+            yield _as_literal(data.get("kind")), _as_literal(metadata.get("name"))
+
+
+def _as_literal(value: object) -> str:
+    """Return a literal kind or name, or "" if the selector is a regular expression."""
+    if not isinstance(value, str) or len(value) > _MAX_NAME_LENGTH:
+        return ""
+    return value if _LITERAL.fullmatch(value) else ""

@@ -1,0 +1,49 @@
+"""The locally declared values of remote charts, as documents that rules can check."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+
+from qoslint.core.findings import Location
+from qoslint.render.errors import RenderError
+from qoslint.render.helm.sourcemap.value_keys import locate_key_in_layers
+from qoslint.render.helm.values import merge_layers
+from qoslint.render.records import ValuesLayer
+from qoslint.render.target import UnresolvedTarget
+from qoslint.source.document import Document, LocationQuery, RenderInfo, Source
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class ValuesSourceMap:
+    """The source map from merged Helm values to their layers."""
+
+    layers: Sequence[ValuesLayer]
+
+    def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
+        """Return the location of each key in the last layer that sets it."""
+        return [self.guess_location(query) for query in queries]
+
+    def guess_location(self, query: LocationQuery) -> Location:
+        """Return the location of one key."""
+        layer, location = locate_key_in_layers(self.layers, query.path, query.part)
+        if layer.document is None or layer.document.source.rendered is None:
+            return location
+        outer_query = LocationQuery(layer.document, (*layer.path, *query.path), query.part)
+        return layer.document.source.rendered.source_map.guess_location(outer_query)
+
+
+def build_values_documents(unresolved: Iterable[UnresolvedTarget]) -> Iterator[Document]:
+    """Yield the merged values of each unresolved target that has valid, non-empty ones."""
+    for target in unresolved:
+        try:
+            values = merge_layers(target.layers)
+        except RenderError:
+            continue
+        if values:
+            files = (layer.file for layer in target.layers if layer.document is None)
+            render_info = RenderInfo(
+                target.name, ValuesSourceMap(target.layers), (*target.files, *files)
+            )
+            key = f"{target.name}: values, {target.file}:{target.line}"
+            yield Document(Source(key, target.files[0], "", render_info), 0, 1, "", values)

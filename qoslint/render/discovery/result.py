@@ -1,0 +1,345 @@
+"""The result of discovery: documents, the status of each file, and coverage notices."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from types import MappingProxyType
+from typing import NamedTuple, TypeVar
+
+from qoslint.core.findings import Notice
+from qoslint.render.discovery.patches import PatchedObject
+from qoslint.render.gitops.objects import DEPLOYING_KINDS
+from qoslint.render.kustomize.references import ReferencedFiles
+from qoslint.render.parsing import ParsedFile, UnreadReason, get_kind, has_any_kind
+from qoslint.render.target import RenderResult, UnresolvedTarget
+from qoslint.source.document import Document, InvalidDocument, SkippedDocument, is_source_under
+from qoslint.source.paths import PathSet
+from qoslint.source.worktree import SkipReason
+
+_HELMFILE = re.compile(
+    r"(?:^|/)(?:helmfile\.ya?ml(?:\.gotmpl)?|helmfile\.d/[^/]+\.ya?ml(?:\.gotmpl)?)$"
+)
+_KLUCTL = re.compile(r"(?:^|/)\.kluctl\.ya?ml$")
+_TANKA = re.compile(r"(?:^|/)environments/(?:.+/)?main\.jsonnet$")
+_JSONNET = re.compile(r".*\.jsonnet")
+
+_TOOL_KEYWORDS = ("helmfile", ".kluctl", ".jsonnet")
+"""A cheap prefilter: every matching path contains one of these."""
+
+# Directories that package managers fill.
+_VENDORED = re.compile(r"(?:^|/)(?:vendor|node_modules)/")
+
+_TOOL_COMMANDS = {
+    "helmfile": "helmfile template",
+    "kluctl": "kluctl render --print-all",
+    "Tanka": "tk show",
+    "Jsonnet": "jsonnet -y",
+}
+
+
+def report_unsupported_tools(files: Iterable[str]) -> Iterator[Notice]:
+    """Yield a notice for each tool, such as helmfile, that qoslint detects but cannot run."""
+    first_files: dict[tuple[str, str], str] = {}
+    for file in sorted(file for file in files if any(word in file for word in _TOOL_KEYWORDS)):
+        tool = _detect_tool(file)
+        if tool is not None and not _VENDORED.search(file):
+            first_files.setdefault((tool, posixpath.dirname(file)), file)
+    tanka = {directory for tool, directory in first_files if tool == "Tanka"}
+    for tool, command in _TOOL_COMMANDS.items():
+        by_directory = {
+            directory: file for (name, directory), file in first_files.items() if name == tool
+        }
+        if tool == "Jsonnet":
+            by_directory = {
+                directory: file
+                for directory, file in by_directory.items()
+                if directory not in tanka
+            }
+        if by_directory:
+            more = len(by_directory) - 1
+            others = f" and {more} more folder{'' if more == 1 else 's'}" if more else ""
+            (directory, file), *_ = by_directory.items()
+            verb = "deploy" if more else "deploys"
+            yield Notice(
+                f"qoslint does not run {tool}: what {directory or 'the root'}{others} {verb} is "
+                f"not checked. Pipe it in: `{command} ... | qoslint check -`.",
+                file,
+            )
+
+
+def _detect_tool(file: str) -> str | None:
+    if _HELMFILE.search(file):
+        return "helmfile"
+    if _KLUCTL.search(file):
+        return "kluctl"
+    if _TANKA.search(file):
+        return "Tanka"
+    return "Jsonnet" if _JSONNET.fullmatch(file) else None
+
+
+_NO_REFERENCES = ReferencedFiles()
+
+# Argo CD and Flux kinds. Kustomize's own Kustomization is recognized by its file name.
+
+# Charts and kustomizations have their own notices, and a parse error is a finding.
+_REPORTED_ELSEWHERE = frozenset(
+    {
+        UnreadReason.CHART_TEMPLATE,
+        UnreadReason.KUSTOMIZATION,
+        UnreadReason.PATCH,
+        UnreadReason.INVALID,
+    }
+)
+
+_MAX_LISTED_NAMES = 3
+
+_Item = TypeVar("_Item", Document, InvalidDocument, SkippedDocument)
+
+
+class UnrenderedTarget(NamedTuple):
+    """A target that failed to render or could not be resolved."""
+
+    name: str
+    files: tuple[str, ...]
+    """The affected files. The target is reported at the last one."""
+    reason: UnreadReason
+
+
+class RenderBatch(NamedTuple):
+    """The render results, unresolved targets and notices of a run."""
+
+    results: tuple[RenderResult, ...] = ()
+    unresolved: tuple[UnresolvedTarget, ...] = ()
+    failures: tuple[InvalidDocument, ...] = ()
+    """The unresolved targets as invalid documents."""
+    notices: tuple[Notice, ...] = ()
+    values: tuple[Document, ...] = ()
+    """The locally declared values of remote charts."""
+
+
+EMPTY_BATCH = RenderBatch()
+
+
+class Discovery(NamedTuple):
+    """The discovered documents and the status of each file.
+
+    A file is in exactly one of three groups. `read`: its documents were parsed or have irrelevant
+    kinds. `skipped`: it is not a manifest. `not_understood`: it could not be fully read, although
+    its valid documents count. The last two are keyed by a reason that is worded to follow a file
+    count.
+    """
+
+    documents: tuple[Document, ...]
+    invalid: tuple[InvalidDocument, ...]
+    unparsed: tuple[SkippedDocument, ...]
+    read: tuple[str, ...]
+    skipped: Mapping[str, tuple[str, ...]]
+    not_understood: Mapping[str, tuple[str, ...]]
+    charts: tuple[str, ...] = ()
+    """The directories of unrendered charts; "." is the root."""
+    kustomizations: tuple[str, ...] = ()
+    """The directories of unbuilt kustomizations; "." is the root."""
+    kustomized: frozenset[str] = frozenset()
+    """The files that kustomizations list as resources, and may therefore modify."""
+    renamed: frozenset[str] = frozenset()
+    """The kustomized files whose objects are renamed."""
+    patched: frozenset[PatchedObject] = frozenset()
+    """The objects whose container resources a patch changes."""
+    namespaces: Mapping[str, tuple[str, ...]] = MappingProxyType({})
+    """The namespaces that kustomizations assign, by file."""
+    rendered: tuple[tuple[str, ...], ...] = ()
+    """For each rendered target, its declaring file and its inputs."""
+    unrendered: tuple[UnrenderedTarget, ...] = ()
+    assumptions: tuple[Notice, ...] = ()
+    values: tuple[Document, ...] = ()
+    """The locally declared values of remote charts."""
+
+    def restrict_to(self, paths: Iterable[str]) -> Discovery:
+        """Return the part of the result that concerns the given files and directories."""
+        scope = PathSet.from_paths(paths)
+
+        def filter_reasons(reasons: Mapping[str, tuple[str, ...]]) -> Mapping[str, tuple[str, ...]]:
+            filtered = {
+                reason: tuple(filter(scope.contains, files)) for reason, files in reasons.items()
+            }
+            return {reason: files for reason, files in filtered.items() if files}
+
+        def filter_documents(items: Iterable[_Item]) -> tuple[_Item, ...]:
+            return tuple(item for item in items if is_source_under(item.source, scope))
+
+        return self._replace(
+            documents=filter_documents(self.documents),
+            invalid=filter_documents(self.invalid),
+            unparsed=filter_documents(self.unparsed),
+            read=tuple(filter(scope.contains, self.read)),
+            skipped=filter_reasons(self.skipped),
+            not_understood=filter_reasons(self.not_understood),
+            charts=tuple(filter(scope.contains, self.charts)),
+            kustomizations=tuple(filter(scope.contains, self.kustomizations)),
+            rendered=tuple(files for files in self.rendered if any(map(scope.contains, files))),
+            unrendered=tuple(
+                target for target in self.unrendered if any(map(scope.contains, target.files))
+            ),
+            values=filter_documents(self.values),
+        )
+
+    @property
+    def target_count(self) -> int:
+        """The number of targets, rendered or not."""
+        return len(self.rendered) + len(self.unrendered)
+
+    @property
+    def file_count(self) -> int:
+        """The number of files, read or not."""
+        return len(self._paths)
+
+    @property
+    def notices(self) -> tuple[Notice, ...]:
+        """Notices about assumptions and unchecked input."""
+        return (
+            *self.assumptions,
+            *_iter_coverage_notices(self),
+            *report_unsupported_tools(self._paths),
+        )
+
+    @property
+    def _paths(self) -> Sequence[str]:
+        others = (*self.skipped.values(), *self.not_understood.values())
+        return [*self.read, *(path for paths in others for path in paths)]
+
+
+def has_deploying_object(parsed_file: ParsedFile) -> bool:
+    """Return whether a file contains a GitOps object that deploys a chart or directory."""
+    return has_any_kind(parsed_file, DEPLOYING_KINDS)
+
+
+def build_discovery(
+    parsed_files: Iterable[tuple[str, ParsedFile]],
+    batch: RenderBatch = EMPTY_BATCH,
+    *,
+    charts: Iterable[str] = (),
+    kustomizations: Iterable[str] = (),
+    references: ReferencedFiles = _NO_REFERENCES,
+    patched: frozenset[PatchedObject] = frozenset(),
+    namespaces: Mapping[str, tuple[str, ...]] = MappingProxyType({}),
+) -> Discovery:
+    """Combine (path, parsed file) pairs and render results into a Discovery."""
+    parsed_files = list(parsed_files)
+    all_parsed = [
+        *(parsed_file for _, parsed_file in parsed_files),
+        *(parsed_file for result in batch.results for parsed_file in result.parsed_files),
+    ]
+    failed = [result for result in batch.results if result.failures]
+    failures = (*(item for result in failed for item in result.failures), *batch.failures)
+    return Discovery(
+        documents=tuple(item for parsed_file in all_parsed for item in parsed_file.documents),
+        invalid=(*(item for parsed_file in all_parsed for item in parsed_file.invalid), *failures),
+        unparsed=tuple(item for parsed_file in all_parsed for item in parsed_file.unparsed),
+        read=tuple(path for path, parsed_file in parsed_files if parsed_file.reason is None),
+        skipped=_group_by_reason(item for item in parsed_files if item[1].is_understood),
+        not_understood=_group_by_reason(item for item in parsed_files if not item[1].is_understood),
+        charts=tuple(sorted(directory or "." for directory in charts)),
+        kustomizations=tuple(sorted(directory or "." for directory in kustomizations)),
+        kustomized=references.applied,
+        renamed=references.renamed,
+        patched=patched,
+        namespaces=namespaces,
+        rendered=tuple(
+            (item.target.file, *item.inputs) for item in batch.results if not item.failures
+        ),
+        unrendered=(
+            *(
+                UnrenderedTarget(item.target.name, (item.target.file,), _classify_failure(item))
+                for item in failed
+            ),
+            *(UnrenderedTarget(item.name, item.files, item.reason) for item in batch.unresolved),
+        ),
+        assumptions=(*batch.notices, *_iter_encryption_notices(batch.results)),
+        values=batch.values,
+    )
+
+
+def _classify_failure(result: RenderResult) -> UnreadReason:
+    """Return REMOTE only if remote dependencies are the sole cause of failure."""
+    reasons = {failure.reason for failure in result.failures}
+    return UnreadReason.REMOTE if reasons == {UnreadReason.REMOTE} else UnreadReason.RENDER_FAILED
+
+
+def _iter_encryption_notices(results: Iterable[RenderResult]) -> Iterator[Notice]:
+    for result in results:
+        encrypted = any(
+            parsed_file.reason is SkipReason.SOPS for parsed_file in result.parsed_files
+        )
+        # The encrypted files of a directory target are already reported one by one.
+        if encrypted and not result.unread:
+            name, file, line = result.target.name, result.target.file, result.target.line
+            yield Notice(
+                f"{name} has objects {SkipReason.SOPS}, which are not checked.", file, line
+            )
+
+
+def _group_by_reason(
+    parsed_files: Iterable[tuple[str, ParsedFile]],
+) -> Mapping[str, tuple[str, ...]]:
+    grouped: dict[str, list[str]] = {}
+    for path, parsed_file in parsed_files:
+        if parsed_file.reason is not None:
+            grouped.setdefault(str(parsed_file.reason), []).append(path)
+    return {reason: tuple(paths) for reason, paths in sorted(grouped.items())}
+
+
+def _iter_coverage_notices(discovery: Discovery) -> Iterator[Notice]:
+    for target_reason in dict.fromkeys(target.reason for target in discovery.unrendered):
+        targets = [target for target in discovery.unrendered if target.reason is target_reason]
+        names = list(dict.fromkeys(target.name for target in targets))
+        more = (
+            f" and {len(names) - _MAX_LISTED_NAMES} more" if len(names) > _MAX_LISTED_NAMES else ""
+        )
+        code = "QOS902" if target_reason is UnreadReason.REMOTE else "QOS901"
+        yield Notice(
+            f"{len(targets)} of {_format_count(discovery.target_count, 'target')} went unchecked "
+            f"{target_reason} ({code}): {', '.join(names[:_MAX_LISTED_NAMES])}{more}.",
+            targets[0].files[-1],
+        )
+    templates = discovery.not_understood.get(UnreadReason.CHART_TEMPLATE, ())
+    if templates:
+        yield Notice(
+            f"{_format_count(len(templates), 'template')} of "
+            f"{_format_count(len(discovery.charts), 'chart')} went unread, for what is not "
+            "rendered says nothing.",
+            templates[0],
+            unread_count=len(templates),
+        )
+    if discovery.kustomizations:
+        number = _format_count(len(discovery.kustomizations), "kustomization")
+        yield Notice(
+            f"Nothing that was built includes {number}, so that files there were read as they are, "
+            "without patches, namespaces, components and generators.",
+            discovery.kustomizations[0],
+        )
+    if not discovery.target_count:
+        yield from _iter_gitops_notices(discovery.documents)
+    for reason, files in discovery.not_understood.items():
+        if reason not in _REPORTED_ELSEWHERE:
+            yield Notice(
+                f"Not understood: {_format_count(len(files), 'file')} {reason}.",
+                files[0],
+                unread_count=len(files),
+            )
+
+
+def _iter_gitops_notices(documents: Iterable[Document]) -> Iterator[Notice]:
+    """Yield a notice that counts the GitOps objects of a run that rendered nothing."""
+    deployers = [item for item in documents if get_kind(item.data) in DEPLOYING_KINDS]
+    if deployers:
+        kinds = Counter(get_kind(item.data) for item in deployers)
+        listed = ", ".join(f"{count} {kind}" for kind, count in sorted(kinds.items()))
+        path = deployers[0].source.path
+        yield Notice(f"What GitOps objects deploy is not rendered: {listed}.", path)
+
+
+def _format_count(number: int, noun: str) -> str:
+    return f"{number} {noun}" if number == 1 else f"{number} {noun}s"

@@ -1,0 +1,203 @@
+"""The entry point of discovery: one walk over the files for all clusters."""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Container, Iterable, Mapping
+
+from qoslint.render.discovery.layout import (
+    CHART_FILE,
+    RepositoryLayout,
+    classify_by_path,
+    is_testdata,
+    iter_ancestor_files,
+    read_layout,
+)
+from qoslint.render.discovery.result import (
+    EMPTY_BATCH,
+    Discovery,
+    RenderBatch,
+    build_discovery,
+    has_deploying_object,
+)
+from qoslint.render.discovery.work_list import WorkList
+from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
+from qoslint.render.options import RenderOptions
+from qoslint.render.parsing import (
+    KindFilter,
+    ParsedFile,
+    UnreadReason,
+    get_kind,
+    has_relevant_objects,
+    parse_file_bytes,
+)
+from qoslint.render.pipeline.runner import SharedRenders
+from qoslint.source.loader import AliasBudget
+from qoslint.source.worktree import STDIN, ManifestFile, SkippedFile, UnreadableFileError, WorkTree
+
+# These files can look like complete objects. Files with any other role are still read if they
+# contain a workload.
+_NEVER_PARSED = (UnreadReason.PATCH, UnreadReason.CHART_TEMPLATE, UnreadReason.TEST_INPUT)
+
+
+def discover_documents(
+    tree: WorkTree,
+    paths: Iterable[str],
+    kind_filter: KindFilter,
+    options: RenderOptions,
+    shared: SharedRenders,
+) -> Discovery:
+    """Parse the manifests and render the targets under `paths`.
+
+    Charts and kustomizations in parent directories count too, so that a single template or patch is
+    recognized. `shared` holds the renders of other revisions.
+
+    Raises:
+        UsageError: `tree` cannot walk one of the paths.
+    """
+    paths = list(paths)
+    entries = list(tree.walk(paths))
+    files = (item.path for item in entries if isinstance(item, ManifestFile))
+    # Standard input has no parent directory.
+    ancestor_files = iter_ancestor_files(tree, (path for path in paths if path != STDIN))
+    layout = read_layout(tree, [*ancestor_files, *files], kind_filter.relevant)
+    if not any(map(is_testdata, paths)):
+        testdata = {item.path for item in entries if is_testdata(item.path)}
+        layout = layout._replace(
+            charts={
+                directory: content
+                for directory, content in layout.charts.items()
+                if not is_testdata(directory)
+            },
+            kustomizations={
+                directory: content
+                for directory, content in layout.kustomizations.items()
+                if not is_testdata(directory)
+            },
+            test_inputs=layout.test_inputs | testdata,
+        )
+    alias_budget = AliasBudget()
+
+    def parse_entries(items: Iterable[ManifestFile | SkippedFile]) -> dict[str, ParsedFile]:
+        return {
+            item.path: _parse_entry(tree, item, layout, kind_filter, alias_budget) for item in items
+        }
+
+    def create_work_list() -> WorkList:
+
+        return WorkList(tree, layout, options, kind_filter, alias_budget, shared)
+
+    is_rendering = options.renderer != "none"
+    work_list = (
+        create_work_list() if is_rendering and (layout.charts or layout.kustomizations) else None
+    )
+    deferred = {item.path for item in entries if item.path != STDIN}.intersection(
+        work_list.get_overlay_inputs() if work_list else ()
+    )
+    plain = parse_entries(item for item in entries if item.path not in deferred)
+    if work_list is None and is_rendering and any(map(has_deploying_object, plain.values())):
+        work_list = create_work_list()
+    batch = work_list.render_all(plain) if work_list else EMPTY_BATCH
+    # Parse the inputs of failed builds as plain files. They may declare more targets.
+    while work_list and (
+        remaining := deferred - _collect_render_inputs(batch).keys() - plain.keys()
+    ):
+        plain |= parse_entries(item for item in entries if item.path in remaining)
+        batch = work_list.render_all(plain, batch)
+    rendered = _collect_render_inputs(batch)
+    parsed_files = [
+        (item.path, rendered[item.path] if item.path in rendered else plain[item.path])
+        for item in entries
+    ]
+    walked = {posixpath.dirname(item.path) for item in entries}
+    return build_discovery(
+        parsed_files,
+        batch,
+        charts=_find_unrendered_directories(layout.charts, (CHART_FILE,), rendered) & walked,
+        kustomizations=_find_unrendered_directories(
+            layout.kustomizations, KUSTOMIZATION_FILE_NAMES, rendered
+        )
+        & walked,
+        references=layout.references,
+        patched=layout.patched,
+        namespaces=layout.namespaces,
+    )
+
+
+def _collect_render_inputs(batch: RenderBatch) -> Mapping[str, ParsedFile]:
+    """Return an empty ParsedFile for each render input, whose documents are in the output."""
+    inputs = {file: ParsedFile() for result in batch.results for file in result.inputs}
+    for result in batch.results:
+        inputs |= {file: ParsedFile(reason=reason) for file, reason in result.unread.items()}
+    inputs.pop(STDIN, None)
+    return inputs
+
+
+def _find_unrendered_directories(
+    directories: Iterable[str], names: Iterable[str], rendered: Container[str]
+) -> set[str]:
+    """Return the directories in which no file with one of `names` was a render input."""
+    return {
+        directory
+        for directory in directories
+        if not any(posixpath.join(directory, name) in rendered for name in names)
+    }
+
+
+def _parse_entry(
+    tree: WorkTree,
+    item: ManifestFile | SkippedFile,
+    layout: RepositoryLayout,
+    kind_filter: KindFilter,
+    alias_budget: AliasBudget,
+) -> ParsedFile:
+    if isinstance(item, SkippedFile):
+        return ParsedFile(reason=item.reason)
+    if item.path == STDIN:
+        return parse_file_bytes(item.path, tree.read(item.path), kind_filter, alias_budget)
+    reason = classify_by_path(item.path, layout)
+    if reason in _NEVER_PARSED:
+        return ParsedFile(reason=reason)
+    try:
+        content = tree.read(item.path)
+    except UnreadableFileError as error:
+        return ParsedFile(reason=error.reason)
+    parsed_file = parse_file_bytes(item.path, content, kind_filter, alias_budget)
+    if item.path in layout.kustomization_files:
+        return _drop_kustomization(layout.kustomization_files[item.path], parsed_file)
+    if reason is not None and not has_relevant_objects(parsed_file, kind_filter.relevant):
+        return ParsedFile(reason=reason)
+    if _is_unreferenced(item.path, parsed_file, layout, kind_filter.relevant):
+        return ParsedFile(reason=UnreadReason.UNREFERENCED)
+    return parsed_file
+
+
+def _drop_kustomization(kustomization: ParsedFile, parsed_file: ParsedFile) -> ParsedFile:
+    """Return the rest of a file whose first document is a kustomization, valid or not."""
+    numbers = [document.number for document in kustomization.documents]
+    first = [*numbers, *(document.number for document in kustomization.invalid)][0]
+    return ParsedFile(
+        # The kustomization itself is not a cluster object.
+        documents=tuple(document for document in parsed_file.documents if document.number != first),
+        invalid=(
+            *kustomization.invalid,
+            *(document for document in parsed_file.invalid if document.number != first),
+        ),
+        unparsed=tuple(document for document in parsed_file.unparsed if document.number != first),
+        reason=kustomization.reason,
+    )
+
+
+def _is_unreferenced(
+    path: str, parsed_file: ParsedFile, layout: RepositoryLayout, kinds: Container[str]
+) -> bool:
+    """Return whether a relevant file is next to a kustomization or patch but not applied.
+
+    Such a file is usually a disabled patch, which can look like a complete object.
+    """
+    directory = posixpath.dirname(path)
+    if directory not in layout.kustomizations and directory not in layout.patch_directories:
+        return False
+    if path in layout.references.applied:
+        return False
+    return any(get_kind(document.data) in kinds for document in parsed_file.documents)

@@ -1,0 +1,290 @@
+"""The render loop: root charts and kustomizations, and the targets that they declare."""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
+from functools import partial
+
+from qoslint.core.cache import Cache
+from qoslint.core.findings import Notice
+from qoslint.render.discovery.gitops_resolver import GitOpsResolver, has_gitops_object
+from qoslint.render.discovery.layout import CHART_FILE, RepositoryLayout
+from qoslint.render.discovery.remote_values import build_values_documents
+from qoslint.render.discovery.result import EMPTY_BATCH, RenderBatch
+from qoslint.render.kustomize.inputs import find_root_kustomizations
+from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES, Kustomizations
+from qoslint.render.options import ChartEnvironment, RenderOptions
+from qoslint.render.parsing import KindFilter, ParsedFile
+from qoslint.render.pipeline.checkout import Checkout
+from qoslint.render.pipeline.context import RenderContext
+from qoslint.render.pipeline.renderers import Renderers
+from qoslint.render.pipeline.rendering import (
+    render_chart_targets,
+    render_directory_targets,
+    render_overlay_targets,
+)
+from qoslint.render.pipeline.runner import RenderRunner, SharedRenders
+from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
+from qoslint.render.target import DirectorySpec, RenderResult, RenderTarget, UnresolvedTarget
+from qoslint.source.document import Source
+from qoslint.source.loader import AliasBudget
+from qoslint.source.worktree import WorkTree
+
+
+def _iter_root_overlays(
+    kustomizations: Kustomizations, files: Container[str]
+) -> Iterator[RenderTarget]:
+    """Yield a target for each standalone kustomization that no other includes."""
+    for directory in find_root_kustomizations(kustomizations):
+        name = next(
+            name
+            for name in sorted(KUSTOMIZATION_FILE_NAMES)
+            if posixpath.join(directory, name) in files
+        )
+        yield RenderTarget(directory or ".", posixpath.join(directory, name), Overlay(directory))
+
+
+def _iter_root_charts(
+    charts: Mapping[str, Mapping[str, object]],
+    options: RenderOptions,
+    read: Callable[[str], str | None],
+) -> Iterator[RenderTarget | UnresolvedTarget]:
+    """Yield a target for each environment of each chart, except library charts.
+
+    A chart without environments is rendered with its default values, unless it is a subchart.
+    """
+    for directory, content in charts.items():
+        if content.get("type") == "library":
+            continue
+        environments = options.charts.get(directory, ())
+        file, name = posixpath.join(directory, CHART_FILE), str(content["name"])
+        chart = ChartSpec(directory, name, "default", options.kubernetes(file))
+        for environment in environments:
+            yield _build_environment_target(environment, chart, file, read)
+        if not environments and not _is_subchart(directory, charts):
+            yield RenderTarget(directory or ".", file, chart)
+
+
+def _build_environment_target(
+    environment: ChartEnvironment, chart: ChartSpec, file: str, read: Callable[[str], str | None]
+) -> RenderTarget | UnresolvedTarget:
+    name = f"{chart.directory or '.'} ({environment.name})"
+    layers = []
+    for values in environment.values:
+        text = read(values)
+        if text is None:
+            return UnresolvedTarget(name, values, 1, "its values cannot be read as text")
+        layers.append(ValuesLayer(values, text))
+    spec = chart._replace(
+        release=environment.release or chart.release,
+        namespace=environment.namespace or chart.namespace,
+        kubernetes=environment.kubernetes or chart.kubernetes,
+        layers=tuple(layers),
+        parameters=environment.parameters,
+    )
+    return RenderTarget(name, file, spec, namespace=environment.namespace, variant=environment.name)
+
+
+def _is_subchart(directory: str, charts: Container[str]) -> bool:
+    while directory:
+        directory, name = posixpath.split(directory)
+        if name == "charts" and directory in charts:
+            return True
+    return False
+
+
+_MAX_ROUNDS = 10
+"""The maximum nesting of Applications that deploy Applications."""
+
+_TOO_DEEP = (
+    f"Objects that deploy objects were followed {_MAX_ROUNDS} times; what would come after that "
+    "is not checked."
+)
+
+
+class WorkList:
+    """The targets to render in a run."""
+
+    def __init__(
+        self,
+        tree: WorkTree,
+        layout: RepositoryLayout,
+        options: RenderOptions,
+        kind_filter: KindFilter,
+        alias_budget: AliasBudget,
+        shared: SharedRenders,
+    ) -> None:
+        """Find the root targets without rendering them."""
+        self._checkout = checkout = Checkout(tree)
+        renderers = Renderers(options.renderer, tree.root, options.kubernetes("."))
+        self._gitops = GitOpsResolver(tree, checkout, options)
+        self._runner = RenderRunner(
+            partial(RenderContext, tree, checkout, renderers, kind_filter, alias_budget),
+            self._render_by_kind,
+            Cache(options.cache),
+            shared,
+        )
+        candidates = (
+            *_iter_root_charts(layout.charts, options, checkout.read_text),
+            *_iter_root_overlays(layout.kustomizations, layout.kustomization_files),
+        )
+        self._unresolved = tuple(item for item in candidates if isinstance(item, UnresolvedTarget))
+        roots = [item for item in candidates if isinstance(item, RenderTarget)]
+        overlay_inputs = [
+            checkout.find_inputs(item.spec) for item in roots if isinstance(item.spec, Overlay)
+        ]
+        self._overlay_inputs = frozenset(file for item in overlay_inputs for file in item.files)
+        inflated = {directory for item in overlay_inputs for directory in item.charts}
+        self._roots = tuple(
+            item
+            for item in roots
+            if item.variant or isinstance(item.spec, Overlay) or item.directory not in inflated
+        )
+
+    def get_overlay_inputs(self) -> frozenset[str]:
+        """Return the files that the root kustomizations read."""
+        return self._overlay_inputs
+
+    def render_all(
+        self, plain: Mapping[str, ParsedFile], previous: RenderBatch = EMPTY_BATCH
+    ) -> RenderBatch:
+        """Render in rounds until the targets stop changing, reusing `previous` results.
+
+        `plain` holds the files that were parsed without rendering, by path.
+        """
+        results = list(previous.results)
+        resolutions: list[RenderTarget | UnresolvedTarget | Notice] = []
+        for _ in range(_MAX_ROUNDS):
+            resolutions = [
+                *_deduplicate_targets(
+                    self._gitops.resolve_targets(_collect_gitops_sources(plain, results))
+                )
+            ]
+            deployed = [
+                resolution for resolution in resolutions if isinstance(resolution, RenderTarget)
+            ]
+            current = [*_select_results(deployed, results)]
+            current += self._runner.render(_select_pending(deployed, current))
+            standalone = [*self._iter_standalone_roots(current)]
+            current += _select_results(standalone, results)
+            current += self._runner.render(_select_pending(standalone, current))
+            current = self._restore_redacted_data(current, plain)
+            is_stable = {*map(id, current)} == {*map(id, results)}
+            results = current
+            if is_stable:
+                break
+        else:
+            resolutions.append(Notice(_TOO_DEEP, results[-1].target.file, results[-1].target.line))
+        self._runner.save_locations()
+        unresolved = (
+            *self._unresolved,
+            *(resolution for resolution in resolutions if isinstance(resolution, UnresolvedTarget)),
+        )
+        return RenderBatch(
+            tuple(results),
+            unresolved,
+            tuple(map(self._runner.context.report_unresolved, unresolved)),
+            (
+                *(notice for result in results for notice in result.notices),
+                *(resolution for resolution in resolutions if isinstance(resolution, Notice)),
+            ),
+            tuple(build_values_documents(unresolved)),
+        )
+
+    def _iter_standalone_roots(self, results: Sequence[RenderResult]) -> Iterator[RenderTarget]:
+        """Yield configured environments, and the roots that no GitOps target covers."""
+        deployed = {
+            result.target.directory
+            for result in results
+            if not isinstance(result.target.spec, DirectorySpec)
+        }
+        inputs = {file for result in results for file in result.inputs}
+        for root in self._roots:
+            if root.variant or (root.directory not in deployed and root.file not in inputs):
+                yield root
+
+    def _restore_redacted_data(
+        self, results: list[RenderResult], plain: Mapping[str, ParsedFile]
+    ) -> list[RenderResult]:
+        """Render again each cached result whose redacted data a Flux object reads."""
+        if not any(result.redacted for result in results):
+            return results
+        referenced = self._gitops.find_data_references(_collect_gitops_sources(plain, results))
+        incomplete = [
+            result.target for result in results if not referenced.isdisjoint(result.redacted)
+        ]
+        unredacted = iter(self._runner.render_unredacted(incomplete))
+        return [
+            result if referenced.isdisjoint(result.redacted) else next(unredacted)
+            for result in results
+        ]
+
+    def _render_by_kind(
+        self, targets: Sequence[RenderTarget], context: RenderContext
+    ) -> Iterator[RenderResult]:
+        if charts := [target for target in targets if isinstance(target.spec, ChartSpec)]:
+            yield from render_chart_targets(charts, context)
+        if overlays := [target for target in targets if isinstance(target.spec, Overlay)]:
+            yield from render_overlay_targets(overlays, context)
+        if directories := [target for target in targets if isinstance(target.spec, DirectorySpec)]:
+            yield from render_directory_targets(directories, self._gitops.repository, context)
+
+
+def _deduplicate_targets(
+    resolutions: Iterable[RenderTarget | UnresolvedTarget | Notice],
+) -> Iterator[RenderTarget | UnresolvedTarget | Notice]:
+    """Keep the first target with each id. A different one with that id is unresolved."""
+    by_id: dict[str, RenderTarget] = {}
+    for resolution in resolutions:
+        if (
+            not isinstance(resolution, RenderTarget)
+            or by_id.setdefault(resolution.id, resolution) is resolution
+        ):
+            yield resolution
+        elif by_id[resolution.id] != resolution:
+            message = "something else is deployed by the same name from the same line, and only it"
+            yield UnresolvedTarget(resolution.name, resolution.file, resolution.line, message)
+
+
+def _select_results(
+    targets: Iterable[RenderTarget], results: Iterable[RenderResult]
+) -> Iterator[RenderResult]:
+    """Yield the existing results that belong to `targets`."""
+    by_id = {result.target.id: result for result in results}
+    for target in targets:
+        if target.id in by_id and by_id[target.id].target == target:
+            yield by_id[target.id]
+
+
+def _select_pending(
+    targets: Iterable[RenderTarget], results: Iterable[RenderResult]
+) -> Sequence[RenderTarget]:
+    """Return the targets that have no result yet."""
+    rendered_ids = {item.target.id for item in results}
+    return [item for item in targets if item.id not in rendered_ids]
+
+
+def _collect_gitops_sources(
+    plain: Mapping[str, ParsedFile], results: Iterable[RenderResult]
+) -> list[Source]:
+    """Return the texts with GitOps objects: rendered ones, and files that are not inputs."""
+    inputs = {file for result in results for file in result.inputs}
+    return [
+        *(
+            _get_source(parsed_file)
+            for path, parsed_file in plain.items()
+            if path not in inputs and has_gitops_object(parsed_file)
+        ),
+        *(
+            source
+            for result in results
+            for source, parsed_file in zip(result.sources, result.parsed_files, strict=True)
+            if has_gitops_object(parsed_file)
+        ),
+    ]
+
+
+def _get_source(parsed_file: ParsedFile) -> Source:
+    unparsed = parsed_file.unparsed
+    return unparsed[0].source if unparsed else parsed_file.documents[0].source

@@ -1,0 +1,39 @@
+"""Render errors."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from qoslint.source.document import RemoteDependency
+
+
+class FileLine(NamedTuple):
+    """A line of a file."""
+
+    file: str
+    line: int
+
+
+class RenderError(Exception):
+    """A render failure and its location. The message has no final period."""
+
+    def __init__(
+        self,
+        message: str,
+        file: str,
+        line: int = 1,
+        *,
+        remote: RemoteDependency | None = None,
+        cacheable: bool = False,
+    ) -> None:
+        """Store the error. `file` is relative to the root, and `line` is 1-based.
+
+        `remote` is the dependency that the repository lacks, if any. `cacheable` marks an error
+        that recurs for the same inputs, unless they use the time or randomness.
+        """
+        super().__init__(message)
+        self.message = message
+        self.file = file
+        self.line = line
+        self.remote = remote
+        self.cacheable = cacheable

@@ -1,1 +1,0 @@
-"""Flux: what Kustomizations and HelmReleases deploy."""

@@ -1,0 +1,1 @@
+"""Resolution of Argo CD and Flux objects to render targets."""

@@ -1,0 +1,514 @@
+"""Translation of Application sources to Helm, Kustomize and directory targets."""
+
+from __future__ import annotations
+
+import contextlib
+import posixpath
+import re
+from collections.abc import Iterator, Mapping, Sequence
+
+from qoslint.core.fields import (
+    Fields,
+    as_mapping,
+    get_field,
+    get_str,
+    is_true,
+    iter_mappings,
+    iter_strings,
+    join_under_root,
+    list_items,
+)
+from qoslint.core.findings import Notice
+from qoslint.core.span import FieldPath
+from qoslint.render.gitops import repository
+from qoslint.render.gitops.argocd.application import (
+    Application,
+    ApplicationSource,
+    ArgoContext,
+    MergedSource,
+    apply_overrides,
+    get_ref_sources,
+    iter_sources,
+)
+from qoslint.render.gitops.argocd.templates import format_go_value
+from qoslint.render.gitops.globs import compile_doublestar_glob, compile_gobwas_glob, has_wildcard
+from qoslint.render.gitops.repository import (
+    LocalRepository,
+    ScanBudgetError,
+    UnresolvedTargetError,
+    report_revision_mismatch,
+)
+from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
+from qoslint.render.records import (
+    ChartSpec,
+    HelmParameter,
+    Overlay,
+    ValuesLayer,
+    build_chart_remote,
+    normalize_repo_url,
+)
+from qoslint.render.target import DirectorySpec, RenderTarget, UnresolvedTarget
+from qoslint.source.document import RemoteDependency
+
+_SCHEME = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*):")
+_UNESCAPED_COMMA = re.compile(r"(?<!\\),")
+
+
+def _build_chart_spec(
+    source: ApplicationSource,
+    merged: MergedSource,
+    directory: str,
+    root: str,
+    ref_sources: Mapping[str, ApplicationSource],
+    context: ArgoContext,
+) -> ChartSpec:
+    """Translate a source's Helm options (reposerver/repository helmTemplate).
+
+    `root` is the local root of the repository that contains `directory`.
+
+    Raises:
+        UnresolvedTargetError: The chart or a values file is not available.
+    """
+    helm = as_mapping(merged.data.get("helm"))
+    files = _ValueFileResolver(source, directory, root, ref_sources, context)
+    release = get_str(helm, "releaseName") or source.application.name
+    version = get_str(helm, "kubeVersion").removeprefix("v")
+    if not context.repository.is_file(join_under_root(directory, "Chart.yaml") or ""):
+        source.reject(f"'{directory or '.'}' holds no Chart.yaml, so it is no chart", "path")
+    return ChartSpec(
+        directory=directory,
+        release=release,
+        namespace=get_str(helm, "namespace") or _get_destination_namespace(source) or "default",
+        kubernetes=version or context.repository.kubernetes,
+        layers=(*files.iter_layers(helm), *merged.iter_inline_layers(source)),
+        parameters=(*_iter_helm_parameters(helm, source), *files.iter_file_parameters(helm)),
+        api_versions=tuple(iter_strings(helm.get("apiVersions"))),
+        skip_crds=is_true(helm, "skipCrds"),
+        skip_tests=is_true(helm, "skipTests"),
+        skip_schema=is_true(helm, "skipSchemaValidation"),
+    )
+
+
+def _iter_available_layers(
+    source: ApplicationSource, ref_sources: Mapping[str, ApplicationSource], context: ArgoContext
+) -> Iterator[ValuesLayer]:
+    """Yield the inline values and `$ref` values files of a remote chart."""
+    files = _ValueFileResolver(source, "", "", ref_sources, context)
+    for name in iter_strings(get_field(source.data, "helm", "valueFiles")):
+        if name.startswith("$") and not has_wildcard(name):
+            with contextlib.suppress(UnresolvedTargetError):
+                yield from files.iter_layers(
+                    {"valueFiles": [name], "ignoreMissingValueFiles": True}
+                )
+    yield from MergedSource(source.data, ()).iter_inline_layers(source)
+
+
+def _get_destination_namespace(source: ApplicationSource) -> str:
+    return get_str(source.application.data, "spec", "destination", "namespace")
+
+
+def _iter_helm_parameters(helm: Fields, source: ApplicationSource) -> Iterator[HelmParameter]:
+    """Yield `--set`, then `--set-string`, in Helm's order (util/helm/cmd.go template)."""
+    values: dict[tuple[bool, str], str] = {}
+    for entry in iter_mappings(helm.get("parameters")):
+        name = get_str(entry, "name")
+        if not name:
+            continue
+        try:
+            value = format_go_value(entry.get("value", ""))
+        except ValueError:
+            continue
+        values[is_true(entry, "forceString"), name] = _escape_commas(source.expand_variables(value))
+    for (forced, name), value in sorted(values.items(), key=lambda item: item[0][0]):
+        yield HelmParameter(name, value, forced)
+
+
+def _escape_commas(value: str) -> str:
+    """Escape commas unless the value is a list (util/helm/cmd.go cleanSetParameters)."""
+    if value.startswith("{") and value.endswith("}"):
+        return value
+    return _UNESCAPED_COMMA.sub(r"\\,", value)
+
+
+class _ValueFileResolver:
+    """A resolver for the `valueFiles` and `fileParameters` of a source."""
+
+    def __init__(
+        self,
+        source: ApplicationSource,
+        directory: str,
+        root: str,
+        ref_sources: Mapping[str, ApplicationSource],
+        context: ArgoContext,
+    ) -> None:
+        self._source = source
+        self._directory = directory
+        self._root = root
+        self._ref_sources = ref_sources
+        self._context = context
+
+    def iter_layers(self, helm: Fields) -> Iterator[ValuesLayer]:
+        """Yield the values files. An explicit file keeps its position if a glob matches it."""
+        ignore_missing = is_true(helm, "ignoreMissingValueFiles")
+        resolved = [
+            (("helm", "valueFiles", number), name, self._resolve_values_file(name, number))
+            for number, name in enumerate(list_items(helm.get("valueFiles")))
+            if isinstance(name, str)
+        ]
+        explicit = {path for _, _, path in resolved if not has_wildcard(path)}
+        paths: dict[str, None] = {}
+        for field_path, name, path in resolved:
+            if has_wildcard(path):
+                matches = compile_doublestar_glob(path)
+                candidates = self._list_glob_candidates(path)
+                self._context.budget.spend(len(candidates))
+                matched = [file for file in candidates if matches(file)]
+                if not matched and not ignore_missing:
+                    self._source.reject(f"no file matches the values file '{name}'", *field_path)
+                paths.update(dict.fromkeys(file for file in matched if file not in explicit))
+            elif self._context.repository.read(path) is not None:
+                paths.setdefault(path)
+            elif not ignore_missing:
+                self._source.reject(
+                    f"the values file '{name}' ({path}) is not there or cannot be read", *field_path
+                )
+        for path in paths:
+            yield ValuesLayer(path, self._context.repository.read(path) or "")
+
+    def iter_file_parameters(self, helm: Fields) -> Iterator[HelmParameter]:
+        """Yield the parameters whose values are file contents."""
+        for number, entry in enumerate(list_items(helm.get("fileParameters"))):
+            name, path = get_str(entry, "name"), get_str(entry, "path")
+            if not name or not path:
+                continue
+            field_path: FieldPath = ("helm", "fileParameters", number)
+            file = self._resolve_path(path, field_path)
+            content = self._context.repository.read(file)
+            if content is None:
+                self._source.reject(f"the file '{path}' ({file}) is not there", *field_path)
+            yield HelmParameter(name, content, literal=True)
+
+    def _resolve_values_file(self, name: str, number: int) -> str:
+        return self._resolve_path(name, ("helm", "valueFiles", number))
+
+    def _resolve_path(self, name: str, field_path: FieldPath) -> str:
+        reference, _, relative_path = name.partition("/")
+        if reference.startswith("$") and reference in self._ref_sources:
+            url = get_str(self._ref_sources[reference].data, "repoURL")
+            root = self._context.sources.find_root(url)
+            if root is None:
+                self._source.reject(
+                    f"the file '{name}' is in the repository {url}, which is not here; say under "
+                    "`remotes` where a copy of it lies",
+                    *field_path,
+                    remote=RemoteDependency(normalize_repo_url(url)),
+                )
+            return self._join_within_root(
+                root, f"/{self._source.expand_variables(relative_path)}", root, name, field_path
+            )
+        expanded = self._source.expand_variables(name)
+        if _SCHEME.match(expanded):
+            self._source.reject(
+                f"the file '{name}' is not in the repository, and nothing is fetched; copy it into "
+                "the repository and name its path",
+                *field_path,
+                remote=RemoteDependency(expanded),
+            )
+        return self._join_within_root(self._directory, expanded, self._root, name, field_path)
+
+    def _join_within_root(
+        self, directory: str, path: str, root: str, name: str, field_path: FieldPath
+    ) -> str:
+        """Return the path relative to the tree. An absolute `path` starts at `root`."""
+        base = root if path.startswith("/") else directory
+        joined = join_under_root(base, path)
+        if joined is None or (root and not f"{joined}/".startswith(f"{root}/")):
+            self._source.reject(f"the file '{name}' is outside of its repository", *field_path)
+        return joined
+
+    def _list_glob_candidates(self, pattern: str) -> Sequence[str]:
+        """Return the files under the literal prefix of the pattern."""
+        names = []
+        for part in pattern.split("/")[:-1]:
+            if has_wildcard(part) or "{" in part:
+                break
+            names.append(part)
+        return self._context.repository.list_files("/".join(names))
+
+
+# Argo CD's list, independent of the suffixes that qoslint reads.
+_MANIFEST_SUFFIXES = (".yaml", ".yml", ".json")
+_SKIP_MARKER = "+argocd:skip-file-rendering"
+
+
+def _build_directory_spec(
+    source: ApplicationSource, data: Fields, directory: str, context: ArgoContext
+) -> DirectorySpec:
+    """Translate a source's directory options. Raise UnresolvedTargetError for Jsonnet."""
+    options = as_mapping(data.get("directory"))
+    spec = DirectorySpec(
+        directory,
+        is_true(options, "recurse"),
+        get_str(options, "include") or "*",
+        get_str(options, "exclude"),
+    )
+    context.budget.spend(len(context.repository.list_files(directory)))
+    jsonnet_files = [
+        path for path in _iter_matching_files(spec, context.repository) if path.endswith(".jsonnet")
+    ]
+    if jsonnet_files:
+        source.reject(
+            f"'{jsonnet_files[0]}' is Jsonnet, which qoslint does not run; pipe what it yields "
+            "into `qoslint check -`",
+            "path",
+        )
+    return spec
+
+
+def iter_deployed_files(spec: DirectorySpec, repository: LocalRepository) -> Iterator[str]:
+    """Yield the deployed manifests (reposerver/repository getPotentiallyValidManifestFile)."""
+    for path in _iter_matching_files(spec, repository):
+        if path.endswith(_MANIFEST_SUFFIXES) and _SKIP_MARKER not in (repository.read(path) or ""):
+            yield path
+
+
+def _iter_matching_files(spec: DirectorySpec, repository: LocalRepository) -> Iterator[str]:
+    """Yield the manifests and Jsonnet files that the directory options select."""
+    included, excluded = compile_gobwas_glob(spec.include), compile_gobwas_glob(spec.exclude)
+    start = len(spec.directory) + 1 if spec.directory else 0
+    for path in repository.list_files(spec.directory):
+        relative_path = path[start:]
+        if not relative_path.endswith((*_MANIFEST_SUFFIXES, ".jsonnet")):
+            continue
+        if posixpath.dirname(relative_path) and not spec.recurse:
+            continue
+        if not (spec.exclude and excluded(relative_path)) and included(relative_path):
+            yield path
+
+
+_TAGGED_IMAGE = re.compile(r"(.*):([a-zA-Z0-9._-]*|\*)", re.DOTALL)
+_REPLICA_COUNT = re.compile(r"[+-]?\d{1,18}")
+
+
+def _build_kustomize_spec(
+    source: ApplicationSource, data: Fields, directory: str, context: ArgoContext
+) -> Overlay:
+    """Translate a source's Kustomize options (Argo CD kustomize Build).
+
+    Argo CD runs `kustomize edit` for everything except patches.
+    """
+    options = as_mapping(data.get("kustomize"))
+    additions: dict[str, object] = {}
+    for key in ("namePrefix", "nameSuffix", "namespace"):
+        if get_str(options, key):
+            additions[key] = get_str(options, key)
+    images = [
+        parse_image_override(source.expand_variables(image))
+        for image in iter_strings(options.get("images"))
+    ]
+    fields = {
+        "images": [image for image in images if image],
+        "replicas": list(_iter_replicas(options)),
+        "patches": list(iter_mappings(options.get("patches"))),
+        "components": list(_iter_components(options, directory, context)),
+        "commonAnnotations": _build_annotations(source, options),
+        **_build_labels(source, options),
+    }
+    additions.update({key: value for key, value in fields.items() if value})
+    return Overlay(directory, additions)
+
+
+def parse_image_override(argument: str) -> dict[str, str]:
+    """Parse an argument of `kustomize edit set image`. Return {} if it is invalid.
+
+    The forms are `name=other:tag`, `name:tag` and `name@digest`; `*` keeps the current value
+    (kustomize/commands/edit/set/setimage.go parse).
+    """
+    name, separator, value = argument.partition("=")
+    new_name, tag, digest = _split_image(value if separator else argument)
+    if separator:
+        fields = {"name": name, "newName": new_name, "newTag": tag, "digest": digest}
+    else:
+        fields = {"name": new_name, "newTag": tag, "digest": digest}
+    override = {key: item for key, item in fields.items() if item and item != "*"}
+    return override if fields["name"] and len(override) > 1 else {}
+
+
+def _split_image(value: str) -> tuple[str, str, str]:
+    name, at_sign, digest = value.partition("@")
+    if at_sign:
+        return name, "", digest
+    tagged = _TAGGED_IMAGE.fullmatch(value)
+    return (tagged[1], tagged[2], "") if tagged else (value, "", "")
+
+
+def _iter_replicas(options: Fields) -> Iterator[dict[str, object]]:
+    for entry in iter_mappings(options.get("replicas")):
+        count = entry.get("count")
+        if isinstance(count, str) and _REPLICA_COUNT.fullmatch(count):
+            count = int(count)
+        if get_str(entry, "name") and isinstance(count, int) and not isinstance(count, bool):
+            yield {"name": get_str(entry, "name"), "count": count}
+
+
+def _iter_components(options: Fields, directory: str, context: ArgoContext) -> Iterator[str]:
+    for component in iter_strings(options.get("components")):
+        path = join_under_root(directory, component)
+        if is_true(options, "ignoreMissingComponents") and (
+            path is None or not context.repository.is_directory(path)
+        ):
+            continue
+        yield component
+
+
+def _build_labels(source: ApplicationSource, options: Fields) -> dict[str, object]:
+    labels = {
+        key: source.expand_variables(value)
+        for key, value in as_mapping(options.get("commonLabels")).items()
+        if isinstance(value, str)
+    }
+    if not labels:
+        return {}
+    if not is_true(options, "labelWithoutSelector"):
+        return {"commonLabels": labels}
+    templates = is_true(options, "labelIncludeTemplates")
+    return {"labels": [{"pairs": labels, "includeSelectors": False, "includeTemplates": templates}]}
+
+
+def _build_annotations(source: ApplicationSource, options: Fields) -> Mapping[str, str]:
+    expand = is_true(options, "commonAnnotationsEnvsubst")
+    return {
+        key: source.expand_variables(value) if expand else value
+        for key, value in as_mapping(get_field(options, "commonAnnotations")).items()
+        if isinstance(value, str)
+    }
+
+
+_TOOLS = ("kustomize", "helm", "directory", "plugin")
+
+
+def resolve_application(
+    application: Application, context: ArgoContext
+) -> Iterator[RenderTarget | UnresolvedTarget | Notice]:
+    """Yield a target for each source of the Application, or the reason it has none."""
+    app_sources = list(iter_sources(application))
+    if not app_sources:
+        line = application.defer_line("spec")
+        message = "it names no source, so there is nothing that it deploys"
+        yield UnresolvedTarget(application.title, application.object.file, line, message)
+    ref_sources = get_ref_sources(application)
+    namespace = get_str(application.data, "spec", "destination", "namespace") or None
+    for source in app_sources:
+        if get_str(source.data, "ref") and not (source.data.keys() & {"chart", "path"}):
+            # This source only provides values files to the others.
+            continue
+        try:
+            spec = _build_spec(source, ref_sources, context)
+        except UnresolvedTargetError as error:
+            is_chart = error.unresolved.remote and get_str(source.data, "chart")
+            layers = tuple(_iter_available_layers(source, ref_sources, context)) if is_chart else ()
+            yield error.unresolved._replace(layers=layers)
+            continue
+        except ScanBudgetError:
+            yield source.build_unresolved(
+                "the Applications together name more files than qoslint looks through, so what "
+                "this one deploys is not checked"
+            )
+            continue
+        line = source.defer_line("chart" if get_str(source.data, "chart") else "path")
+        yield RenderTarget(source.title, application.object.file, spec, line, namespace)
+        if context.sources.find_root(get_str(source.data, "repoURL")) == "":
+            revision = source.expand_variables(get_str(source.data, "targetRevision"))
+            line = source.defer_line("targetRevision")
+            file = application.object.file
+            yield from report_revision_mismatch(
+                source.title, revision, file, line, context.repository
+            )
+
+
+def _build_spec(
+    source: ApplicationSource, ref_sources: Mapping[str, ApplicationSource], context: ArgoContext
+) -> ChartSpec | Overlay | DirectorySpec:
+    root, directory = _locate_source(source, context)
+    merged = apply_overrides(source, directory, context.repository)
+    tool = _detect_tool(source, merged, directory, context)
+    if tool == "helm":
+        return _build_chart_spec(source, merged, directory, root, ref_sources, context)
+    if tool == "kustomize":
+        return _build_kustomize_spec(source, merged.data, directory, context)
+    if tool == "plugin":
+        source.reject(
+            "it is rendered by a plugin of Argo CD, which qoslint does not run; pipe what it "
+            "yields into `qoslint check -`",
+            "plugin",
+        )
+    return _build_directory_spec(source, merged.data, directory, context)
+
+
+def _locate_source(source: ApplicationSource, context: ArgoContext) -> tuple[str, str]:
+    """Return the local root of the source's repository and the deployed directory."""
+    url = get_str(source.data, "repoURL")
+    name = get_str(source.data, "chart")
+    if name:
+        version = get_str(source.data, "targetRevision")
+        chart = repository.RemoteChart(url, name, version)
+        directory = repository.find_vendored_chart(chart, context.repository, context.sources)
+        if directory is None:
+            version_suffix = f", version {version}" if version else ""
+            source.reject(
+                f"the chart {name} of {url}{version_suffix} is not in the repository; "
+                f"{repository.format_vendoring_advice(chart)}",
+                "chart",
+                remote=build_chart_remote(url, name),
+            )
+        return directory, directory
+    if not url:
+        source.reject("the source names no repository (`repoURL`)")
+    root = context.sources.find_root(url)
+    if root is None:
+        source.reject(
+            f"its files are in the repository {url}, which is not this one, so what it deploys is "
+            "not checked; if it is this one or a copy is here, say so under `remotes`",
+            "repoURL",
+            remote=RemoteDependency(normalize_repo_url(url)),
+        )
+    path = get_str(source.data, "path")
+    relative_path = join_under_root(path)
+    if not path or relative_path is None:
+        source.reject(f"its path '{path}' is none inside of the repository", "path")
+    directory = join_under_root(root, relative_path) or ""
+    if not context.repository.is_directory(directory):
+        source.reject(f"there is no folder '{path}' in the repository", "path")
+    return root, directory
+
+
+def _detect_tool(
+    source: ApplicationSource, merged: MergedSource, directory: str, context: ArgoContext
+) -> str:
+    """Return the declared tool, else detect it from file names. The last name wins.
+
+    Argo CD reposerver/repository GetAppSourceType, util/app/discovery Discover.
+    """
+    declared = [tool for tool in _TOOLS if _has_options(get_field(merged.data, tool))]
+    if len(declared) > 1:
+        source.reject(
+            f"it states options of {' and of '.join(declared)}, of which Argo CD takes only one",
+            declared[1],
+        )
+    if declared:
+        return declared[0]
+    if get_str(source.data, "chart"):
+        return "helm"
+    tool = "directory"
+    context.budget.spend(len(context.repository.list_files(directory)))
+    for name in context.repository.list_file_names(directory):
+        if name.endswith("Chart.yaml"):
+            tool = "helm"
+        if name in KUSTOMIZATION_FILE_NAMES:
+            tool = "kustomize"
+    return tool
+
+
+def _has_options(options: object) -> bool:
+    """Return whether any option is set. Argo CD drops empty ones (util/argo NormalizeSource)."""
+    return isinstance(options, Mapping) and any(map(bool, options.values()))

@@ -1,0 +1,140 @@
+"""References from Flux objects to sources, ConfigMaps and Secrets."""
+
+from __future__ import annotations
+
+import base64
+import binascii
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple, NoReturn
+
+from qoslint.core.fields import Fields, as_string_map, get_field, get_str, iter_mappings, list_items
+from qoslint.core.span import FieldPath
+from qoslint.render.gitops.objects import (
+    GitOpsObject,
+    GitOpsObjectIndex,
+    ProximityIndex,
+    build_object_key,
+)
+from qoslint.render.gitops.repository import (
+    LocalRepository,
+    ScanBudget,
+    SourceRoots,
+    UnresolvedTargetError,
+)
+from qoslint.render.target import UnresolvedTarget
+from qoslint.source.document import RemoteDependency
+
+SOURCE_GROUP = "source.toolkit.fluxcd.io"
+EXTENSIONS_GROUP = "source.extensions.fluxcd.io"
+
+
+class ArtifactDefinition(NamedTuple):
+    """One artifact of an ArtifactGenerator."""
+
+    generator: GitOpsObject
+    artifact: Fields
+
+
+class FluxContext(NamedTuple):
+    """The repository state that Flux objects are resolved against."""
+
+    repository: LocalRepository
+    objects: GitOpsObjectIndex
+    artifacts: ProximityIndex[ArtifactDefinition]
+    budget: ScanBudget
+    resources_cache: dict[str, list[str]]
+    """The generated `resources` of each directory that has no kustomization."""
+    sources: SourceRoots = SourceRoots({})
+
+
+class FluxSourceRef(NamedTuple):
+    """A `sourceRef` or `chartRef`."""
+
+    kind: str
+    namespace: str | None
+    name: str
+
+    @property
+    def title(self) -> str:
+        """The display name, such as `GitRepository flux-system/apps`."""
+        prefix = f"{self.namespace}/" if self.namespace else ""
+        return f"{self.kind} {prefix}{self.name}"
+
+
+def parse_source_ref(owner: GitOpsObject, data: object) -> FluxSourceRef:
+    """Parse a `sourceRef`. The namespace defaults to that of `owner`."""
+    return FluxSourceRef(
+        get_str(data, "kind"), get_str(data, "namespace") or owner.namespace, get_str(data, "name")
+    )
+
+
+def find_source_url(
+    source_ref: FluxSourceRef, owner: GitOpsObject, objects: GitOpsObjectIndex
+) -> str:
+    """Return the URL of a source, or its title if the object is not found."""
+    obj = objects.find(
+        build_object_key(source_ref.kind, source_ref.name), source_ref.namespace, owner
+    )
+    if obj is None:
+        return source_ref.title
+    if source_ref.kind == "Bucket":
+        spec = get_field(obj.data, "spec")
+        return f"{get_str(spec, 'endpoint')}/{get_str(spec, 'bucketName')}"
+    return get_str(obj.data, "spec", "url") or source_ref.title
+
+
+def reject_object(
+    owner: GitOpsObject, message: str, *path: str | int, remote: RemoteDependency | None = None
+) -> NoReturn:
+    """Raise UnresolvedTargetError, pointing at the field `path` of `owner`."""
+    line = owner.defer_line(*path)
+    raise UnresolvedTargetError(UnresolvedTarget(owner.title, owner.file, line, message, remote))
+
+
+class DataObject(NamedTuple):
+    """A ConfigMap or Secret with its decoded entries."""
+
+    object: GitOpsObject
+    entries: Mapping[str, str]
+    paths: Mapping[str, FieldPath]
+    """The field path of each entry that is not base64-encoded."""
+
+
+def find_data_object(
+    kind: str, object_name: str, owner: GitOpsObject, context: FluxContext
+) -> DataObject | None:
+    """Find a ConfigMap or Secret in the owner's namespace; None if absent or encrypted."""
+    obj = context.objects.find(build_object_key(kind, object_name), owner.namespace, owner)
+    if obj is None or kind not in ("ConfigMap", "Secret") or "sops" in obj.data:
+        return None
+    entries = dict(_decode_entries(obj.data, kind))
+    plain_field = "data" if kind == "ConfigMap" else "stringData"
+    paths: dict[str, FieldPath] = {
+        name: (plain_field, name) for name in as_string_map(obj.data.get(plain_field))
+    }
+    return DataObject(obj, entries, paths)
+
+
+def _decode_entries(data: Fields, kind: str) -> Iterator[tuple[str, str]]:
+    for name, value in as_string_map(data.get("data")).items():
+        if kind == "ConfigMap":
+            yield name, value
+            continue
+        try:
+            yield name, base64.b64decode(value.replace("\n", ""), validate=True).decode()
+        except (binascii.Error, ValueError):
+            continue
+    if kind == "Secret":
+        yield from as_string_map(data.get("stringData")).items()
+
+
+def iter_data_references(data: object) -> Iterator[tuple[str, str]]:
+    """Yield (kind, name) of each `valuesFrom` and `substituteFrom` entry of an object."""
+    for item in list_items(get_field(data, "items")):
+        yield from iter_data_references(item)
+    for field in (
+        get_field(data, "spec", "valuesFrom"),
+        get_field(data, "spec", "postBuild", "substituteFrom"),
+    ):
+        for reference in iter_mappings(field):
+            yield get_str(reference, "kind"), get_str(reference, "name")

@@ -1,0 +1,141 @@
+"""Resolution of Flux objects to render targets."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import lru_cache
+from itertools import chain, islice
+
+from qoslint.core.fields import get_field, get_str
+from qoslint.core.findings import Notice
+from qoslint.render.gitops.flux import artifacts, helm_release, kustomization
+from qoslint.render.gitops.flux.kustomization import KUSTOMIZATION_GROUP
+from qoslint.render.gitops.flux.references import SOURCE_GROUP, FluxContext
+from qoslint.render.gitops.objects import (
+    GitOpsObject,
+    LineResolver,
+    ProximityIndex,
+    build_object_key,
+    iter_gitops_objects,
+)
+from qoslint.render.gitops.repository import (
+    MAX_TARGETS,
+    LocalRepository,
+    ReferencedPath,
+    ScanBudget,
+    ScanBudgetError,
+    UnresolvedTargetError,
+    report_revision_mismatch,
+    resolve_source_roots,
+)
+from qoslint.render.target import RenderTarget, UnresolvedTarget
+from qoslint.source.document import Document
+
+
+def _expand_flux_instance(obj: GitOpsObject) -> Iterator[GitOpsObject]:
+    """Yield the source and Kustomization created for a FluxInstance's `sync`, if any."""
+    sync = get_field(obj.data, "spec", "sync")
+    if obj.kind != "FluxInstance" or not get_str(sync, "url"):
+        return
+    kind = get_str(sync, "kind") or "GitRepository"
+    namespace = obj.namespace or "flux-system"
+    metadata = {"name": get_str(sync, "name") or namespace, "namespace": namespace}
+    source = {
+        "apiVersion": f"{SOURCE_GROUP}/v1",
+        "kind": kind,
+        "metadata": metadata,
+        "spec": {"url": get_str(sync, "url")},
+    }
+    sync_kustomization = {
+        "apiVersion": f"{KUSTOMIZATION_GROUP}/v1",
+        "kind": "Kustomization",
+        "metadata": metadata,
+        "spec": {
+            "path": get_str(sync, "path"),
+            "sourceRef": {"kind": kind, "name": metadata["name"]},
+        },
+    }
+    yield obj._replace(data=source)
+    yield obj._replace(data=sync_kustomization)
+
+
+_Resolve = Callable[[GitOpsObject, FluxContext], Iterator[RenderTarget | Notice]]
+_IterPaths = Callable[[GitOpsObject, FluxContext], Iterator[ReferencedPath]]
+
+_HANDLERS: Mapping[tuple[str, str], tuple[_IterPaths, _Resolve]] = {
+    (kustomization.KUSTOMIZATION_GROUP, "Kustomization"): (
+        kustomization.iter_kustomization_paths,
+        kustomization.resolve_kustomization,
+    ),
+    (helm_release.HELM_RELEASE_GROUP, "HelmRelease"): (
+        helm_release.iter_release_paths,
+        helm_release.resolve_release,
+    ),
+}
+
+
+def resolve_flux_targets(
+    documents: Sequence[Document], repository: LocalRepository
+) -> Iterator[RenderTarget | UnresolvedTarget | Notice]:
+    """Yield the targets that the Kustomizations and HelmReleases deploy.
+
+    Sources, ConfigMaps and Secrets are looked up in `documents`. Nothing is rendered here. The
+    output of a target may contain more Flux objects.
+    """
+    lines = LineResolver()
+    declared = list(iter_gitops_objects(documents, lines))
+    objects = [*declared, *chain.from_iterable(map(_expand_flux_instance, declared))]
+    context = FluxContext(
+        # Many objects may refer to the same file.
+        repository._replace(read=lru_cache(maxsize=1024)(repository.read)),
+        ProximityIndex((build_object_key(obj.kind, obj.name), obj, obj) for obj in objects),
+        artifacts.index_artifacts(objects),
+        ScanBudget(),
+        {},
+    )
+    deployers = [obj for obj in objects if (obj.group, obj.kind) in _HANDLERS]
+    paths = chain.from_iterable(
+        _HANDLERS[obj.group, obj.kind][0](obj, context) for obj in deployers
+    )
+    sources = resolve_source_roots(repository, paths)
+    yield from sources.notices
+    resolutions = chain(
+        _iter_revision_notices(objects, context._replace(sources=sources)),
+        _resolve_all(deployers, context._replace(sources=sources)),
+    )
+    yield from lines.resolve(islice(resolutions, MAX_TARGETS))
+
+
+def _iter_revision_notices(
+    objects: Sequence[GitOpsObject], context: FluxContext
+) -> Iterator[Notice]:
+    for obj in objects:
+        if (
+            obj.kind == "GitRepository"
+            and context.sources.find_root(get_str(obj.data, "spec", "url")) == ""
+        ):
+            ref = get_field(obj.data, "spec", "ref")
+            declared = (
+                get_str(ref, field) for field in ("commit", "name", "semver", "tag", "branch")
+            )
+            revision = next(filter(None, declared), "")
+            line = obj.defer_line("spec", "ref")
+            yield from report_revision_mismatch(
+                obj.title, revision, obj.file, line, context.repository
+            )
+
+
+def _resolve_all(
+    deployers: Sequence[GitOpsObject], context: FluxContext
+) -> Iterator[RenderTarget | UnresolvedTarget | Notice]:
+    for obj in deployers:
+        try:
+            yield from _HANDLERS[obj.group, obj.kind][1](obj, context)
+        except UnresolvedTargetError as error:
+            yield error.unresolved
+        except ScanBudgetError:
+            message = (
+                "the objects together name more files than qoslint looks through, so what this "
+                "one deploys is not checked"
+            )
+            yield UnresolvedTarget(obj.title, obj.file, obj.defer_line("spec"), message)

@@ -1,0 +1,266 @@
+"""The local repository, and the mapping of repository and chart URLs to its directories."""
+
+from __future__ import annotations
+
+import re
+from bisect import bisect_left
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from itertools import islice
+from types import MappingProxyType
+from typing import NamedTuple, TypeAlias
+
+from qoslint.core.fields import get_str, join_under_root
+from qoslint.core.findings import Notice
+from qoslint.render.records import normalize_repo_url
+from qoslint.render.target import UnresolvedTarget
+from qoslint.source.document import load_yaml
+from qoslint.source.loader import YamlError
+
+ReadText: TypeAlias = Callable[[str], str | None]
+"""A function from a root-relative path to the file's text, or None if unreadable."""
+
+MAX_TARGETS = 20_000
+_MAX_REFERENCED_PATHS = 100_000
+_REMOTE_SECTION = re.compile(r'\s*\[\s*remote\s+"[^"]*"\s*\]', re.IGNORECASE)
+_URL = re.compile(r"\s*url\s*=\s*(.*?)\s*", re.IGNORECASE)
+
+
+class ScanBudgetError(Exception):
+    """The `ScanBudget` is exhausted."""
+
+
+class ScanBudget:
+    """A limit on the file names that all GitOps objects together may scan."""
+
+    def __init__(self, limit: int = 20_000_000) -> None:
+        """Set the limit. The default takes about half a minute to use up."""
+        self._remaining = limit
+
+    def spend(self, count: int) -> None:
+        """Deduct `count` file names, or raise ScanBudgetError if too few remain."""
+        if count > self._remaining:
+            raise ScanBudgetError
+        self._remaining -= count
+
+
+class LocalRepository(NamedTuple):
+    """The repository being checked. Paths are relative to its root, which is ""."""
+
+    files: Sequence[str]
+    """All files, sorted."""
+    read: ReadText
+    kubernetes: str
+    """The Kubernetes version passed to charts, such as `1.36`."""
+    remotes: Mapping[str, str] = MappingProxyType({})
+    """The directories of vendored repositories and charts, by URL."""
+    origins: tuple[str, ...] = ()
+    """The URLs of this repository's Git remotes."""
+    branch: str | None = None
+    """The checked-out branch, or None if unknown."""
+
+    def is_file(self, path: str) -> bool:
+        """Return whether the file exists."""
+        index = bisect_left(self.files, path)
+        return index < len(self.files) and self.files[index] == path
+
+    def is_directory(self, directory: str) -> bool:
+        """Return whether the directory exists and contains a file."""
+        if not directory:
+            return bool(self.files)
+        index = bisect_left(self.files, f"{directory}/")
+        return index < len(self.files) and self.files[index].startswith(f"{directory}/")
+
+    def exists(self, path: str) -> bool:
+        """Return whether the path is a file, a directory or the root."""
+        return not path or self.is_file(path) or self.is_directory(path)
+
+    def list_files(self, directory: str) -> Sequence[str]:
+        """Return the sorted paths of the files under a directory, recursively."""
+        if not directory:
+            return self.files
+        start = bisect_left(self.files, f"{directory}/")
+        # "0" is the character after "/".
+        return self.files[start : bisect_left(self.files, f"{directory}0")]
+
+    def list_file_names(self, directory: str) -> list[str]:
+        """Return the sorted names of the files directly in a directory."""
+        start = len(directory) + 1 if directory else 0
+        return [path[start:] for path in self.list_files(directory) if "/" not in path[start:]]
+
+
+def parse_remote_urls(git_config: str) -> tuple[str, ...]:
+    """Return the URLs of the remotes in the text of a `.git/config`."""
+    urls = []
+    in_remote_section = False
+    for line in git_config.splitlines():
+        if line.lstrip().startswith("["):
+            in_remote_section = _REMOTE_SECTION.match(line) is not None
+        elif in_remote_section and (match := _URL.fullmatch(line)):
+            urls.append(match[1])
+    return tuple(dict.fromkeys(urls))
+
+
+class UnresolvedTargetError(Exception):
+    """A GitOps object cannot be resolved to a render target."""
+
+    def __init__(self, unresolved: UnresolvedTarget) -> None:
+        """Store the description of the failure."""
+        super().__init__(unresolved.message)
+        self.unresolved = unresolved
+
+
+class ReferencedPath(NamedTuple):
+    """A path in a source repository that a GitOps object refers to."""
+
+    source: str
+    """A URL or, if unknown, a title such as `GitRepository flux-system/flux-system`."""
+    path: str
+
+
+class SourceRoots(NamedTuple):
+    """The local directories of source repositories."""
+
+    roots: Mapping[str, str]
+    """Directories by normalized URL."""
+    notices: tuple[Notice, ...] = ()
+    """Notices about assumptions."""
+
+    def find_root(self, url: str) -> str | None:
+        """Return the local root of a repository: "" for this one, None if it has no copy."""
+        key = normalize_repo_url(url)
+        if key in self.roots:
+            return self.roots[key]
+        # A URL prefix, such as a registry or a group, may be mapped as a whole.
+        parent, relative_path = key, ""
+        while "/" in parent:
+            parent, _, name = parent.rpartition("/")
+            relative_path = f"{name}/{relative_path}" if relative_path else name
+            if self.roots.get(parent):
+                return join_under_root(self.roots[parent], relative_path)
+        return None
+
+
+def resolve_source_roots(
+    repository: LocalRepository, references: Iterable[ReferencedPath]
+) -> SourceRoots:
+    """Map source URLs to local directories, using the config and the Git remotes.
+
+    If no referenced URL is known to be this repository, assume it is the only source whose
+    referenced paths all exist here. If there are Git remotes, as in a fork, that source must share
+    its name with one.
+    """
+    roots = {
+        normalize_repo_url(url): directory
+        for url, path in repository.remotes.items()
+        if (directory := join_under_root(path)) is not None
+    }
+    for url in repository.origins:
+        roots.setdefault(normalize_repo_url(url), "")
+    paths: dict[str, set[str]] = {}
+    original_urls: dict[str, str] = {}
+    for source, path in islice(references, _MAX_REFERENCED_PATHS):
+        key = normalize_repo_url(source)
+        original_urls.setdefault(key, source)
+        paths.setdefault(key, set()).add(join_under_root(path) or "")
+    if any(roots.get(key) == "" for key in paths):
+        return SourceRoots(roots)
+    names = {_get_repo_name(normalize_repo_url(url)) for url in repository.origins}
+    candidates = [
+        key
+        for key, source_paths in paths.items()
+        if key not in roots and source_paths != {""} and (not names or _get_repo_name(key) in names)
+        if all(map(repository.exists, source_paths))
+    ]
+    if len(candidates) != 1:
+        return SourceRoots(roots)
+    (key,) = candidates
+    notice = Notice(
+        f"'{original_urls[key]}' is taken for this repository: it is the only source of which "
+        "every path that is named exists here. If it is another one, name the address of this "
+        "repository under `remotes`."
+    )
+    return SourceRoots({**roots, key: ""}, (notice,))
+
+
+def report_revision_mismatch(
+    title: str, revision: str, file: str, line: int, repository: LocalRepository
+) -> Iterator[Notice]:
+    """Yield a notice if an object deploys a revision other than the checked-out branch."""
+    branch = repository.branch
+    if branch and revision not in ("", "HEAD", branch, f"refs/heads/{branch}"):
+        yield Notice(
+            f"{title} deploys the revision '{revision}' of this repository; what is checked is "
+            f"what is here, '{branch}'.",
+            file,
+            line,
+        )
+
+
+def _get_repo_name(key: str) -> str:
+    return key.rpartition("/")[2]
+
+
+_EXACT_VERSION = re.compile(r"=?\s*v?(\d+\.\d+\.\d+\S*)")
+_VENDOR_DIRECTORIES = ("charts", "vendor", "vendor/charts")
+
+
+class RemoteChart(NamedTuple):
+    """A chart in the repository or registry at `url`. `version` may be a range."""
+
+    url: str
+    name: str
+    version: str = ""
+
+
+def find_vendored_chart(
+    chart: RemoteChart, repository: LocalRepository, sources: SourceRoots
+) -> str | None:
+    """Return the directory of a local copy of the chart, or None.
+
+    A directory from `remotes` takes precedence. A copy in a conventional directory must have the
+    requested name, and the requested version if that is exact.
+    """
+    mapped = sources.find_root(chart.url)
+    if mapped is not None:
+        for directory in (f"{mapped}/{chart.name}", mapped):
+            path = join_under_root(directory)
+            if path is not None and _read_name_and_version(path, repository)[0]:
+                return path
+    exact = _EXACT_VERSION.fullmatch(chart.version.strip())
+    versions = [chart.version, exact[1]] if exact else [chart.version]
+    for directory in _VENDOR_DIRECTORIES:
+        for version in versions:
+            for subdirectory in (f"{chart.name}-{version}/{chart.name}", f"{chart.name}-{version}"):
+                if _is_matching_chart(f"{directory}/{subdirectory}", chart.name, exact, repository):
+                    return f"{directory}/{subdirectory}"
+        if _is_matching_chart(f"{directory}/{chart.name}", chart.name, exact, repository):
+            return f"{directory}/{chart.name}"
+    return None
+
+
+def format_vendoring_advice(chart: RemoteChart) -> str:
+    """Explain how to make a remote chart available for rendering."""
+    return (
+        f"unpack it to charts/{chart.name}, or say under `remotes` where a copy of "
+        f"{chart.url or chart.name} lies"
+    )
+
+
+def _is_matching_chart(
+    path: str, name: str, exact: re.Match[str] | None, repository: LocalRepository
+) -> bool:
+    if join_under_root(path) != path:
+        return False
+    actual_name, version = _read_name_and_version(path, repository)
+    return actual_name == name and (exact is None or version.removeprefix("v") == exact[1])
+
+
+def _read_name_and_version(path: str, repository: LocalRepository) -> tuple[str, str]:
+    content = repository.read(f"{path}/Chart.yaml" if path else "Chart.yaml")
+    if content is None:
+        return "", ""
+    try:
+        chart = load_yaml(content)
+    except YamlError:
+        return "", ""
+    return get_str(chart, "name"), get_str(chart, "version")

@@ -1,0 +1,355 @@
+"""Loading of charts and subcharts from directories and archives, with size limits."""
+
+from __future__ import annotations
+
+import io
+import os
+import posixpath
+import re
+import stat
+import tarfile
+import zlib
+from collections.abc import Iterator, Mapping, Sequence
+from functools import lru_cache
+from pathlib import Path
+from pathlib import Path as FilePath
+from typing import NamedTuple
+
+from qoslint.core.span import FieldPath
+from qoslint.render.errors import RenderError
+from qoslint.render.helm.semver import is_version_in_range
+from qoslint.source.document import load_yaml
+from qoslint.source.loader import YamlError
+
+MAX_CHART_FILES = 50_000
+MAX_CHART_FILE_BYTES = 10 * 1024 * 1024
+MAX_CHART_BYTES = 100 * 1024 * 1024
+"""Unpacked size including subcharts. Helm applies the same limit to each archive."""
+
+_GZIP_WBITS = 31
+_DRIVE_PREFIX = re.compile(r"[a-zA-Z]:/")
+
+
+class ChartSizeBudget:
+    """The number of bytes that may still be read for a chart."""
+
+    def __init__(self) -> None:
+        """Start with the full budget."""
+        self.remaining = MAX_CHART_BYTES
+
+    def spend(self, size: int, display_path: str) -> None:
+        """Deduct `size` bytes, and raise RenderError if the budget is exceeded."""
+        self.remaining -= size
+        if self.remaining < 0:
+            raise RenderError("a chart of more than 100 MiB", display_path)
+
+
+def read_chart_directory(
+    checkout: Path, directory: str, budget: ChartSizeBudget
+) -> Mapping[str, bytes]:
+    """Return the content of each file by its path relative to `directory`.
+
+    Raises:
+        RenderError: A file is unreadable, special, over a limit or outside the checkout.
+    """
+    try:
+        return _read_directory(checkout, directory, budget)
+    except OSError as error:
+        message = f"the chart cannot be read: {error.strerror}"
+        raise RenderError(message, posixpath.join(directory, "Chart.yaml")) from error
+
+
+def _read_directory(checkout: Path, directory: str, budget: ChartSizeBudget) -> Mapping[str, bytes]:
+    root = checkout / directory
+    files: dict[str, bytes] = {}
+    real_checkout = checkout.resolve()
+    for name in _walk_files(root, root):
+        path = root / name
+        display_path = posixpath.join(directory, name)
+        if path.is_symlink() and not path.resolve().is_relative_to(real_checkout):
+            raise RenderError("a symbolic link leads out of the repository", display_path)
+        if not path.exists() or path.is_dir():
+            continue
+        status = path.stat()
+        if not stat.S_ISREG(status.st_mode):
+            raise RenderError(
+                "neither a file nor a folder, so the chart is not rendered", display_path
+            )
+        if status.st_size > MAX_CHART_FILE_BYTES:
+            raise RenderError("a file of a chart is larger than 10 MiB", display_path)
+        budget.spend(status.st_size, display_path)
+        if len(files) == MAX_CHART_FILES:
+            raise RenderError(f"a chart of more than {MAX_CHART_FILES:,} files", display_path)
+        files[name] = path.read_bytes()
+    return files
+
+
+def _walk_files(directory: Path, root: Path) -> Iterator[str]:
+    """Yield files and symlinks, without following links to directories."""
+    with os.scandir(directory) as entries:
+        for entry in sorted(entries, key=lambda item: item.name):
+            if entry.is_dir(follow_symlinks=False):
+                yield from _walk_files(Path(entry.path), root)
+            else:
+                yield Path(entry.path).relative_to(root).as_posix()
+
+
+def read_chart_archive(
+    archive: bytes, display_path: str, budget: ChartSizeBudget
+) -> Mapping[str, bytes]:
+    """Return the regular files of a .tgz archive by path relative to the chart root.
+
+    Raises:
+        RenderError: The archive is invalid, exceeds a limit or contains a sparse file.
+    """
+    files: dict[str, bytes] = {}
+    try:
+        unpacked = zlib.decompressobj(_GZIP_WBITS).decompress(archive, budget.remaining + 1)
+        budget.spend(len(unpacked), display_path)
+        # "r:" disables a second, unbounded layer of decompression.
+        with tarfile.open(fileobj=io.BytesIO(unpacked), mode="r:") as tar:
+            for member in tar:
+                if member.issparse():
+                    raise RenderError(
+                        f"'{member.name}' in the archive is a sparse file", display_path
+                    )
+                content = tar.extractfile(member) if member.isreg() else None
+                if content is not None:
+                    files[_normalize_member_path(member.name, display_path)] = content.read()
+                if len(files) > MAX_CHART_FILES:
+                    raise RenderError(
+                        f"a chart of more than {MAX_CHART_FILES:,} files", display_path
+                    )
+    # Malformed headers make tarfile raise any of these.
+    except (
+        tarfile.TarError,
+        EOFError,
+        OSError,
+        OverflowError,
+        RecursionError,
+        ValueError,
+        zlib.error,
+    ) as error:
+        raise RenderError(f"the archive cannot be read: {error}", display_path) from error
+    return files
+
+
+def _normalize_member_path(member: str, display_path: str) -> str:
+    """Return a member's path relative to the chart root (archive.go LoadArchiveFiles)."""
+    delimiter = "\\" if "\\" in member else "/"
+    first, _, rest = member.partition(delimiter)
+    name = rest.replace(delimiter, "/")
+    path = posixpath.normpath(name)
+    if (
+        first == "Chart.yaml"
+        or path == "."
+        or path.startswith(("/", ".."))
+        or _DRIVE_PREFIX.match(path)
+        or "\0" in path
+    ):
+        raise RenderError(
+            f"'{member}' in the archive is not inside of a chart's folder", display_path
+        )
+    return path
+
+
+MAX_SUBCHART_DEPTH = 16
+_CHART_OVERHEAD_BYTES = 500_000
+"""Charged for every chart, so that nested aliases cannot multiply without bound."""
+
+
+class ChartTree(NamedTuple):
+    """A chart and its subcharts.
+
+    `file` is its directory or archive. `archive_path` is its directory in that archive, or None.
+    """
+
+    name: str
+    """The name used in values and templates: the alias, if there is one."""
+    path: str
+    """Helm's full chart path, such as `parent/charts/child`."""
+    file: str
+    archive_path: str | None
+    metadata: Mapping[str, object]
+    files: Mapping[str, bytes]
+    """Contents by chart-relative path, excluding subcharts."""
+    subcharts: tuple[ChartTree, ...] = ()
+
+    def locate_file(self, name: str) -> tuple[str, str]:
+        """Return a chart file's repository path and its path in the archive ("" if none)."""
+        if self.archive_path is None:
+            return posixpath.join(self.file, name), ""
+        return self.file, posixpath.join(self.archive_path, name)
+
+
+class ChartDependency(NamedTuple):
+    """An entry of `dependencies` in Chart.yaml."""
+
+    name: str
+    alias: str
+    version: str
+    repository: str
+    condition: str
+    tags: tuple[str, ...]
+    imports: tuple[tuple[FieldPath, FieldPath], ...] = ()
+    """The (child, parent) key pairs of `import-values`."""
+
+    @property
+    def key(self) -> str:
+        """The key of the subchart in its parent's values."""
+        return self.alias or self.name
+
+
+def load_chart(checkout: FilePath, directory: str) -> ChartTree:
+    """Load the chart in `directory`. Raise RenderError if it is invalid or too large."""
+    budget = ChartSizeBudget()
+    return _build_tree(
+        "", directory, None, read_chart_directory(checkout, directory, budget), "", 0, budget
+    )
+
+
+def walk_charts(node: ChartTree) -> Iterator[ChartTree]:
+    """Yield a chart and all its subcharts, recursively."""
+    yield node
+    for subchart in node.subcharts:
+        yield from walk_charts(subchart)
+
+
+def parse_dependencies(metadata: Mapping[str, object]) -> Iterator[ChartDependency]:
+    """Yield the dependencies declared in a parsed Chart.yaml."""
+    for entry in _get_list(metadata, "dependencies"):
+        if isinstance(entry, dict) and isinstance(entry.get("name"), str):
+            yield ChartDependency(
+                entry["name"],
+                _get_string(entry, "alias"),
+                _get_string(entry, "version"),
+                _get_string(entry, "repository"),
+                _get_string(entry, "condition"),
+                tuple(tag for tag in _get_list(entry, "tags") if isinstance(tag, str)),
+                tuple(_parse_import_values(_get_list(entry, "import-values"))),
+            )
+
+
+def _parse_import_values(entries: Sequence[object]) -> Iterator[tuple[FieldPath, FieldPath]]:
+    for entry in entries:
+        if isinstance(entry, str):
+            yield ("exports", *entry.split(".")), ()
+        elif isinstance(entry, dict):
+            child, parent = _get_string(entry, "child"), _get_string(entry, "parent").strip(".")
+            yield tuple(child.split(".")), tuple(parent.split(".")) if parent else ()
+
+
+def is_compatible_subchart(dependency: ChartDependency, metadata: Mapping[str, object]) -> bool:
+    """Return whether a subchart's name and version match (`IsCompatibleRange`)."""
+    return metadata.get("name") == dependency.name and bool(
+        is_version_in_range(_get_string(metadata, "version"), dependency.version)
+    )
+
+
+def _get_string(mapping: Mapping[str, object], key: str) -> str:
+    value = mapping.get(key)
+    return value if isinstance(value, str) else ""
+
+
+def _get_list(mapping: Mapping[str, object], key: str) -> Sequence[object]:
+    value = mapping.get(key)
+    return value if isinstance(value, list) else ()
+
+
+def _build_tree(
+    parent: str,
+    file: str,
+    archive_path: str | None,
+    files: Mapping[str, bytes],
+    alias: str,
+    depth: int,
+    budget: ChartSizeBudget,
+) -> ChartTree:
+    display_path = file if archive_path is not None else posixpath.join(file, "Chart.yaml")
+    budget.spend(_CHART_OVERHEAD_BYTES, display_path)
+    if depth > MAX_SUBCHART_DEPTH:
+        raise RenderError(f"subcharts nest more than {MAX_SUBCHART_DEPTH} deep", display_path)
+    metadata = _read_metadata(files, display_path)
+    name = alias or _get_string(metadata, "name")
+    path = f"{parent}/charts/{name}" if parent else name
+    chart_files = {key: value for key, value in files.items() if not key.startswith("charts/")}
+    vendored = list(_find_subcharts(file, archive_path, files, budget))
+    subcharts = tuple(
+        _build_tree(path, sub_file, sub_archive_path, sub_files, sub_alias, depth + 1, budget)
+        for sub_file, sub_archive_path, sub_files, sub_alias in _apply_aliases(vendored, metadata)
+    )
+    return ChartTree(name, path, file, archive_path, metadata, chart_files, subcharts)
+
+
+def _read_metadata(files: Mapping[str, bytes], display_path: str) -> Mapping[str, object]:
+    metadata = _parse_metadata_file(files.get("Chart.yaml"), display_path)
+    if metadata.get("apiVersion") != "v2" and "requirements.yaml" in files:
+        # Helm 2 charts list their dependencies in a separate file.
+        requirements = _parse_metadata_file(files["requirements.yaml"], display_path)
+        metadata = {**metadata, "dependencies": requirements.get("dependencies")}
+    if not _get_string(metadata, "name"):
+        raise RenderError("the chart has no name", display_path)
+    return metadata
+
+
+def _parse_metadata_file(content: bytes | None, display_path: str) -> Mapping[str, object]:
+    if content is None:
+        raise RenderError("the chart has no Chart.yaml", display_path)
+    try:
+        value = _load_cached(content.decode("utf-8-sig"))
+    except YamlError as error:
+        raise RenderError(
+            f"Chart.yaml cannot be read: {error.message}", display_path, error.position.line
+        ) from error
+    except UnicodeDecodeError as error:
+        raise RenderError("Chart.yaml is no text", display_path) from error
+    if not isinstance(value, dict):
+        raise RenderError("Chart.yaml is no mapping", display_path)
+    return value
+
+
+# Every alias of a chart parses the same Chart.yaml.
+_load_cached = lru_cache(maxsize=64)(load_yaml)
+
+_SubchartFiles = tuple[str, str | None, Mapping[str, bytes]]
+
+
+def _find_subcharts(
+    file: str, archive_path: str | None, files: Mapping[str, bytes], budget: ChartSizeBudget
+) -> Iterator[_SubchartFiles]:
+    """Yield the directories and archives in `charts/` that Helm treats as charts."""
+    directories: dict[str, dict[str, bytes]] = {}
+    for name, content in files.items():
+        if not name.startswith("charts/"):
+            continue
+        first, _, rest = name.removeprefix("charts/").partition("/")
+        if first.startswith(("_", ".")):
+            continue
+        if rest:
+            directories.setdefault(first, {})[rest] = content
+        elif first.endswith(".tgz"):
+            display_path = posixpath.join(file, name) if archive_path is None else file
+            yield display_path, "", read_chart_archive(content, display_path, budget)
+    for first, subchart_files in directories.items():
+        if "Chart.yaml" in subchart_files:
+            path = f"charts/{first}"
+            if archive_path is None:
+                yield posixpath.join(file, path), None, subchart_files
+            else:
+                yield file, posixpath.join(archive_path, path), subchart_files
+
+
+def _apply_aliases(
+    vendored: Sequence[_SubchartFiles], metadata: Mapping[str, object]
+) -> Iterator[tuple[str, str | None, Mapping[str, bytes], str]]:
+    """Yield each subchart once per alias (`processDependencyEnabled`)."""
+    with_metadata = [(subchart, _read_metadata(subchart[2], subchart[0])) for subchart in vendored]
+    dependencies = list(parse_dependencies(metadata))
+    for subchart, sub_metadata in with_metadata:
+        if not any(is_compatible_subchart(dependency, sub_metadata) for dependency in dependencies):
+            yield (*subchart, "")
+    for dependency in dependencies:
+        for subchart, sub_metadata in with_metadata:
+            if is_compatible_subchart(dependency, sub_metadata):
+                yield (*subchart, dependency.alias)
+                break

@@ -1,0 +1,305 @@
+"""Selection and invocation of Helm: the embedded SDK or a `helm` executable on PATH."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import sys
+import time
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from importlib.util import find_spec
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Literal, NamedTuple, TypeAlias
+
+from qoslint.core import process
+from qoslint.core.process import ProcessLimits, ProcessResult
+from qoslint.core.programs import RejectedProgram, find_on_path, fingerprint_programs
+from qoslint.render.helm.preparation import PreparedChart
+from qoslint.render.helm.values import HelmValues
+from qoslint.render.records import HelmRenderer
+
+
+class HelmRequest(NamedTuple):
+    """A render request. `directory` is absolute or checkout-relative; `values` is JSON."""
+
+    directory: str
+    values: str
+    release: str
+    namespace: str
+    kubernetes: str
+    api_versions: tuple[str, ...]
+    crds: bool
+
+
+class HelmResponse(NamedTuple):
+    """The rendered text by template name, or Helm's error message."""
+
+    templates: dict[str, str]
+    error: str = ""
+    warnings: tuple[str, ...] = ()
+    seconds: float = 0
+    """CPU time for the embedded SDK, wall time for an executable."""
+    cacheable: bool = False
+    """Whether the same inputs always produce this error."""
+
+
+_LOG_PREFIX = re.compile(r"^(?:\d{4}/\d\d/\d\d \d\d:\d\d:\d\d )?(?:WARN |level=WARN )?")
+
+
+def parse_warnings(stderr: str) -> tuple[str, ...]:
+    """Return the lines of Helm's log without timestamps and levels."""
+    return tuple(_LOG_PREFIX.sub("", line) for line in stderr.splitlines() if line.strip("\0 "))
+
+
+HelmRunner: TypeAlias = Callable[
+    [Sequence[str], Path, Sequence[HelmRequest], ProcessLimits], Iterator[HelmResponse]
+]
+"""A function of (command, checkout, requests, limits) that yields responses in order."""
+
+
+def build_helm_request(
+    prepared: PreparedChart, directory: str, release_values: HelmValues
+) -> HelmRequest:
+    """Build the request to render the chart in `directory` with `release_values`."""
+    chart = prepared.chart
+    return HelmRequest(
+        directory,
+        json.dumps(release_values),
+        chart.release,
+        chart.namespace,
+        # Helm 3 and 4 treat a version without a patch number differently.
+        chart.kubernetes if chart.kubernetes.count(".") > 1 else f"{chart.kubernetes}.0",
+        chart.api_versions,
+        not chart.skip_crds,
+    )
+
+
+EMBEDDED_SCRIPT = Path(__file__).with_name("embedded_child.py")
+
+MAX_REQUESTS_PER_PROCESS = 200
+"""Memory leaked by renders is only released when the process exits."""
+
+_LOG_SEPARATOR = "\0\n"
+
+
+def find_embedded_command() -> tuple[str, ...]:
+    """Return the command that starts the SDK worker, or () if the SDK is not installed."""
+    spec = find_spec("helm_python")
+    if spec is None or spec.origin is None:
+        return ()
+    # -S prevents the environment's .pth files from running.
+    directory = str(Path(spec.origin).parent.parent)
+    return (sys.executable, "-I", "-S", str(EMBEDDED_SCRIPT), directory)
+
+
+def query_embedded_version(command: Sequence[str], directory: Path) -> str:
+    """Return the SDK's Helm version, such as `4.2.3`, or "" if it cannot be loaded."""
+    result = process.run_process(command, stdin=b"[]", cwd=directory, environment={})
+    lines = _parse_json_lines(result)
+    return str(lines[0]["version"]).removeprefix("v") if lines else ""
+
+
+def run_embedded(
+    command: Sequence[str], checkout: Path, requests: Sequence[HelmRequest], limits: ProcessLimits
+) -> Iterator[HelmResponse]:
+    """Render with the SDK in child processes and yield one response per request.
+
+    If a process dies, its unanswered requests are retried in a new one. A request is blamed for a
+    crash only if it was the first of its process.
+    """
+    completed = 0
+    while completed < len(requests):
+        batch = requests[completed : completed + MAX_REQUESTS_PER_PROCESS]
+        result = process.run_process(
+            command,
+            stdin=json.dumps([request._asdict() for request in batch]).encode(),
+            cwd=checkout,
+            environment={},
+            limits=limits,
+        )
+        lines = _parse_json_lines(result)[1:]
+        logs = result.stderr.decode(errors="replace").split(_LOG_SEPARATOR)[1:]
+        for line, warnings in zip(lines, logs, strict=False):
+            yield _parse_response(line, warnings)
+        completed += len(lines)
+        if not lines:
+            # The time actually used is unknown, so charge the full limit.
+            reason = f"Helm {result.exceeded or f'ended with status {result.status}'}"
+            yield HelmResponse({}, reason, seconds=limits.cpu_seconds)
+            completed += 1
+
+
+def _parse_json_lines(result: ProcessResult) -> list[dict[str, object]]:
+    """Parse the complete output lines. The last line may be truncated."""
+    return [json.loads(line) for line in result.stdout.split(b"\n")[:-1]]
+
+
+def _parse_response(line: dict[str, object], warnings: str) -> HelmResponse:
+    templates, crds, seconds = (line.get(name) for name in ("templates", "crds", "seconds"))
+    elapsed = seconds if isinstance(seconds, float) else 0
+    if not isinstance(templates, dict) or not isinstance(crds, dict):
+        return HelmResponse({}, str(line.get("error")), seconds=elapsed, cacheable=True)
+    return HelmResponse(templates | crds, "", parse_warnings(warnings), elapsed)
+
+
+_ENVIRONMENT = {"HELM_NO_PLUGINS": "1"}
+_VERSION = re.compile(r"v(\d+\.\d+\.\d+)")
+# Helm prints the template name on the line after each document marker.
+_SOURCE_HEADER = re.compile(r"^---\n# Source: (.+)\n", re.MULTILINE)
+
+
+def query_executable_version(command: Sequence[str], directory: Path) -> str:
+    """Return the version of a `helm` executable, such as `4.2.3`, or "" on failure."""
+    try:
+        result = process.run_process(
+            [*command, "version", "--short"], cwd=directory, environment=_ENVIRONMENT
+        )
+    except OSError:
+        return ""
+    match = _VERSION.search(result.stdout.decode(errors="replace"))
+    return match[1] if match else ""
+
+
+def run_executable(
+    command: Sequence[str], checkout: Path, requests: Sequence[HelmRequest], limits: ProcessLimits
+) -> Iterator[HelmResponse]:
+    """Run one `helm template` per request, in parallel, and yield the responses in order."""
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        yield from pool.map(partial(_run_helm_template, command, checkout, limits), requests)
+
+
+def _run_helm_template(
+    command: Sequence[str], checkout: Path, limits: ProcessLimits, request: HelmRequest
+) -> HelmResponse:
+    start_time = time.monotonic()
+    with TemporaryDirectory(prefix="qoslint-") as directory:
+        values_file = Path(directory, "values.json")
+        values_file.write_text(request.values, "utf-8")
+        result = process.run_process(
+            [*command, "template", "--values", str(values_file), *_build_arguments(request)],
+            cwd=checkout,
+            environment=_ENVIRONMENT,
+            limits=limits,
+        )
+    elapsed = time.monotonic() - start_time
+    stderr = result.stderr.decode(errors="replace")
+    if result.exceeded is not None:
+        return HelmResponse({}, f"Helm {result.exceeded}", seconds=elapsed)
+    if result.status != 0:
+        reason = stderr or f"Helm ended with status {result.status}"
+        return HelmResponse({}, reason, seconds=elapsed, cacheable=result.status > 0)
+    output = result.stdout.decode(errors="replace")
+    return HelmResponse(split_by_template(output), "", parse_warnings(stderr), elapsed)
+
+
+def _build_arguments(request: HelmRequest) -> Iterator[str]:
+    yield from ("--namespace", request.namespace, "--kube-version", request.kubernetes)
+    for api_version in request.api_versions:
+        yield from ("--api-versions", api_version)
+    if request.crds:
+        yield "--include-crds"
+    # "--" stops untrusted release and directory names from being parsed as options.
+    yield from ("--", request.release, str(Path(request.directory)))
+
+
+def split_by_template(output: str) -> dict[str, str]:
+    """Group the output of `helm template`, which Helm sorts, by template name."""
+    _, *parts = _SOURCE_HEADER.split(output)
+    templates: dict[str, str] = {}
+    for name, text in zip(parts[::2], parts[1::2], strict=True):
+        templates[name] = f"{templates[name]}---\n{text}" if name in templates else text
+    return templates
+
+
+RendererMode: TypeAlias = Literal["auto", "embedded", "path"]
+
+MIN_VERSION = (3, 14)
+FIRST_UNSUPPORTED_VERSION = (5,)
+_EMBEDDED_VERSION_PREFIX = "4."
+
+
+def find_helm_renderer(
+    mode: RendererMode, root: Path, search_path: str | None = None
+) -> HelmRenderer | str:
+    """Return the Helm renderer to use, or a message explaining why there is none.
+
+    Executables inside `root`, the linted repository, are never used. `search_path` overrides PATH.
+    """
+    reasons = []
+    if mode != "path":
+        candidate = _find_embedded()
+        if isinstance(candidate, HelmRenderer):
+            return candidate
+        reasons.append(candidate)
+    if mode != "embedded":
+        candidate = _find_on_path(root, search_path)
+        if isinstance(candidate, HelmRenderer):
+            return candidate
+        reasons.append(candidate)
+    return f"no Helm engine: {' and '.join(reasons)}"
+
+
+def find_helm_executables(
+    root: Path, search_path: str | None = None
+) -> Iterator[HelmRenderer | RejectedProgram]:
+    """Yield a renderer, or the reason it is unusable, for each `helm` on PATH."""
+    for candidate in find_on_path("helm", root, search_path):
+        yield (
+            candidate
+            if isinstance(candidate, RejectedProgram)
+            else _probe_executable(str(candidate))
+        )
+
+
+def _probe_executable(path: str) -> HelmRenderer | RejectedProgram:
+    version = query_executable_version((path,), Path("/"))
+    if not version:
+        return RejectedProgram(path, "", "does not say its version")
+    if not MIN_VERSION <= tuple(map(int, version.split("."))) < FIRST_UNSUPPORTED_VERSION:
+        reason = f"is Helm {version}, and 3.14 or later, below 5, is needed"
+        return RejectedProgram(path, version, reason)
+    return HelmRenderer("path", version, (path,))
+
+
+def _find_embedded() -> HelmRenderer | str:
+    command = find_embedded_command()
+    if not command:
+        return "the package helm-python-sdk is not installed"
+    version = query_embedded_version(command, Path("/"))
+    if not version:
+        return "the library of helm-python-sdk cannot be loaded on this platform"
+    if not version.startswith(_EMBEDDED_VERSION_PREFIX):
+        return f"helm-python-sdk holds Helm {version}, which is not known to qoslint"
+    return HelmRenderer("embedded", version, command)
+
+
+def _find_on_path(root: Path, search_path: str | None) -> HelmRenderer | str:
+    reasons = []
+    for candidate in find_helm_executables(root, search_path):
+        if isinstance(candidate, HelmRenderer):
+            return candidate
+        reasons.append(str(candidate))
+    return " and ".join(reasons) or "there is no helm on the PATH"
+
+
+def fingerprint_helm(mode: str, root: Path) -> str:
+    """Identify the installed Helm for cache keys, without starting it."""
+    return f"{mode}: {_fingerprint_sdk()}, {fingerprint_programs('helm', root)}"
+
+
+def _fingerprint_sdk() -> str:
+    """Describe the installed SDK, or return "" if there is none.
+
+    The metadata name gives the version. Libraries are listed too because they may be missing.
+    """
+    spec = find_spec("helm_python")
+    if spec is None or spec.origin is None:
+        return ""
+    package = Path(spec.origin).parent
+    names = [path.name for path in package.parent.glob("helm_python*-info")] or [spec.origin]
+    libraries = [f"{path.name} {path.stat().st_size}" for path in package.glob("lib/*")]
+    return " ".join(sorted((*names, *libraries)))

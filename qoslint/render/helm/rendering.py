@@ -1,0 +1,268 @@
+"""Batch rendering of Helm charts, and conversion of Helm's output and errors."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from pathlib import Path
+
+from qoslint.core.process import DEFAULT_LIMITS, MIB, ProcessLimits
+from qoslint.render.errors import RenderError
+from qoslint.render.helm import renderers
+from qoslint.render.helm.charts import ChartTree, load_chart, walk_charts
+from qoslint.render.helm.preparation import PreparedChart, copy_chart, is_copy_needed, prepare_chart
+from qoslint.render.helm.renderers import HelmRequest, HelmResponse, HelmRunner, build_helm_request
+from qoslint.render.helm.values import coalesce_values
+from qoslint.render.records import ChartSpec, HelmRenderer, RenderedChart, RenderedTemplate
+from qoslint.render.secrets import iter_scalars, iter_secret_fragments
+from qoslint.source.document import load_yaml
+from qoslint.source.loader import YamlError
+
+_MAX_MESSAGE_LENGTH = 300
+_ERROR_EXCERPT_LENGTH = 5_000
+_ERROR_POSITION = re.compile(r"([^\s:()<>\"]+)(?::(\d{1,9})(?!\d))?(?::\d+)?")
+_ERROR_CAUSE = re.compile(
+    r"(?:execution|parse) error at \([^()\s]+\): (?P<said>.*)"
+    r"|.*\bat <(?P<expression>.+?)>:\s+(?P<cause>.*)"
+    r"|YAML parse error on \S+: (?P<yaml>.*)",
+    re.DOTALL,
+)
+_SCHEMA_ERROR_PREFIX = "values don't meet the specifications of the schema"
+
+
+def parse_helm_error(prepared: PreparedChart, response: HelmResponse) -> RenderError:
+    """Convert Helm's error output to a one-line error at the failing template line."""
+    text = response.error.strip().removeprefix("Error: ").split("\n\nUse --debug flag")[0]
+    if len(text) > 2 * _ERROR_EXCERPT_LENGTH:
+        # Keep only both ends of a very deep call stack.
+        text = f"{text[:_ERROR_EXCERPT_LENGTH]}\n{text[-_ERROR_EXCERPT_LENGTH:]}"
+    file, line = _locate_error(prepared, text)
+    cause = _extract_cause(text)
+    # Another release may get the same values from a different file, so do not cache this path.
+    is_in_rendered_object = any(
+        layer.document and layer.file == file for layer in prepared.chart.layers
+    )
+    cacheable = (
+        response.cacheable and not is_in_rendered_object and not _has_quoted_value(cause, prepared)
+    )
+    summary = cause if len(cause) <= _MAX_MESSAGE_LENGTH else f"{cause[:_MAX_MESSAGE_LENGTH]}..."
+    message = f"{prepared.tree.name} cannot be rendered: {summary}"
+    return RenderError(message, file, line, cacheable=cacheable)
+
+
+def _has_quoted_value(message: str, prepared: PreparedChart) -> bool:
+    """Return whether a message quotes a value, which may be secret and must not be cached."""
+    values = iter_scalars(coalesce_values(prepared.tree, prepared.values))
+    return any(part in message for value in values for part in iter_secret_fragments(value))
+
+
+def _locate_error(prepared: PreparedChart, text: str) -> tuple[str, int]:
+    """Return the file and line of the innermost template named in an error."""
+    nodes = {node.path: node for node in walk_charts(prepared.tree)}
+    position = (posixpath.join(prepared.tree.file, "Chart.yaml"), 0)
+    if text.startswith(_SCHEMA_ERROR_PREFIX):
+        layers = prepared.chart.layers
+        return layers[-1].file if layers else prepared.tree.locate_file("values.yaml")[0], 1
+    for name, line in _ERROR_POSITION.findall(text):
+        path, separator, rest = name.rpartition("/templates/")
+        if separator and path in nodes and (line or not position[1]):
+            content = nodes[path].files.get(f"templates/{rest}")
+            if content is None or int(line or 0) > content.count(b"\n") + 1:
+                continue  # A `fail` message can look like a position.
+            file, archive_path = nodes[path].locate_file(f"templates/{rest}")
+            position = (file, 1 if archive_path else int(line or 0))
+    return position[0], max(1, position[1])
+
+
+def _extract_cause(text: str) -> str:
+    match = _ERROR_CAUSE.match(text)
+    message = text if match is None else match["said"] or match["cause"] or match["yaml"] or text
+    message = " ".join(message.split()).rstrip(".")
+    if match is not None and match["expression"] and "include" not in match["expression"]:
+        message = f"{message} (at {{{{ {match['expression']} }}}})"
+    return message
+
+
+_HOOK_ANNOTATION = "helm.sh/hook"
+_TEST_HOOK_EVENTS = frozenset({"test", "test-success"})
+_DOCUMENT_MARKER = re.compile(r"^---[ \t]*$", re.MULTILINE)
+
+
+def get_hook_events(data: object) -> frozenset[str]:
+    """Return the events in an object's `helm.sh/hook` annotation, if any."""
+    metadata = data.get("metadata") if isinstance(data, dict) else None
+    annotations = metadata.get("annotations") if isinstance(metadata, dict) else None
+    value = annotations.get(_HOOK_ANNOTATION) if isinstance(annotations, dict) else None
+    if not isinstance(value, str):
+        return frozenset()
+    return frozenset(event.strip().lower() for event in value.split(","))
+
+
+def is_test_hook(data: object) -> bool:
+    """Return whether `helm template --skip-tests` omits the object."""
+    return not _TEST_HOOK_EVENTS.isdisjoint(get_hook_events(data))
+
+
+def strip_test_hooks(text: str) -> str:
+    """Replace test hooks with blank lines, preserving line numbers."""
+    if _HOOK_ANNOTATION not in text:
+        return text
+    start, chunks = 0, []
+    for marker in [*_DOCUMENT_MARKER.finditer(text), None]:
+        end = len(text) if marker is None else marker.start()
+        chunks.append(_blank_if_test(text[start:end]))
+        if marker is not None:
+            chunks.append(marker[0])
+            start = marker.end()
+    return "".join(chunks)
+
+
+def _blank_if_test(chunk: str) -> str:
+    try:
+        is_test = is_test_hook(load_yaml(chunk))
+    except YamlError:
+        is_test = False
+    return "\n" * chunk.count("\n") if is_test else chunk
+
+
+_MAX_BATCH_BYTES = 64 * MIB
+_MAX_BATCH_CHARTS = 200
+
+_MIN_PARALLEL_REQUESTS = 8
+"""Starting a second process costs as much as rendering several charts."""
+
+
+def render_charts(
+    checkout: Path,
+    charts: Iterable[ChartSpec],
+    renderer: HelmRenderer,
+    limits: ProcessLimits = DEFAULT_LIMITS,
+) -> Iterator[RenderedChart | RenderError]:
+    """Yield the output or the error of each chart, in order.
+
+    A failure does not affect the other charts. Charts are rendered in batches to bound memory use.
+    """
+    for batch in _prepare_batches(checkout, charts):
+        with ExitStack() as stack:
+            requests_or_errors = [_try_build_request(item, stack) for item in batch]
+            requests = [item for item in requests_or_errors if isinstance(item, HelmRequest)]
+            responses = iter(_run_requests(checkout, requests, renderer, limits))
+            for item, request in zip(batch, requests_or_errors, strict=True):
+                if isinstance(request, RenderError):
+                    yield request
+                elif isinstance(item, PreparedChart):
+                    yield build_render_result(item, next(responses))
+
+
+def _prepare_batches(
+    checkout: Path, charts: Iterable[ChartSpec]
+) -> Iterator[Sequence[PreparedChart | RenderError]]:
+    batch: list[PreparedChart | RenderError] = []
+    trees: dict[str, ChartTree | RenderError] = {}
+    size = 0
+    for chart in charts:
+        if chart.directory not in trees:
+            trees[chart.directory] = _try_load_chart(checkout, chart.directory)
+            size += _count_bytes(trees[chart.directory])
+        prepared = _try_prepare_chart(trees[chart.directory], chart)
+        batch.append(prepared)
+        size += sum(len(layer.text) for layer in chart.layers)
+        if isinstance(prepared, PreparedChart) and is_copy_needed(prepared):
+            size += _count_bytes(prepared.tree)
+        if size >= _MAX_BATCH_BYTES or len(batch) >= _MAX_BATCH_CHARTS:
+            yield batch
+            batch, trees, size = [], {}, 0
+    yield batch
+
+
+def _try_load_chart(checkout: Path, directory: str) -> ChartTree | RenderError:
+    try:
+        return load_chart(checkout, directory)
+    except RenderError as error:
+        return error
+
+
+def _count_bytes(tree: ChartTree | RenderError) -> int:
+    if isinstance(tree, RenderError):
+        return 0
+    return sum(len(content) for node in walk_charts(tree) for content in node.files.values())
+
+
+def _run_requests(
+    checkout: Path, requests: Sequence[HelmRequest], renderer: HelmRenderer, limits: ProcessLimits
+) -> Sequence[HelmResponse]:
+    """Run the requests, in two processes if there are enough of them."""
+    half = len(requests) // 2 if len(requests) >= _MIN_PARALLEL_REQUESTS else 0
+    halves = [part for part in (requests[:half], requests[half:]) if part]
+    with ThreadPoolExecutor(2) as pool:
+        responses = pool.map(
+            lambda part: list(get_runner(renderer)(renderer.command, checkout, part, limits)),
+            halves,
+        )
+        return [response for part in responses for response in part]
+
+
+def get_runner(renderer: HelmRenderer) -> HelmRunner:
+    """Return the function that sends requests to `renderer`."""
+    return renderers.run_embedded if renderer.name == "embedded" else renderers.run_executable
+
+
+def build_render_result(
+    prepared: PreparedChart, response: HelmResponse
+) -> RenderedChart | RenderError:
+    """Convert a response to an error, or to templates with their source files."""
+    if response.error:
+        return parse_helm_error(prepared, response)
+    return RenderedChart(
+        tuple(_collect_templates(prepared, response)), (*prepared.warnings, *response.warnings)
+    )
+
+
+def _try_prepare_chart(
+    tree: ChartTree | RenderError, chart: ChartSpec
+) -> PreparedChart | RenderError:
+    if isinstance(tree, RenderError):
+        return tree
+    try:
+        return prepare_chart(tree, chart)
+    except RenderError as error:
+        return error
+
+
+def _try_build_request(
+    prepared: PreparedChart | RenderError, stack: ExitStack
+) -> HelmRequest | RenderError:
+    if isinstance(prepared, RenderError):
+        return prepared
+    directory = prepared.chart.directory or "."
+    if is_copy_needed(prepared):
+        schema = not prepared.chart.skip_schema
+        try:
+            directory = str(stack.enter_context(copy_chart(prepared, {}, keep_schema=schema)))
+        except RenderError as error:
+            return error
+    return build_helm_request(prepared, directory, prepared.values)
+
+
+def _collect_templates(
+    prepared: PreparedChart, response: HelmResponse
+) -> Iterator[RenderedTemplate]:
+    nodes = {node.path: node for node in walk_charts(prepared.tree)}
+    for name, text in sorted(response.templates.items()):
+        path, file = _split_template_name(name)
+        output = strip_test_hooks(text) if prepared.chart.skip_tests else text
+        if output.strip() and not name.endswith("NOTES.txt") and path in nodes:
+            source_file, archive_path = nodes[path].locate_file(file)
+            yield RenderedTemplate(name, source_file, archive_path, output)
+
+
+def _split_template_name(name: str) -> tuple[str, str]:
+    """Split a name into chart path and file, after the last leading `charts/NAME/`."""
+    steps = name.split("/")
+    end = 1
+    while end + 1 < len(steps) and steps[end] == "charts":
+        end += 2
+    return "/".join(steps[:end]), "/".join(steps[end:])

@@ -1,0 +1,1 @@
+"""Source maps from rendered fields to Helm values and template lines."""

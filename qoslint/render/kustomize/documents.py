@@ -1,0 +1,160 @@
+"""Reading and identification of the input and output documents of a Kustomize build."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import NamedTuple
+
+from qoslint.source.document import Document, Source, load_yaml, parse_documents
+from qoslint.source.encoding import NotTextError, decode_text
+from qoslint.source.loader import YamlError
+from qoslint.source.stream import scan_kind
+
+_VALUE = r"""(["']?)([\w.:/-]+)\1[ \t]*(?:#.*)?$"""
+_API_VERSION = re.compile(rf"^apiVersion:[ \t]+{_VALUE}", re.MULTILINE)
+_METADATA = re.compile(r"^metadata:[ \t]*(?:#.*)?\n((?:[ #].*\n|\n)*)", re.MULTILINE)
+_FIRST_INDENT = re.compile(r"^( +)[^ #\n]", re.MULTILINE)
+
+
+class ResourceId(NamedTuple):
+    """The identity of an object. Missing fields are empty strings."""
+
+    group: str
+    kind: str
+    namespace: str
+    name: str
+
+
+def get_resource_id(data: object) -> ResourceId:
+    """Return the ID of a parsed object."""
+    mapping = data if isinstance(data, dict) else {}
+    metadata = mapping.get("metadata")
+    fields = metadata if isinstance(metadata, dict) else {}
+    return ResourceId(
+        str(mapping.get("apiVersion", "")).rpartition("/")[0],
+        str(mapping.get("kind", "")),
+        str(fields.get("namespace") or ""),
+        str(fields.get("name") or ""),
+    )
+
+
+def scan_source_id(text: str) -> ResourceId | None:
+    """Return the ID of a simple block-style document, or None if it must be parsed."""
+    kind = scan_kind(text)
+    metadata = _METADATA.findall(text)
+    api_versions = _API_VERSION.findall(text)
+    indent = _FIRST_INDENT.search(metadata[0]) if len(metadata) == 1 else None
+    if kind is None or kind.endswith("List") or indent is None or len(api_versions) != 1:
+        return None
+    names = {
+        key: re.findall(rf"^{indent[1]}{key}:[ \t]+{_VALUE}", metadata[0], re.MULTILINE)
+        for key in ("name", "namespace")
+    }
+    if len(names["name"]) != 1 or len(names["namespace"]) > 1:
+        return None
+    namespace = names["namespace"][0][1] if names["namespace"] else ""
+    return ResourceId(api_versions[0][1].rpartition("/")[0], kind, namespace, names["name"][0][1])
+
+
+_ORIGIN_ANNOTATION = re.compile(
+    r"^    config\.kubernetes\.io/origin: \|-?\n((?:      [^\n]*\n|\n)*)", re.MULTILINE
+)
+_BUILT_METADATA = re.compile(r"^metadata:\n(?:[ ][^\n]*\n|\n)*", re.MULTILINE)
+_EMPTY_ANNOTATIONS = re.compile(r"^  annotations:\n(?!    )", re.MULTILINE)
+_BUILT_API_VERSION = re.compile(r"^apiVersion: (.*)", re.MULTILINE)
+_BUILT_KIND = re.compile(r"^kind: (.*)", re.MULTILINE)
+_BUILT_NAME = re.compile(r"^  name: (.*)", re.MULTILINE)
+_BUILT_NAMESPACE = re.compile(r"^  namespace: (.*)", re.MULTILINE)
+_ANNOTATION_INDENT = re.compile(r"^      ", re.MULTILINE)
+DOCUMENT_SEPARATOR = "---\n"
+
+
+class BuiltDocument(NamedTuple):
+    """An output document without its origin annotation, and that annotation's fields.
+
+    A generated object has `configured_in` and `generator` instead of `path`.
+    """
+
+    text: str
+    path: str = ""
+    configured_in: str = ""
+    generator: str = ""
+
+
+def split_build_output(stream: str) -> Iterator[BuiltDocument]:
+    """Yield the documents of a build. Kustomize's uniform style makes parsing unnecessary."""
+    if not stream.strip():
+        return
+    for chunk in stream.removesuffix("\n").split(f"\n{DOCUMENT_SEPARATOR}"):
+        yield _extract_origin(f"{chunk}\n")
+
+
+def scan_built_id(text: str) -> ResourceId:
+    """Return the ID of a document formatted by Kustomize."""
+    metadata = _BUILT_METADATA.search(text)
+    api_version, kind = _scan_scalar(_BUILT_API_VERSION, text), _scan_scalar(_BUILT_KIND, text)
+    metadata_text = metadata[0] if metadata else ""
+    return ResourceId(
+        api_version.rpartition("/")[0],
+        kind,
+        _scan_scalar(_BUILT_NAMESPACE, metadata_text),
+        _scan_scalar(_BUILT_NAME, metadata_text),
+    )
+
+
+def _scan_scalar(pattern: re.Pattern[str], text: str) -> str:
+    match = pattern.search(text)
+    if match is None:
+        return ""
+    # Names that look like numbers are quoted.
+    return match[1].strip("\"'")
+
+
+def _extract_origin(text: str) -> BuiltDocument:
+    metadata = _BUILT_METADATA.search(text)
+    match = metadata and _ORIGIN_ANNOTATION.search(text, metadata.start(), metadata.end())
+    if not metadata or not match:
+        return BuiltDocument(text)
+    stripped = metadata[0][: match.start() - metadata.start()]
+    stripped += metadata[0][match.end() - metadata.start() :]
+    stripped = _EMPTY_ANNOTATIONS.sub("", stripped)
+    origin = _parse_origin(_ANNOTATION_INDENT.sub("", match[1]))
+    configured_by = origin.get("configuredBy")
+    return BuiltDocument(
+        text[: metadata.start()] + stripped + text[metadata.end() :],
+        str(origin.get("path", "")),
+        str(origin.get("configuredIn", "")),
+        str(configured_by.get("kind", "")) if isinstance(configured_by, dict) else "",
+    )
+
+
+def _parse_origin(text: str) -> Mapping[str, object]:
+    try:
+        origin = load_yaml(text)
+    except YamlError:
+        return {}
+    return origin if isinstance(origin, dict) else {}
+
+
+class _AllKindsExceptCrd:
+    """A kind filter that skips CRDs, which are large and never located."""
+
+    def __contains__(self, kind: object) -> bool:
+        return kind != "CustomResourceDefinition"
+
+
+def read_checkout_file(checkout: Path, file: str) -> str | None:
+    """Return the text of a file, or None if it is missing or unreadable."""
+    try:
+        return decode_text((checkout / file).read_bytes())
+    except (OSError, ValueError, NotTextError):
+        # A NUL byte in the name raises ValueError.
+        return None
+
+
+def parse_valid_documents(file: str, content: str) -> tuple[Document, ...]:
+    """Parse the documents of a file, dropping invalid ones."""
+    items = parse_documents(Source(file, file, content), _AllKindsExceptCrd())
+    return tuple(item for item in items if isinstance(item, Document))

@@ -1,0 +1,262 @@
+"""The fields of a kustomization file: paths, charts and controller additions."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from enum import StrEnum
+from typing import NamedTuple
+
+from qoslint.core.fields import list_items
+from qoslint.core.span import FieldPath
+
+_MERGED_BY_NAME = frozenset({"images", "replicas"})
+
+
+def merge_additions(
+    content: Mapping[str, object], additions: Mapping[str, object]
+) -> dict[str, object]:
+    """Return a kustomization with a GitOps controller's additions applied.
+
+    Scalars are replaced, lists are extended, and images and replicas are replaced by name. See Argo
+    CD (util/kustomize/kustomize.go Build) and Flux (fluxcd/pkg/kustomize kustomize_generator.go
+    WriteFile).
+    """
+    result = dict(content)
+    for key, value in additions.items():
+        existing = result.get(key)
+        if key in _MERGED_BY_NAME and isinstance(value, list):
+            names = {_get_name(item) for item in value}
+            result[key] = [
+                item for item in list_items(existing) if _get_name(item) not in names
+            ] + value
+        elif isinstance(value, list) and isinstance(existing, list):
+            result[key] = existing + value
+        elif isinstance(value, Mapping) and isinstance(existing, Mapping):
+            result[key] = {**existing, **value}
+        else:
+            result[key] = value
+    return result
+
+
+def _get_name(item: object) -> object:
+    return item.get("name") if isinstance(item, dict) else None
+
+
+DEFAULT_CHART_HOME = "charts"
+
+
+class InputRole(StrEnum):
+    """The role of a build input. The values appear in messages."""
+
+    KUSTOMIZATION = "kustomization"
+    BASE = "base"
+    """A manifest file, or the directory of another kustomization."""
+    COMPONENT = "component"
+    PLUGIN_CONFIG = "plugin configuration"
+    """A file or directory that configures generators, transformers or validators."""
+    PATCH = "patch"
+    REPLACEMENT = "replacement"
+    DATA = "content of a generated ConfigMap or Secret"
+    VALUES = "values file"
+    TRANSFORMER_CONFIG = "transformer configuration or schema"
+
+
+class PathReference(NamedTuple):
+    """A path or URL, its role, and the field that contains it."""
+
+    value: str
+    role: InputRole
+    field: FieldPath
+
+
+class ChartEntry(NamedTuple):
+    """A chart to inflate, and the field that names it."""
+
+    name: str
+    version: str
+    repository: str
+    home: str
+    field: FieldPath
+
+    @property
+    def directory(self) -> str:
+        """The expected chart path (api/internal/builtins HelmChartInflationGenerator)."""
+        if self.version and self.repository:
+            return f"{self.home}/{self.name}-{self.version}/{self.name}"
+        return f"{self.home}/{self.name}"
+
+
+_PATH_LIST_FIELDS = {
+    "resources": InputRole.BASE,
+    "bases": InputRole.BASE,
+    "components": InputRole.COMPONENT,
+    "crds": InputRole.TRANSFORMER_CONFIG,
+    "configurations": InputRole.TRANSFORMER_CONFIG,
+}
+PLUGIN_FIELDS = ("generators", "transformers", "validators")
+_PATH_ENTRY_FIELDS = {
+    "patches": InputRole.PATCH,
+    "patchesJson6902": InputRole.PATCH,
+    "replacements": InputRole.REPLACEMENT,
+}
+_GENERATOR_FIELDS = ("configMapGenerator", "secretGenerator")
+
+
+_CANONICAL_FIELDS: Mapping[str, str] = {
+    name.casefold(): name
+    for name in (
+        *_PATH_LIST_FIELDS,
+        *PLUGIN_FIELDS,
+        *_PATH_ENTRY_FIELDS,
+        *_GENERATOR_FIELDS,
+        *("apiVersion", "kind", "patchesStrategicMerge", "openapi", "path", "paths"),
+        *("files", "env", "envs", "helmCharts", "helmChartInflationGenerator", "helmGlobals"),
+        *("chartHome", "valuesFile", "additionalValuesFiles", "values", "name", "repo", "version"),
+        *("chartName", "chartRepoUrl", "chartVersion"),
+    )
+}
+"""Field names by their case-folded spelling."""
+_FREE_FORM_FIELDS = frozenset(
+    {"commonLabels", "commonAnnotations", "labels", "annotations", "pairs", "valuesInline"}
+)
+
+
+def iter_path_references(content: Mapping[str, object]) -> Iterator[PathReference]:
+    """Yield the paths and URLs in a kustomization (api/types/kustomization.go)."""
+    for key, role in _PATH_LIST_FIELDS.items():
+        yield from _read_paths(content, (key,), role)
+    for key in PLUGIN_FIELDS:
+        yield from (
+            reference
+            for reference in _read_paths(content, (key,), InputRole.PLUGIN_CONFIG)
+            if "\n" not in reference.value
+        )
+    for reference in _read_paths(content, ("patchesStrategicMerge",), InputRole.PATCH):
+        if "\n" not in reference.value:
+            yield reference
+    for key, role in _PATH_ENTRY_FIELDS.items():
+        for field, item in _iter_mappings(content, (key,)):
+            yield from _read_path(item, (*field, "path"), role)
+    for key in _GENERATOR_FIELDS:
+        for field, item in _iter_mappings(content, (key,)):
+            yield from _read_generator_paths(item, field)
+    openapi = content.get("openapi")
+    if isinstance(openapi, dict):
+        yield from _read_path(openapi, ("openapi", "path"), InputRole.TRANSFORMER_CONFIG)
+    for field, item in _iter_mappings(content, ("helmCharts",)):
+        yield from _read_path(item, (*field, "valuesFile"), InputRole.VALUES)
+        yield from _read_paths(item, (*field, "additionalValuesFiles"), InputRole.VALUES)
+    for field, item in _iter_mappings(content, ("helmChartInflationGenerator",)):
+        yield from _read_path(item, (*field, "values"), InputRole.VALUES)
+
+
+def find_miscased_fields(content: Mapping[str, object]) -> Iterator[tuple[FieldPath, str]]:
+    """Yield (path, canonical name) for input fields with nonstandard capitalization.
+
+    Kustomize matches field names case-insensitively (encoding/json decode.go object). Labels,
+    annotations and inline values have arbitrary keys and are skipped.
+    """
+    pending: list[tuple[FieldPath, object]] = [((), content)]
+    while pending:
+        path, value = pending.pop()
+        if isinstance(value, list):
+            pending += [((*path, index), item) for index, item in enumerate(value)]
+        elif isinstance(value, dict):
+            for key, item in value.items():
+                field = _CANONICAL_FIELDS.get(key.casefold())
+                if field is not None and field != key:
+                    yield (*path, key), field
+                elif key not in _FREE_FORM_FIELDS:
+                    pending.append(((*path, key), item))
+
+
+def iter_generator_files(content: Mapping[str, object]) -> Iterator[tuple[str, str]]:
+    """Yield (generator name, path) for each input file of a generator."""
+    for key in _GENERATOR_FIELDS:
+        for field, item in _iter_mappings(content, (key,)):
+            for reference in _read_generator_paths(item, field):
+                yield str(item.get("name") or ""), reference.value
+
+
+def iter_chart_entries(content: Mapping[str, object]) -> Iterator[ChartEntry]:
+    """Yield the charts that a kustomization inflates."""
+    helm_globals = content.get("helmGlobals")
+    home = helm_globals.get("chartHome") if isinstance(helm_globals, dict) else None
+    for field, item in _iter_mappings(content, ("helmCharts",)):
+        yield from _read_chart_entry(item, field, home, "name", "repo", "version")
+    for field, item in _iter_mappings(content, ("helmChartInflationGenerator",)):
+        chart_home = item.get("chartHome") or home
+        yield from _read_chart_entry(
+            item, field, chart_home, "chartName", "chartRepoUrl", "chartVersion"
+        )
+
+
+def convert_plugin_config(config: object) -> Mapping[str, object]:
+    """Convert a built-in plugin's configuration to the equivalent kustomization fields."""
+    if not isinstance(config, dict):
+        return {}
+    match config.get("kind"):
+        case "PatchTransformer" | "PatchJson6902Transformer":
+            return {"patches": [config]}
+        case "PatchStrategicMergeTransformer":
+            return {"patchesStrategicMerge": config.get("paths")}
+        case "ConfigMapGenerator" | "SecretGenerator":
+            return {"configMapGenerator": [config]}
+        case "HelmChartInflationGenerator":
+            return {"helmCharts": [config], "helmGlobals": config}
+        case "ReplacementTransformer":
+            return {"replacements": config.get("replacements")}
+        case _:
+            return {}
+
+
+def _read_generator_paths(
+    generator: Mapping[str, object], field: FieldPath
+) -> Iterator[PathReference]:
+    for reference in _read_paths(generator, (*field, "files"), InputRole.DATA):
+        yield reference._replace(value=reference.value.rpartition("=")[2])
+    yield from _read_paths(generator, (*field, "envs"), InputRole.DATA)
+    yield from _read_path(generator, (*field, "env"), InputRole.DATA)
+
+
+def _read_chart_entry(
+    item: Mapping[str, object],
+    field: FieldPath,
+    home: object,
+    name_key: str,
+    repository_key: str,
+    version_key: str,
+) -> Iterator[ChartEntry]:
+    chart_name = item.get(name_key)
+    if isinstance(chart_name, str) and chart_name:
+        yield ChartEntry(
+            chart_name,
+            str(item.get(version_key) or ""),
+            str(item.get(repository_key) or ""),
+            home if isinstance(home, str) and home else DEFAULT_CHART_HOME,
+            (*field, name_key),
+        )
+
+
+def _iter_mappings(
+    content: Mapping[str, object], field: FieldPath
+) -> Iterator[tuple[FieldPath, Mapping[str, object]]]:
+    for index, item in enumerate(list_items(content.get(str(field[-1])))):
+        if isinstance(item, dict):
+            yield (*field, index), item
+
+
+def _read_paths(
+    content: Mapping[str, object], field: FieldPath, role: InputRole
+) -> Iterator[PathReference]:
+    for index, item in enumerate(list_items(content.get(str(field[-1])))):
+        if isinstance(item, str) and item:
+            yield PathReference(item, role, (*field, index))
+
+
+def _read_path(
+    content: Mapping[str, object], field: FieldPath, role: InputRole
+) -> Iterator[PathReference]:
+    value = content.get(str(field[-1]))
+    if isinstance(value, str) and value:
+        yield PathReference(value, role, field)

@@ -1,0 +1,138 @@
+"""Missing input files of ConfigMap and Secret generators.
+
+Such files often contain secrets and are ignored by Git. An empty file can replace them without
+affecting pods, unless a replacement or variable reads the generated data.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from typing import NamedTuple
+
+from qoslint.core.fields import list_items
+from qoslint.render.kustomize import documents
+from qoslint.render.kustomize.documents import parse_valid_documents
+from qoslint.render.kustomize.inputs import BuildInputs, TextReader
+from qoslint.render.kustomize.kustomization import PLUGIN_FIELDS, InputRole, iter_generator_files
+from qoslint.source.paths import join_path
+
+_GENERATED_KINDS = ("ConfigMap", "Secret")
+_REPLACEMENT_ROLES = (InputRole.REPLACEMENT, InputRole.PLUGIN_CONFIG, InputRole.BASE)
+_REPLACEMENT_TRANSFORMER = "ReplacementTransformer"
+"""May be listed as a resource in a directory of transformers."""
+_ANY_NAME = ""
+"""A substring of every name."""
+
+
+class MissingGeneratorFiles(NamedTuple):
+    """Missing files, and the names of the generators that read them."""
+
+    files: frozenset[str]
+    names: frozenset[str]
+
+    def find_affected_documents(self, stream: str) -> frozenset[int]:
+        """Return the indexes of the built documents generated from the missing files."""
+        identities = enumerate(
+            map(documents.scan_built_id, map(_get_text, documents.split_build_output(stream)))
+        )
+        return frozenset(
+            index
+            for index, identity in identities
+            if identity.kind in _GENERATED_KINDS
+            and any(name in identity.name for name in self.names)
+        )
+
+
+def find_stubbable_files(
+    inputs: BuildInputs, files: Iterable[str], read: TextReader
+) -> MissingGeneratorFiles | None:
+    """Select the missing `files` that can be treated as empty.
+
+    Return None if there are none, or if a replacement or variable reads the generated data.
+    """
+    missing = frozenset(file for file in files if inputs.files.get(file) is InputRole.DATA)
+    if not missing:
+        return None
+    names = frozenset(_find_generator_names(inputs, missing))
+    if any(
+        _is_generated_data_source(source, names)
+        for source in _iter_replacement_sources(inputs, read)
+    ):
+        return None
+    return MissingGeneratorFiles(missing, names)
+
+
+def _find_generator_names(inputs: BuildInputs, missing: frozenset[str]) -> Iterator[str]:
+    matched = set()
+    for directory, document in inputs.kustomizations.items():
+        for name, value in iter_generator_files(_as_mapping(document.data)):
+            path = join_path(directory, value)
+            if path in missing:
+                matched.add(path)
+                yield name
+    if matched != missing:
+        # The generator is in a separate file or was added by a controller, so its name is unknown.
+        yield _ANY_NAME
+
+
+def _iter_replacement_sources(
+    inputs: BuildInputs, read: TextReader
+) -> Iterator[Mapping[str, object]]:
+    """Yield the object selector and `fieldPath` of each replacement and variable."""
+    contents = [_as_mapping(document.data) for document in inputs.kustomizations.values()]
+    inline = [
+        text
+        for content in contents
+        for key in PLUGIN_FIELDS
+        for text in list_items(content.get(key))
+        if isinstance(text, str) and "\n" in text
+    ]
+    plugin_configs = [
+        document.data
+        for text in (*inline, *_read_replacement_files(inputs, read))
+        for document in parse_valid_documents("", text)
+    ]
+    for content in (*contents, *plugin_configs):
+        for item in list_items(content):
+            # A replacements file may be a top-level list.
+            yield from _parse_source(item)
+        for key in ("replacements", "vars"):
+            for item in list_items(_as_mapping(content).get(key)):
+                yield from _parse_source(item)
+        yield from _parse_source(content)
+
+
+def _read_replacement_files(inputs: BuildInputs, read: TextReader) -> Iterator[str]:
+    for file, role in inputs.files.items():
+        text = read(file) or "" if role in _REPLACEMENT_ROLES else ""
+        if role is not InputRole.BASE or _REPLACEMENT_TRANSFORMER in text:
+            yield text
+
+
+def _parse_source(item: object) -> Iterator[Mapping[str, object]]:
+    entry = _as_mapping(item)
+    if isinstance(entry.get("source"), dict):
+        yield _as_mapping(entry["source"])
+    if isinstance(entry.get("objref"), dict):
+        field = _as_mapping(entry.get("fieldref")).get("fieldpath")
+        yield {**_as_mapping(entry["objref"]), "fieldPath": field}
+
+
+def _is_generated_data_source(source: Mapping[str, object], names: frozenset[str]) -> bool:
+    """Return whether `source` may read data produced by one of the named generators."""
+    kind, name, field = (source.get(key) for key in ("kind", "name", "fieldPath"))
+    if (
+        field is None
+        or str(field).startswith("metadata")
+        or (kind and kind not in _GENERATED_KINDS)
+    ):
+        return False
+    return not isinstance(name, str) or any(generator_name in name for generator_name in names)
+
+
+def _get_text(document: documents.BuiltDocument) -> str:
+    return document.text
+
+
+def _as_mapping(value: object) -> Mapping[str, object]:
+    return value if isinstance(value, dict) else {}

@@ -1,0 +1,135 @@
+"""Isolation of a build: a private copy of its inputs, and checks for unsafe files."""
+
+from __future__ import annotations
+
+import json
+import posixpath
+import re
+import shutil
+import tempfile
+from collections.abc import Mapping
+from pathlib import Path, PurePosixPath
+from types import MappingProxyType, TracebackType
+
+from qoslint.render.errors import RenderError
+from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
+from qoslint.render.kustomize.inputs import BuildInputs
+from qoslint.render.kustomize.kustomization import InputRole, merge_additions
+from qoslint.render.records import Overlay
+from qoslint.source.document import InvalidDocument, Source, parse_documents
+
+_NO_TEXTS: Mapping[str, str] = MappingProxyType({})
+
+
+class BuildSandbox:
+    """A context manager for a temporary copy of an overlay's inputs."""
+
+    def __init__(self, checkout: Path, overlay: Overlay, inputs: BuildInputs) -> None:
+        """Copy the regular input files and apply the overlay's additions."""
+        self._temp_dir = tempfile.TemporaryDirectory(prefix="qoslint-")
+        self.root = Path(self._temp_dir.name, "checkout").resolve()
+        self.root.mkdir()
+        self._checkout = checkout
+        document = inputs.kustomizations.get(overlay.directory)
+        default = posixpath.join(overlay.directory, "kustomization.yaml")
+        self._kustomization = document.source.path if document is not None else default
+        self._changed: set[str] = set()
+        for file in inputs.files:
+            self._copy_file(file)
+        for directory in inputs.charts:
+            for path in sorted((checkout / directory).rglob("*")):
+                self._copy_file(path.relative_to(checkout).as_posix())
+        for file in overlay.empty_files:
+            self._prepare_path(file).touch()
+        self.write(_NO_TEXTS, overlay.additions)
+
+    def __enter__(self) -> BuildSandbox:
+        """Return the sandbox."""
+        return self
+
+    def __exit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        traceback: TracebackType | None,
+    ) -> None:
+        """Remove all files."""
+        self._temp_dir.cleanup()
+
+    def write(self, texts: Mapping[str, str], additions: Mapping[str, object]) -> None:
+        """Undo earlier writes, then write `texts` by path and apply `additions`."""
+        for file in self._changed:
+            self._copy_file(file)
+        self._changed = set(texts)
+        for file, content in texts.items():
+            self._prepare_path(file).write_text(content, "utf-8", newline="")
+        if additions:
+            self._changed.add(self._kustomization)
+            documents = parse_valid_documents(
+                "", read_checkout_file(self.root, self._kustomization) or ""
+            )
+            data = documents[0].data if documents and isinstance(documents[0].data, dict) else {}
+            serialized = json.dumps(merge_additions(data, additions))
+            self._prepare_path(self._kustomization).write_text(serialized, "utf-8")
+
+    def _prepare_path(self, file: str) -> Path:
+        target = self.root / file
+        target.parent.mkdir(parents=True, exist_ok=True)
+        return target
+
+    def _copy_file(self, file: str) -> None:
+        source = self._checkout / file
+        if source.is_file() and not source.is_symlink():
+            shutil.copyfile(source, self._prepare_path(file))
+        elif not source.is_dir():
+            (self.root / file).unlink(missing_ok=True)
+
+
+_ALIAS = re.compile(r"(?:^|[\s\[{,:-])\*[^\s,\[\]{}*]", re.MULTILINE)
+
+
+class _AllKinds:
+    """A kind filter that accepts everything, as Kustomize does."""
+
+    def __contains__(self, kind: object) -> bool:
+        return True
+
+
+_UNCHECKED_ROLES = (InputRole.DATA, InputRole.VALUES)
+
+
+def reject_symlinks(checkout: Path, inputs: BuildInputs) -> None:
+    """Raise RenderError if an input or one of its parent directories is a symlink.
+
+    Checkouts contain no symlinks. This check also confines builds in other directories.
+    """
+    seen: set[PurePosixPath] = set()
+    chart_paths = [
+        path for directory in inputs.charts for path in (checkout / directory).rglob("*")
+    ]
+    chart_links = [
+        path.relative_to(checkout).as_posix() for path in chart_paths if path.is_symlink()
+    ]
+    for file in (*inputs.files, *inputs.charts, *chart_links):
+        path = PurePosixPath(file)
+        for prefix in (path, *path.parents):
+            if prefix in seen:
+                break
+            seen.add(prefix)
+            if (checkout / prefix).is_symlink():
+                raise RenderError(f"'{prefix}' is a symbolic link, which is not followed", file)
+
+
+def reject_alias_bombs(checkout: Path, inputs: BuildInputs) -> None:
+    """Raise RenderError if the YAML aliases of an input expand excessively.
+
+    Kustomize expands them without a limit (measured: 2.6 GB in five seconds).
+    """
+    for file, role in inputs.files.items():
+        content = read_checkout_file(checkout, file) if role not in _UNCHECKED_ROLES else None
+        if content is None or "&" not in content or not _ALIAS.search(content):
+            continue
+        for document in parse_documents(Source(file, file, content), _AllKinds()):
+            # Kustomize may accept documents that fail here for other reasons.
+            if isinstance(document, InvalidDocument) and "alias" in document.message:
+                raise RenderError(document.message, file, document.span.start.line)

@@ -1,0 +1,1 @@
+"""Source maps from built fields to manifests and patches."""

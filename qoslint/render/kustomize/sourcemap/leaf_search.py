@@ -1,0 +1,358 @@
+"""Search for the input leaf that sets a built field, by rebuilding with sentinel values."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from typing import NamedTuple, TypeAlias
+
+from qoslint.core.findings import EditValue, FieldPart
+from qoslint.core.span import FieldPath, LineIndex, get_at_path
+from qoslint.render.kustomize import documents as kustomize_documents
+from qoslint.render.kustomize.documents import ResourceId
+from qoslint.render.kustomize.sourcemap.leaves import InputDocument, InputLeaf, get_last_key
+from qoslint.source.document import Document, load_yaml
+from qoslint.source.edit.replacements import apply_splices
+from qoslint.source.edit.splices import Splice
+from qoslint.source.loader import YamlError
+from qoslint.source.locations import locate_fields
+
+_ANCHOR = re.compile(r"&[^\s,\[\]{}]+\s+")
+_SENTINEL = re.compile(r"zq(\d{5})x|\b(173\d{7})\b")
+_IMAGE_TAG = re.compile(r":[\w.-]+\Z")
+_FIRST_NUMERIC_SENTINEL = 1_730_000_000
+"""Numeric sentinels must fit in an int32."""
+
+
+def create_sentinel(number: int, leaf: InputLeaf) -> EditValue:
+    """Return a replacement value for `leaf` that encodes `number`.
+
+    A boolean can only be negated. An image keeps its name, which Kustomize matches on, and gets a
+    new tag.
+    """
+    if isinstance(leaf.value, bool):
+        return not leaf.value
+    if isinstance(leaf.value, int | float):
+        return _FIRST_NUMERIC_SENTINEL + number
+    token = f"zq{number:05}x"
+    if leaf.key == "image" and isinstance(leaf.value, str):
+        return _IMAGE_TAG.sub(f":{token}", leaf.value) if _IMAGE_TAG.search(leaf.value) else token
+    return token
+
+
+def find_sentinel_number(value: object) -> int | None:
+    """Return the number of the last sentinel in `value`, or None."""
+    matches = _SENTINEL.findall(str(value))
+    if not matches:
+        return None
+    token, number = matches[-1]
+    return int(token) if token else int(number) - _FIRST_NUMERIC_SENTINEL
+
+
+def has_sentinel(document: str) -> bool:
+    """Return whether a document's text contains a sentinel."""
+    return _SENTINEL.search(document) is not None
+
+
+def insert_sentinels(
+    texts: Mapping[str, str], values: Mapping[InputLeaf, EditValue]
+) -> dict[str, str]:
+    """Replace leaves with `values` and return the new text of each affected file."""
+    by_source: dict[InputDocument, dict[InputLeaf, EditValue]] = {}
+    for leaf, value in values.items():
+        by_source.setdefault(leaf.source, {})[leaf] = value
+    splices: dict[_EditBuffer, list[Splice]] = {}
+    for source, sentinels in by_source.items():
+        splices.setdefault(_get_buffer(source), []).extend(
+            _splice_leaves(source.document, sentinels)
+        )
+    result = {}
+    # Edit the innermost documents first, because each is a string in its parent.
+    while splices:
+        buffer = max(splices, key=lambda item: item.depth)
+        disjoint = _drop_overlaps(splices.pop(buffer))
+        if buffer.parent is None:
+            result[buffer.file] = apply_splices(texts[buffer.file], disjoint)
+        else:
+            source, path = buffer.parent
+            replacement = json.dumps(apply_splices(buffer.text, disjoint))
+            splices.setdefault(_get_buffer(source), []).append(
+                _splice_scalar(source.document, path, replacement)
+            )
+    return result
+
+
+class _EditBuffer(NamedTuple):
+    """A text that is edited as a unit: a file or an embedded YAML string."""
+
+    file: str
+    depth: int
+    text: str
+    parent: tuple[InputDocument, FieldPath] | None
+
+
+def _get_buffer(source: InputDocument) -> _EditBuffer:
+    depth, ancestor = 0, source
+    while ancestor.parent is not None:
+        depth, ancestor = depth + 1, ancestor.parent[0]
+    embedded_text = source.document.source.text if source.parent is not None else ""
+    return _EditBuffer(source.file, depth, embedded_text, source.parent)
+
+
+def _splice_scalar(document: Document, path: FieldPath, replacement: str) -> Splice:
+    """Replace a scalar with JSON text, which is valid in any YAML context."""
+    (span, _), *_ = locate_fields(document, [(path, FieldPart.VALUE)])
+    lines = LineIndex(document.source.text)
+    return Splice(lines.index(span.start), lines.index(span.end), replacement)
+
+
+def _splice_leaves(document: Document, sentinels: Mapping[InputLeaf, EditValue]) -> list[Splice]:
+    lines = LineIndex(document.source.text)
+    template_spans = [leaf.span for leaf in sentinels if leaf.span is not None]
+    spans = [(span, True) for span in template_spans] or locate_fields(
+        document, [(leaf.path, FieldPart.VALUE) for leaf in sentinels]
+    )
+    splices = []
+    for leaf, (span, exact) in zip(sentinels, spans, strict=True):
+        start, end = lines.index(span.start), lines.index(span.end)
+        anchor = _ANCHOR.match(document.source.text, start, end)
+        if exact:
+            text = _format_sentinel(leaf.value, sentinels[leaf])
+            splices.append(Splice(anchor.end() if anchor else start, end, text))
+    return splices
+
+
+def _format_sentinel(value: object, sentinel: EditValue) -> str:
+    text = json.dumps(sentinel)
+    if isinstance(value, dict):
+        return f"{{{text}: {text}}}"
+    return f"[{text}]" if isinstance(value, list) else text
+
+
+def _drop_overlaps(splices: Iterable[Splice]) -> list[Splice]:
+    """Keep the first of overlapping splices. Aliased leaves share one position."""
+    disjoint: list[Splice] = []
+    for splice in sorted(splices):
+        if not disjoint or splice.start >= disjoint[-1].end:
+            disjoint.append(splice)
+    return disjoint
+
+
+MAX_BUILDS = 40
+"""Per search. Fields still unresolved are located in their source document."""
+
+_MAX_ROUNDS = 12
+_SUBSTRING_KEYS = frozenset({"newTag", "newName", "digest", "namePrefix", "nameSuffix"})
+
+
+class OutputLeaf(NamedTuple):
+    """A scalar or empty collection in an output document."""
+
+    document: int
+    path: FieldPath
+
+
+class _LeafQuery(NamedTuple):
+    """A key and value to find candidates for. An empty collection is stored as a string."""
+
+    key: str
+    value: str | int | float | bool
+    comparable: Hashable
+
+
+def _build_query(target: OutputLeaf, value: object) -> _LeafQuery:
+    scalar = value if isinstance(value, str | int | float | bool) else str(value)
+    return _LeafQuery(get_last_key(target.path), scalar, _make_comparable(value))
+
+
+Rebuild: TypeAlias = Callable[[Mapping[InputLeaf, EditValue]], "Sequence[str] | None"]
+"""A function that builds with replaced leaves. It returns documents, or None on failure."""
+
+
+class LeafSearch:
+    """A search for the sources of several fields of one build."""
+
+    def __init__(
+        self, leaves: Sequence[InputLeaf], documents: Sequence[str], rebuild: Rebuild
+    ) -> None:
+        """Index the leaves. `documents` is the output of the unmodified build."""
+        self._identities = [kustomize_documents.scan_built_id(document) for document in documents]
+        self._rebuild = rebuild
+        self._remaining_builds = MAX_BUILDS
+        self._by_value: defaultdict[Hashable, list[InputLeaf]] = defaultdict(list)
+        self._by_key: defaultdict[str, list[InputLeaf]] = defaultdict(list)
+        for leaf in leaves:
+            self._by_value[_make_comparable(leaf.value)].append(leaf)
+            self._by_key[leaf.key].append(leaf)
+        self._asserted_values = frozenset(_iter_asserted_values(leaves))
+        self.matches: dict[OutputLeaf, InputLeaf] = {}
+
+    def run(self, targets: Mapping[OutputLeaf, object]) -> None:
+        """Fill `matches` for `targets`, which maps each field to its built value."""
+        self.matches = {}
+        for tier in (self._find_by_key_and_value, self._find_by_value, self._find_by_key):
+            unresolved = self._get_unresolved(targets)
+            if not unresolved:
+                return
+            queries = {_build_query(target, value) for target, value in unresolved.items()}
+            candidates = {
+                leaf: None
+                for query in sorted(queries, key=repr)
+                if not isinstance(query.value, bool)
+                for leaf in tier(query)
+                if not (leaf.is_structural or _make_comparable(leaf.value) in self._asserted_values)
+            }
+            self._try_candidates(list(candidates), unresolved)
+        self._try_individually(self._get_unresolved(targets))
+
+    def _get_unresolved(self, targets: Mapping[OutputLeaf, object]) -> dict[OutputLeaf, object]:
+        return {target: value for target, value in targets.items() if target not in self.matches}
+
+    def _find_by_key_and_value(self, query: _LeafQuery) -> list[InputLeaf]:
+        return [leaf for leaf in self._by_value[query.comparable] if leaf.key == query.key]
+
+    def _find_by_value(self, query: _LeafQuery) -> list[InputLeaf]:
+        """Return the leaves that equal the value or are a substring of it."""
+        candidates = self._by_value[query.comparable]
+        if not isinstance(query.value, str):
+            return [*candidates, *self._by_value[str(query.value)]]
+        length = len(query.value)
+        # Single characters match too often, but an image tag may be one digit.
+        substrings = (
+            leaf
+            for value, leaves in self._by_value.items()
+            if isinstance(value, str) and len(value) < length and value in query.value
+            for leaf in leaves
+            if len(value) > 1 or leaf.key in _SUBSTRING_KEYS
+        )
+        return [*candidates, *substrings]
+
+    def _find_by_key(self, query: _LeafQuery) -> list[InputLeaf]:
+        return self._by_key[query.key]
+
+    def _try_individually(self, targets: Mapping[OutputLeaf, object]) -> None:
+        """Try one candidate per field in each build, including structural leaves.
+
+        A unique match of key and value is accepted without a build. Booleans have no unique
+        sentinel, so each needs its own build.
+        """
+        queues: dict[_LeafQuery, list[InputLeaf]] = {}
+        for target, value in targets.items():
+            query = _build_query(target, value)
+            if query not in queues:
+                queues[query] = self._rank_candidates(query)
+            same_key = [leaf for leaf in queues[query] if leaf.key == query.key][:2]
+            if len(same_key) == 1 and _make_comparable(same_key[0].value) == query.comparable:
+                self.matches[target] = same_key[0]
+        for rank in range(_MAX_ROUNDS):
+            queries = dict.fromkeys(
+                _build_query(*item) for item in self._get_unresolved(targets).items()
+            )
+            candidates = dict.fromkeys(
+                queues[query][rank] for query in queries if rank < len(queues[query])
+            )
+            self._try_candidates(
+                [leaf for leaf in candidates if not isinstance(leaf.value, bool)], targets
+            )
+            for leaf in candidates:
+                if isinstance(leaf.value, bool):
+                    self._try_candidates([leaf], targets)
+
+    def _rank_candidates(self, query: _LeafQuery) -> list[InputLeaf]:
+        candidates = [*self._find_by_key_and_value(query), *self._find_by_value(query)]
+        if isinstance(query.value, bool):
+            candidates += self._find_by_key(query)
+        return sorted(dict.fromkeys(candidates), key=lambda leaf: leaf.key != query.key)
+
+    def _try_candidates(
+        self, candidates: Sequence[InputLeaf], targets: Mapping[OutputLeaf, object]
+    ) -> None:
+        """Replace all candidates in one build, and bisect them if the build fails."""
+        if not candidates or self._remaining_builds <= 0:
+            return
+        self._remaining_builds -= 1
+        sentinels = {leaf: create_sentinel(number, leaf) for number, leaf in enumerate(candidates)}
+        documents = self._rebuild(sentinels)
+        if documents is not None:
+            self._record_matches(documents, candidates, targets)
+        elif len(candidates) > 1:
+            middle = len(candidates) // 2
+            self._try_candidates(candidates[:middle], targets)
+            self._try_candidates(candidates[middle:], targets)
+
+    def _record_matches(
+        self,
+        documents: Sequence[str],
+        candidates: Sequence[InputLeaf],
+        targets: Mapping[OutputLeaf, object],
+    ) -> None:
+        indexes = _match_documents(
+            self._identities,
+            [kustomize_documents.scan_built_id(document) for document in documents],
+        )
+        is_flip = len(candidates) == 1 and isinstance(candidates[0].value, bool)
+        loaded: dict[int, object] = {}
+        for target, before in targets.items():
+            index = indexes.get(target.document)
+            if index is None or target in self.matches:
+                continue
+            if index not in loaded:
+                loaded[index] = (
+                    _try_load(documents[index])
+                    if is_flip or has_sentinel(documents[index])
+                    else None
+                )
+            after = get_at_path(loaded[index], target.path)
+            if is_flip:
+                if isinstance(before, bool) and isinstance(after, bool) and after is not before:
+                    self.matches[target] = candidates[0]
+                continue
+            number = find_sentinel_number(after)
+            if number is not None and number < len(candidates):
+                self.matches[target] = candidates[number]
+
+
+def _try_load(document: str) -> object:
+    try:
+        return load_yaml(document)
+    except YamlError:
+        return None
+
+
+def _iter_asserted_values(leaves: Iterable[InputLeaf]) -> Iterator[object]:
+    """Yield the values of JSON patch `test` operations."""
+    for leaf in leaves:
+        if leaf.path[-1:] == ("value",):
+            operation = get_at_path(leaf.source.document.data, leaf.path[:-1])
+            if isinstance(operation, dict) and operation.get("op") == "test":
+                yield _make_comparable(leaf.value)
+
+
+def _match_documents(before: Sequence[ResourceId], after: Sequence[ResourceId]) -> dict[int, int]:
+    """Map the document indexes of one build to those of another."""
+    if before == after:
+        return {number: number for number in range(len(before))}
+    numbers = {identity: number for number, identity in enumerate(after)}
+    return {
+        number: numbers[identity] for number, identity in enumerate(before) if identity in numbers
+    } | _match_by_position(before, after)
+
+
+def _match_by_position(before: Sequence[ResourceId], after: Sequence[ResourceId]) -> dict[int, int]:
+    """Match renamed documents (e.g. a new hash suffix) if the order of kinds is unchanged."""
+    if [identity.kind for identity in before] != [identity.kind for identity in after]:
+        return {}
+    return {
+        number: number
+        for number, (old, new) in enumerate(zip(before, after, strict=True))
+        if old == new or old not in after
+    }
+
+
+def _make_comparable(value: object) -> Hashable:
+    """Return a hashable key that distinguishes 1 from true."""
+    if isinstance(value, bool | dict | list):
+        return type(value).__name__, bool(value)
+    return value

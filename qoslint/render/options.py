@@ -1,0 +1,46 @@
+"""Rendering options from the configuration."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from types import MappingProxyType
+from typing import Literal, NamedTuple, TypeAlias
+
+from qoslint.render.records import HelmParameter
+
+_DEFAULT_KUBERNETES = "1.36"
+
+RendererMode: TypeAlias = Literal["auto", "embedded", "path", "none"]
+"""The renderers to use. `auto` prefers the embedded ones and falls back to the PATH."""
+
+
+class ChartEnvironment(NamedTuple):
+    """An environment that a chart is rendered for."""
+
+    name: str
+    values: tuple[str, ...] = ()
+    """Values files relative to the root. Later ones take precedence."""
+    parameters: tuple[HelmParameter, ...] = ()
+    namespace: str | None = None
+    release: str | None = None
+    """The release name; None for the name of the chart."""
+    kubernetes: str | None = None
+    """The Kubernetes version of the cluster with the same name, if there is one."""
+
+
+class RenderOptions(NamedTuple):
+    """The options that control rendering."""
+
+    renderer: RendererMode = "auto"
+    kubernetes: Callable[[str], str] = lambda file: _DEFAULT_KUBERNETES
+    """A function from a file to the Kubernetes version of its cluster."""
+    remotes: Mapping[str, str] = MappingProxyType({})
+    """The directories of vendored repositories and charts, by URL."""
+    charts: Mapping[str, tuple[ChartEnvironment, ...]] = MappingProxyType({})
+    """Environments by chart directory; "" is the root."""
+    cache: Path | None = None
+    """The cache directory; None disables the cache."""
+
+
+DEFAULT_RENDER_OPTIONS = RenderOptions()

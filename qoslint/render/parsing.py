@@ -1,0 +1,175 @@
+"""Parsing of a manifest file or rendered text into Kubernetes documents."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Container
+from enum import StrEnum
+from typing import NamedTuple
+
+from qoslint.source.document import (
+    Document,
+    InvalidDocument,
+    SkippedDocument,
+    Source,
+    parse_documents,
+)
+from qoslint.source.encoding import NotTextError, decode_text, is_sops_encrypted
+from qoslint.source.loader import AliasBudget
+from qoslint.source.worktree import SkipReason
+
+
+class UnreadReason(StrEnum):
+    """A reason why a file or target was not read, worded to follow a count."""
+
+    EMPTY = "empty"
+    NO_KIND = "without a Kubernetes kind"
+    CONFIG = "settings of qoslint"
+    CHART = "Helm chart metadata"
+    VALUES = "Helm values"
+    KUSTOMIZATION = "kustomization that is not built"
+    GENERATOR_DATA = "content of a generated ConfigMap or Secret"
+    CHART_TEMPLATE = "template of a chart that is not rendered"
+    PATCH = "patch of a kustomization that is not built"
+    TEST_INPUT = "input of a test"
+    UNREFERENCED = "not named by the kustomization around it"
+    INVALID = "does not parse"
+    RENDER_FAILED = "for an error in rendering"
+    REMOTE = "for a source that is not in the repository"
+    UNSUPPORTED = "that nothing here renders as it stands"
+
+
+_HARMLESS_REASONS = frozenset(
+    {
+        SkipReason.NOT_YAML,
+        SkipReason.GIT,
+        UnreadReason.EMPTY,
+        UnreadReason.NO_KIND,
+        UnreadReason.CONFIG,
+        UnreadReason.CHART,
+        UnreadReason.VALUES,
+        UnreadReason.GENERATOR_DATA,
+        UnreadReason.TEST_INPUT,
+    }
+)
+
+
+class KindFilter(NamedTuple):
+    """The kinds of the documents to parse."""
+
+    relevant: frozenset[str]
+    """The kinds that affect the evaluation of a cluster."""
+    parsed: frozenset[str]
+    """The kinds that are always parsed, regardless of content."""
+
+
+class ParsedFile(NamedTuple):
+    """The documents of one file. `reason` is set if all or part of it was not read."""
+
+    documents: tuple[Document, ...] = ()
+    invalid: tuple[InvalidDocument, ...] = ()
+    unparsed: tuple[SkippedDocument, ...] = ()
+    reason: StrEnum | None = None
+
+    @property
+    def is_understood(self) -> bool:
+        """Whether everything in the file that could matter was read."""
+        return self.reason is None or self.reason in _HARMLESS_REASONS
+
+
+# Lists and OpenShift templates contain other objects.
+_WRAPPER_KIND_SUFFIXES = ("List", "Template")
+_OBJECT_FIELDS = frozenset({"apiVersion", "metadata", "spec", "items"})
+
+# An invalid file without `apiVersion` or a top-level `kind` is not a manifest, but a values file, a
+# CI workflow or a config with custom tags. The pattern must not cross line ends, because a search
+# starts at every line.
+_MANIFEST_HINT = re.compile(
+    r"""^(?:[ \t{-]*+(?:["']?apiVersion|["']kind)|(?:[ \t-]*+\{[ \t{]*+)?kind)["']?[ \t]*:""",
+    re.MULTILINE,
+)
+
+
+def parse_file_bytes(
+    path: str, content: bytes, kind_filter: KindFilter, alias_budget: AliasBudget | None = None
+) -> ParsedFile:
+    """Decode and parse a file; see `parse_source`."""
+    try:
+        return parse_file_text(path, decode_text(content), kind_filter, alias_budget)
+    except NotTextError as error:
+        return ParsedFile(reason=error.reason)
+
+
+def parse_file_text(
+    path: str, text: str, kind_filter: KindFilter, alias_budget: AliasBudget | None = None
+) -> ParsedFile:
+    """Parse the text of a file; see `parse_source`."""
+    return parse_source(Source(path, path, text), kind_filter, alias_budget)
+
+
+def parse_source(
+    source: Source, kind_filter: KindFilter, alias_budget: AliasBudget | None = None
+) -> ParsedFile:
+    """Parse a text, dropping the documents that cannot be Kubernetes objects."""
+    text = source.text
+    if "kind" not in text:
+        return ParsedFile(reason=UnreadReason.NO_KIND if text.strip() else UnreadReason.EMPTY)
+    items = list(parse_documents(source, kind_filter.parsed, alias_budget))
+    parsed = tuple(item for item in items if isinstance(item, Document) and _is_object(item.data))
+    unparsed = tuple(item for item in items if isinstance(item, SkippedDocument))
+    invalid = tuple(item for item in items if isinstance(item, InvalidDocument))
+    if not items:
+        return ParsedFile(reason=UnreadReason.EMPTY)
+    if is_sops_encrypted(text):
+        # Kustomize output may mix encrypted and unencrypted objects.
+        relevant = kind_filter.relevant
+        unencrypted = tuple(
+            item
+            for item in parsed
+            if get_kind(item.data) not in relevant or not is_sops_encrypted(item.text)
+        )
+        if unencrypted != parsed:
+            return ParsedFile(unencrypted, invalid, unparsed, SkipReason.SOPS)
+    if invalid and (parsed or unparsed or _MANIFEST_HINT.search(text)):
+        return ParsedFile(parsed, invalid, unparsed, invalid[0].reason or UnreadReason.INVALID)
+    if parsed or unparsed:
+        return ParsedFile(parsed, unparsed=unparsed)
+    return ParsedFile(reason=UnreadReason.NO_KIND)
+
+
+def has_any_kind(parsed_file: ParsedFile, kinds: Container[str]) -> bool:
+    """Return whether any document, parsed or not, has one of the kinds."""
+    return any(unparsed.kind in kinds for unparsed in parsed_file.unparsed) or any(
+        get_kind(document.data) in kinds for document in parsed_file.documents
+    )
+
+
+def get_kind(data: object) -> str:
+    """Return the kind of a document, or "" if it has none."""
+    kind = data.get("kind") if isinstance(data, dict) else None
+    return kind if isinstance(kind, str) else ""
+
+
+def has_relevant_objects(parsed_file: ParsedFile, kinds: Container[str]) -> bool:
+    """Return whether the file contains, or may hide, an object of one of the kinds.
+
+    An object needs an `apiVersion`, because Helm values can have a `kind` too.
+    """
+    if parsed_file.reason is SkipReason.SOPS or any(
+        item.kind in kinds for item in parsed_file.invalid
+    ):
+        return True
+    return any(
+        isinstance(document.data, dict)
+        and isinstance(document.data.get("apiVersion"), str)
+        and (
+            get_kind(document.data) in kinds
+            or get_kind(document.data).endswith(_WRAPPER_KIND_SUFFIXES)
+        )
+        for document in parsed_file.documents
+    )
+
+
+def _is_object(data: object) -> bool:
+    """Return whether the value looks like an object. Values files can have a `kind` too."""
+    return isinstance(data, dict) and get_kind(data) != "" and not _OBJECT_FIELDS.isdisjoint(data)

@@ -1,0 +1,1 @@
+"""Rendering of targets, with caching and source maps."""

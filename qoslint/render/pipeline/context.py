@@ -1,0 +1,91 @@
+"""Shared render context and failure reporting."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from qoslint.core.findings import OBJECT
+from qoslint.core.span import LineIndex, Position, Span
+from qoslint.render.errors import FileLine, RenderError
+from qoslint.render.parsing import KindFilter, UnreadReason
+from qoslint.render.pipeline.checkout import Checkout
+from qoslint.render.pipeline.renderers import Renderers
+from qoslint.render.pipeline.source_maps import FileSourceMap
+from qoslint.render.target import RenderResult, RenderTarget, UnresolvedTarget
+from qoslint.source.document import InvalidDocument, RenderInfo, Source, SourceMap
+from qoslint.source.loader import AliasBudget
+from qoslint.source.worktree import WorkTree
+
+
+class RenderContext(NamedTuple):
+    """The state shared by all renders of a run."""
+
+    tree: WorkTree
+    checkout: Checkout
+    renderers: Renderers
+    kind_filter: KindFilter
+    alias_budget: AliasBudget
+    source_map: SourceMap
+    """The source map for all rendered documents."""
+
+    def fail(self, target: RenderTarget, *errors: RenderError) -> RenderResult:
+        """Return the result of a target that failed with `errors`."""
+        return RenderResult(
+            target, failures=tuple(self._iter_failures(target, errors)), errors=errors
+        )
+
+    def fail_without_renderer(self, target: RenderTarget, reason: str) -> RenderResult:
+        """Return the result of a target for which no renderer is available."""
+        return self.fail(target, RenderError(reason, target.file, target.line))
+
+    def fail_over_copy_limit(self, target: RenderTarget) -> RenderResult:
+        """Return the result of a target whose input files exceed the copy limit."""
+        reason = "its files are more than may be copied"
+        return self.fail(target, RenderError(reason, target.file, target.line))
+
+    def report_unresolved(self, unresolved: UnresolvedTarget) -> InvalidDocument:
+        """Represent an unresolved target as an invalid document, for rules to report."""
+        message = unresolved.message
+        if unresolved.layers:
+            message += ". Of its values only quantities and names of PriorityClasses are checked"
+        location = FileLine(unresolved.file, unresolved.line)
+        invalid = self._build_invalid_document(
+            unresolved, message, location, unresolved.reason, unresolved.files
+        )
+        return invalid._replace(remote=unresolved.remote)
+
+    def _iter_failures(
+        self, target: RenderTarget, errors: Iterable[RenderError]
+    ) -> Iterable[InvalidDocument]:
+        for error in errors:
+            local_reason = UnreadReason.UNSUPPORTED if target.caveat else UnreadReason.RENDER_FAILED
+            reason = UnreadReason.REMOTE if error.remote else local_reason
+            message = f"{error.message}. {target.caveat or 'Nothing of it was checked'}"
+            location = FileLine(error.file, error.line)
+            invalid = self._build_invalid_document(target, message, location, reason, (error.file,))
+            yield invalid._replace(remote=error.remote)
+
+    def _build_invalid_document(
+        self,
+        target: RenderTarget | UnresolvedTarget,
+        message: str,
+        location: FileLine,
+        reason: UnreadReason,
+        affected_files: tuple[str, ...],
+    ) -> InvalidDocument:
+        file, line = location
+        text = self.checkout.read_text(file) or ""
+        key = f"{target.name}, {target.file}, not rendered: {file}:{line}: {message}"
+        render_info = RenderInfo(target.name, FileSourceMap({key: file}), affected_files)
+        source = Source(key, target.file, text, render_info)
+        full_message = f"{OBJECT} is not rendered: {message}"
+        return InvalidDocument(source, 0, get_line_span(text, line), full_message, reason=reason)
+
+
+def get_line_span(text: str, number: int) -> Span:
+    """Return the span of a 1-based line, without surrounding whitespace."""
+    line = LineIndex(text).line(number)
+    start = len(line) - len(line.lstrip()) + 1
+    end = max(len(line.rstrip()) + 1, start + 1)
+    return Span(Position(number, start), Position(number, end))

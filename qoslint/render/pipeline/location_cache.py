@@ -1,0 +1,167 @@
+"""The cache of source locations for rendered fields."""
+
+from __future__ import annotations
+
+import json
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Literal, NamedTuple, TypeAlias
+
+from qoslint.core.cache import Cache
+from qoslint.core.findings import Location
+from qoslint.core.span import FILE_START, Position, Span
+from qoslint.render.parsing import get_kind
+from qoslint.render.target import RenderResult, RenderTarget
+from qoslint.source.document import (
+    Document,
+    InvalidDocument,
+    LocationQuery,
+    SourceMap,
+    parse_documents,
+)
+
+UNCACHEABLE_PREFIX = "once: "
+"""The key prefix of renders that are never cached."""
+
+_Precision: TypeAlias = Literal["exact", "likely"]
+_RenderInFull: TypeAlias = Callable[[Mapping[str, RenderTarget]], Mapping[str, RenderResult]]
+
+
+class RenderedTextRef(NamedTuple):
+    """A rendered text, identified by its render's cache key and its name in that render."""
+
+    key: str
+    target: RenderTarget
+    name: str
+
+
+class CachedSourceMap:
+    """The source map for all renders of a run. Cache misses are located in batches."""
+
+    def __init__(
+        self, render_in_full: _RenderInFull, cache: Cache, locations: dict[str, dict[str, Location]]
+    ) -> None:
+        """Start from the known `locations`, indexed by cache key and then by field.
+
+        `render_in_full` returns unredacted results, with their source maps, by cache key.
+        """
+        self._render_in_full = render_in_full
+        self._cache = cache
+        self._text_refs: dict[str, RenderedTextRef] = {}
+        self._locations = locations
+        self._dirty_keys: set[str] = set()
+
+    def register(self, key: str, result: RenderResult) -> None:
+        """Associate the texts of a result with its cache key."""
+        start = len(result.target.id)
+        for source in result.sources:
+            self._text_refs[source.id] = RenderedTextRef(key, result.target, source.id[start:])
+
+    def get_text_ref(self, document: Document | InvalidDocument) -> RenderedTextRef:
+        """Return the rendered text that contains the document."""
+        return self._text_refs[document.source.id]
+
+    def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
+        """Return the location to edit for each field, and save new ones to the cache."""
+        locations = self._look_up(queries, "exact")
+        self.save()
+        return locations
+
+    def guess_location(self, query: LocationQuery) -> Location:
+        """Return the most likely location of a field."""
+        [location] = self._look_up([query], "likely")
+        return location
+
+    def save(self) -> None:
+        """Write newly found locations to the cache."""
+        for key in sorted(self._dirty_keys):
+            encoded = {
+                field: _encode_location(location)
+                for field, location in self._locations[key].items()
+            }
+            self._cache.put(f"{key} places", encoded)
+        self._dirty_keys.clear()
+
+    def _look_up(self, queries: Sequence[LocationQuery], precision: _Precision) -> list[Location]:
+        missing = [
+            query
+            for query in queries
+            if self._build_field_key(query, precision) not in self._load_locations(query)
+        ]
+        if missing:
+            self._locate_missing(missing, precision)
+        return [
+            self._load_locations(query)[self._build_field_key(query, precision)]
+            for query in queries
+        ]
+
+    def _load_locations(self, query: LocationQuery) -> dict[str, Location]:
+        key = self.get_text_ref(query.document).key
+        if key not in self._locations:
+            cached = (
+                None if key.startswith(UNCACHEABLE_PREFIX) else self._cache.get(f"{key} places")
+            )
+            self._locations[key] = dict(_decode_locations(cached))
+        return self._locations[key]
+
+    def _build_field_key(self, query: LocationQuery, precision: _Precision) -> str:
+        name = self.get_text_ref(query.document).name
+        return json.dumps([precision, name, query.document.number, query.path, query.part])
+
+    def _locate_missing(self, missing: Sequence[LocationQuery], precision: _Precision) -> None:
+        text_refs = [self.get_text_ref(item.document) for item in missing]
+        results = self._render_in_full({item.key: item.target for item in text_refs})
+        by_source_map: defaultdict[SourceMap, list[tuple[LocationQuery, LocationQuery]]] = (
+            defaultdict(list)
+        )
+        for query, (key, target, name) in zip(missing, text_refs, strict=True):
+            result = results.get(key)
+            translated = result and _translate_query(query, name, result)
+            if result is None or result.source_map is None or translated is None:
+                # The cached render can no longer be reproduced.
+                location = Location(target.file, FILE_START, exact=False)
+                self._load_locations(query)[self._build_field_key(query, precision)] = location
+            else:
+                by_source_map[result.source_map].append((query, translated))
+            if not key.startswith(UNCACHEABLE_PREFIX):
+                self._dirty_keys.add(key)
+        for source_map, pairs in by_source_map.items():
+            queries = [item for _, item in pairs]
+            locations = (
+                source_map.locate(queries)
+                if precision == "exact"
+                else map(source_map.guess_location, queries)
+            )
+            for (query, _), location in zip(pairs, locations, strict=True):
+                self._load_locations(query)[self._build_field_key(query, precision)] = location
+
+
+def _translate_query(query: LocationQuery, name: str, result: RenderResult) -> LocationQuery | None:
+    """Return the query for the same field in the unredacted result, or None if absent."""
+    document = query.document
+    for source, parsed_file in zip(result.sources, result.parsed_files, strict=True):
+        if source.id != f"{result.target.id}{name}":
+            continue
+        if (source.id, source.text) == (document.source.id, document.source.text):
+            return query
+        kind = document.kind if isinstance(document, InvalidDocument) else get_kind(document.data)
+        for item in (*parsed_file.invalid, *parse_documents(source, frozenset({kind or ""}))):
+            if item.number == document.number and isinstance(item, Document | InvalidDocument):
+                return query._replace(document=item)
+    return None
+
+
+def _encode_location(location: Location) -> object:
+    (start, end) = location.span
+    return [location.file, *start, *end, location.exact]
+
+
+def _decode_locations(cached: object) -> Iterator[tuple[str, Location]]:
+    """Yield (field key, location) pairs, skipping malformed entries."""
+    for field, location in cached.items() if isinstance(cached, dict) else ():
+        match location:
+            case [str(file), int(line), int(column), int(end_line), int(end), bool(exact)] if (
+                line > 0
+            ):
+                span = Span(Position(line, column), Position(end_line, end))
+                yield field, Location(file, span, exact)

@@ -1,0 +1,180 @@
+"""Processing of rendered text: Flux post renderers, variable substitution and parsing."""
+
+from __future__ import annotations
+
+import json
+import tempfile
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from qoslint.core.findings import Location
+from qoslint.core.span import get_at_path
+from qoslint.render.errors import RenderError
+from qoslint.render.gitops.flux.substitution import (
+    SubstitutionError,
+    is_substitution_disabled,
+    substitute_variables,
+)
+from qoslint.render.kustomize import documents
+from qoslint.render.kustomize.build import build_overlay
+from qoslint.render.kustomize.documents import parse_valid_documents
+from qoslint.render.kustomize.renderers import KustomizeRenderer
+from qoslint.render.parsing import parse_source
+from qoslint.render.pipeline.context import RenderContext, get_line_span
+from qoslint.render.records import BuiltOverlay, Overlay
+from qoslint.render.target import PostRenderer, RenderedText, RenderResult, RenderTarget
+from qoslint.source.document import (
+    Document,
+    InvalidDocument,
+    LocationQuery,
+    RenderInfo,
+    Source,
+    SourceMap,
+    load_yaml,
+)
+from qoslint.source.loader import YamlError
+
+
+def parse_rendered_texts(
+    target: RenderTarget,
+    inputs: tuple[str, ...],
+    texts: Sequence[RenderedText],
+    context: RenderContext,
+    stubbed_documents: frozenset[int] = frozenset(),
+) -> RenderResult:
+    """Substitute Flux variables in the texts and parse them.
+
+    `stubbed_documents` holds the numbers of the documents generated from missing files.
+    """
+    try:
+        substituted = [
+            RenderedText(key, _substitute_in_stream(text, target)) for key, text in texts
+        ]
+    except SubstitutionError as error:
+        return context.fail(target, RenderError(str(error), target.file, target.line))
+    render_info = RenderInfo(
+        target.name, context.source_map, inputs, target.namespace, target.variant, stubbed_documents
+    )
+    render_info = render_info._replace(uncertainty=target.output_caveat)
+    sources = tuple(Source(key, target.file, text, render_info) for key, text in substituted)
+    parsed_files = (
+        parse_source(source, context.kind_filter, context.alias_budget) for source in sources
+    )
+    return RenderResult(target, inputs, tuple(parsed_files), sources=sources, texts=tuple(texts))
+
+
+def _substitute_in_stream(text: str, target: RenderTarget) -> str:
+    """Substitute variables object by object, because each can opt out."""
+    if target.variables is None or "$" not in text:
+        return text
+    variables = target.variables
+    return documents.DOCUMENT_SEPARATOR.join(
+        document.text
+        if _is_exempt(document.text)
+        else substitute_variables(document.text, variables, all_known=target.all_variables_known)
+        for document in documents.split_build_output(text)
+    )
+
+
+def _is_exempt(text: str) -> bool:
+    if "disabled" not in text:
+        return False
+    try:
+        return is_substitution_disabled(load_yaml(text))
+    except YamlError:
+        return False
+
+
+_STREAM_FILE = "stream.yaml"
+
+
+def post_render_and_parse(
+    target: RenderTarget,
+    inputs: tuple[str, ...],
+    texts: Sequence[RenderedText],
+    source_map: SourceMap,
+    context: RenderContext,
+    stubbed_documents: frozenset[int] = frozenset(),
+) -> RenderResult:
+    """Apply the target's post renderers, then call `parse_rendered_texts`."""
+    try:
+        for kustomization in target.post_renderers:
+            texts, source_map = _apply_post_renderer(
+                target, texts, source_map, kustomization, context
+            )
+    except RenderError as error:
+        return context.fail(target, error)
+    return parse_rendered_texts(target, inputs, texts, context, stubbed_documents)._replace(
+        source_map=source_map
+    )
+
+
+def _apply_post_renderer(
+    target: RenderTarget,
+    texts: Sequence[RenderedText],
+    source_map: SourceMap,
+    kustomization: PostRenderer,
+    context: RenderContext,
+) -> tuple[Sequence[RenderedText], SourceMap]:
+    renderer = context.renderers.kustomize
+    if isinstance(renderer, str):
+        raise RenderError(renderer, target.file, target.line)
+    stream = [document for key, text in texts for document in parse_valid_documents(key, text)]
+    try:
+        output = _kustomize_documents(stream, kustomization, renderer)
+    except RenderError as error:
+        message = f"what comes of it cannot be post-rendered: {error.message}"
+        raise RenderError(message, target.file, target.line) from error
+    line = get_line_span(context.checkout.read_text(target.file) or "", target.line)
+    target_location = Location(target.file, line)
+    return [RenderedText(target.id, output.text)], PostRenderSourceMap(
+        stream, source_map, output, target_location
+    )
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class PostRenderSourceMap:
+    """The source map of post-rendered output. Unchanged fields keep their location."""
+
+    inputs: Sequence[Document]
+    """The input documents, in stream order."""
+    input_map: SourceMap
+    output: BuiltOverlay
+    target_location: Location
+    """The location reported for fields that the post renderer sets."""
+
+    def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
+        """Return the location to edit for each field."""
+        translated = [self._translate_query(query) for query in queries]
+        input_queries = [query for query in translated if query is not None]
+        locations = iter(self.input_map.locate(input_queries) if input_queries else ())
+        return [self.target_location if query is None else next(locations) for query in translated]
+
+    def guess_location(self, query: LocationQuery) -> Location:
+        """Return the most likely location of a field."""
+        original = self._translate_query(query)
+        return self.target_location if original is None else self.input_map.guess_location(original)
+
+    def _translate_query(self, query: LocationQuery) -> LocationQuery | None:
+        """Return the query for the input document, or None if the field was changed."""
+        document, path, part = query
+        number = self.output.origins[document.number].number
+        if number is None or isinstance(document, InvalidDocument):
+            return None
+        original = self.inputs[number]
+        is_unchanged = get_at_path(original.data, path) == get_at_path(document.data, path)
+        return LocationQuery(original, path, part) if is_unchanged else None
+
+
+def _kustomize_documents(
+    stream: Sequence[Document], kustomization: PostRenderer, renderer: KustomizeRenderer
+) -> BuiltOverlay:
+    """Build a kustomization with `stream` as its resources. Raise RenderError on failure."""
+    with tempfile.TemporaryDirectory(prefix="qoslint-") as name:
+        directory = Path(name).resolve()
+        texts = (json.dumps(document.data) for document in stream)
+        (directory / _STREAM_FILE).write_text("\n---\n".join(texts), "utf-8")
+        content = json.dumps({**kustomization, "resources": [_STREAM_FILE]})
+        (directory / "kustomization.yaml").write_text(content, "utf-8")
+        return build_overlay(directory, Overlay(""), renderer)

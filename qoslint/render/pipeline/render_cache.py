@@ -1,0 +1,340 @@
+"""Keys and entries of the render cache.
+
+Entries contain only what the rules read. The data of ConfigMaps, Secrets and irrelevant objects is
+never stored.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import cache, lru_cache
+from pathlib import Path
+from typing import NamedTuple
+
+from qoslint.core.fields import Fields, as_string_map, get_field, get_str, list_items
+from qoslint.render.errors import RenderError
+from qoslint.render.gitops.objects import DATA_KINDS, GITOPS_KINDS
+from qoslint.render.parsing import KindFilter, ParsedFile, UnreadReason, get_kind
+from qoslint.render.pipeline.checkout import CopyLimitError
+from qoslint.render.pipeline.context import RenderContext
+from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
+from qoslint.render.secrets import iter_scalars, iter_secret_fragments
+from qoslint.render.target import RenderedText, RenderResult, RenderTarget, StubbedFiles
+from qoslint.source.document import Document, SkippedDocument, load_yaml
+from qoslint.source.loader import YamlError
+from qoslint.source.stream import split_documents
+
+_PACKAGE_ROOT = Path(__file__).parents[2]
+_HASHED_PACKAGES = ("core", "k8s", "render", "source")
+"""All qoslint code that rendering imports."""
+
+IdentifyDocument = Callable[[Document], str]
+"""A function that identifies a rendered document across runs."""
+
+
+def compute_cache_key(
+    target: RenderTarget, context: RenderContext, identify: IdentifyDocument
+) -> str | None:
+    """Hash everything that affects the target's output. Return None if uncacheable.
+
+    The target's name and declaration count only if they affect the result, so that targets can
+    share a render.
+    """
+    spec = target.spec
+    try:
+        match spec:
+            case ChartSpec():
+                spec_parts = [
+                    "chart",
+                    spec._replace(layers=()),
+                    [_identify_layer(item, identify) for item in spec.layers],
+                    context.renderers.helm_fingerprint,
+                    _hash_files(
+                        (*context.checkout.list_files(spec.directory), *_iter_values_files(spec)),
+                        context,
+                    ),
+                ]
+            case Overlay():
+                inputs = context.checkout.find_inputs(spec)
+                if inputs.errors:
+                    return None
+                chart_files = (
+                    file for item in inputs.charts for file in context.checkout.list_files(item)
+                )
+                authored = (item.file for item in spec.addition_origins.values())
+                spec_parts = [
+                    "overlay",
+                    spec._replace(
+                        additions=dict(spec.additions), addition_origins=dict(spec.addition_origins)
+                    ),
+                    context.renderers.kustomize_fingerprint,
+                    context.renderers.helm_fingerprint if inputs.charts else "",
+                    context.renderers.kubernetes if inputs.charts else "",
+                    _hash_files((*chart_files, *inputs.files, *authored), context),
+                ]
+            case _:
+                return None
+    except CopyLimitError:
+        return None
+    # Fields that a post renderer sets are reported at the target's line.
+    post_renderers = [target.id, target.post_renderers] if target.post_renderers else []
+    renderer = context.renderers.kustomize_fingerprint if target.post_renderers else ""
+    variables = None if target.variables is None else dict(target.variables)
+    key_parts = [
+        _hash_own_code(),
+        _hash_kind_filter(context.kind_filter),
+        spec_parts,
+        [post_renderers, renderer],
+        [variables, target.all_variables_known],
+    ]
+    return hashlib.sha256(json.dumps(key_parts, default=dict).encode()).hexdigest()
+
+
+def _iter_values_files(chart: ChartSpec) -> Iterable[str]:
+    return (layer.file for layer in chart.layers if layer.document is None)
+
+
+def _identify_layer(layer: ValuesLayer, identify: IdentifyDocument) -> object:
+    if layer.document is None:
+        return layer
+    # The line is unstable, because redaction shortens the preceding documents.
+    return layer._replace(file="", line=0, document=None), identify(layer.document)
+
+
+def _hash_files(files: Iterable[str], context: RenderContext) -> Mapping[str, str | bool]:
+    """Map each path to its digest or, failing that, to whether it is a directory."""
+    return {
+        file: context.checkout.hash_file(file) or context.tree.is_directory(file)
+        for file in sorted({*files})
+    }
+
+
+@lru_cache(maxsize=4)
+def _hash_kind_filter(kind_filter: KindFilter) -> str:
+    return hashlib.sha256(json.dumps([*map(sorted, kind_filter)]).encode()).hexdigest()
+
+
+@cache
+def _hash_own_code() -> str:
+    """Hash the rendering code, since the version does not change during development."""
+    digest = hashlib.sha256()
+    package_files = (
+        file for name in _HASHED_PACKAGES for file in sorted((_PACKAGE_ROOT / name).rglob("*.py"))
+    )
+    for file in package_files:
+        digest.update(file.read_bytes())
+    return digest.hexdigest()
+
+
+_IDENTITY_FIELDS = frozenset({"apiVersion", "kind", "name", "namespace"})
+_CACHEABLE_REASONS: frozenset[object] = frozenset({None, UnreadReason.EMPTY, UnreadReason.NO_KIND})
+
+
+class CachedError(NamedTuple):
+    """A reproducible render error."""
+
+    message: str
+    file: str
+    line: int
+
+    def to_error(self) -> RenderError:
+        """Recreate the original error."""
+        return RenderError(*self, cacheable=True)
+
+
+class CachedRender(NamedTuple):
+    """A cache entry: the redacted texts of a render, with ids relative to the target."""
+
+    inputs: tuple[str, ...]
+    texts: tuple[RenderedText, ...]
+    redacted: frozenset[tuple[str, str]] = frozenset()
+    """The (kind, name) of the objects whose data was removed."""
+    stubbed: StubbedFiles | None = None
+    errors: tuple[CachedError, ...] = ()
+    """The errors of a failed render, which has no texts."""
+
+
+class _UncacheableError(Exception):
+    """A text cannot be redacted safely."""
+
+
+def build_cache_entry(result: RenderResult) -> CachedRender | None:
+    """Return the redacted cache entry for a result, or None if it must not be cached.
+
+    A result is not cached if it uses `valuesFrom`, was not fully parsed, repeats the value of a
+    Secret in another object, or failed in a way that may not recur.
+    """
+    if result.target.has_values_from or not _CACHEABLE_REASONS.issuperset(
+        _iter_unread_reasons(result)
+    ):
+        return None
+    if result.errors:
+        return _build_failure_entry(result.errors)
+    redacted: list[Fields] = []
+    try:
+        texts = tuple(
+            RenderedText(name, _redact_text(content, parsed_file, redacted))
+            for (name, content), parsed_file in zip(
+                strip_target_id(result), result.parsed_files, strict=True
+            )
+        )
+    except (_UncacheableError, YamlError):
+        return None
+    secrets = {fragment for obj in redacted for fragment in _iter_secret_values(obj)}
+    if secrets and any(
+        fragment in content for content in _iter_searchable_texts(texts) for fragment in secrets
+    ):
+        return None
+    names = frozenset((get_str(obj, "kind"), get_str(obj, "metadata", "name")) for obj in redacted)
+    return CachedRender(result.inputs, texts, names, result.stubbed)
+
+
+def _build_failure_entry(errors: Sequence[RenderError]) -> CachedRender | None:
+    if not all(error.cacheable for error in errors):
+        return None
+    return CachedRender(
+        (), (), errors=tuple(CachedError(error.message, error.file, error.line) for error in errors)
+    )
+
+
+def strip_target_id(result: RenderResult) -> tuple[RenderedText, ...]:
+    """Return the texts of a result with ids relative to its target."""
+    start = len(result.target.id)
+    return tuple(RenderedText(key[start:], content) for key, content in result.texts)
+
+
+def encode_cache_entry(entry: CachedRender) -> object:
+    """Convert a cache entry to JSON-compatible data."""
+    stubbed = entry.stubbed and [entry.stubbed.file_count, sorted(entry.stubbed.documents)]
+    return [entry.inputs, entry.texts, sorted(entry.redacted), stubbed, entry.errors]
+
+
+def decode_cache_entry(value: object) -> CachedRender | None:
+    """Invert `encode_cache_entry`. Return None for malformed data."""
+    try:
+        inputs, raw_texts, names, stubbed, errors = list_items(value)
+        texts = [RenderedText(*_decode_strings(item)) for item in list_items(raw_texts)]
+        redacted = [(kind, name) for kind, name in map(_decode_strings, list_items(names))]
+        return CachedRender(
+            _decode_strings(inputs),
+            tuple(texts),
+            frozenset(redacted),
+            None if stubbed is None else _decode_stubbed_files(stubbed),
+            tuple(map(_decode_error, list_items(errors))),
+        )
+    except (ValueError, TypeError):
+        return None
+
+
+def _decode_stubbed_files(value: object) -> StubbedFiles:
+    match value:
+        case [int(files), list(documents)] if all(isinstance(item, int) for item in documents):
+            return StubbedFiles(files, frozenset(documents))
+    raise TypeError
+
+
+def _decode_error(value: object) -> CachedError:
+    match value:
+        case [str(message), str(file), int(line)] if line > 0:
+            return CachedError(message, file, line)
+    raise TypeError
+
+
+def _decode_strings(value: object) -> tuple[str, ...]:
+    if not isinstance(value, list) or not all(isinstance(item, str) for item in value):
+        raise TypeError
+    return tuple(value)
+
+
+def _iter_unread_reasons(result: RenderResult) -> Iterator[object]:
+    return (parsed_file.reason for parsed_file in result.parsed_files)
+
+
+def _redact_text(content: str, parsed_file: ParsedFile, redacted: list[Fields]) -> str:
+    """Redact a text, preserving document numbers. Append stripped objects to `redacted`."""
+    parsed: Iterable[Document | SkippedDocument] = (*parsed_file.documents, *parsed_file.unparsed)
+    by_number = {item.number: item for item in parsed}
+    documents = []
+    for number, piece in enumerate(split_documents(content)):
+        document = _redact_document(piece.text, by_number.get(number), redacted)
+        is_separated = number == 0 or document.startswith("---")
+        documents.append(document if is_separated else f"---\n{document}")
+    joined = "".join(documents)
+    if [piece.text for piece in split_documents(joined)] != documents:
+        raise _UncacheableError
+    return joined
+
+
+def _redact_document(
+    content: str, item: Document | SkippedDocument | None, redacted: list[Fields]
+) -> str:
+    if item is None:  # not a Kubernetes object
+        return "{}\n"
+    if isinstance(item, SkippedDocument) and item.kind not in GITOPS_KINDS:
+        return f"kind: {item.kind}\n"
+    data = load_yaml(content)
+    data_objects = list(_iter_data_objects(data))
+    if not data_objects:
+        return content
+    redacted += data_objects
+    if isinstance(item, SkippedDocument):
+        if item.kind not in DATA_KINDS:
+            raise _UncacheableError
+        return f"kind: {item.kind}\n"
+    stripped = _strip_data(data)
+    document = json.dumps(stripped, ensure_ascii=False) + "\n"
+    if load_yaml(document) != stripped:
+        raise _UncacheableError
+    return document
+
+
+def _is_data_object(value: object) -> bool:
+    return get_kind(value) in DATA_KINDS
+
+
+def _iter_data_objects(value: object) -> Iterator[Fields]:
+    """Yield the ConfigMaps and Secrets in a value, at any depth."""
+    if isinstance(value, dict):
+        if _is_data_object(value):
+            yield value
+        value = list(value.values())
+    for item in value if isinstance(value, list) else ():
+        yield from _iter_data_objects(item)
+
+
+def _strip_data(value: object) -> object:
+    if isinstance(value, list):
+        return [_strip_data(item) for item in value]
+    if not isinstance(value, dict):
+        return value
+    if not _is_data_object(value):
+        return {key: _strip_data(item) for key, item in value.items()}
+    metadata = {
+        key: item
+        for key, item in as_string_map(value.get("metadata")).items()
+        if key in _IDENTITY_FIELDS
+    }
+    return {
+        **{key: value[key] for key in as_string_map(value) if key in _IDENTITY_FIELDS},
+        "metadata": metadata,
+    }
+
+
+def _iter_searchable_texts(texts: Iterable[RenderedText]) -> Iterator[str]:
+    """Yield each text both as written and with its scalars unescaped."""
+    for _, content in texts:
+        yield content
+        for piece in split_documents(content):
+            yield "\n".join(iter_scalars(load_yaml(piece.text)))
+
+
+def _iter_secret_values(data: Fields) -> Iterator[str]:
+    """Yield the fragments by which a Secret's values can be recognized."""
+    if get_str(data, "kind") == "Secret":
+        for value in (
+            *as_string_map(get_field(data, "data")).values(),
+            *as_string_map(get_field(data, "stringData")).values(),
+        ):
+            yield from iter_secret_fragments(value)

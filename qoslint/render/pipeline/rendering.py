@@ -1,0 +1,238 @@
+"""Rendering of chart, kustomization and directory targets into documents."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from typing import NamedTuple
+
+from qoslint.render.errors import RenderError
+from qoslint.render.gitops.argocd.sources import iter_deployed_files
+from qoslint.render.gitops.repository import LocalRepository
+from qoslint.render.helm.rendering import render_charts
+from qoslint.render.kustomize.build import build_overlay
+from qoslint.render.kustomize.inputs import BuildInputs
+from qoslint.render.kustomize.kustomization import InputRole
+from qoslint.render.kustomize.missing_files import MissingGeneratorFiles, find_stubbable_files
+from qoslint.render.kustomize.renderers import KustomizeRenderer
+from qoslint.render.pipeline.checkout import Checkout, CopyLimitError
+from qoslint.render.pipeline.context import RenderContext
+from qoslint.render.pipeline.post_rendering import post_render_and_parse
+from qoslint.render.pipeline.source_maps import (
+    MAX_PARALLEL_BUILDS,
+    ChartSourceMap,
+    FileSourceMap,
+    OverlaySourceMap,
+    TemplateOutput,
+)
+from qoslint.render.records import BuiltOverlay, ChartSpec, Overlay, RenderedChart
+from qoslint.render.target import (
+    DirectorySpec,
+    RenderedText,
+    RenderResult,
+    RenderTarget,
+    StubbedFiles,
+)
+
+
+class _PreparedOverlay(NamedTuple):
+    """A kustomization whose input files have been copied to the checkout."""
+
+    target: RenderTarget
+    overlay: Overlay
+    inputs: tuple[str, ...]
+    absent: MissingGeneratorFiles | None
+
+
+def _build_overlays(
+    targets: Sequence[RenderTarget], renderer: KustomizeRenderer, context: RenderContext
+) -> Iterator[RenderResult]:
+    """Copy the inputs of the kustomizations and build them concurrently."""
+    prepared = []
+    for target in targets:
+        candidate = _prepare_overlay(target, context)
+        if isinstance(candidate, RenderResult):
+            yield candidate
+        else:
+            prepared.append(candidate)
+    source_map = OverlaySourceMap(context.checkout, renderer, {})
+    with ThreadPoolExecutor(MAX_PARALLEL_BUILDS) as pool:
+        outputs = pool.map(lambda job: _try_build(job.overlay, renderer, context), prepared)
+        for job, output in zip(prepared, outputs, strict=True):
+            if isinstance(output, RenderError):
+                yield context.fail(job.target, output)
+            else:
+                yield _parse_overlay_output(job, output, source_map, context)
+
+
+def _prepare_overlay(
+    target: RenderTarget, context: RenderContext
+) -> _PreparedOverlay | RenderResult:
+    assert isinstance(target.spec, Overlay)
+    inputs = context.checkout.find_inputs(target.spec)
+    helm = context.renderers.helm_command if inputs.charts else None
+    if isinstance(helm, str):
+        return context.fail_without_renderer(target, helm)
+    try:
+        files = _copy_overlay_inputs(inputs, context.checkout)
+        context.checkout.add(
+            source_map.file for source_map in target.spec.addition_origins.values()
+        )
+    except CopyLimitError:
+        return context.fail_over_copy_limit(target)
+    missing = _find_missing_generator_files(inputs, context)
+    stubs = find_stubbable_files(inputs, missing, context.checkout.read_text) if missing else None
+    empty = stubs.files if stubs else frozenset()
+    return _PreparedOverlay(
+        target, target.spec._replace(helm_command=helm, empty_files=empty), files, stubs
+    )
+
+
+def _find_missing_generator_files(inputs: BuildInputs, context: RenderContext) -> list[str]:
+    data_files = [file for file, role in inputs.files.items() if role is InputRole.DATA]
+    copied = set(context.checkout.filter_copied(data_files))
+    return [
+        file for file in data_files if file not in copied and not context.tree.is_directory(file)
+    ]
+
+
+def _copy_overlay_inputs(inputs: BuildInputs, checkout: Checkout) -> tuple[str, ...]:
+    chart_files = [checkout.add_chart(directory) for directory in inputs.charts]
+    checkout.add(inputs.files)
+    return tuple(
+        sorted(
+            {*checkout.filter_copied(inputs.files), *(f for files in chart_files for f in files)}
+        )
+    )
+
+
+def _try_build(
+    overlay: Overlay, renderer: KustomizeRenderer, context: RenderContext
+) -> BuiltOverlay | RenderError:
+    try:
+        return build_overlay(context.checkout.directory, overlay, renderer)
+    except RenderError as error:
+        return error
+
+
+def _parse_overlay_output(
+    prepared: _PreparedOverlay,
+    output: BuiltOverlay,
+    source_map: OverlaySourceMap,
+    context: RenderContext,
+) -> RenderResult:
+    text = RenderedText(prepared.target.id, output.text)
+    source_map.builds[text.id] = prepared.overlay, output
+    if prepared.absent is None:
+        return post_render_and_parse(prepared.target, prepared.inputs, [text], source_map, context)
+    stubbed = StubbedFiles(
+        len(prepared.absent.files), prepared.absent.find_affected_documents(output.text)
+    )
+    result = post_render_and_parse(
+        prepared.target, prepared.inputs, [text], source_map, context, stubbed.documents
+    )
+    return result._replace(stubbed=stubbed)
+
+
+class _PreparedChart(NamedTuple):
+    """A chart whose input files have been copied to the checkout."""
+
+    target: RenderTarget
+    chart: ChartSpec
+    inputs: tuple[str, ...]
+
+
+def render_chart_targets(
+    targets: Sequence[RenderTarget], context: RenderContext
+) -> Iterator[RenderResult]:
+    """Render the charts in one batch and yield a result for each, in no fixed order."""
+    renderer = context.renderers.helm
+    if isinstance(renderer, str):
+        yield from (context.fail_without_renderer(job, renderer) for job in targets)
+        return
+    prepared = []
+    for target in targets:
+        assert isinstance(target.spec, ChartSpec)
+        try:
+            prepared.append(
+                _PreparedChart(target, target.spec, _copy_chart_inputs(target.spec, context))
+            )
+        except CopyLimitError:
+            yield context.fail_over_copy_limit(target)
+    source_map = ChartSourceMap(context.checkout, renderer, {})
+    outputs = render_charts(context.checkout.directory, [job.chart for job in prepared], renderer)
+    for job, output in zip(prepared, outputs, strict=True):
+        if isinstance(output, RenderError):
+            yield context.fail(job.target, output)
+        else:
+            yield _parse_chart_output(job, output, source_map, context)
+
+
+def _copy_chart_inputs(chart: ChartSpec, context: RenderContext) -> tuple[str, ...]:
+    files = context.checkout.add_chart(chart.directory)
+    context.checkout.add(layer.file for layer in chart.layers)
+    # A file with inline values is a manifest in its own right, not just an input.
+    layers = (layer.file for layer in chart.layers if not layer.path)
+    return tuple(sorted({*files, *context.checkout.filter_copied(layers)}))
+
+
+def _parse_chart_output(
+    prepared: _PreparedChart,
+    rendered: RenderedChart,
+    source_map: ChartSourceMap,
+    context: RenderContext,
+) -> RenderResult:
+    templates = {
+        f"{prepared.target.id}: {template.name}": template for template in rendered.templates
+    }
+    source_map.outputs.update(
+        {
+            key: TemplateOutput(prepared.chart, rendered, template)
+            for key, template in templates.items()
+        }
+    )
+    texts = [RenderedText(key, template.text) for key, template in templates.items()]
+    return post_render_and_parse(prepared.target, prepared.inputs, texts, source_map, context)
+
+
+def render_directory_targets(
+    targets: Sequence[RenderTarget], repository: LocalRepository, context: RenderContext
+) -> Iterator[RenderResult]:
+    """Parse the plain manifests of each directory target and yield its result."""
+    for target in targets:
+        assert isinstance(target.spec, DirectorySpec)
+        candidates = (
+            (file, repository.read(file)) for file in iter_deployed_files(target.spec, repository)
+        )
+        contents = {file: text for file, text in candidates if text is not None}
+        files_by_id = {f"{target.id}: {file}": file for file in contents}
+        texts = [RenderedText(key, contents[file]) for key, file in files_by_id.items()]
+        result = post_render_and_parse(
+            target, tuple(contents), texts, FileSourceMap(files_by_id), context
+        )
+        reasons = zip(
+            contents, (parsed_file.reason for parsed_file in result.parsed_files), strict=True
+        )
+        yield result._replace(
+            unread={file: reason for file, reason in reasons if reason is not None}
+        )
+
+
+def render_overlay_targets(
+    targets: Sequence[RenderTarget], context: RenderContext
+) -> Iterator[RenderResult]:
+    """Build the kustomizations and yield a result for each, in no fixed order."""
+    renderer = context.renderers.kustomize
+    if isinstance(renderer, str):
+        yield from (context.fail_without_renderer(target, renderer) for target in targets)
+        return
+    buildable = []
+    for target in targets:
+        assert isinstance(target.spec, Overlay)
+        errors = context.checkout.find_inputs(target.spec).errors
+        if errors:
+            yield context.fail(target, *errors)
+        else:
+            buildable.append(target)
+    if buildable:
+        yield from _build_overlays(buildable, renderer, context)

@@ -1,0 +1,166 @@
+"""Source maps from the fields of rendered documents to the lines to edit."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from qoslint.core.findings import FieldPart, Location
+from qoslint.core.span import FILE_START, get_at_path
+from qoslint.render.helm.sourcemap import locations as helm_locations
+from qoslint.render.helm.sourcemap.key_search import TemplateField
+from qoslint.render.helm.sourcemap.template_lines import guess_template_span
+from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
+from qoslint.render.kustomize.renderers import KustomizeRenderer
+from qoslint.render.kustomize.sourcemap import locations as kustomize_locations
+from qoslint.render.pipeline.checkout import Checkout
+from qoslint.render.records import (
+    BuiltOverlay,
+    ChartSpec,
+    HelmRenderer,
+    Overlay,
+    RenderedChart,
+    RenderedTemplate,
+)
+from qoslint.source.document import Document, InvalidDocument, LocationQuery
+from qoslint.source.locations import locate_field
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class FileSourceMap:
+    """The source map of files that are deployed unchanged."""
+
+    files: Mapping[str, str]
+    """File paths by source id."""
+
+    def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
+        """Return the location of each field, or of its nearest existing parent."""
+        return [self.guess_location(query) for query in queries]
+
+    def guess_location(self, query: LocationQuery) -> Location:
+        """Return the location of one field."""
+        document, path, part = query
+        file = self.files[document.source.id]
+        if isinstance(document, InvalidDocument):
+            return Location(file, document.span)
+        return Location(file, *locate_field(document, path, part))
+
+
+MAX_PARALLEL_BUILDS = 2
+
+
+class TemplateOutput(NamedTuple):
+    """The output of one chart template, with the render that produced it."""
+
+    chart: ChartSpec
+    rendered: RenderedChart
+    template: RenderedTemplate
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class ChartSourceMap:
+    """The source map from Helm output to templates and values files."""
+
+    checkout: Checkout
+    renderer: HelmRenderer
+    outputs: dict[str, TemplateOutput]
+    """Outputs by source id, for all charts of one batch."""
+
+    def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
+        """Return the location to edit for each field. This renders the charts again."""
+        requests: dict[int, helm_locations.ChartQuery] = {}
+        for document, path, part in queries:
+            if isinstance(document, Document):
+                chart, rendered, template = self.outputs[document.source.id]
+                request = requests.setdefault(
+                    id(rendered), helm_locations.ChartQuery(chart, rendered, [])
+                )
+                request.fields.append(TemplateField(template.name, document, path, part))
+        traced = helm_locations.trace_charts(
+            self.checkout.directory, list(requests.values()), self.renderer
+        )
+        origins = {key: iter(item.origins) for key, item in zip(requests, traced, strict=True)}
+        return [
+            self.guess_location(item)
+            if isinstance(item.document, InvalidDocument)
+            else self._follow_inline_values(
+                item, next(origins[id(self._get_output(item).rendered)])
+            )
+            for item in queries
+        ]
+
+    def guess_location(self, query: LocationQuery) -> Location:
+        """Guess the template line that writes the field, falling back to the first line."""
+        document, path, _ = query
+        template = self._get_output(query).template
+        span = None
+        if isinstance(document, Document) and not template.archive_path:
+            value = get_at_path(document.data, path)
+            span = guess_template_span(self.checkout.read_text(template.file) or "", path, value)
+        return Location(template.file, span or FILE_START, exact=False)
+
+    def _get_output(self, query: LocationQuery) -> TemplateOutput:
+        return self.outputs[query.document.source.id]
+
+    def _follow_inline_values(
+        self, query: LocationQuery, origin: helm_locations.HelmFieldOrigin
+    ) -> Location:
+        """Follow a location in the values of a rendered object to that object's source."""
+        for layer in self._get_output(query).chart.layers:
+            if layer.document is not None and layer.file == origin.location.file:
+                rendered = layer.document.source.rendered
+                assert rendered is not None, "only of what was rendered it is kept"
+                field = LocationQuery(
+                    layer.document, (*layer.path, *(origin.key or ())), FieldPart.ENTRY
+                )
+                return rendered.source_map.guess_location(field)
+        return origin.location
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class OverlaySourceMap:
+    """The source map from Kustomize output to resources, patches and generators."""
+
+    checkout: Checkout
+    renderer: KustomizeRenderer
+    builds: dict[str, tuple[Overlay, BuiltOverlay]]
+    """Builds by source id."""
+
+    def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
+        """Return the location to edit for each field. This may run Kustomize again."""
+        by_source: dict[str, list[kustomize_locations.OverlayField]] = {}
+        for document, path, part in queries:
+            fields = by_source.setdefault(document.source.id, [])
+            fields.append(kustomize_locations.OverlayField(document.number, path, part))
+        with ThreadPoolExecutor(MAX_PARALLEL_BUILDS) as pool:
+            located = pool.map(self._locate_in_build, by_source, by_source.values())
+            iterators = {
+                key: iter(locations) for key, locations in zip(by_source, located, strict=True)
+            }
+        return [next(iterators[query.document.source.id]) for query in queries]
+
+    def _locate_in_build(
+        self, source: str, fields: Sequence[kustomize_locations.OverlayField]
+    ) -> Sequence[Location]:
+        overlay, output = self.builds[source]
+        return kustomize_locations.locate_overlay_fields(
+            self.checkout.directory, overlay, output, fields, self.renderer
+        )
+
+    def guess_location(self, query: LocationQuery) -> Location:
+        """Return the location of the field in the original resource, ignoring patches."""
+        _, output = self.builds[query.document.source.id]
+        origin = output.origins[query.document.number]
+        content = read_checkout_file(self.checkout.directory, origin.file)
+        if origin.number is None or content is None:
+            return Location(origin.file, FILE_START, exact=False)
+        authored = next(
+            document
+            for document in parse_valid_documents(origin.file, content)
+            if document.number == origin.number
+        )
+        return Location(
+            origin.file, *locate_field(authored, (*origin.root, *query.path), query.part)
+        )

@@ -1,0 +1,147 @@
+"""Input and output records of Helm renders and Kustomize builds."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from types import MappingProxyType
+from typing import NamedTuple
+
+from qoslint.core.findings import Location
+from qoslint.core.span import FieldPath
+from qoslint.source.document import Document, RemoteDependency
+
+
+class ValuesLayer(NamedTuple):
+    """A source of Helm values. Later layers take precedence.
+
+    `text` is YAML or JSON and starts at `line` of `file`. If the values are nested, as in an
+    Application, `path` leads to a mapping or to a string of YAML.
+    """
+
+    file: str
+    text: str
+    path: FieldPath = ()
+    line: int = 1
+    document: Document | None = None
+    """The enclosing document if it was itself rendered. `file` is then not a real file."""
+
+
+class HelmParameter(NamedTuple):
+    """A `--set` parameter, or `--set-string` if `force_string` is true.
+
+    `literal` uses the value verbatim, like the file content in `--set-file`.
+    """
+
+    name: str
+    value: str
+    force_string: bool = False
+    literal: bool = False
+    location: Location | None = None
+
+
+class ChartSpec(NamedTuple):
+    """A chart and its render options. `directory` is relative to the checkout."""
+
+    directory: str
+    release: str
+    namespace: str
+    kubernetes: str
+    """The Kubernetes version passed to the chart, such as `1.36`."""
+    layers: tuple[ValuesLayer, ...] = ()
+    parameters: tuple[HelmParameter, ...] = ()
+    api_versions: tuple[str, ...] = ()
+    skip_crds: bool = False
+    skip_tests: bool = False
+    skip_schema: bool = False
+
+
+class RenderedTemplate(NamedTuple):
+    """The output of one template.
+
+    `name` is Helm's name and is unique within a render, unlike `file`, which aliases share.
+    `archive_path` is empty unless `file` is an archive.
+    """
+
+    name: str
+    file: str
+    archive_path: str
+    text: str
+
+
+class RenderedChart(NamedTuple):
+    """A chart's output, sorted by template name, without partials, notes and empty files."""
+
+    templates: tuple[RenderedTemplate, ...]
+    warnings: tuple[str, ...]
+
+
+class HelmRenderer(NamedTuple):
+    """An available Helm, with its version (such as `4.2.3`) and its command line."""
+
+    name: str
+    """`embedded` for the SDK, or `path` for an executable on PATH."""
+    version: str
+    command: tuple[str, ...]
+
+
+class DocumentOrigin(NamedTuple):
+    """The source of a built object: a checkout-relative file and a document in it.
+
+    `number` is the 0-based document index, and `root` is the path to an item of a List. For a
+    generated object, `number` is None and `file` is the kustomization or generator configuration.
+    """
+
+    file: str
+    number: int | None = None
+    root: FieldPath = ()
+
+
+class Overlay(NamedTuple):
+    """A kustomization to build. `directory` is relative to the checkout; "" is the root."""
+
+    directory: str
+    additions: Mapping[str, object] = MappingProxyType({})
+    """Fields that a GitOps controller adds to the kustomization before building it."""
+    addition_origins: Mapping[str, DocumentOrigin] = MappingProxyType({})
+    """The source of each addition. `root` is the path to its value."""
+    load_restrictor_none: bool = False
+    """Whether a kustomization may load files from elsewhere in the checkout."""
+    helm_command: Path | None = None
+    """A `helm`-compatible executable, or None to disable chart inflation."""
+    empty_files: frozenset[str] = frozenset()
+    """Missing files to treat as empty."""
+
+
+class BuiltOverlay(NamedTuple):
+    """The YAML output of a build and the origin of each document."""
+
+    text: str
+    origins: tuple[DocumentOrigin, ...]
+
+
+def normalize_repo_url(url: str) -> str:
+    """Normalize a URL to lowercase `host/owner/name`, without user, port or `.git`.
+
+    Unlike Argo CD's util/git NormalizeGitURL, this also unifies SSH and HTTPS URLs.
+    """
+    url = url.strip().lower()
+    scheme, separator, rest = url.partition("://")
+    url = rest if separator else scheme
+    host, slash, path = url.partition("/")
+    host = host.rpartition("@")[2]
+    if ":" in host:
+        name, _, port = host.partition(":")
+        # In `git@host:owner/name`, the colon does not introduce a port.
+        host = name if port.isdecimal() else f"{name}/{port}"
+    return f"{host}{slash}{path}".rstrip("/").removesuffix(".git").rstrip("/")
+
+
+def build_chart_remote(repository_url: str, name: str) -> RemoteDependency:
+    """Identify a chart in a chart repository or registry, regardless of version.
+
+    `repository_url` may already end in the chart name, as for an OCI artifact.
+    """
+    url = normalize_repo_url(repository_url)
+    chart_url = url if url.endswith(f"/{name.lower()}") else f"{url}/{name}"
+    return RemoteDependency(chart_url, is_chart=True)

@@ -1,0 +1,1 @@
+"""JSON result documents of the commands."""

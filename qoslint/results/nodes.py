@@ -1,0 +1,295 @@
+"""Node profiles and presets for `qoslint nodes` (`schemas/node-list.schema.json`)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from typing import TypeAlias
+
+from qoslint.core.errors import UsageError, format_suggestion
+from qoslint.core.findings import HERE, FieldRef
+from qoslint.core.schema import Json
+from qoslint.k8s.api.features import DEFAULT_VERSION, Features, KubernetesVersion, resolve_features
+from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, MEMORY
+from qoslint.k8s.api.quantity import ZERO, quantity_from_json
+from qoslint.k8s.gocompat.duration import format_duration
+from qoslint.k8s.kubelet.allocatable import PID, PODS, NodeAllocatable
+from qoslint.k8s.kubelet.thresholds import PODS_ENFORCEMENT, Threshold, get_default_eviction_hard
+from qoslint.model.admission.cluster_evaluation import build_cluster_kubelet
+from qoslint.model.clusters.spec import ClusterSpec
+from qoslint.model.nodes.kubelet import (
+    EVICTION_HARD,
+    Kubelet,
+    ThresholdOrigin,
+    build_kubelet,
+    find_configured_threshold,
+    get_threshold_origin,
+)
+from qoslint.model.nodes.presets import ProviderData, load_providers
+from qoslint.model.nodes.profile import NO_PROFILE_HELP, parse_node_profile
+from qoslint.results.facts import serialize_quantities
+
+JsonObject: TypeAlias = dict[str, object]
+RefSerializer: TypeAlias = Callable[[FieldRef], object]
+
+MAX_KUBELET_SKEW = 3
+"""Minor versions by which a kubelet may trail the API server (version skew policy)."""
+_EXPECTED_CAPACITIES = (CPU, MEMORY, EPHEMERAL_STORAGE, PID)
+_MERGE = "mergeDefaultEvictionSettings"
+_RESERVED_CPUS = "reservedSystemCPUs"
+_EVICTION_SIGNAL = {MEMORY: "memory.available", EPHEMERAL_STORAGE: "nodefs.available"}
+
+
+def serialize_node_profile(kubelet: Kubelet, serialize_ref: RefSerializer) -> JsonObject:
+    """Serialize a profile's capacity, reservations, allocatable and eviction thresholds."""
+    node, resources = kubelet.node, kubelet.resources
+    allocatable, approximation = resources.allocatable, node.approximate
+    thresholds = resources.thresholds or ()
+    watched = {str(threshold.signal) for threshold in thresholds}
+    return {
+        "name": node.name,
+        "version": str(node.version),
+        "os": node.os,
+        "cgroup": node.cgroup,
+        "filesystems": str(node.filesystems),
+        "disks": serialize_quantities(node.disks),
+        "count": node.count,
+        "at": serialize_ref(node.ref),
+        "approximate": approximation
+        and {"source": approximation.source, "mostMemory": approximation.max_memory.canonical()},
+        "resources": list(_serialize_resources(kubelet, allocatable, serialize_ref))
+        if allocatable
+        else [],
+        "unknown": [name for name in _EXPECTED_CAPACITIES if name not in node.capacity],
+        "thresholds": [_serialize_threshold(entry, kubelet, serialize_ref) for entry in thresholds],
+        "unwatched": [name for name in get_default_eviction_hard(node.os) if name not in watched],
+        "kubepods": _serialize_kubepods(kubelet),
+        "refusals": [text for failure in resources.failures for text in failure.messages],
+        "daemons": serialize_quantities(node.daemons),
+    }
+
+
+def serialize_version_skew(kubelet: KubernetesVersion, cluster: KubernetesVersion) -> JsonObject:
+    """Serialize how far a kubelet trails the API server, and whether that is supported."""
+    skew = cluster.minor - kubelet.minor
+    return {
+        "cluster": str(cluster),
+        "behind": skew,
+        "supported": 0 <= skew <= MAX_KUBELET_SKEW,
+    }
+
+
+def _serialize_resources(
+    kubelet: Kubelet, allocatable: NodeAllocatable, serialize_ref: RefSerializer
+) -> Iterator[JsonObject]:
+    for name, remaining in allocatable.allocatable.items():
+        by, ref = _find_capacity_source(name, kubelet)
+        yield {
+            "resource": name,
+            "capacity": allocatable.capacity[name].canonical(),
+            "by": by,
+            "at": ref and serialize_ref(ref),
+            "withheld": [
+                {
+                    "by": term,
+                    "quantity": quantity,
+                    "because": str(ThresholdOrigin.SET if source else ThresholdOrigin.DEFAULT),
+                    "at": source and serialize_ref(source),
+                }
+                for term, quantity, source in _iter_reservations(name, kubelet, allocatable)
+            ],
+            "allocatable": remaining.canonical(),
+        }
+
+
+def _find_capacity_source(name: str, kubelet: Kubelet) -> tuple[str, FieldRef | None]:
+    """Return the field that sets a capacity; for pods see `setters.go MachineInfo`."""
+    node, config = kubelet.node, kubelet.configuration
+    if name != PODS:
+        return "capacity", _extend_ref(node.ref, "capacity", name)
+    cores = node.capacity.get(CPU, ZERO).value()
+    by_cores = config.pods_per_core * cores
+    if config.pods_per_core > 0 and by_cores < config.max_pods:
+        return "podsPerCore", find_kubelet_field_ref(kubelet, "podsPerCore")
+    if ref := find_kubelet_field_ref(kubelet, "maxPods"):
+        return "maxPods", ref
+    if PODS in node.capacity:
+        return "capacity", _extend_ref(node.ref, "capacity", PODS)
+    return "default", None
+
+
+def _iter_reservations(
+    name: str, kubelet: Kubelet, allocatable: NodeAllocatable
+) -> Iterator[tuple[str, str, FieldRef | None]]:
+    """Yield (field, quantity, reference) for each deduction from capacity."""
+    by_cpus = name == CPU and kubelet.configuration.reserved_system_cpus
+    system = _RESERVED_CPUS if by_cpus else "systemReserved"
+    terms = (
+        ("kubeReserved", allocatable.kube_reserved, (name,)),
+        (system, allocatable.system_reserved, () if by_cpus else (name,)),
+        (EVICTION_HARD, allocatable.eviction_reserve, (_EVICTION_SIGNAL.get(name, name),)),
+    )
+    for by, amounts, path in terms:
+        if amounts.get(name, ZERO).nanos:
+            yield by, amounts[name].canonical(), _find_reservation_ref(kubelet, by, path)
+    if name == MEMORY and allocatable.hugepages.nanos:
+        yield (
+            "hugePages",
+            allocatable.hugepages.canonical(),
+            _extend_ref(kubelet.node.ref, "capacity"),
+        )
+
+
+def _find_reservation_ref(kubelet: Kubelet, by: str, path: tuple[str, ...]) -> FieldRef | None:
+    if by != EVICTION_HARD:
+        return find_kubelet_field_ref(kubelet, by, *path)
+    for threshold in kubelet.resources.thresholds or ():
+        if threshold.is_hard and threshold.signal in path:
+            return _find_threshold_ref(threshold, kubelet)
+    return None
+
+
+def _serialize_threshold(
+    threshold: Threshold, kubelet: Kubelet, serialize_ref: RefSerializer
+) -> JsonObject:
+    configured = find_configured_threshold(threshold, kubelet)
+    capacity = kubelet.resources.capacities.get(threshold.signal)
+    fixed = threshold.value.quantity
+    resolved = fixed if capacity is None else threshold.resolve(capacity)
+    ref = _find_threshold_ref(threshold, kubelet)
+    return {
+        "signal": str(threshold.signal),
+        "value": configured.text,
+        "resolved": resolved and resolved.canonical(),
+        "kind": "hard" if threshold.is_hard else "soft",
+        "gracePeriod": format_duration(threshold.grace_period),
+        "minimumReclaim": kubelet.configuration.eviction_minimum_reclaim.get(configured.signal),
+        "because": str(get_threshold_origin(configured, kubelet)),
+        "copyOf": None if configured.signal is threshold.signal else str(configured.signal),
+        "at": ref and serialize_ref(ref),
+    }
+
+
+def _find_threshold_ref(threshold: Threshold, kubelet: Kubelet) -> FieldRef | None:
+    """Return the field that sets or merges in a threshold, or None for a default."""
+    configured = find_configured_threshold(threshold, kubelet)
+    match get_threshold_origin(configured, kubelet):
+        case ThresholdOrigin.SET:
+            return find_kubelet_field_ref(kubelet, configured.field, configured.signal)
+        case ThresholdOrigin.MERGED:
+            return find_kubelet_field_ref(kubelet, _MERGE)
+    return None
+
+
+def find_kubelet_field_ref(kubelet: Kubelet, field: str, *path: str) -> FieldRef | None:
+    """Return the reference to a kubelet configuration field, or None if it is unset."""
+    setting = kubelet.node.kubelet.get(field)
+    return _extend_ref(setting.ref, *path) if setting else None
+
+
+def _extend_ref(ref: FieldRef, *path: str) -> FieldRef:
+    return FieldRef(ref.object, (*ref.path, *map(str, path)))
+
+
+def _serialize_kubepods(kubelet: Kubelet) -> JsonObject | None:
+    cgroup = kubelet.resources.kubepods
+    if cgroup is None:
+        return None
+    return {
+        "memory.max": cgroup.memory_max,
+        "cpu.shares": cgroup.cpu_shares,
+        "cpu.weight": cgroup.cpu_weight,
+        "pids.max": cgroup.pids_max,
+        "enforced": PODS_ENFORCEMENT in kubelet.configuration.enforce_node_allocatable
+        and kubelet.configuration.cgroups_per_qos,
+    }
+
+
+_SCHEMA_VERSION = 1
+
+
+def build_nodes_document(
+    clusters: Iterable[ClusterSpec], selected: Collection[str] = ()
+) -> JsonObject:
+    """Build the document of the `selected` profiles, or all, with unresolved references.
+
+    Raises:
+        UsageError: There is no profile, or a selected name is unknown.
+    """
+    profiles = list(_group_profiles(clusters))
+    known = list(dict.fromkeys(kubelet.node.name for _, kubelet, _ in profiles))
+    if not known:
+        raise UsageError(f"no node profile is known: {NO_PROFILE_HELP}")
+    for name in selected:
+        if name not in known:
+            raise UsageError(f"there is no node profile {name!r}{format_suggestion(name, known)}")
+    return {
+        "schemaVersion": _SCHEMA_VERSION,
+        "nodes": [
+            {
+                "clusters": names,
+                "skew": serialize_version_skew(kubelet.node.version, version),
+                **serialize_node_profile(kubelet, lambda ref: ref),
+            }
+            for version, kubelet, names in profiles
+            if not selected or kubelet.node.name in selected
+        ],
+        "presets": [],
+    }
+
+
+def _group_profiles(
+    clusters: Iterable[ClusterSpec],
+) -> Iterator[tuple[KubernetesVersion, Kubelet, list[str]]]:
+    """Yield (cluster version, kubelet, cluster names) for each distinct profile."""
+    groups: dict[tuple[FieldRef, str, KubernetesVersion, Features], tuple[Kubelet, list[str]]] = {}
+    for spec in clusters:
+        cluster_features = resolve_features(spec.kubernetes, spec.feature_gates)
+        for node in spec.nodes:
+            key = (node.ref, node.name, node.version, cluster_features)
+            if key not in groups:
+                groups[key] = (build_cluster_kubelet(spec.name, cluster_features, node), [])
+            groups[key][1].append(spec.name)
+    for (_, _, _, cluster_features), (kubelet, names) in groups.items():
+        yield cluster_features.version, kubelet, names
+
+
+def build_presets_document(
+    presets: Mapping[str, Json], selected: Collection[str] = ()
+) -> JsonObject:
+    """Build the document of the `selected` presets, or all, at the default version.
+
+    Raises:
+        UsageError: A selected preset is unknown.
+    """
+    for name in selected:
+        if name not in presets:
+            raise UsageError(f"there is no preset {name!r}{format_suggestion(name, presets)}")
+    providers = {provider["name"]: provider for provider in load_providers()}
+    return {
+        "schemaVersion": _SCHEMA_VERSION,
+        "nodes": [],
+        "presets": [
+            _serialize_preset(data, providers.get(name.partition("/")[0]))
+            for name, data in presets.items()
+            if not selected or name in selected
+        ],
+    }
+
+
+def _serialize_preset(data: Mapping[str, Json], provider: ProviderData | None) -> JsonObject:
+    node = parse_node_profile(data, DEFAULT_VERSION, FieldRef(HERE, ()))
+    shape = node.name.partition("/")[2]
+    machine = provider["machines"].get(shape) if provider else None
+    # A plugin may replace a preset with its own profile.
+    origin = provider if machine else None
+    size = {"cpu": machine["cpu"], "memory": machine["memory"]} if machine else {}
+    return {
+        "product": origin["product"] if origin else None,
+        "versions": origin["versions"] if origin else None,
+        "size": {name: quantity_from_json(value).canonical() for name, value in size.items()},
+        "formula": list(origin["formula"]) if origin else [],
+        "sources": list(origin["sources"]) if origin else [],
+        **serialize_node_profile(
+            build_kubelet(node, resolve_features(node.version)), lambda _: None
+        ),
+    }

@@ -1,0 +1,259 @@
+"""The result of `qoslint rank` (`schemas/ranking.schema.json`)."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+from itertools import islice
+from typing import TypeAlias
+
+from qoslint.analysis.eviction.bounds import Witness
+from qoslint.analysis.eviction.node_ranking import NodeRanking, format_qualified_name
+from qoslint.analysis.eviction.population import Population, RequestExcess
+from qoslint.analysis.eviction.preemption import compute_preemption_order
+from qoslint.analysis.eviction.ranking import RankBound, RankingRow
+from qoslint.analysis.eviction.usage import DefaultUsage, SignalPressure
+from qoslint.k8s.api.quantity import quantity_from_nanos
+from qoslint.k8s.eviction.manager import get_reclaimable_garbage
+from qoslint.k8s.eviction.ranking import usage_to_quantity
+from qoslint.k8s.gocompat.duration import format_duration
+from qoslint.k8s.kubelet.thresholds import Signal, Threshold
+from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.model.nodes.kubelet import find_configured_threshold
+from qoslint.model.nodes.profile import get_capacity_key
+from qoslint.results.facts import serialize_quantities
+
+JsonObject: TypeAlias = dict[str, object]
+
+MAX_LISTED_PODS = 20
+"""Lists of pod names are truncated to keep the document's size linear."""
+
+_DEFAULT_USAGE_NAMES = {DefaultUsage.MIN: "least", DefaultUsage.MAX: "most"}
+
+
+def build_rank_document(
+    rankings: Iterable[NodeRanking], scenario: str, detailed: Collection[EvaluatedWorkload] = ()
+) -> JsonObject:
+    """Build the document; witnesses of `detailed` workloads include per-pod usages."""
+    return {
+        "schemaVersion": 1,
+        "scenario": scenario,
+        "rankings": [_serialize_ranking(node_ranking, detailed) for node_ranking in rankings],
+    }
+
+
+def _serialize_ranking(
+    node_ranking: NodeRanking, detailed: Collection[EvaluatedWorkload]
+) -> JsonObject:
+    node, pressure = node_ranking.kubelet.node, node_ranking.pressure
+    allocatable = node_ranking.kubelet.resources.allocatable
+    signal, usages = (
+        node_ranking.ranking.signal,
+        [entry.usage for entry in node_ranking.ranking.candidates],
+    )
+    total = sum(row.usage for row in node_ranking.ranking.rows)
+    return {
+        "cluster": node_ranking.cluster.cluster.name,
+        "node": {
+            "name": node.name,
+            "version": str(node.version),
+            "filesystems": str(node.filesystems),
+            "capacity": serialize_quantities(node.capacity),
+            "allocatable": serialize_quantities(allocatable.allocatable) if allocatable else {},
+            "approximate": node.approximate.source if node.approximate else None,
+        },
+        "signal": str(signal),
+        "size": {
+            "name": get_capacity_key(signal, node.filesystems),
+            "quantity": None
+            if pressure.capacity is None
+            else usage_to_quantity(signal, pressure.capacity).canonical(),
+        },
+        "reclaimed": [str(entry) for entry in get_reclaimable_garbage(signal, node.filesystems)],
+        "thresholds": serialize_thresholds(node_ranking),
+        "total": usage_to_quantity(signal, total).canonical(),
+        "feasible": pressure.pressure_range.contains(total),
+        "limits": serialize_pressure_range(pressure, signal),
+        "range": {
+            "least": usage_to_quantity(signal, sum(usage.lo for usage in usages)).canonical(),
+            "most": usage_to_quantity(signal, sum(usage.hi for usage in usages)).canonical(),
+        },
+        "population": serialize_population(node_ranking.population),
+        "measured": len(node_ranking.measured),
+        "ifDaemonsGrow": _serialize_daemon_victims(node_ranking),
+        "alwaysAboveRequest": _serialize_pods(node_ranking.bystanders.always_above, node_ranking),
+        "measuredAboveRequest": _serialize_pods(
+            node_ranking.bystanders.measured_above, node_ranking
+        ),
+        "rows": [serialize_row(row, node_ranking, detailed) for row in node_ranking.ranking.rows],
+        "preemption": _serialize_preemption(node_ranking),
+    }
+
+
+def _serialize_preemption(node_ranking: NodeRanking) -> JsonObject:
+    order = compute_preemption_order(
+        [member.evaluation.effective.pod for member in node_ranking.population.members]
+    )
+    return {
+        "levels": [
+            {"priority": priority, "pods": _serialize_pods(pods, node_ranking)}
+            for priority, pods in order.levels
+        ],
+        "never": _serialize_pods(order.never, node_ranking),
+        "critical": _serialize_pods(order.critical, node_ranking),
+    }
+
+
+def _serialize_daemon_victims(node_ranking: NodeRanking) -> JsonObject:
+    """Serialize the eviction order when only usage outside of pods grows."""
+    bystanders, above = node_ranking.bystanders, node_ranking.bystanders.above_request_count
+
+    def serialize_slice(part: slice) -> JsonObject:
+        ranks = list(bystanders.ranks[part][:MAX_LISTED_PODS])
+        return {**_serialize_pods(bystanders.order[part], node_ranking), "ranks": ranks}
+
+    return {
+        "aboveRequest": serialize_slice(slice(above)),
+        "innocentVictims": serialize_slice(slice(above, None)),
+    }
+
+
+def _serialize_pods(pods: Sequence[int], node_ranking: NodeRanking) -> JsonObject:
+    return _serialize_truncated_pods(len(pods), pods, node_ranking)
+
+
+def serialize_thresholds(node_ranking: NodeRanking) -> list[JsonObject]:
+    """Serialize the signal's thresholds, resolved against the node's capacity."""
+    return [
+        _serialize_threshold(threshold, node_ranking)
+        for threshold in node_ranking.pressure.thresholds
+    ]
+
+
+def serialize_pressure_range(pressure: SignalPressure, signal: Signal) -> JsonObject | None:
+    """Serialize the total pod usage that triggers eviction; None if unknown."""
+    minimum, maximum = pressure.pressure_range
+    max_safe_usage = pressure.max_safe_usage
+    if max_safe_usage is None or minimum is None or maximum is None:
+        return None
+    return {
+        "least": usage_to_quantity(signal, minimum).canonical(),
+        "most": usage_to_quantity(signal, maximum).canonical(),
+        "withDaemons": usage_to_quantity(signal, max_safe_usage).canonical(),
+        "daemons": None
+        if pressure.daemons is None
+        else usage_to_quantity(signal, pressure.daemons).canonical(),
+    }
+
+
+def _serialize_threshold(threshold: Threshold, node_ranking: NodeRanking) -> JsonObject:
+    capacity = node_ranking.pressure.capacity
+    return {
+        "value": find_configured_threshold(threshold, node_ranking.kubelet).text,
+        "resolved": None if capacity is None else threshold.resolve(capacity).canonical(),
+        "kind": "hard" if threshold.is_hard else "soft",
+        "gracePeriod": format_duration(threshold.grace_period),
+    }
+
+
+def serialize_population(population: Population) -> JsonObject:
+    """Serialize how a node's pods were chosen and why others were excluded."""
+    return {
+        "kind": str(population.kind),
+        "fits": population.fits,
+        "excess": [_serialize_excess(entry) for entry in population.excess],
+        "leftOut": [
+            {"pod": format_qualified_name(entry.evaluated), "why": entry.reason}
+            for entry in population.excluded
+        ],
+    }
+
+
+def _serialize_excess(excess: RequestExcess) -> JsonObject:
+    return {
+        "resource": excess.resource,
+        "requested": excess.requested_text,
+        "allocatable": excess.allocatable_text,
+    }
+
+
+def serialize_row(
+    row: RankingRow, node_ranking: NodeRanking, detailed: Collection[EvaluatedWorkload] = ()
+) -> JsonObject:
+    """Serialize a ranked pod, with per-pod witness usages if it is in `detailed`."""
+    signal, candidate = node_ranking.ranking.signal, node_ranking.ranking.candidates[row.pod]
+    member = node_ranking.population.members[row.pod]
+    bystanders = node_ranking.bystanders
+    overage = quantity_from_nanos(row.overage_nanos, usage_to_quantity(signal, 0).format)
+    return {
+        "position": row.position,
+        "tie": row.tie,
+        "earliest": _serialize_bound(row.earliest),
+        "latest": _serialize_bound(row.latest),
+        "victimEarliest": _serialize_bound(row.victim_earliest),
+        "victimLatest": _serialize_bound(row.victim_latest),
+        "pod": node_ranking.names[row.pod],
+        "qosClass": str(member.evaluation.qos),
+        "exceedsRequest": row.exceeds_request,
+        "priority": candidate.priority,
+        "usage": usage_to_quantity(signal, row.usage).canonical(),
+        "least": usage_to_quantity(signal, candidate.usage.lo).canonical(),
+        "most": usage_to_quantity(signal, candidate.usage.hi).canonical(),
+        "request": candidate.request.canonical(),
+        "overage": overage.canonical(),
+        "evictable": not candidate.critical,
+        "decidedBy": row.decided_by,
+        "goBefore": _serialize_truncated_pods(
+            bystanders.count_victims(row.pod), bystanders.iter_victims(row.pod), node_ranking
+        ),
+        "innocentVictims": _serialize_truncated_pods(
+            bystanders.count_bystanders(row.pod), bystanders.iter_bystanders(row.pod), node_ranking
+        ),
+        "witnesses": [
+            {
+                **_serialize_witness(witness, signal),
+                "usages": _serialize_witness_usages(witness, node_ranking)
+                if member.evaluated in detailed
+                else None,
+            }
+            for witness in row.witnesses
+        ],
+    }
+
+
+def _serialize_truncated_pods(
+    count: int, pods: Iterable[int], node_ranking: NodeRanking
+) -> JsonObject:
+    return {
+        "count": count,
+        "pods": [node_ranking.names[index] for index in islice(pods, MAX_LISTED_PODS)],
+    }
+
+
+def _serialize_bound(rank: RankBound | None) -> JsonObject | None:
+    return rank and {"bound": rank.value, "feasible": rank.feasible}
+
+
+def _serialize_witness(witness: Witness, signal: Signal) -> JsonObject:
+    rule = witness.rule
+    total = None if rule.total is None else usage_to_quantity(signal, rule.total).canonical()
+    return {
+        "bound": str(witness.bound),
+        "rank": witness.rank,
+        "feasible": witness.feasible,
+        "usage": usage_to_quantity(signal, rule.usage).canonical(),
+        "others": _DEFAULT_USAGE_NAMES[rule.default],
+        "moved": rule.moved,
+        "total": total,
+    }
+
+
+def _serialize_witness_usages(witness: Witness, node_ranking: NodeRanking) -> JsonObject:
+    signal = node_ranking.ranking.signal
+    scenario = witness.to_scenario(node_ranking.ranking.candidates, signal)
+    return {
+        "others": _DEFAULT_USAGE_NAMES[scenario.default],
+        "set": {
+            node_ranking.names[index]: usage_to_quantity(signal, usage).canonical()
+            for index, usage in sorted(scenario.overrides.items())
+        },
+    }

@@ -1,1 +1,0 @@
-"""Revisions of the repository: what Git holds, read without a work tree, hooks or filters."""

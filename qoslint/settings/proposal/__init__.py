@@ -1,1 +1,0 @@
-"""Settings that `qoslint init` proposes: from what the files of a repository say, and no more."""

@@ -1,1 +1,0 @@
-"""Readers of measured usage, one module a format."""

@@ -1,0 +1,1 @@
+"""Verified edits of YAML and JSON files that preserve style and comments."""

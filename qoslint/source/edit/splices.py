@@ -1,0 +1,372 @@
+"""Text splices that apply a change to a document in its existing style.
+
+Splices are only proposals, which `replacements` verifies by parsing the result. Tags, anchors and
+multiline scalars are not edited. A removed field takes its trailing comment with it, but standalone
+comments are never removed.
+"""
+
+from __future__ import annotations
+
+import json
+import math
+import re
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
+
+from qoslint.core.findings import EditValue
+from qoslint.core.span import LineIndex
+from qoslint.source.edit.changes import (
+    DELETE,
+    ChangeTree,
+    NewValue,
+    UnsafeEditError,
+    build_new_value,
+    is_json_equal,
+)
+from qoslint.source.nodes import MappingEntry, YamlNode, get_effective_entries
+from qoslint.source.scalars import resolve_plain_scalar
+
+_REST_OF_LINE = re.compile(r"[ \t]*(?:#[^\n\r]*)?(?:\r\n|\n|\r|\Z)")
+_STANDALONE_COMMENT = re.compile(r"[\n\r][ \t]*#")
+_DASH = re.compile(r" *-[ \t]+")
+
+
+class Splice(NamedTuple):
+    """A range of code point offsets and its replacement text."""
+
+    start: int
+    end: int
+    text: str
+
+
+def _remove_entry(
+    text: str, node: YamlNode, entry: MappingEntry, column: int, *, in_flow: bool
+) -> Splice:
+    """Return the splice that removes a mapping entry starting at 0-based `column`."""
+    ranges = [(sibling.start, max(sibling.end, sibling.value.end)) for sibling in node.entries]
+    index = next((n for n, sibling in enumerate(node.entries) if sibling is entry), None)
+    if index is None:
+        raise UnsafeEditError
+    follows_dash = text[entry.start - column : entry.start].strip(" ") != ""
+    if index == 0 and follows_dash and not in_flow and len(ranges) > 1:
+        # The next entry moves up to follow the item's dash.
+        start, end = entry.start, ranges[1][0]
+        if _STANDALONE_COMMENT.search(text, start, end):
+            raise UnsafeEditError
+        return Splice(start, end, "")
+    return _remove_element(text, ranges, index, column, in_flow=in_flow)
+
+
+def _remove_item(text: str, node: YamlNode, index: int, column: int, *, in_flow: bool) -> Splice:
+    ranges = [(sibling.start, sibling.end) for sibling in node.items]
+    return _remove_element(text, ranges, index, column, in_flow=in_flow)
+
+
+def _remove_element(
+    text: str, ranges: list[tuple[int, int]], index: int, column: int, *, in_flow: bool
+) -> Splice:
+    if len(ranges) == 1:
+        raise UnsafeEditError  # the collection would become null
+    if in_flow:
+        return _remove_flow_element(text, ranges, index)
+    start, end = ranges[index]
+    line_prefix = text[start - column : start]
+    if line_prefix.strip(" ") and _DASH.fullmatch(line_prefix) is None:
+        raise UnsafeEditError
+    rest = _REST_OF_LINE.match(text, end)
+    if rest is None or _STANDALONE_COMMENT.search(text, start, end):
+        raise UnsafeEditError
+    return Splice(start - column, rest.end(), "")
+
+
+def _remove_flow_element(text: str, ranges: list[tuple[int, int]], index: int) -> Splice:
+    """Remove an element and the next comma, or the previous comma if it is last."""
+    if index + 1 < len(ranges):
+        start, end = ranges[index][0], ranges[index + 1][0]
+    else:
+        start, end = ranges[index - 1][1], ranges[index][1]
+    if "#" in text[start:end]:
+        raise UnsafeEditError
+    return Splice(start, end, "")
+
+
+# Characters that need no quotes in YAML 1.1, YAML 1.2 or Kubernetes.
+_PLAIN_SCALAR = re.compile(r"[A-Za-z0-9./_][A-Za-z0-9./_+-]*")
+# Some parsers read these as numbers or dates, even where Kubernetes reads a string.
+_NUMBER_LIKE = re.compile(r"[0-9._+-]*|0[xXoObB][0-9a-fA-F_]*|[0-9._+-]+[eE][0-9._+-]*")
+DOUBLE_QUOTE, SINGLE_QUOTE = '"', "'"
+
+
+def format_scalar(value: EditValue, quote: str = "") -> str:
+    """Format a scalar. If `quote` is empty, strings are quoted only when necessary.
+
+    Raises:
+        UnsafeEditError: The value is not finite, or has characters invisible in a diff.
+    """
+    if not isinstance(value, str):
+        if isinstance(value, Mapping) or (isinstance(value, float) and not math.isfinite(value)):
+            raise UnsafeEditError
+        return json.dumps(value)
+    if not value.isprintable():
+        raise UnsafeEditError
+    if quote == SINGLE_QUOTE:
+        return "'" + value.replace("'", "''") + "'"
+    if quote == DOUBLE_QUOTE or not _is_safe_unquoted(value):
+        return json.dumps(value, ensure_ascii=False)
+    return value
+
+
+def format_flow(value: EditValue, quote: str = "") -> str:
+    """Format a value on one line, using `quote` for strings and keys."""
+    if isinstance(value, Mapping):
+        return "{" + ", ".join(format_flow_entries(value, quote)) + "}"
+    return format_scalar(value, quote)
+
+
+def format_flow_entries(mapping: Mapping[str, EditValue], quote: str = "") -> Iterator[str]:
+    """Yield `key: value` for each entry of a flow mapping."""
+    for key, value in mapping.items():
+        yield f"{format_scalar(key, quote)}: {format_flow(value, quote)}"
+
+
+def format_block(mapping: Mapping[str, EditValue], indent: int, step: int) -> Iterator[str]:
+    """Yield the lines of a block mapping, indenting each level by `step` more spaces."""
+    for key, value in mapping.items():
+        name = " " * indent + format_scalar(key)
+        if isinstance(value, Mapping) and value:
+            yield f"{name}:"
+            yield from format_block(value, indent + step, step)
+        else:
+            yield f"{name}: {format_flow(value)}"
+
+
+def _is_safe_unquoted(text: str) -> bool:
+    return (
+        _PLAIN_SCALAR.fullmatch(text) is not None
+        and _NUMBER_LIKE.fullmatch(text) is None
+        and isinstance(resolve_plain_scalar(text), str)
+    )
+
+
+_LINE_END = re.compile(r"\r\n|\n|\r")
+_TO_LINE_END = re.compile(r"[ \t]*(?:(?<![^ \t\n\r])#[^\n\r]*)?(?=[\n\r]|\Z)")
+_COLON = re.compile(r"[ \t]*:")
+_DEFAULT_INDENT = 2
+
+
+class _EditedField(NamedTuple):
+    """An existing field. `entry` is None for a list item or the root.
+
+    `column` is the 0-based column of its key, or None outside a block mapping.
+    """
+
+    entry: MappingEntry | None
+    node: YamlNode
+    data: object
+    column: int | None = None
+    indent_step: int = _DEFAULT_INDENT
+    in_flow: bool = False
+
+
+def plan_splices(
+    text: str, lines: LineIndex, root: YamlNode, data: object, changes: ChangeTree
+) -> tuple[Splice, ...]:
+    """Return sorted, disjoint splices for `changes`, or raise UnsafeEditError."""
+    # Changes through an alias and through its anchor produce the same splice.
+    splices = dict.fromkeys(
+        _SplicePlanner(text, lines).edit_children(_EditedField(None, root, data), changes)
+    )
+    merged: list[Splice] = []
+    for splice in sorted(splices, key=lambda splice: splice.start):
+        last = merged[-1] if merged else None
+        if last is not None and splice.start < last.end:
+            raise UnsafeEditError
+        if last is not None and splice.start == splice.end == last.start == last.end:
+            merged[-1] = last._replace(text=last.text + splice.text)
+        else:
+            merged.append(splice)
+    return tuple(merged)
+
+
+class _SplicePlanner:
+    def __init__(self, text: str, lines: LineIndex) -> None:
+        self._text = text
+        self._lines = lines
+        self._is_json = text.lstrip()[:1] in ("{", "[")
+
+    def edit_children(self, field: _EditedField, changes: ChangeTree) -> Iterator[Splice]:
+        """Yield the splices for changes nested in `field`."""
+        data = field.data
+        if data is None or data == {}:
+            value = build_new_value(changes)
+            if isinstance(value, Mapping) and value is not DELETE.value:
+                yield from self._fill_empty(field, value)
+        elif isinstance(data, dict):
+            yield from self._edit_mapping(field, field.node.resolve_alias(), data, changes)
+        elif isinstance(data, list):
+            yield from self._edit_list(field, field.node.resolve_alias(), data, changes)
+        else:
+            raise UnsafeEditError
+
+    def _edit_mapping(
+        self, field: _EditedField, node: YamlNode, data: dict[str, object], changes: ChangeTree
+    ) -> Iterator[Splice]:
+        in_flow = field.in_flow or self._is_flow(node)
+        column, indent_step = self._detect_indentation(field, node, in_flow=in_flow)
+        entries = get_effective_entries(node)
+        missing: dict[str, EditValue] = {}
+        for key, change in changes.items():
+            if not isinstance(key, str):
+                raise UnsafeEditError
+            if key not in data:
+                value = build_new_value(change)
+                if value is not DELETE.value:
+                    missing[key] = value
+                continue
+            entry = entries.get(key)
+            if entry is None:
+                raise UnsafeEditError
+            child = _EditedField(entry, entry.value, data[key], column, indent_step, in_flow)
+            if change is DELETE:
+                start_column = self._get_column(entry.start)
+                yield _remove_entry(self._text, node, entry, start_column, in_flow=in_flow)
+            elif isinstance(change, NewValue):
+                yield from self._replace_value(child, change.value)
+            else:
+                yield from self.edit_children(child, change)
+        if missing and self._is_flow(node):
+            yield self._append_flow_entries(node, missing)
+        elif missing:
+            if in_flow or column is None:
+                raise UnsafeEditError
+            yield self._append_lines(node.end, format_block(missing, column, indent_step))
+
+    def _edit_list(
+        self, field: _EditedField, node: YamlNode, data: list[object], changes: ChangeTree
+    ) -> Iterator[Splice]:
+        in_flow = field.in_flow or self._is_flow(node)
+        for index, change in changes.items():
+            if not isinstance(index, int) or not 0 <= index < min(len(data), len(node.items)):
+                raise UnsafeEditError
+            item = _EditedField(
+                None, node.items[index], data[index], None, field.indent_step, in_flow
+            )
+            if change is DELETE:
+                start_column = self._get_column(node.items[index].start)
+                yield _remove_item(self._text, node, index, start_column, in_flow=in_flow)
+            elif isinstance(change, NewValue):
+                yield from self._replace_value(item, change.value)
+            else:
+                yield from self.edit_children(item, change)
+
+    def _replace_value(self, field: _EditedField, value: EditValue) -> Iterator[Splice]:
+        data, node = field.data, field.node
+        if is_json_equal(data, value):
+            return
+        if isinstance(value, Mapping) and value and (data is None or data == {}):
+            yield from self._fill_empty(field, value)
+            return
+        if isinstance(data, dict | list) and data:
+            raise UnsafeEditError
+        if node.start == node.end:
+            yield self._insert_after_colon(field, format_flow(value, self._get_default_quote()))
+            return
+        old = self._text[node.start : node.end]
+        if _LINE_END.search(old) or old[0] in "!&|>":
+            raise UnsafeEditError
+        if old[0] in (SINGLE_QUOTE, DOUBLE_QUOTE) and isinstance(value, str):
+            yield Splice(node.start, node.end, format_scalar(value, old[0]))
+        else:
+            yield Splice(node.start, node.end, format_flow(value, self._get_default_quote()))
+
+    def _fill_empty(self, field: _EditedField, value: Mapping[str, EditValue]) -> Iterator[Splice]:
+        """Add the first entries to a field that is null or an empty mapping."""
+        entry, node = field.entry, field.node
+        old = self._text[node.start : node.end]
+        if old[:1] in ("!", "&", "*"):
+            raise UnsafeEditError
+        if old[:1] == "{" and (field.in_flow or entry is None or old.strip("{ }")):
+            yield self._append_flow_entries(node, value)
+        elif field.in_flow or entry is None or field.column is None:
+            if old:
+                yield Splice(node.start, node.end, format_flow(value, self._get_default_quote()))
+            else:
+                yield self._insert_after_colon(field, format_flow(value, self._get_default_quote()))
+        else:
+            colon = self._find_colon_end(entry)
+            if self._text[colon : max(colon, node.start)].strip(" \t"):
+                raise UnsafeEditError
+            if old:
+                yield Splice(colon, node.end, "")
+            lines = format_block(value, field.column + field.indent_step, field.indent_step)
+            yield self._append_lines(max(colon, node.end), lines)
+
+    def _insert_after_colon(self, field: _EditedField, new: str) -> Splice:
+        if field.entry is None:
+            raise UnsafeEditError
+        end = self._find_colon_end(field.entry)
+        return Splice(end, end, f" {new}")
+
+    def _find_colon_end(self, entry: MappingEntry) -> int:
+        colon = _COLON.match(self._text, entry.end)
+        if colon is None:
+            raise UnsafeEditError
+        return colon.end()
+
+    def _append_lines(self, index: int, lines: Iterator[str]) -> Splice:
+        """Insert lines after the line that contains offset `index`."""
+        rest = _TO_LINE_END.match(self._text, index)
+        if rest is None:
+            raise UnsafeEditError
+        end = rest.end()
+        line_end = _LINE_END.match(self._text, end) or _LINE_END.search(self._text)
+        newline = line_end[0] if line_end else "\n"
+        return Splice(end, end, "".join(newline + line for line in lines))
+
+    def _append_flow_entries(self, node: YamlNode, missing: Mapping[str, EditValue]) -> Splice:
+        """Add entries to a flow mapping, one per line if that is its style."""
+        if not node.entries:
+            new = ", ".join(format_flow_entries(missing, self._get_default_quote()))
+            return Splice(node.start + 1, node.start + 1, new)
+        first, last = node.entries[0], node.entries[-1]
+        end = max(last.end, last.value.end)
+        if "#" in self._text[end : node.end]:
+            raise UnsafeEditError
+        quote = (
+            DOUBLE_QUOTE
+            if self._text[first.start : first.start + 1] == DOUBLE_QUOTE
+            else self._get_default_quote()
+        )
+        leading_text = self._text[node.start + 1 : first.start]
+        breaks = list(_LINE_END.finditer(leading_text))
+        indent = leading_text[breaks[-1].start() :] if breaks else " "
+        if indent.strip(" \t\r\n"):
+            raise UnsafeEditError
+        new = "".join(f",{indent}{entry}" for entry in format_flow_entries(missing, quote))
+        return Splice(end, end, new)
+
+    def _detect_indentation(
+        self, field: _EditedField, node: YamlNode, *, in_flow: bool
+    ) -> tuple[int | None, int]:
+        """Return the key column of a block mapping and its indentation from the parent."""
+        if in_flow or not node.entries:
+            return None, field.indent_step
+        column = self._get_column(node.entries[0].start)
+        parent_column = field.column
+        is_indented = parent_column is not None and parent_column < column <= parent_column + 8
+        return (
+            column,
+            column - parent_column
+            if is_indented and parent_column is not None
+            else field.indent_step,
+        )
+
+    def _get_column(self, index: int) -> int:
+        """Return the 0-based column of an offset."""
+        return self._lines.position(index).column - 1
+
+    def _is_flow(self, node: YamlNode) -> bool:
+        return self._text[node.start : node.start + 1] in ("{", "[")
+
+    def _get_default_quote(self) -> str:
+        return DOUBLE_QUOTE if self._is_json else ""

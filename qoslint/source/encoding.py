@@ -1,0 +1,55 @@
+"""Text encodings, and detection of binary and encrypted files."""
+
+from __future__ import annotations
+
+import codecs
+import re
+
+from qoslint.source.worktree import SkipReason
+
+_UTF16_BOMS = {codecs.BOM_UTF16_LE: "utf-16-le", codecs.BOM_UTF16_BE: "utf-16-be"}
+_UTF32_BOMS = (codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)
+_GIT_CRYPT_HEADER = b"\0GITCRYPT\0"
+_SOPS_SECTION = re.compile(r'^(?:sops|[ \t]*"sops")[ \t]*:', re.MULTILINE)
+
+
+class NotTextError(Exception):
+    """File content that cannot be decoded as text."""
+
+    def __init__(self, reason: SkipReason) -> None:
+        """Store the reason for the summary of skipped files."""
+        super().__init__(reason)
+        self.reason = reason
+
+
+def decode_text(content: bytes) -> str:
+    """Decode a file and remove its byte order mark (BOM), or raise NotTextError.
+
+    Like Kubernetes, accept UTF-8, and UTF-16 with a BOM (yaml_parser_determine_encoding).
+    """
+    if content.startswith(_GIT_CRYPT_HEADER):
+        raise NotTextError(SkipReason.GIT_CRYPT)
+    if content.startswith(_UTF32_BOMS):
+        # Checked first because the UTF-32 LE BOM starts with the UTF-16 LE BOM.
+        raise NotTextError(SkipReason.UTF32)
+    encoding = _UTF16_BOMS.get(content[:2])
+    if encoding is None and b"\0" in content:
+        raise NotTextError(SkipReason.BINARY)
+    try:
+        return content.decode(encoding or "utf-8").removeprefix("\ufeff")
+    except UnicodeDecodeError as error:
+        raise NotTextError(SkipReason.NOT_UTF8) from error
+
+
+def encode_text(text: str, like: bytes) -> bytes:
+    """Encode `text` with the encoding and byte order mark of `like`."""
+    encoding = _UTF16_BOMS.get(like[:2])
+    if encoding is not None:
+        return like[:2] + text.encode(encoding)
+    bom = codecs.BOM_UTF8 if like.startswith(codecs.BOM_UTF8) else b""
+    return bom + text.encode("utf-8")
+
+
+def is_sops_encrypted(text: str) -> bool:
+    """Return whether the values in `text` are encrypted with SOPS."""
+    return "ENC[AES256_GCM," in text and _SOPS_SECTION.search(text) is not None

@@ -1,0 +1,176 @@
+"""Source locations of fields, computed on demand by parsing the document again."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping
+from typing import NamedTuple, TypeAlias, TypeVar
+
+from qoslint.core.findings import FieldPart, FieldRef, Location
+from qoslint.core.span import FieldPath, LineIndex, Position, Span
+from qoslint.source.document import Document, InvalidDocument, LocationQuery, SourceMap
+from qoslint.source.json_text import mask_surrogates
+from qoslint.source.loader import YamlError, read_events
+from qoslint.source.nodes import (
+    MappingEntry,
+    YamlNode,
+    get_effective_entries,
+    read_nodes,
+)
+
+_Result = TypeVar("_Result")
+
+
+class _FieldNode(NamedTuple):
+    """A field's value and, unless it is a list item or the root, its mapping entry."""
+
+    entry: MappingEntry | None
+    value: YamlNode
+
+
+def locate_field(
+    document: Document, path: FieldPath, part: FieldPart = FieldPart.ENTRY
+) -> tuple[Span, bool]:
+    """Return (span, exact) for one field. See `locate_fields`."""
+    return locate_fields(document, [(path, part)])[0]
+
+
+def locate_fields(
+    document: Document, fields: Iterable[tuple[FieldPath, FieldPart]]
+) -> list[tuple[Span, bool]]:
+    """Return (span, exact) for each field, with line numbers relative to the file.
+
+    A missing field maps to the key of its nearest ancestor and is not exact. For a list item, its
+    `name` entry or first key serves as the key.
+    """
+    fields = list(fields)
+    paths = [path for path, _ in fields]
+    return visit_root(document, paths, lambda root: _find_spans(document, root, fields))
+
+
+def visit_root(
+    document: Document, paths: Iterable[FieldPath], visitor: Callable[[YamlNode], _Result]
+) -> _Result:
+    """Call `visitor` with a syntax tree that covers `paths`, and return its result."""
+    return visitor(_parse_root(document, paths))
+
+
+def _parse_root(document: Document, paths: Iterable[FieldPath]) -> YamlNode:
+
+    text = masked = document.text
+    if text.lstrip()[:1] in ("{", "["):
+        # Only JSON has escaped surrogates.
+        masked = mask_surrogates(text)
+    try:
+        return read_events(masked, lambda next_event: read_nodes(text, next_event, paths))
+    except YamlError:
+        # Valid JSON that the YAML parser rejects, such as keys over 1024 characters.
+        return YamlNode(0, 0)
+
+
+def _find_spans(
+    document: Document, root: YamlNode, fields: Iterable[tuple[FieldPath, FieldPart]]
+) -> list[tuple[Span, bool]]:
+    lines = LineIndex(document.text)
+    return [_find_span(root, path, part, lines, document.line - 1) for path, part in fields]
+
+
+def _find_span(
+    root: YamlNode, path: FieldPath, part: FieldPart, lines: LineIndex, line_offset: int
+) -> tuple[Span, bool]:
+    chain = [_FieldNode(None, root)]
+    for step in path:
+        child = _get_child(chain[-1].value.resolve_alias(), step)
+        if child is None:
+            break
+        chain.append(child)
+    exact = len(chain) > len(path)
+    start, end = _get_offsets(chain[-1], part if exact else FieldPart.KEY)
+    return Span(
+        _get_file_position(lines, start, line_offset), _get_file_position(lines, end, line_offset)
+    ), exact
+
+
+def _get_file_position(lines: LineIndex, index: int, line_offset: int) -> Position:
+    line, column = lines.position(index)
+    return Position(line + line_offset, column)
+
+
+def _get_child(node: YamlNode, step: str | int) -> _FieldNode | None:
+    if isinstance(step, str):
+        return _get_entry(node, step)
+    if 0 <= step < len(node.items):
+        return _FieldNode(None, node.items[step])
+    return None
+
+
+def _get_entry(node: YamlNode, key: str) -> _FieldNode | None:
+    entry = get_effective_entries(node).get(key)
+    return None if entry is None else _FieldNode(entry, entry.value)
+
+
+def _get_offsets(field: _FieldNode, part: FieldPart) -> tuple[int, int]:
+    entry, value = field
+    if entry is None:
+        return (
+            _get_item_offsets(value.resolve_alias())
+            if part is FieldPart.KEY
+            else (value.start, value.end)
+        )
+    if part is FieldPart.KEY or (part is FieldPart.VALUE and value.start == value.end):
+        # An empty value has no text of its own.
+        return entry.start, entry.end
+    if part is FieldPart.VALUE:
+        return value.start, value.end
+    return entry.start, max(entry.end, value.end)
+
+
+def _get_item_offsets(value: YamlNode) -> tuple[int, int]:
+    """Return the offsets of a list item's `name` entry, or else of its first key."""
+    name = _get_entry(value, "name")
+    if name is not None and name.entry is not None and name.value.end >= name.entry.start:
+        return name.entry.start, max(name.entry.end, name.value.end)
+    first = next(iter(value.entries), None)
+    if first is not None:
+        return first.start, first.end
+    return value.start, value.end
+
+
+DocumentIndex: TypeAlias = Mapping[tuple[str, int], Document | InvalidDocument]
+"""Documents by (source ID, document number)."""
+
+
+def locate_refs(refs: Iterable[FieldRef], documents: DocumentIndex) -> dict[FieldRef, Location]:
+    """Return the location of each reference, using one call per document or source map.
+
+    A reference into an invalid document maps to the parse error.
+    """
+    by_document: defaultdict[tuple[str, int], dict[FieldRef, None]] = defaultdict(dict)
+    for ref in refs:
+        by_document[ref.object.source, ref.object.document][ref] = None
+    locations: dict[FieldRef, Location] = {}
+    by_source_map: defaultdict[SourceMap, dict[FieldRef, LocationQuery]] = defaultdict(dict)
+    for key, document_refs in by_document.items():
+        document = documents[key]
+        file = document.source.path
+        if document.source.rendered is not None:
+            by_source_map[document.source.rendered.source_map].update(
+                (ref, LocationQuery(document, _get_document_path(ref), ref.part))
+                for ref in document_refs
+            )
+            continue
+        if isinstance(document, InvalidDocument):
+            locations.update((ref, Location(file, document.span)) for ref in document_refs)
+            continue
+        paths = [(_get_document_path(ref), ref.part) for ref in document_refs]
+        spans = locate_fields(document, paths)
+        for ref, (span, exact) in zip(document_refs, spans, strict=True):
+            locations[ref] = Location(file, span, exact)
+    for source_map, queries in by_source_map.items():
+        locations.update(zip(queries, source_map.locate(tuple(queries.values())), strict=True))
+    return locations
+
+
+def _get_document_path(ref: FieldRef) -> FieldPath:
+    """Return the field's path from the document root, which may be a List."""
+    return (*ref.object.root, *ref.path)

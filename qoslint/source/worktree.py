@@ -1,0 +1,444 @@
+"""Listing and reading of the files in a working tree.
+
+Paths are opened one component at a time without following symlinks, so even a link created during
+the run cannot lead outside the root.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import stat
+from collections.abc import Iterable, Iterator, Mapping
+from enum import StrEnum
+from pathlib import Path
+from types import MappingProxyType
+from typing import NamedTuple
+
+from qoslint.core.errors import UsageError
+
+GIT_DIRECTORY = ".git"
+_DIRECTORY_FLAGS = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC
+
+
+class DirectoryHandle:
+    """An open directory that is closed when its last reference is dropped."""
+
+    def __init__(self, path: str, descriptor: int) -> None:
+        """Take ownership of `descriptor`."""
+        self.path = path
+        self.descriptor = descriptor
+
+    def __del__(self) -> None:
+        """Close the descriptor."""
+        os.close(self.descriptor)
+
+
+def open_directory_under(root: Path, path: str) -> int:
+    """Return a descriptor for `path` ("" is `root`), without following symlinks.
+
+    Raises:
+        OSError: The directory cannot be opened.
+        ValueError: The path is not a normalized relative path.
+    """
+    names = path.split("/") if path else []
+    if not {"", ".", ".."}.isdisjoint(names):
+        raise ValueError(f"'{path}' is not a path inside the tree")
+    descriptor = os.open(root, _DIRECTORY_FLAGS)
+    try:
+        for name in names:
+            child_fd = os.open(name, _DIRECTORY_FLAGS, dir_fd=descriptor)
+            os.close(descriptor)
+            descriptor = child_fd
+    except BaseException:
+        os.close(descriptor)
+        raise
+    return descriptor
+
+
+def walk_files(root: Path, top: str) -> Iterator[tuple[str, int | None]]:
+    """Yield (path, size) for each regular file under `top`, sorted by path.
+
+    A directory that cannot be listed is yielded with a trailing "/" and a size of None.
+    """
+    return _DirectoryWalker(root, top).iter_files()
+
+
+def walk_known_files(files: Mapping[str, int], top: str) -> Iterator[tuple[str, int]]:
+    """Yield the same as `walk_files`, from a mapping of paths to sizes."""
+    prefix = f"{top}/" if top else ""
+    for path in sorted(path for path in files if path.startswith(prefix)):
+        if GIT_DIRECTORY not in path[len(prefix) :].split("/"):
+            yield path, files[path]
+
+
+class _DirectoryEntry(NamedTuple):
+    sort_key: str
+    name: str
+    size: int | None
+    """None for a directory."""
+
+
+class _WalkLevel(NamedTuple):
+    """A directory being walked. `pending` is in reverse order."""
+
+    path: str
+    identity: tuple[int, int]
+    pending: list[_DirectoryEntry]
+
+
+class _DirectoryWalker:
+    """A depth-first walk that keeps only one directory open."""
+
+    def __init__(self, root: Path, top: str) -> None:
+        self._root = root
+        self._top = top
+        self._levels: list[_WalkLevel] = []
+        self._descriptor: int | None = None
+
+    def iter_files(self) -> Iterator[tuple[str, int | None]]:
+        try:
+            yield from self._enter("", self._top)
+            while self._levels:
+                level = self._levels[-1]
+                if not level.pending:
+                    self._leave()
+                    continue
+                entry = level.pending.pop()
+                if entry.name == GIT_DIRECTORY:
+                    continue
+                path = f"{level.path}/{entry.name}" if level.path else entry.name
+                if entry.size is None:
+                    yield from self._enter(entry.name, path)
+                else:
+                    yield path, entry.size
+        finally:
+            self._close()
+
+    def _enter(self, name: str, path: str) -> Iterator[tuple[str, None]]:
+        """Descend into a directory, or yield it if it cannot be listed."""
+        try:
+            if self._levels and self._descriptor is not None:
+                child_fd = os.open(name, _DIRECTORY_FLAGS, dir_fd=self._descriptor)
+            else:
+                child_fd = open_directory_under(self._root, path)
+        except OSError:
+            yield f"{path}/", None
+            return
+        try:
+            level = _WalkLevel(path, _get_inode_id(child_fd), _list_directory(child_fd))
+        except OSError:
+            os.close(child_fd)
+            yield f"{path}/", None
+            return
+        self._close()
+        self._descriptor = child_fd
+        self._levels.append(level)
+
+    def _leave(self) -> None:
+        """Return to the parent through `..`, or from the root if the directory has moved."""
+        self._levels.pop()
+        if not self._levels:
+            return
+        parent = self._levels[-1]
+        parent_fd = _open_parent(self._descriptor, parent.identity)
+        self._close()
+        if parent_fd is None:
+            with contextlib.suppress(OSError):
+                parent_fd = open_directory_under(self._root, parent.path)
+        self._descriptor = parent_fd
+
+    def _close(self) -> None:
+        if self._descriptor is not None:
+            os.close(self._descriptor)
+            self._descriptor = None
+
+
+def _open_parent(descriptor: int | None, identity: tuple[int, int]) -> int | None:
+    """Open `..`. Return None if that fails or it is not the expected directory."""
+    if descriptor is None:
+        return None
+    try:
+        parent_fd = os.open("..", _DIRECTORY_FLAGS, dir_fd=descriptor)
+    except OSError:
+        return None
+    if _get_inode_id(parent_fd) == identity:
+        return parent_fd
+    os.close(parent_fd)
+    return None
+
+
+def _get_inode_id(descriptor: int) -> tuple[int, int]:
+    status = os.fstat(descriptor)
+    return status.st_dev, status.st_ino
+
+
+def _list_directory(descriptor: int) -> list[_DirectoryEntry]:
+    """Return the files and subdirectories in reverse path order."""
+    with os.scandir(descriptor) as listing:
+        entries = [entry for item in listing if (entry := _read_entry(item)) is not None]
+    return sorted(entries, reverse=True)
+
+
+def _read_entry(item: os.DirEntry[str]) -> _DirectoryEntry | None:
+    """Return None for symlinks and special files."""
+    if item.is_dir(follow_symlinks=False):
+        return _DirectoryEntry(f"{item.name}/", item.name, None)
+    if not item.is_file(follow_symlinks=False):
+        return None
+    try:
+        size = item.stat(follow_symlinks=False).st_size
+    except OSError:
+        # Deleted since the listing. Reading it will report the error.
+        size = 0
+    return _DirectoryEntry(item.name, item.name, size)
+
+
+MAX_FILE_BYTES = 20 * 1024 * 1024
+_MAX_CACHE_BYTES = 64 * 1024 * 1024
+STDIN = "<stdin>"
+"""The pseudo-path of standard input."""
+MAX_DIRECTORY_DEPTH = 128
+"""Limited because reading a file opens each of its parent directories."""
+
+MANIFEST_SUFFIXES = (".yaml", ".yml", ".json")
+# Kustomize also reads this name, which has no suffix.
+_MANIFEST_NAMES = frozenset({"Kustomization"})
+# O_NONBLOCK: a file that was replaced by a FIFO after the walk must not block the run.
+_FILE_FLAGS = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
+
+
+class SkipReason(StrEnum):
+    """The reason a file is skipped, worded to follow a count: "3 files not YAML or JSON"."""
+
+    NOT_YAML = "not YAML or JSON"
+    GIT = "inside .git"
+    TOO_LARGE = "larger than 20 MiB"
+    TOO_DEEP = "below more than 128 folders"
+    UNREADABLE = "not readable"
+    UNREADABLE_DIRECTORY = "directory not readable"
+    NOT_REGULAR = "no longer a regular file"
+    BINARY = "binary"
+    GIT_CRYPT = "encrypted with git-crypt"
+    NOT_UTF8 = "not UTF-8 text"
+    UTF32 = "UTF-32 text, which Kubernetes does not read"
+    SOPS = "encrypted with SOPS"
+    TEMPLATE = "a template, not plain YAML"
+
+
+class ManifestFile(NamedTuple):
+    """A YAML or JSON file, with its root-relative path and its size in bytes."""
+
+    path: str
+    size: int
+
+
+class SkippedFile(NamedTuple):
+    """A skipped file or, if the path ends in `/`, a directory that cannot be listed."""
+
+    path: str
+    reason: SkipReason
+
+
+class UnreadableFileError(Exception):
+    """A file that cannot be read."""
+
+    def __init__(self, path: str, reason: SkipReason) -> None:
+        """Store the reason for the summary of skipped files."""
+        super().__init__(f"{path}: {reason}")
+        self.path = path
+        self.reason = reason
+
+
+class _WalkRoot(NamedTuple):
+    """A resolved PATH argument. `size` is None for a directory."""
+
+    sort_key: str
+    path: str
+    size: int | None
+
+
+class WorkTree:
+    """The files under a root directory, addressed by relative POSIX paths."""
+
+    def __init__(
+        self,
+        root: Path,
+        edited: Mapping[str, bytes] = MappingProxyType({}),
+        stdin: bytes | None = None,
+        *,
+        files: Mapping[str, int] | None = None,
+    ) -> None:
+        """Open the tree. Raise UsageError if `root` is not a directory.
+
+        `edited` overrides the content of files. `stdin` is exposed as the file `STDIN`. `files`
+        maps all paths to their sizes and replaces the directory walk.
+        """
+        if not root.is_dir():
+            raise UsageError(f"'{root}' is not a directory")
+        self.root = root.resolve()
+        self._edited = edited if stdin is None else {**edited, STDIN: stdin}
+        self._stdin = stdin
+        self._file_sizes = files
+        self._read_cache: dict[str, bytes | SkipReason] = {}
+        """Contents and failures by path. Both are usually requested several times."""
+        self._cache_bytes_left = _MAX_CACHE_BYTES
+        self._walk_cache: dict[str, Mapping[str, ManifestFile | SkippedFile]] = {}
+        """Listings by directory, so that a run sees one consistent set of files.
+
+        Once the root is listed, names are case-sensitive on every file system, as they are for
+        GitOps controllers.
+        """
+        self._last_directory: DirectoryHandle | None = None
+        """Kept open because consecutive reads are usually in the same directory."""
+
+    def walk(self, paths: Iterable[str]) -> Iterator[ManifestFile | SkippedFile]:
+        """Yield each regular file under `paths` once, sorted by path, with `STDIN` first.
+
+        Paths are absolute or relative to the root. Symlinks are ignored, and so is `.git` unless a
+        path points into it.
+
+        Raises:
+            UsageError: A path is missing, a symlink, a special file or outside the root.
+        """
+        requested = {*paths}
+        if self._stdin is not None:
+            if STDIN in requested:
+                yield ManifestFile(STDIN, len(self._stdin))
+            # A repository file named "<stdin>" must not be mistaken for standard input.
+            entries = self._walk_paths(requested - {STDIN})
+            yield from (item for item in entries if item.path != STDIN)
+        else:
+            yield from self._walk_paths(requested)
+
+    def _walk_paths(self, paths: Iterable[str]) -> Iterator[ManifestFile | SkippedFile]:
+        roots = sorted({self._resolve_walk_root(path) for path in paths})
+        previous: _WalkRoot | None = None
+        for root in roots:
+            if (
+                previous is not None
+                and root.sort_key.startswith(previous.sort_key)
+                and previous.size is None
+            ):
+                continue
+            previous = root
+            if root.size is None:
+                yield from self._walk_directory(root.path)
+            else:
+                yield _classify_file(root.path, root.size)
+
+    def _walk_directory(self, directory: str) -> Iterator[ManifestFile | SkippedFile]:
+        if directory in self._walk_cache:
+            yield from self._walk_cache[directory].values()
+            return
+        entries = {}
+        sizes = self._file_sizes
+        for path, size in (
+            walk_files(self.root, directory)
+            if sizes is None
+            else walk_known_files(sizes, directory)
+        ):
+            entries[path] = (
+                SkippedFile(path, SkipReason.UNREADABLE_DIRECTORY)
+                if size is None
+                else _classify_file(path, size)
+            )
+            yield entries[path]
+        self._walk_cache[directory] = entries
+
+    def read(self, path: str) -> bytes:
+        """Return the content of a regular file up to 20 MiB, or raise UnreadableFileError."""
+        if path in self._edited:
+            return self._edited[path]
+        result = self._read_cache.get(path)
+        if result is None:
+            try:
+                result = self._read_uncached(path)
+            except UnreadableFileError as error:
+                result = error.reason
+            size = len(path) + (len(result) if isinstance(result, bytes) else 0)
+            if size <= self._cache_bytes_left:
+                self._cache_bytes_left -= size
+                self._read_cache[path] = result
+        if isinstance(result, SkipReason):
+            raise UnreadableFileError(path, result)  # a cached error would retain frames
+        return result
+
+    def _read_uncached(self, path: str) -> bytes:
+        all_files = self._walk_cache.get("") if self._file_sizes is None else self._file_sizes
+        if all_files is not None and path not in all_files and GIT_DIRECTORY not in path.split("/"):
+            raise UnreadableFileError(path, SkipReason.UNREADABLE)
+        directory, separator, name = path.rpartition("/")
+        if separator and not directory:
+            raise UnreadableFileError(path, SkipReason.UNREADABLE)  # absolute path
+        try:
+            parent = self._get_directory_handle(directory)  # this reference keeps it open
+            descriptor = os.open(name, _FILE_FLAGS, dir_fd=parent.descriptor)
+        except (OSError, ValueError) as error:
+            raise UnreadableFileError(path, SkipReason.UNREADABLE) from error
+        status = os.fstat(descriptor)
+        if not stat.S_ISREG(status.st_mode):
+            os.close(descriptor)  # `open` would fail on a directory and leak it
+            raise UnreadableFileError(path, SkipReason.NOT_REGULAR)
+        # read(n) allocates n bytes up front, so requesting 20 MiB for every file exhausts memory.
+        size = min(status.st_size, MAX_FILE_BYTES) + 1
+        with open(descriptor, "rb") as stream:  # noqa: PTH123 - a descriptor has no Path
+            try:
+                content = stream.read(size)
+                if len(content) == size:  # the file has grown
+                    content += stream.read(MAX_FILE_BYTES + 1 - size)
+            except OSError as error:
+                raise UnreadableFileError(path, SkipReason.UNREADABLE) from error
+        if len(content) > MAX_FILE_BYTES:
+            raise UnreadableFileError(path, SkipReason.TOO_LARGE)
+        return content
+
+    def _get_directory_handle(self, path: str) -> DirectoryHandle:
+        directory = self._last_directory
+        if directory is None or directory.path != path:
+            directory = self._last_directory = DirectoryHandle(path, self.open_directory(path))
+        return directory
+
+    def _resolve_walk_root(self, path: str) -> _WalkRoot:
+        absolute = self.root / path
+        try:
+            if absolute.is_symlink():
+                raise UsageError(f"'{path}' is a symbolic link; name the file it leads to")
+            relative = absolute.resolve(strict=True).relative_to(self.root).as_posix()
+            status = absolute.stat()
+        except (OSError, RuntimeError) as error:
+            raise UsageError(f"'{path}' does not exist or cannot be read") from error
+        except ValueError as error:
+            raise UsageError(f"'{path}' is outside of '{self.root}'") from error
+        if stat.S_ISREG(status.st_mode):
+            return _WalkRoot(relative, relative, status.st_size)
+        if not stat.S_ISDIR(status.st_mode):
+            raise UsageError(f"'{path}' is neither a file nor a directory")
+        if relative == ".":
+            return _WalkRoot("", "", None)
+        return _WalkRoot(f"{relative}/", relative, None)
+
+    def is_directory(self, path: str) -> bool:
+        """Return whether `path` is a directory, without following symlinks."""
+        try:
+            os.close(self.open_directory(path))
+        except (OSError, ValueError):
+            return False
+        return True
+
+    def open_directory(self, path: str) -> int:
+        """Return a descriptor that the caller must close. See `open_directory_under`."""
+        return open_directory_under(self.root, path)
+
+
+def _classify_file(path: str, size: int) -> ManifestFile | SkippedFile:
+    *directories, name = path.split("/")
+    if name == GIT_DIRECTORY or GIT_DIRECTORY in directories:
+        return SkippedFile(path, SkipReason.GIT)
+    if name not in _MANIFEST_NAMES and not name.lower().endswith(MANIFEST_SUFFIXES):
+        return SkippedFile(path, SkipReason.NOT_YAML)
+    if size > MAX_FILE_BYTES:
+        return SkippedFile(path, SkipReason.TOO_LARGE)
+    if len(directories) > MAX_DIRECTORY_DEPTH:
+        return SkippedFile(path, SkipReason.TOO_DEEP)
+    return ManifestFile(path, size)

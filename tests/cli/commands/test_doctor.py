@@ -1,0 +1,142 @@
+"""Tests for `qoslint doctor`."""
+
+import json
+import os
+from pathlib import Path
+
+import pytest
+
+from qoslint import __version__
+from qoslint.core.schema import validate_json
+
+
+@pytest.fixture
+def make_program(tmp_path):
+    """Return a function that creates an executable which prints a version."""
+
+    def make(name, version, directory="bin"):
+        path = tmp_path / directory / name
+        path.parent.mkdir(exist_ok=True)
+        path.write_text(f"#!/bin/sh\necho '{version}'\n", "utf-8")
+        path.chmod(0o755)
+        return str(path)
+
+    return make
+
+
+@pytest.fixture
+def run_doctor(qoslint, tmp_path):
+    """Return a function that runs `doctor` in `root` with only fake programs on the PATH."""
+    root = tmp_path / "root"
+    root.mkdir()
+
+    def run(*arguments, status=0):
+        environment = {**os.environ, "PATH": f"{tmp_path}/bin:{root}/bin:{tmp_path}/link"}
+        result = qoslint(
+            *("doctor", *arguments, "--format", "json"),
+            cwd=root,
+            env=environment,
+        )
+        assert (result.returncode, result.stderr) == (status, "")
+        document = json.loads(result.stdout)
+        assert list(validate_json(document, "doctor")) == []
+        return document
+
+    return run
+
+
+def test_prefers_embedded_renderers(run_doctor, make_program):
+    helm = make_program("helm", "v3.19.0")
+    document = run_doctor()
+    assert [
+        (renderer["what"], renderer["engine"], renderer["program"])
+        for renderer in document["engines"]
+    ] == [
+        ("charts", "embedded", "helm"),
+        ("kustomizations", "embedded", "kubectl"),
+    ]
+    assert document["programs"] == [{"path": helm, "version": "3.19.0", "problem": ""}]
+    assert (document["version"], document["renderer"]) == (__version__, "auto")
+    assert document["kubernetes"]["default"] == "1.36"
+    assert document["settings"] == {"file": None, "problem": ""}
+
+
+def test_reports_why_each_program_is_unusable(run_doctor, make_program, tmp_path):
+    old = make_program("helm", "v2.17.0")
+    versionless = make_program("kubectl", "")
+    inside = make_program("kustomize", "v5.8.1", "root/bin")
+    (tmp_path / "link").symlink_to(tmp_path / "bin")
+    document = run_doctor("--renderer", "path", status=2)
+    assert document["programs"] == [
+        {
+            "path": old,
+            "version": "2.17.0",
+            "problem": "is Helm 2.17.0, and 3.14 or later, below 5, is needed",
+        },
+        {
+            "path": inside,
+            "version": "",
+            "problem": "lies in what is checked, of which nothing is started",
+        },
+        {"path": versionless, "version": "", "problem": "does not say its version"},
+    ]
+    assert [renderer["program"] for renderer in document["engines"]] == ["", ""]
+    assert document["engines"][0]["problem"] == (
+        f"no Helm engine: {old} is Helm 2.17.0, and 3.14 or later, below 5, is needed"
+    )
+
+
+def test_reports_cache_directory(run_doctor, tmp_path):
+    assert run_doctor()["cache"] == f"{os.environ['XDG_CACHE_HOME']}/qoslint"
+    assert run_doctor("--cache-dir", str(tmp_path / "kept"))["cache"] == str(tmp_path / "kept")
+    assert run_doctor("--no-cache")["cache"] is None
+
+
+def test_one_working_renderer_is_enough(run_doctor, make_program):
+    path = make_program("kustomize", "v5.8.1")
+    document = run_doctor("--renderer", "path")
+    charts, kustomizations = document["engines"]
+    assert charts["problem"] == "no Helm engine: there is no helm on the PATH"
+    assert kustomizations == {
+        "what": "kustomizations",
+        "engine": "path",
+        "program": "kustomize",
+        "version": "5.8.1",
+        "at": path,
+        "problem": "",
+    }
+
+
+def test_renderer_option_overrides_config(run_doctor, tmp_path):
+    (tmp_path / "root/.qoslint.yaml").write_text("renderer: none")
+    document = run_doctor(status=2)
+    assert (document["renderer"], document["settings"]["file"]) == ("none", ".qoslint.yaml")
+    assert run_doctor("--renderer", "auto")["renderer"] == "auto"
+
+
+def test_invalid_config_does_not_hide_other_diagnostics(run_doctor, tmp_path):
+    (tmp_path / "root/.qoslint.yaml").write_text("rendrer: none")
+    document = run_doctor(status=2)
+    assert document["settings"] == {
+        "file": None,
+        "problem": ".qoslint.yaml:1: unknown key 'rendrer', did you mean 'renderer'?",
+    }
+    assert document["engines"][0]["engine"] == "embedded"
+
+
+def test_text_output_lists_diagnostics(qoslint, make_program, tmp_path):
+    (tmp_path / ".qoslint.yaml").write_text("rendrer: none")
+    path = make_program("helm", "v2.17.0", "elsewhere")
+    environment = {**os.environ, "PATH": f"{tmp_path.parent}:{Path(path).parent}"}
+    result = qoslint("doctor", env=environment)
+    lines = {line[:16].strip(): line[18:] for line in result.stdout.splitlines()}
+    assert result.returncode == 2
+    assert lines["Charts"].startswith("helm 4.2.3, installed with qoslint: ")
+    assert lines["On the PATH"] == f"{path} lies in what is checked, of which nothing is started"
+    assert lines["Settings"].endswith("unknown key 'rendrer', did you mean 'renderer'?")
+    assert lines["Plugin"] == "none"
+
+
+def test_missing_path_is_an_error(qoslint):
+    result = qoslint("doctor", "nowhere")
+    assert (result.returncode, result.stderr) == (2, "qoslint: 'nowhere' does not exist\n")

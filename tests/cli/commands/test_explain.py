@@ -1,0 +1,253 @@
+"""Tests for `qoslint explain` and `qoslint rules`."""
+
+import json
+
+import pytest
+
+from qoslint.api import commands
+from qoslint.api.plugin_loader import load_builtin_plugins
+from qoslint.config.loader import load_config
+from qoslint.config.lookup import find_project
+from qoslint.core.schema import validate_json
+from qoslint.engine.registry import load_pages
+from qoslint.output.commands.rules import build_rule_page_document, render_rule_page
+from qoslint.output.style import PLAIN_STYLE
+
+POD = """
+    apiVersion: v1
+    kind: {kind}
+    metadata: {{name: {name}, namespace: {namespace}}}
+    spec:
+      containers: [{{name: app, image: x, resources: {{requests: {{memory: 64Mi}}}}}}]
+    ---
+"""
+CONFIG = "nodes: [{name: big, capacity: {memory: 8Gi}}]\n"
+
+
+@pytest.fixture
+def shop(repository):
+    """Create three pods, two of which share a name."""
+    pods = [("Pod", "api", "shop"), ("Pod", "api", "other"), ("Pod", "web", "shop")]
+    text = "".join(POD.format(kind=kind, name=name, namespace=ns) for kind, name, ns in pods)
+    return repository.write({"app.yaml": text, ".qoslint.yaml": CONFIG})
+
+
+@pytest.mark.parametrize(
+    "name",
+    ["web", "shop/web", "Pod/web", "pod/web", "Pod/shop/web", "POD/shop/web", "shop/Pod/web",
+     "Pod shop/web"],
+)  # fmt: skip
+def test_accepts_every_workload_name_form(shop, name):
+    project = find_project([str(shop.root)])
+    document, _, _ = commands.explain(
+        name, project.paths, load_config(project, load_builtin_plugins())
+    )
+    assert [(pod["namespace"], pod["name"]) for pod in document["pods"]] == [("shop", "web")]
+
+
+def test_shows_oom_score_formula(qoslint, shop):
+    result = qoslint("explain", "web")
+    assert result.returncode == 0
+    assert result.stdout.startswith("Pod shop/web (app.yaml:17)\n")
+    assert (
+        "1000 - 1000 * memory request 64Mi (67108864) / node memory 8Gi (8589934592) = 1000 - 7 = "
+        "993 (7.812… is cut to 7)" in " ".join(result.stdout.split())
+    )
+
+
+def test_accepts_name_from_check_table(qoslint, shop):
+    table = qoslint("check", "--fail-on", "never").stdout
+    assert "shop/Pod/web" in table
+    assert qoslint("explain", "shop/Pod/web").stdout == qoslint("explain", "Pod/shop/web").stdout
+    assert "as in the table of `qoslint check`" in " ".join(
+        qoslint("explain", "--help").stdout.split()
+    )
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        (["api"], "'api' means 2 workloads: Pod/other/api, Pod/shop/api"),
+        (["wbe"], "there is no workload 'wbe', did you mean 'Pod/shop/web'?"),
+        (["shop/wbe"], "there is no workload 'shop/wbe', did you mean 'Pod/shop/web'?"),
+        (["Deployment/web"], "there is no workload 'Deployment/web'"),
+        (["QOS199"], "there is no rule 'QOS199', did you mean 'QOS1"),
+        (["qos1033"], "there is no rule 'qos1033', did you mean 'QOS103'"),
+        (["QOS103", "app.yaml"], "QOS103 is a rule: it takes no PATH and no --what-if"),
+        (["web", "missing.yaml"], "'missing.yaml' does not exist"),
+        (["web", "--what-if", "limits.cpu"], "'limits.cpu' is not [CONTAINER:]FIELD=VALUE"),
+        (["web", "--what-if", ":limits.cpu=1"], "':limits.cpu=1' is not [CONTAINER:]FIELD=VALUE"),
+        (["web", "--what-if", "limits.cup=1"], "no field 'limits.cup', did you mean 'limits.cpu'?"),
+        (["web", "--what-if", "priorityClasName=x"], "did you mean 'priorityClassName'?"),
+        (["web", "--what-if", "app:priorityClassName=x"], "knows no field 'priorityClassName'"),
+        (["web", "--what-if", "limits.cpu=1x"], "--what-if limits.cpu='1x' is no quantity: "),
+        (["web", "--what-if", "resources={}"], "can only take 'resources' out as a whole"),
+        (["web", "--what-if", "ap:limits.cpu=1"], "has no container 'ap', did you mean 'app'?"),
+    ],
+)  # fmt: skip
+def test_invalid_argument_is_one_line_with_status_2(qoslint, shop, arguments, message):
+    result = qoslint("explain", *arguments)
+    assert (result.returncode, result.stdout) == (2, "")
+    assert message in result.stderr
+    assert result.stderr.startswith("qoslint: ")
+    assert result.stderr.count("\n") == 1
+
+
+def test_what_if_shows_values_before_and_after(qoslint, shop):
+    result = qoslint(
+        "explain", "web", "--what-if", "requests.memory=1Gi", "--what-if", "app:limits.cpu=1",
+        "--what-if", "priorityClassName=system-cluster-critical",
+    )  # fmt: skip
+    lines = [line.split() for line in result.stdout.splitlines()]
+    for row in (
+        "admission accepted, as before",
+        "class Burstable, as before",
+        "priority 0 -> 2000000000",
+        "memory reserved for each pod 64Mi -> 1Gi",
+        "cpu reserved for each pod 0 -> 1",
+        "oom_score_adj of container 'app' on big 993 -> 875",
+    ):
+        assert row.split() in lines
+
+
+def test_what_if_removes_field_without_changing_file(qoslint, shop):
+    before = (shop.root / "app.yaml").read_text("utf-8")
+    result = qoslint("explain", "web", "--what-if", "requests.memory=")
+    assert "Burstable -> BestEffort" in result.stdout
+    assert (shop.root / "app.yaml").read_text("utf-8") == before
+
+
+def test_what_if_supports_init_containers_and_pod_resources(qoslint, repository):
+    repository.write(
+        {
+            "app.yaml": """
+            apiVersion: v1
+            kind: Pod
+            metadata: {name: p}
+            spec:
+              initContainers: [{name: setup, image: x}]
+              containers: [{name: app, image: x}]
+            """
+        }
+    )
+    all_result = qoslint(
+        "explain", "p", "--what-if", "limits.cpu=1", "--what-if", "limits.memory=1Gi"
+    )
+    assert "BestEffort -> Guaranteed" in all_result.stdout
+    assert "container 'setup': limits.cpu: not stated -> 1 (app.yaml:5)" in all_result.stdout
+    pod_level = qoslint("explain", "p", "--what-if", "resources.limits.cpu=1")
+    assert "  - resources.limits.cpu: not stated -> 1 (app.yaml:4)" in pod_level.stdout
+    assert "BestEffort -> Burstable" in pod_level.stdout
+    sidecar = qoslint("explain", "p", "--what-if", "setup:restartPolicy=Always")
+    assert "container 'setup': restartPolicy: not stated -> Always" in sidecar.stdout
+    assert "BestEffort, as before" in sidecar.stdout
+
+
+def test_what_if_rejects_non_mapping_parent(qoslint, repository):
+    text = POD.format(kind="Pod", name="p", namespace="ns").replace(
+        "{requests: {memory: 64Mi}}", "7"
+    )
+    repository.write({"app.yaml": text})
+    result = qoslint("explain", "p", "--what-if", "limits.cpu=1")
+    assert result.returncode == 2
+    assert result.stderr.splitlines()[-1] == (
+        "qoslint: spec.containers[0].resources is no mapping, so no field can be set in it"
+    )
+
+
+@pytest.mark.parametrize("extra_arguments", [[], ["--what-if", "limits.memory=1Gi"]])
+def test_json_matches_schema_and_is_reproducible(qoslint, shop, extra_arguments):
+    result = qoslint("explain", "web", "--format", "json", *extra_arguments)
+    assert list(validate_json(json.loads(result.stdout), "explain")) == []
+    assert result.stdout == qoslint("explain", "web", "--format", "json", *extra_arguments).stdout
+
+
+def test_explains_workload_in_each_cluster(qoslint, repository):
+    repository.write(
+        {
+            "app.yaml": POD.format(kind="Pod", name="p", namespace="ns"),
+            ".qoslint.yaml": """
+            clusters:
+              - {name: one, paths: [.], kubernetes: "1.35"}
+              - {name: two, paths: [.]}
+            """,
+        }
+    )
+    result = qoslint("explain", "p")
+    assert "cluster one, Kubernetes 1.35" in result.stdout
+    assert "cluster two, Kubernetes 1.36" in result.stdout
+
+
+def test_kind_prefix_selects_workload_named_like_rule(qoslint, repository):
+    repository.write({"app.yaml": POD.format(kind="Pod", name="qos103", namespace="ns")})
+    assert qoslint("explain", "qos103").stdout.startswith("QOS103 best-effort-pod: ")
+    assert qoslint("explain", "Pod/qos103").stdout.startswith("Pod ns/qos103 ")
+
+
+@pytest.mark.parametrize("name", ["QOS103", "qos103", "best-effort-pod"])
+def test_a_rule_page_is_readable_text(qoslint, tmp_path, name):
+    result = qoslint("explain", name)
+    assert (result.returncode, result.stderr) == (0, "")
+    assert result.stdout.startswith("QOS103 best-effort-pod: warning, preset default")
+    assert "\nWhat it finds\n" in result.stdout
+    assert "\n    apiVersion: v1\n" in result.stdout
+    legend = "\nExamples\n\n`# ~ QOS103` marks the line where the finding stands.\n\n"
+    assert result.stdout.count(legend) == 1
+    assert "```" not in result.stdout
+    assert "\x1b[" not in result.stdout
+    assert max(map(len, result.stdout.splitlines())) <= 100
+    assert "\x1b[1m" in qoslint("explain", name, "--color", "always").stdout
+
+
+@pytest.mark.parametrize(
+    "page", list(load_pages(load_builtin_plugins().rule_packs)), ids=lambda page: page.code
+)
+def test_rule_page_is_printed_in_full(page):
+
+    printed = " ".join(render_rule_page(build_rule_page_document(page), PLAIN_STYLE).split())
+    for line in page.text.splitlines():
+        if not line.startswith("```"):
+            assert " ".join(line.lstrip("# ").split()) in printed
+
+
+def test_rules_table_lists_all_rules(qoslint, tmp_path):
+    result = qoslint("rules")
+    assert (result.returncode, result.stderr) == (0, "")
+    header, *rows = result.stdout.split("\n\n")[0].splitlines()
+    assert header.split() == ["code", "name", "severity", "preset", "confidence", "summary"]
+    assert [row.split()[:3] for row in rows] == [
+        [page.code, page.name, str(page.severity)]
+        for page in load_pages(load_builtin_plugins().rule_packs)
+    ]
+    columns = [header.index(word) for word in header.split()]
+    assert all(row[column - 1] == " " != row[column] for row in rows for column in columns[1:])
+
+
+def test_rules_json_matches_schema(qoslint, tmp_path):
+    all_result = json.loads(qoslint("rules", "--format", "json").stdout)
+    assert list(validate_json(all_result, "rules")) == []
+    assert [rule["code"] for rule in all_result["rules"]] == [
+        page.code for page in load_pages(load_builtin_plugins().rule_packs)
+    ]
+    single_result = json.loads(qoslint("explain", "QOS103", "--format", "json").stdout)
+    assert list(validate_json(single_result, "rules")) == []
+    assert single_result["rules"][0]["text"].startswith("# Best-effort pod\n")
+
+
+TEMPLATE = {"chart/a.yaml": "kind: Pod\nspec:\n{{ if .more }}\n  a: b\n{{ end }}\n"}
+
+
+def test_unparsed_file_is_reported_once(qoslint, shop):
+    shop.write(TEMPLATE)
+    lines = qoslint("explain", "web").stderr.splitlines()
+    (line,) = (line for line in lines if "chart/a.yaml" in line)
+    assert line.endswith(" What is in it is missing from this answer.")
+    assert not [line for line in lines if "not understood" in line]
+
+
+def test_unparsed_file_without_notice_is_counted(qoslint, shop):
+    shop.write({**TEMPLATE, "broken.yaml": "apiVersion: v1\nkind: Pod\nspec: [\n"})
+    assert (
+        "qoslint: not checked: 1 file not understood. What is in it is missing from this answer."
+        in qoslint("explain", "web").stderr.splitlines()
+    )

@@ -1,0 +1,404 @@
+"""Tests for `qoslint explain WORKLOAD --node NAME`."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from qoslint.cli.main import cli
+from qoslint.core.schema import validate_json
+from tests.cli.ranking_helpers import make_pod, make_priority_class
+
+NODE = "{name: worker, capacity: {memory: 4Gi, cpu: 4}, daemons: {memory: 512Mi}}"
+CONFIG = 'clusters: [{{name: main, paths: ["."], complete: true, nodes: [{}]}}]\n'
+PRESSURE_EXAMPLE = Path(__file__).parents[3] / "examples" / "pressure"
+
+
+CLASSES = "".join(map(make_priority_class, (0, 1000, 1_000_000)))
+FOUR_PODS = (
+    CLASSES
+    + make_pod("a")
+    + make_pod("b", "512Mi", 1000)
+    + make_pod("c", "512Mi")
+    + make_pod("d", "1Gi", limit="1Gi")
+)
+USAGE = {"a": "300Mi", "b": "900Mi", "c": "400Mi", "d": "1Gi"}
+
+
+@pytest.fixture
+def write_project(tmp_path, monkeypatch):
+    """Return a function that writes pods, a node and usage to the working directory."""
+
+    def write(pods=FOUR_PODS, node=NODE, used=USAGE):
+        (tmp_path / ".qoslint.yaml").write_text(CONFIG.format(node), "utf-8")
+        (tmp_path / "all.yaml").write_text(pods, "utf-8")
+        lines = (f"  default/Pod/{name}: {{memory: {amount}}}\n" for name, amount in used.items())
+        usage = "usage:\n" + "".join(lines) if used else "usage: {}\n"
+        (tmp_path / "usage.yaml").write_text(usage, "utf-8")
+        monkeypatch.chdir(tmp_path)
+
+    return write
+
+
+@pytest.fixture
+def explain_text(write_project, capsys):
+    """Return a function that runs `explain --node` in process and returns its output."""
+
+    def run(*arguments, **kwargs):
+        write_project(**kwargs)
+        options = ["--node", "worker", "--usage", "usage.yaml", "--color", "never"]
+        cli.main(["explain", *arguments, *options], standalone_mode=False)
+        return capsys.readouterr().out
+
+    return run
+
+
+@pytest.fixture
+def explain_json(explain_text):
+    """Return a function that gives the first pod of the JSON explanation."""
+
+    def run(*arguments, **kwargs):
+        document = json.loads(explain_text(*arguments, "--format", "json", **kwargs))
+        assert list(validate_json(document, "explain")) == []
+        return document["pods"][0]
+
+    return run
+
+
+@pytest.fixture
+def explain_rank(explain_json):
+    return lambda *arguments, **kwargs: explain_json(*arguments, **kwargs)["standing"]
+
+
+def unwrap(text):
+    return " ".join(text.split())
+
+
+def get_eviction_order(standing, pods=FOUR_PODS):
+    order = ["a", "b", "c", "d"]
+    positions = {name: standing(name, pods=pods)["signals"][0]["row"]["position"] for name in order}
+    return "".join(sorted(order, key=positions.__getitem__))
+
+
+@pytest.mark.parametrize(("priority", "order"), [(0, "abdc"), (1_000_000, "badc")])
+def test_priority_reorders_only_pods_above_request(explain_rank, priority, order):
+    assert (
+        get_eviction_order(
+            explain_rank, FOUR_PODS.replace(make_pod("a"), make_pod("a", priority=priority))
+        )
+        == order
+    )
+
+
+def test_names_deciding_key_for_both_neighbors(write_project, qoslint, explain_rank):
+    write_project()
+    result = qoslint("explain", "d", "--node", "worker", "--usage", "usage.yaml")
+    assert (result.returncode, result.stderr) == (0, "")
+    text = unwrap(result.stdout)
+    assert (
+        "default/Pod/d goes before default/Pod/c: neither uses more than it requests, both have "
+        "priority 0, and its usage - request 0 is above the other's -112Mi." in text
+    )
+    assert (
+        "default/Pod/b goes before default/Pod/d: it uses more than it requests, and the other "
+        "does not." in text
+    )
+    (memory, *_) = explain_rank("d")["signals"]
+    assert memory["ahead"]["decidedBy"] == "aboveRequest"
+    assert memory["behind"]["decidedBy"] == "overage"
+    assert memory["behind"]["row"]["overage"] == "-112Mi"
+
+
+def test_lower_priority_decides_among_pods_above_request(explain_text, explain_rank):
+    assert (
+        "default/Pod/a goes before default/Pod/b: both use more than they request, and its "
+        "priority 0 is below 1000." in unwrap(explain_text("a"))
+    )
+    (memory, *_) = explain_rank("a")["signals"]
+    assert (memory["ahead"], memory["behind"]["decidedBy"]) == (None, "priority")
+
+
+def test_suggestions_include_resulting_rank(explain_text, explain_rank):
+    (memory, *_) = explain_rank("d")["signals"]
+    just_above = str((1024 + 112) * 2**20 + 1)
+    last = {"position": 4, "tie": False}
+    assert memory["later"] == {
+        "request": [{"value": just_above, **last, "aboveLimit": True}] * 2,
+        "fitsBesideOthers": None,
+        "fitsAlone": "3996Mi",
+        "priority": [{"value": 1, **last}] * 2,
+    }
+    text = unwrap(explain_text("d"))
+    assert (
+        "A memory request of more than 1136Mi instead of 1Gi: rank 4. Its memory limit has to be "
+        "raised for it, too. At most 3996Mi fits such a node." in text
+    )
+    assert "A priority of at least 1 instead of 0: rank 4." in text
+
+
+@pytest.mark.parametrize(("request_", "position"), [("1136Mi", 3), ("1191182337", 4)])
+def test_suggested_request_gives_predicted_rank(explain_rank, request_, position):
+    result = explain_rank(
+        "d", pods=FOUR_PODS.replace(make_pod("d", "1Gi", limit="1Gi"), make_pod("d", request_))
+    )
+    assert result["signals"][0]["row"]["position"] == position
+
+
+def test_last_pod_gets_no_suggestions(explain_text, explain_rank):
+    (memory, *_) = explain_rank("c")["signals"]
+    assert memory["behind"] is None
+    assert (memory["later"]["request"], memory["later"]["priority"]) == (None, None)
+    assert "later rank" not in unwrap(explain_text("c"))
+
+
+def test_priority_moves_example_pod_from_rank_4_to_6(qoslint):
+    result = qoslint(
+        "explain", "api", "--node", "worker", "--usage", "usage.yaml", cwd=PRESSURE_EXAMPLE
+    )
+    text = unwrap(result.stdout)
+    assert "shop/Deployment/api has rank 4 of 6" in text
+    assert "of at least 1001: rank 6, the latest that a priority gives." in text
+
+
+def test_what_if_shows_rank_before_and_after(explain_text):
+    result = explain_text("a", "--what-if", "priorityClassName=p1000000")
+    rows = [line.split() for line in result.splitlines()]
+    assert ["rank", "for", "memory.available", "on", "worker", "1", "->", "2"] in rows
+    text = unwrap(result)
+    assert "priority 0 -> 1000000" in text
+    assert "Before the change default/Pod/a has rank 1 of 4" in text
+    assert "After the change default/Pod/a has rank 2 of 4" in text
+    assert "its priority 1000 is below 1000000" in text
+
+
+def test_what_if_recomputes_scenario_usage(explain_json):
+    document = explain_json("d", "--what-if", "limits.memory=2Gi", used={})
+    before, after = (
+        entry["standing"]["signals"][0]["row"] for entry in (document, document["whatIf"])
+    )
+    assert (before["usage"], after["usage"]) == ("1Gi", "2Gi")
+    assert (before["position"], after["position"]) == (4, 3)
+
+
+def test_what_if_keeps_measured_usage(explain_json):
+    sidecar = "  initContainers: [{name: side, image: i}]\n"
+    pods = FOUR_PODS.replace(make_pod("a"), make_pod("a", extra_spec=sidecar))
+    document = explain_json("a", "--what-if", "side:restartPolicy=Always", pods=pods)
+    assert document["whatIf"]["standing"]["signals"][0]["row"]["usage"] == "300Mi"
+
+
+def test_what_if_rejected_pod_has_no_rank(explain_text):
+    result = explain_text("d", "--what-if", "requests.memory=2Gi")
+    text = unwrap(result)
+    assert "admission accepted -> refused" in text
+    assert "rank for" not in text
+    assert "None of its pods is on the node: its pods are refused." in text
+
+
+def test_eviction_message_matches_simulate(explain_text, qoslint, explain_rank, tmp_path):
+    (memory, *_) = explain_rank("b")["signals"]
+    assert memory["message"] == (
+        "The node was low on resource: memory. Threshold quantity: 100Mi, available: <less than "
+        "that>. Container app was using 900Mi, request is 512Mi, has larger consumption of memory. "
+    )
+    assert memory["message"].strip() in unwrap(explain_text("b"))
+    simulation = qoslint(
+        "simulate", "--usage", "usage.yaml", "--daemons", "512Mi..1500Mi@10Mi/s", "--format", "json"
+    )
+    steps = json.loads(simulation.stdout)["steps"]
+    messages = [entry["message"] for step in steps for entry in step["evicted"]]
+    prefix = "The node was low on resource: memory. Threshold quantity: 100Mi, available: "
+    assert messages
+    assert all(message.startswith(prefix) for message in messages)
+
+
+def test_critical_pod_is_ranked_but_not_evictable(explain_rank, explain_text):
+    critical = FOUR_PODS + make_pod("e", "1Gi").replace("p0", "system-node-critical")
+    (memory, *_) = explain_rank("e", pods=critical)["signals"]
+    assert (memory["later"], memory["message"], memory["row"]["evictable"]) == (None, None, False)
+    text = unwrap(explain_text("e", pods=critical))
+    assert "It is critical: it is ranked, but never evicted." in text
+    assert "If it is evicted" not in text
+    assert "Without critical pods, which are passed over" in unwrap(
+        explain_text("d", pods=critical)
+    )
+
+
+def test_reports_when_no_fitting_request_helps(explain_text):
+    text = unwrap(explain_text("b", used={}))
+    assert "A memory request" not in text
+    assert (
+        "No larger memory request that fits the node does (now 512Mi). At most 3996Mi fits such a "
+        "node."
+    ) in text
+    assert "With memory limits equal to its requests it cannot be above its request" in text
+    assert "With memory limits" not in unwrap(explain_text("d", used={}))
+
+
+def test_feasible_ranks_are_unknown_without_disk_size(explain_text):
+    text = unwrap(explain_text("a"))
+    assert "over all that the pods may use 1..4, feasible ?" in text
+
+
+def test_reports_ties_and_how_to_break_them(explain_rank, explain_text):
+    twins = CLASSES + make_pod("x", "1Gi") + make_pod("w", "1Gi") + make_pod("z", "1Gi")
+    used = dict.fromkeys("wxz", "2Gi")
+    (memory, *_) = explain_rank("x", pods=twins, used=used)["signals"]
+    assert memory["tiesWith"] == {"count": 2, "pods": ["default/Pod/w", "default/Pod/z"]}
+    assert memory["later"]["priority"][0] == {"value": 1, "position": 3, "tie": False}
+    assert memory["later"]["request"][0]["value"] == str(2**30 + 1)
+    text = unwrap(explain_text("x", pods=twins, used=used))
+    assert "default/Pod/x has rank 1 of 3, in a tie" in text
+    assert "default/Pod/x ties with 2 pods, such as default/Pod/w" in text
+
+
+def test_replicas_on_the_only_node_move_together(explain_rank):
+    deployment = """
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: many}
+spec:
+  replicas: 2
+  selector: {matchLabels: {app: many}}
+  template:
+    metadata: {labels: {app: many}}
+    spec:
+      priorityClassName: p0
+      containers: [{name: app, image: i, resources: {requests: {memory: 100Mi}}}]
+---
+"""
+    node = NODE.replace("capacity", "count: 1, capacity")
+    pods = CLASSES + deployment + make_pod("solo", "100Mi", limit="1Gi")
+    (memory, *_) = explain_rank("many", pods=pods, node=node, used={})["signals"]
+    assert (memory["row"]["pod"], memory["further"]) == ("default/Deployment/many #1", [1])
+    assert memory["behind"]["row"]["pod"] == "default/Pod/solo"
+    assert memory["later"]["priority"] == [{"value": 1, "position": 2, "tie": False}] * 2
+
+
+def test_reports_pod_excluded_from_node(explain_rank, explain_text):
+    other_zone = FOUR_PODS.replace(
+        make_pod("d", "1Gi", limit="1Gi"), make_pod("d", extra_spec="  nodeSelector: {zone: b}\n")
+    )
+    document = explain_rank("d", pods=other_zone, used={})
+    assert document["signals"] == []
+    assert "None of its pods is on the node: its nodeSelector asks for zone: b" in unwrap(
+        explain_text("d", pods=other_zone, used={})
+    )
+
+
+def test_reports_missing_memory_threshold(explain_rank, explain_text):
+    without = NODE.replace("}}", '}, kubelet: {evictionHard: {nodefs.available: "5%"}}}')
+    (memory, *others) = explain_rank("d", node=without)["signals"]
+    assert (memory["thresholds"], memory["message"]) == ([], None)
+    assert [entry["signal"] for entry in others] == ["nodefs.available", "containerfs.available"]
+    assert "the kubelet never evicts for it" in unwrap(explain_text("d", node=without))
+
+
+def test_selected_signal_is_explained_in_detail(explain_text, explain_rank):
+    document = explain_rank("d", "--signal", "pid.available")
+    assert document["signals"][0]["signal"] == "pid.available"
+    assert "memory.available" in {entry["signal"] for entry in document["signals"][1:]}
+    text = unwrap(explain_text("d", "--signal", "pid.available"))
+    assert "both have priority 0" in text or "its priority 0 is below 1000" in text
+    assert "request of" not in text.partition("Who goes first")[2]
+    disk = unwrap(explain_text("d", "--signal", "nodefs.available"))
+    assert "ephemeral-storage request" in disk.partition("Who goes first")[2]
+
+
+def test_shows_only_selected_node(explain_text):
+    node = f"{NODE}, {NODE.replace('worker', 'other')}"
+    text = unwrap(explain_text("d", node=node))
+    assert "On node worker" in text
+    assert "other" not in text.replace("the other", "").replace("others", "")
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        (
+            ("d", "--node", "worke"),
+            "there is no node profile 'worke' of cluster main, did you mean 'worker'",
+        ),
+        (("d", "--usage", "usage.yaml"), "are about the ranks on a --node NAME"),
+        (("d", "--scenario", "requests"), "are about the ranks on a --node NAME"),
+        (("d", "--node", "worker", "--scenario", "leak:e"), "there is no workload 'e'"),
+        (("QOS103", "--node", "worker"), "it takes no PATH and no --what-if or --node"),
+        ((), "name a rule or a workload to explain, or give --evicted MESSAGE"),
+    ],
+)
+def test_invalid_argument_gives_one_line_error(write_project, qoslint, arguments, message):
+    write_project()
+    result = qoslint("explain", *arguments)
+    assert (result.returncode, result.stdout) == (2, "")
+    assert message in result.stderr
+    assert result.stderr.count("\n") == 1
+
+
+def test_node_must_belong_to_workload_cluster(qoslint, repository):
+    repository.write(
+        {
+            "one/all.yaml": FOUR_PODS,
+            "two/all.yaml": FOUR_PODS.replace("name: d", "name: e"),
+            ".qoslint.yaml": f"""
+            clusters:
+              - {{name: one, paths: [one], nodes: [{NODE}]}}
+              - {{name: two, paths: [two], nodes: [{NODE.replace("worker", "small")}]}}
+            """,
+        }
+    )
+    result = qoslint("explain", "e", "--node", "worker")
+    assert (result.returncode, result.stdout) == (2, "")
+    assert "there is no node profile 'worker' of cluster two" in result.stderr
+    both = qoslint("explain", "a", "--node", "worker")
+    assert "cluster one" in both.stdout
+    assert "cluster two" not in both.stdout
+
+
+def test_rejects_leak_of_pod_on_other_node(write_project, qoslint):
+    other_zone = FOUR_PODS.replace(
+        make_pod("a"), make_pod("a", extra_spec="  nodeSelector: {zone: b}\n")
+    )
+    write_project(pods=other_zone, used={})
+    result = qoslint("explain", "d", "--node", "worker", "--scenario", "leak:a")
+    assert result.returncode == 2
+    assert "the pods of Pod default/a do not run on node worker" in result.stderr
+
+
+def test_missing_profile_error_shows_remedy(qoslint, tmp_path):
+    (tmp_path / "all.yaml").write_text(FOUR_PODS, "utf-8")
+    result = qoslint("explain", "d", "--node", "worker")
+    assert result.returncode == 2
+    assert "a node is never guessed" in result.stderr
+    assert "nodes: [eks/m5.large]" in result.stderr
+
+
+SINGLE_NODE = NODE.replace("name: worker", "name: worker, count: 1")
+
+
+def test_suggested_requests_fit_with_other_pods(explain_text, explain_rank):
+    crowd = FOUR_PODS + make_pod("e", "1800Mi")
+    used = {**USAGE, "b": "3000Mi"}
+    later = explain_rank("b", pods=crowd, node=SINGLE_NODE, used=used)["signals"][0]["later"]
+    assert (later["fitsBesideOthers"], later["fitsAlone"]) == ("660Mi", "3996Mi")
+    assert later["request"] is None
+    text = unwrap(explain_text("b", pods=crowd, node=SINGLE_NODE, used=used))
+    assert "At most 660Mi fits while all 5 pods share the node, 3996Mi alone." in text
+    # The reported maximum is exact.
+    for request, kind in (("660Mi", "all"), ("661Mi", "possible")):
+        changed = crowd.replace(make_pod("b", "512Mi", 1000), make_pod("b", request, 1000))
+        assert explain_rank("b", pods=changed, node=SINGLE_NODE)["population"]["kind"] == kind
+
+
+def test_what_if_reports_request_above_allocatable(explain_text):
+    text = unwrap(explain_text("b", "--what-if", "requests.memory=3997Mi", node=SINGLE_NODE))
+    assert (
+        "None of its pods is on the node: it requests memory 3997Mi, and even an empty node of "
+        "that profile has only 3996Mi allocatable."
+    ) in text
+
+
+def test_what_if_reports_pods_no_longer_fitting_together(explain_text):
+    text = unwrap(explain_text("b", "--what-if", "requests.memory=3Gi", node=SINGLE_NODE))
+    before, after = text.split("After the change")
+    assert "All 4 pods share this node" in before
+    assert "They do not fit on one (memory" in after

@@ -1,0 +1,92 @@
+"""Tests for `qoslint init`."""
+
+import pytest
+
+from qoslint.source.document import load_yaml
+
+APP = """\
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: api, namespace: shop}
+spec:
+  selector: {matchLabels: {app: api}}
+  template:
+    metadata: {labels: {app: api}}
+    spec: {containers: [{name: app, image: registry.example/api:1}]}
+"""
+# A pyproject.toml without a [tool.qoslint] table.
+OTHER_TOML = "[tool.ruff]\nline-length = 100\n"
+
+
+@pytest.fixture
+def root(tmp_path):
+    (tmp_path / "api.yaml").write_text(APP, "utf-8")
+    return tmp_path
+
+
+def test_prints_config_without_writing(qoslint, root):
+    result = qoslint("init")
+    assert (result.returncode, result.stderr) == (0, "")
+    assert load_yaml(result.stdout)["clusters"] == [
+        {"name": "default", "paths": ["."], "complete": False}
+    ]
+    assert [path.name for path in root.iterdir()] == ["api.yaml"]
+
+
+def test_write_creates_usable_config(qoslint, root):
+    (root / "pyproject.toml").write_text(OTHER_TOML, "utf-8")
+    printed = qoslint("init").stdout
+    result = qoslint("init", "--write")
+    assert (result.returncode, result.stdout) == (0, "")
+    assert result.stderr == f"qoslint: wrote {root / '.qoslint.yaml'}\n"
+    assert (root / ".qoslint.yaml").read_text("utf-8") == printed
+    assert qoslint("check", ".").returncode == 0
+
+
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [(".qoslint.yaml", "kubernetes: '1.35'\n"), ("pyproject.toml", "[tool.qoslint]\n")],
+)
+def test_existing_config_is_not_overwritten(qoslint, root, name, text):
+    (root / name).write_text(text, "utf-8")
+    result = qoslint("init", "--write")
+    assert result.returncode == 2
+    assert result.stderr == f"qoslint: there are settings already, in {name}; --write keeps them\n"
+    assert (root / name).read_text("utf-8") == text
+    assert qoslint("init").returncode == 0
+
+
+def test_nothing_is_written_through_a_symbolic_link(qoslint, root, tmp_path_factory):
+    elsewhere = tmp_path_factory.mktemp("elsewhere") / "target"
+    (root / ".qoslint.yaml").symlink_to(elsewhere)
+    result = qoslint("init", "--write")
+    assert result.returncode == 2
+    assert not elsewhere.exists()
+
+
+def test_writes_config_to_git_root(qoslint, root):
+    (root / ".git").mkdir()
+    inner = root / "deploy"
+    inner.mkdir()
+    assert qoslint("init", "--write", cwd=inner).returncode == 0
+    assert (root / ".qoslint.yaml").is_file()
+    assert not (inner / ".qoslint.yaml").exists()
+
+
+def test_untrusted_names_cannot_escape_comments(qoslint, root):
+    directory = root / "a\nb: &x # \x1b[2J"
+    directory.mkdir()
+    (directory / "c\nd.yaml").write_text(APP.replace("api", "web"), "utf-8")
+    (root / "limits.yaml").write_text(
+        'apiVersion: v1\nkind: LimitRange\nmetadata: {name: "x\\ny: z # \\e[2J"}\nspec: {}\n',
+        "utf-8",
+    )
+    result = qoslint("init")
+    assert (result.returncode, result.stderr) == (0, "")
+    assert "\x1b" not in result.stdout
+    assert load_yaml(result.stdout) is None or {"clusters"} >= load_yaml(result.stdout).keys()
+
+
+def test_missing_directory_is_an_error(qoslint):
+    result = qoslint("init", "missing")
+    assert (result.returncode, result.stderr) == (2, "qoslint: 'missing' does not exist\n")

@@ -1,0 +1,114 @@
+"""Tests for `qoslint rank` with disk and inode signals."""
+
+import json
+
+import pytest
+
+CONFIG = """\
+clusters:
+  - name: main
+    paths: ["."]
+    nodes: [{name: node, capacity: {memory: 4Gi}, daemons: {memory: 512Mi}}]
+"""
+PODS = """\
+apiVersion: v1
+kind: Pod
+metadata: {name: a}
+spec:
+  containers: [{name: app, image: i}]
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: b}
+spec:
+  containers: [{name: app, image: i, resources: {requests: {ephemeral-storage: 1Gi}}}]
+"""
+
+
+@pytest.fixture
+def run_rank(qoslint, tmp_path):
+    def run(*arguments, config=CONFIG, usage=""):
+        (tmp_path / ".qoslint.yaml").write_text(config, "utf-8")
+        (tmp_path / "all.yaml").write_text(PODS, "utf-8")
+        (tmp_path / "usage.txt").write_text(usage, "utf-8")
+        return qoslint("rank", ".", *arguments)
+
+    return run
+
+
+def make_config(filesystems, capacity, daemons=""):
+    return CONFIG.replace(
+        "capacity: {memory: 4Gi}, daemons: {memory: 512Mi}",
+        f"filesystems: {filesystems}, capacity: {{memory: 4Gi, {capacity}}}"
+        + (f", daemons: {{{daemons}}}" if daemons else ""),
+    )
+
+
+@pytest.mark.parametrize(
+    ("filesystems", "signal", "limits"),
+    [
+        ("nodefs", "nodefs.inodesFree", {"least": "861", "most": "910"}),
+        ("nodefs", "imagefs.available", None),
+        ("imagefs", "imagefs.inodesFree", {"least": "1701", "most": "1800"}),
+        ("imagefs", "containerfs.inodesFree", {"least": "1701", "most": "1800"}),
+        ("split", "containerfs.inodesFree", {"least": "861", "most": "910"}),
+    ],
+)
+def test_feasible_ranks_need_filesystem_capacity(run_rank, filesystems, signal, limits):
+    has_imagefs = filesystems != "nodefs"
+    config = make_config(
+        filesystems,
+        "inodes: 1k" + ", imagefs-inodes: 2k" * has_imagefs,
+        "inodes: 90" + ", imagefs-inodes: 200" * has_imagefs,
+    )
+    result = run_rank("--signal", signal, "--format", "json", config=config)
+    (ranking,) = json.loads(result.stdout)["rankings"]
+    actual = ranking["limits"] and {end: ranking["limits"][end] for end in ("least", "most")}
+    assert actual == limits
+    assert (ranking["size"]["quantity"] is None) == (limits is None)
+
+
+def test_names_missing_capacity(run_rank):
+    text = run_rank("--signal", "imagefs.inodesFree").stdout
+    assert "`?`: the profile does not state `capacity.inodes`" in text
+    assert "9223372036854775807" not in text
+
+
+def test_split_imagefs_ranks_small_requests_first(run_rank):
+    config = make_config("split", "imagefs: 10Gi")
+    result = run_rank("--signal", "imagefs.available", config=config)
+    first, second = (line for line in result.stdout.splitlines() if "default/Pod/" in line)
+    assert first.split()[:4] == ["1", "1", "1", "default/Pod/a"]
+    assert second.split()[:4] == ["2", "2", "2", "default/Pod/b"]
+    assert "measures nothing of a pod on this filesystem" in result.stdout
+    assert "the kubelet deletes unused images; it evicts only if that does not help." in (
+        result.stdout
+    )
+
+
+def test_total_disk_usage_is_upper_bound_per_filesystem(run_rank):
+    usage = "usage:\n  default/Pod/a: {ephemeral-storage: 5Gi}\n"
+    arguments = ("--scenario", "usage", "--usage", "usage.txt", "--format", "json")
+    for filesystems, minimum, used in (("nodefs", "5Gi", "5Gi"), ("imagefs", "0", "0")):
+        capacity = "ephemeral-storage: 100Gi"
+        if filesystems == "imagefs":
+            capacity += ", imagefs: 100Gi"
+        result = run_rank(
+            *arguments,
+            "--signal",
+            "imagefs.available",
+            usage=usage,
+            config=make_config(filesystems, capacity),
+        )
+        row = next(
+            row
+            for row in json.loads(result.stdout)["rankings"][0]["rows"]
+            if row["pod"] == "default/Pod/a"
+        )
+        assert (row["least"], row["most"], row["usage"]) == (minimum, "5Gi", used)
+
+
+def test_imagefs_capacity_requires_separate_filesystem(run_rank):
+    result = run_rank(config=make_config("nodefs", "imagefs: 10Gi"))
+    assert result.returncode == 2
+    assert "needs `filesystems: imagefs` or `filesystems: split`" in result.stderr

@@ -1,0 +1,288 @@
+"""Tests for `qoslint simulate`."""
+
+import json
+
+import pytest
+
+from qoslint.core.schema import validate_json
+
+NODE = "{name: node, count: 1, capacity: {memory: 4Gi}, daemons: {memory: 512Mi}}"
+CONFIG = 'clusters: [{{name: main, paths: ["."], nodes: [{}]}}]\n'
+
+
+def make_container(name="app", request=None, limit=None):
+    resources = [f"{key}: {{memory: {value}}}" for key, value in
+             (("requests", request), ("limits", limit)) if value]  # fmt: skip
+    return f"{{name: {name}, image: i, resources: {{{', '.join(resources)}}}}}"
+
+
+def make_pod(name, *containers, extra=""):
+    listed = ", ".join(containers or [make_container()])
+    return (
+        f"apiVersion: v1\nkind: Pod\nmetadata: {{name: {name}}}\n"
+        f"spec: {{{extra}containers: [{listed}]}}\n---\n"
+    )
+
+
+SINGLE_POD = make_pod("a")
+
+
+@pytest.fixture
+def run_simulate(qoslint, tmp_path):
+    """Return a function that writes pods, a node and usage, then runs `simulate`."""
+
+    def run(*arguments, pods=SINGLE_POD, node=NODE, usage=None, config=None):
+        text = CONFIG.format(node) if config is None else config
+        (tmp_path / ".qoslint.yaml").write_text(text, "utf-8")
+        (tmp_path / "all.yaml").write_text(pods, "utf-8")
+        if usage is not None:
+            lines = (f"  default/{key}: {{memory: {used}}}\n" for key, used in usage.items())
+            (tmp_path / "usage.txt").write_text("usage:\n" + "".join(lines), "utf-8")
+            arguments = ("--usage", "usage.txt", *arguments)
+        return qoslint("simulate", *arguments)
+
+    return run
+
+
+@pytest.fixture
+def simulate_json(run_simulate):
+    def run(*arguments, **kwargs):
+        result = run_simulate("--format", "json", *arguments, **kwargs)
+        assert result.returncode == 0, result.stderr
+        document = json.loads(result.stdout)
+        assert list(validate_json(document, "simulation")) == []
+        return document
+
+    return run
+
+
+def list_evictions(document):
+    return [
+        (document["pods"][e["pod"]]["pod"], e["second"]) for e in document["outcome"]["evicted"]
+    ]
+
+
+def get_memory_ramps(document, index=0):
+    """Return (start, end) memory by container name."""
+    ramps = {entry["name"]: entry["memory"] for entry in document["pods"][index]["containers"]}
+    return {name: (ramp["from"], ramp["to"]) for name, ramp in ramps.items()}
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        (("--node", "nod"), "there is no node profile 'nod', did you mean 'node'?"),
+        (("--cluster", "mian"), "there is no cluster 'mian', did you mean 'main'?"),
+        (("--scenario", "peek"), "'peek' is none of peak, requests, usage and leak:WORKLOAD."),
+        (("--scenario", "usage"), "the scenario usage needs --usage FILE"),
+        (("--scenario", "leak:b"), "there is no workload 'b'"),
+        (("--ramp", "b=1Gi"), "there is no workload 'b'"),
+        (("--ramp", "a:ap=1Gi"), "no running container of 'a' is named 'ap', did you mean 'app'?"),
+        (("--ramp", "a=1Gi", "--ramp", "a:app=2Gi"), "'a' is given two ramps: one pod has one"),
+        (("--daemons", "1Gi..2Gi@3"), "a rate is written as 10Mi/s, not '3'"),
+        (("--seconds", "-1"), "-1 is not in the range 0<=x<=86400"),
+        (("--usage", "no.yaml"), "no.yaml: the file is not readable"),
+    ],
+)
+def test_invalid_argument_gives_usage_error(run_simulate, arguments, message):
+    result = run_simulate(*arguments)
+    assert (result.returncode, result.stdout) == (2, "")
+    assert message in result.stderr
+    assert "Traceback" not in result.stderr
+
+
+def test_missing_profile_error_shows_remedy(run_simulate):
+    result = run_simulate(config="kubernetes: '1.36'\n")
+    assert result.returncode == 2
+    assert "a node is never guessed: list `nodes` for the cluster in .qoslint.yaml" in result.stderr
+
+
+def test_multiple_nodes_require_node_option(run_simulate, simulate_json):
+    two_nodes = f"{NODE}, {{name: other, capacity: {{memory: 8Gi}}}}"
+    result = run_simulate(node=two_nodes)
+    assert result.returncode == 2
+    assert "choose one of 2 nodes with --node NAME: node (cluster main)" in result.stderr
+    assert simulate_json("--node", "other", node=two_nodes)["node"]["memory"] == "8Gi"
+
+
+def test_rejects_ramp_of_pod_excluded_from_node(run_simulate):
+    other_zone = make_pod("b", extra="nodeSelector: {zone: b}, ")
+    result = run_simulate("--ramp", "b=1Gi", pods=make_pod("a") + other_zone)
+    assert result.returncode == 2
+    assert "'b' has no pod on the node: its nodeSelector asks for zone: b" in result.stderr
+
+
+def test_rejects_windows_node(run_simulate):
+    windows = "{name: node, os: windows, capacity: {memory: 4Gi}}"
+    assert "only Linux nodes are played" in run_simulate(node=windows).stderr
+
+
+def test_usage_of_unknown_pod_is_only_a_notice(run_simulate):
+    result = run_simulate(usage={"Pod/a": "1Gi", "Pod/nobody": "1Gi"})
+    assert result.returncode == 0
+    assert "The usage of pod nobody of namespace default is not used" in result.stderr
+
+
+def test_ramp_grows_only_first_container(simulate_json):
+    pods = make_pod("a", make_container("app", "100Mi"), make_container("side", "300Mi"))
+    document = simulate_json("--ramp", "a=400Mi..1Gi@1Mi/s", pods=pods)
+    assert get_memory_ramps(document) == {"app": ("100Mi", "724Mi"), "side": ("300Mi", "300Mi")}
+
+
+def test_ramp_can_select_container(simulate_json):
+    pods = make_pod("a", make_container("app", "100Mi"), make_container("side", "300Mi"))
+    document = simulate_json("--ramp", "a:side=300Mi..1Gi@1Mi/s", pods=pods)
+    assert get_memory_ramps(document) == {"app": ("100Mi", "100Mi"), "side": ("300Mi", "1Gi")}
+
+
+def test_pod_usage_is_distributed_within_container_limits(simulate_json):
+    pods = make_pod("a", make_container("app", "100Mi", "150Mi"), make_container("side", "300Mi"))
+    document = simulate_json(pods=pods, usage={"Pod/a": "1Gi"})
+    assert get_memory_ramps(document) == {"app": ("150Mi", "150Mi"), "side": ("874Mi", "874Mi")}
+    assert any("shared out among its containers" in entry for entry in document["assumptions"])
+
+
+def test_growth_stops_at_container_limit(simulate_json):
+    document = simulate_json(
+        "--ramp", "a=1Gi..3Gi@10Mi/s", pods=make_pod("a", make_container("app", "1Gi", "2Gi"))
+    )
+    assert get_memory_ramps(document) == {"app": ("1Gi", "2Gi")}
+    assert any("and no further" in entry for entry in document["assumptions"])
+
+
+def test_without_a_threshold_for_memory_only_the_kernel_acts(simulate_json, run_simulate):
+    k3s = (
+        "{name: k3s, count: 1, capacity: {memory: 4Gi}, daemons: {memory: 512Mi}, "
+        "kubelet: {evictionHard: {nodefs.available: 5%}}}"
+    )
+    document = simulate_json("--ramp", "a=1Gi..8Gi@10Mi/s", node=k3s)
+    assert (list_evictions(document), document["outcome"]["by"]) == ([], "kernel")
+    assert "it never evicts a pod for memory" in run_simulate(node=k3s).stdout
+
+
+def test_reports_oom_badness_tie(run_simulate):
+    text = run_simulate(
+        usage={"Pod/a": "8Gi", "Pod/b": "8Gi"}, pods=make_pod("a") + make_pod("b")
+    ).stdout
+    assert "or another just as bad" in " ".join(text.split())
+
+
+def test_soft_threshold_evicts_after_grace_period(run_simulate, simulate_json):
+    soft = (
+        "{name: soft, count: 1, capacity: {memory: 4Gi}, daemons: {memory: 512Mi}, kubelet: "
+        "{evictionSoft: {memory.available: 1Gi}, evictionSoftGracePeriod: {memory.available: 30s}}}"
+    )
+    kwargs = {"node": soft, "usage": {"Pod/a": "3Gi"}}
+    assert list_evictions(simulate_json(**kwargs)) == [("default/Pod/a", 30)]
+    text = " ".join(run_simulate(**kwargs).stdout.split())
+    assert "0 s daemons 512Mi; 512Mi available < 1024Mi (soft, since 0 s): MemoryPressure" in text
+    assert "Nobody is evicted before 30 s: the threshold is a soft one, with 30 s of grace." in text
+
+
+@pytest.mark.parametrize(
+    ("minimum", "victims"),
+    [("0", ["default/Pod/a"]), ("400Mi", ["default/Pod/a", "default/Pod/b"])],
+)
+def test_minimum_reclaim_evicts_another_pod(simulate_json, run_simulate, minimum, victims):
+    node = (
+        "{name: node, count: 1, capacity: {memory: 4Gi}, daemons: {memory: 512Mi}, kubelet: "
+        f"{{evictionMinimumReclaim: {{memory.available: '{minimum}'}}}}}}"
+    )
+    pods = (
+        make_pod("a")
+        + make_pod("b", make_container("app", "100Mi"))
+        + make_pod("c", make_container("app", "3Gi"))
+    )
+    kwargs = {"pods": pods, "node": node}
+    kwargs["usage"] = {"Pod/a": "300Mi", "Pod/b": "150Mi", "Pod/c": "3050Mi"}
+    assert [name for name, _ in list_evictions(simulate_json(**kwargs))] == victims
+    text = " ".join(run_simulate(**kwargs).stdout.split())
+    extra = len(victims) > 1
+    assert ("until there is 400Mi more than that" in text) is extra
+    assert ("what must then be reclaimed is not there yet" in text) is extra
+    assert "until there is 0" not in text
+
+
+def test_kubepods_limit_triggers_before_node_is_full(simulate_json):
+    reserving = (
+        "{name: node, count: 1, capacity: {memory: 4Gi}, daemons: {memory: 100Mi}, kubelet: "
+        "{systemReserved: {memory: 1Gi}}}"
+    )
+    pods = make_pod("a", make_container("app", "2Gi")) + make_pod("b")
+
+    def first(*arguments):
+        document = simulate_json(*arguments, pods=pods, node=reserving)
+        return next(step for step in document["steps"] if step["evicted"])
+
+    pods_grow = first("--ramp", "b=0..1Gi@10Mi/s")
+    assert pods_grow["reclaims"] == "allocatableMemory.available"
+    available = {entry["signal"]: entry["available"] for entry in pods_grow["signals"]}
+    assert available == {"memory.available": "948Mi", "allocatableMemory.available": "24Mi"}
+    daemons_grow = first("--ramp", "b=0", "--daemons", "100Mi..3Gi@10Mi/s")
+    assert daemons_grow["reclaims"] == "memory.available"
+    available = {entry["signal"]: entry["available"] for entry in daemons_grow["signals"]}
+    assert available == {"memory.available": "48Mi", "allocatableMemory.available": "1Gi"}
+
+
+@pytest.mark.parametrize(("version", "victim"), [("1.33", "mesh"), ("1.34", "other")])
+def test_eviction_ignores_sidecar_request_before_1_34(simulate_json, version, victim):
+    node = NODE.replace("count: 1", f"count: 1, version: '{version}'")
+    sidecar = make_container("proxy", "1Gi").replace("{name", "{restartPolicy: Always, name", 1)
+    high = (
+        "apiVersion: scheduling.k8s.io/v1\nkind: PriorityClass\n"
+        "metadata: {name: high}\nvalue: 10\n---\n"
+    )
+    pods = (
+        high
+        + make_pod("mesh", make_container("app", "1Gi"), extra=f"initContainers: [{sidecar}], ")
+        + make_pod("other", make_container("app", "1Gi"), extra="priorityClassName: high, ")
+    )
+    document = simulate_json(
+        pods=pods, node=node, usage={"Pod/mesh": "2000Mi", "Pod/other": "1500Mi"}
+    )
+    assert list_evictions(document) == [(f"default/Pod/{victim}", 0)]
+
+
+def test_reports_tied_pods(simulate_json, run_simulate):
+    pods = make_pod("a") + make_pod("b")
+    kwargs = {"pods": pods, "usage": {"Pod/a": "1750Mi", "Pod/b": "1750Mi"}}
+    document = simulate_json(**kwargs)
+    first = document["steps"][0]
+    assert [(row["rank"], row["tie"]) for row in first["ranking"]] == [(1, True), (1, True)]
+    assert first["evicted"][0]["tiesWith"] == [1]
+    assert any("the first by name is taken here" in entry for entry in document["assumptions"])
+    text = " ".join(run_simulate(**kwargs).stdout.split())
+    assert "It ties with default/Pod/b: the kubelet may take any of them." in text
+
+
+def test_pod_evicted_within_request_is_a_bystander(run_simulate):
+    pods = make_pod("a", make_container("app", "2Gi")) + make_pod("b", make_container("app", "1Gi"))
+    result = run_simulate(
+        "--daemons", "512Mi..1Gi", pods=pods, usage={"Pod/a": "2Gi", "Pod/b": "990Mi"}
+    )
+    text = " ".join(result.stdout.split())
+    assert "Evicted: default/Pod/a, which gets 1 s to end." in text
+    assert "It is an innocent victim: it uses no more than it requests." in text
+
+
+def test_critical_pods_are_ranked_but_not_evicted(run_simulate):
+    critical = make_pod("c", extra="priorityClassName: system-node-critical, ")
+    result = run_simulate(pods=critical, usage={"Pod/c": "3500Mi"})
+    assert "default/Pod/c is critical and is not evicted. Nobody is left to evict." in result.stdout
+
+
+def test_each_replica_on_the_node_grows(simulate_json):
+    replicas = (
+        "apiVersion: apps/v1\nkind: ReplicaSet\nmetadata: {name: a}\nspec:\n  replicas: 2\n"
+        "  selector: {matchLabels: {a: a}}\n  template:\n    metadata: {labels: {a: a}}\n"
+        f"    spec: {{containers: [{make_container()}]}}\n"
+    )
+    document = simulate_json("--ramp", "a=1Gi..2Gi@1Mi/s", pods=replicas)
+    assert [entry["pod"][-2:] for entry in document["pods"]] == ["#1", "#2"]
+    assert get_memory_ramps(document, 0) == get_memory_ramps(document, 1) == {"app": ("1Gi", "2Gi")}
+
+
+def test_markdown_has_ranking_table_and_status_message(run_simulate):
+    result = run_simulate("--format", "markdown", usage={"Pod/a": "3500Mi"})
+    assert "| 1 | default/Pod/a | yes | 0 | +3500Mi | 3500Mi | 0 |" in result.stdout
+    assert "> The node was low on resource: memory. Threshold quantity: 100Mi" in result.stdout

@@ -1,0 +1,121 @@
+"""The `rules`, `remotes` and `renderer` keys of the config."""
+
+import datetime
+
+import pytest
+
+from qoslint.core.findings import Severity
+from qoslint.engine.registry import RuleException, RuleSelection
+
+
+def test_preset_defaults_to_default(repository):
+    assert repository.load_text("kubernetes: '1.36'\n").selection == RuleSelection()
+    assert repository.load_text("").selection.preset == "default"
+
+
+def test_parses_rule_selection(repository):
+    config = repository.load_text(
+        """\
+        rules:
+          preset: strict
+          select: [QOS1]
+          extend: [QOS108]
+          ignore: [QOS405]
+          severity: {QOS103: error}
+          options: {QOS701: {floor: 1Mi}}
+          exceptions:
+          - {rule: QOS103, object: a/DaemonSet/*, container: agent, reason: r, expires: 2027-06-30}
+          - {rule: QOS104, object: a/Pod/b, reason: s}
+        """
+    )
+    assert config.selection == RuleSelection(
+        preset="strict",
+        select=("QOS1",),
+        extend=("QOS108",),
+        ignore=("QOS405",),
+        severity={"QOS103": Severity.ERROR},
+        options={"QOS701": {"floor": "1Mi"}},
+        exceptions=(
+            RuleException("QOS103", "a/DaemonSet/*", "r", "agent", datetime.date(2027, 6, 30)),
+            RuleException("QOS104", "a/Pod/b", "s"),
+        ),
+    )
+
+
+def test_rejects_invalid_expiry_date(repository):
+    text = """\
+rules:
+  exceptions:
+  - rule: QOS103
+    object: a/Pod/b
+    reason: r
+    expires: soon
+"""
+    assert repository.load_error(text) == (
+        ".qoslint.yaml:6: rules.exceptions[0].expires must be a date such as 2027-06-30, not 'soon'"
+    )
+
+
+def test_exception_requires_reason(repository):
+    text = "rules:\n  exceptions:\n  - {rule: QOS103, object: a/Pod/b}\n"
+    assert repository.load_error(text) == (
+        ".qoslint.yaml:3: missing key 'reason' in rules.exceptions[0]"
+    )
+
+
+def test_remotes_are_relative_to_config_file(repository):
+    repository.make_dirs("team/vendor/charts")
+    repository.write_file(
+        "team/.qoslint.yaml", "remotes: {https://github.com/acme/charts: vendor/charts}"
+    )
+    config = repository.load("team")
+    assert config.rendering.remotes == {"https://github.com/acme/charts": "team/vendor/charts"}
+    assert config.notices == ()
+
+
+def test_rejects_missing_remote_path(repository):
+    assert repository.load_error("remotes:\n  https://a.b/c: vendor/charts\n") == (
+        ".qoslint.yaml:2: remotes[https://a.b/c] names 'vendor/charts', which does not exist"
+    )
+
+
+def test_parses_renderer(repository):
+    assert repository.load().rendering.renderer == "auto"
+    assert repository.load_text("renderer: path").rendering.renderer == "path"
+    assert repository.load_error("renderer: embeded") == (
+        ".qoslint.yaml:1: renderer must be 'auto', 'embedded', 'path' or 'none', not 'embeded', "
+        "did you mean 'embedded'?"
+    )
+
+
+def test_chart_uses_kubernetes_version_of_its_cluster(repository):
+    repository.make_dirs("a", "b")
+    kubernetes = repository.load_text(
+        "clusters:\n"
+        "- {name: one, paths: [a], kubernetes: '1.34'}\n"
+        "- {name: two, paths: [b], kubernetes: '1.35'}\n"
+    ).rendering.kubernetes
+    assert [kubernetes(file) for file in ("a/Chart.yaml", "b/c/Chart.yaml")] == ["1.34", "1.35"]
+
+
+def test_error_includes_line_of_field(repository):
+    config = repository.load_text("rules:\n  ignore:\n  - QOS999\n")
+    error = config.file.error(("rules", "ignore", 0), "there is no rule 'QOS999'")
+    assert str(error) == ".qoslint.yaml:3: there is no rule 'QOS999'"
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ("{QOS702: {floor: 1}}", "rules.options.QOS702 has no options"),
+        ("{QOS799: {floor: 1}}", "rules.options.QOS799 is no rule"),
+        (
+            "{QOS701: {flor: 1}}",
+            "rules.options.QOS701.flor is no option of the rule, did you mean 'floor'?",
+        ),
+        ("{QOS701: {floor: [1]}}", "rules.options.QOS701.floor must be a quantity: "),
+    ],
+)
+def test_rejects_invalid_rule_option(repository, options, message):
+    error = repository.load_error(f"rules:\n  preset: default\n  options: {options}\n")
+    assert error.startswith(f".qoslint.yaml:3: {message}")

@@ -1,0 +1,210 @@
+"""Node profiles in the config and in separate files."""
+
+import pytest
+
+from qoslint.core.errors import ConfigError
+from qoslint.core.findings import FieldRef, ObjectId
+from qoslint.k8s.api.features import KubernetesVersion
+
+
+def test_loads_profile_from_file(repository):
+    repository.write_file(
+        "ci/nodes/n1.yaml", "name: n1\nversion: '1.35'\ncapacity: {memory: 16Gi}\n"
+    )
+    repository.write_file("ci/.qoslint.yaml", "nodes: [nodes/n1.yaml]\n")
+    (node,) = repository.load("ci").clusters[0].nodes
+    assert (node.name, node.version, node.memory_bytes) == (
+        "n1",
+        KubernetesVersion(1, 35),
+        16 * 2**30,
+    )
+    assert node.ref == FieldRef(ObjectId("ci/nodes/n1.yaml", 0, ()), ())
+
+
+def test_inline_profile_refers_to_config_field(repository):
+    (spec,) = repository.load_text(
+        "clusters: [{name: a, paths: [.], nodes: [{name: n1, capacity: {memory: 1Gi}}]}]"
+    ).clusters
+    assert spec.nodes[0].ref.path == ("clusters", 0, "nodes", 0)
+
+
+def test_profile_inherits_cluster_version(repository):
+    config = repository.load_text(
+        """\
+        nodes: [{name: n1, capacity: {memory: 1Gi}}]
+        clusters:
+        - {name: a, paths: [.], kubernetes: "1.33"}
+        - {name: b, paths: [.]}
+        """
+    )
+    assert [str(spec.nodes[0].version) for spec in config.clusters] == ["1.33", "1.36"]
+
+
+KUBELET = """\
+apiVersion: kubelet.config.k8s.io/v1beta1
+kind: KubeletConfiguration
+maxPods: 20
+evictionHard: {memory.available: 500Mi}
+"""
+PROFILE_WITH_KUBELET_FILE = "{name: n1, capacity: {memory: 1Gi}, kubeletConfig: kubelet.yaml}"
+
+
+def get_kubelet_values(node):
+    return {name: setting.value for name, setting in node.kubelet.items()}
+
+
+def test_kubelet_config_is_relative_to_profile(repository):
+    repository.write_file("nodes/kubelet.yaml", KUBELET)
+    repository.write_file("nodes/n1.yaml", PROFILE_WITH_KUBELET_FILE)
+    (node,) = repository.load_text("nodes: [nodes/n1.yaml]").clusters[0].nodes
+    assert get_kubelet_values(node) == {
+        "maxPods": 20,
+        "evictionHard": {"memory.available": "500Mi"},
+    }
+    assert node.kubelet["maxPods"].ref == FieldRef(
+        ObjectId("nodes/kubelet.yaml", 0, ()), ("maxPods",)
+    )
+
+
+def test_profile_overrides_kubelet_config(repository):
+    repository.write_file("kubelet.yaml", KUBELET)
+    text = "{name: n1, capacity: {memory: 1Gi}, kubeletConfig: kubelet.yaml, kubelet: {maxPods: 5}}"
+    (node,) = repository.load_text(f"nodes: [{text}]").clusters[0].nodes
+    assert get_kubelet_values(node) == {"maxPods": 5, "evictionHard": {"memory.available": "500Mi"}}
+    assert node.kubelet["maxPods"].ref.path == ("nodes", 0, "kubelet", "maxPods")
+
+
+def test_reads_kubelet_config_from_kubeadm_documents(repository):
+    join = """\
+apiVersion: kubeadm.k8s.io/v1beta4
+kind: JoinConfiguration
+nodeRegistration:
+  kubeletExtraArgs:
+  - {name: max-pods, value: "40"}
+"""
+    cluster = "apiVersion: kubeadm.k8s.io/v1beta4\nkind: ClusterConfiguration\n"
+    repository.write_file("kubelet.yaml", f"{cluster}---\n{KUBELET}---\n{join}")
+    (node,) = repository.load_text(f"nodes: [{PROFILE_WITH_KUBELET_FILE}]").clusters[0].nodes
+    assert get_kubelet_values(node) == {
+        "maxPods": 40,
+        "evictionHard": {"memory.available": "500Mi"},
+    }
+    assert node.kubelet["maxPods"].ref.object.document == 2
+    assert node.kubelet["evictionHard"].ref.object.document == 1
+
+
+INVALID_KUBELET_FILES = {
+    "# nothing\n": "1: the file is empty; it needs a KubeletConfiguration, or ",
+    "apiVersion: v1\nkind: ConfigMap\n": "2: the kind 'ConfigMap' configures no kubelet; it needs ",
+    "evictionHard: {}\n": "1: no kubelet is configured here; it needs ",
+    "kind: [\n": "1: while parsing a flow node",
+    f"{KUBELET}---\n{KUBELET}": (
+        "6: the file configures kubelets a second time, by KubeletConfiguration after "
+    ),
+}
+
+
+@pytest.mark.parametrize(("text", "message"), INVALID_KUBELET_FILES.items())
+def test_reports_invalid_kubelet_config_with_line(repository, text, message):
+    repository.write_file("kubelet.yaml", text)
+    assert repository.load_error(f"nodes: [{PROFILE_WITH_KUBELET_FILE}]").startswith(
+        f"kubelet.yaml:{message}"
+    )
+
+
+def test_rejects_kubelet_config_outside_root(repository):
+    text = "{name: n1, capacity: {memory: 1Gi}, kubeletConfig: ../kubelet.yaml}"
+    assert repository.load_error(f"nodes: [{text}]").endswith(
+        "nodes[0].kubeletConfig names '../kubelet.yaml', which is outside of the root"
+    )
+
+
+INVALID_PROFILES = {
+    "capacity:\n  memory: 0\n": "3: capacity.memory must be more than zero",
+    "capacity:\n  memory: -1Gi\n": "3: capacity.memory must not be negative, not '-1Gi'",
+    "capacity:\n  memory: 10E\n": "3: capacity.memory must be less than 8Ei, not '10E'",
+    "capacity:\n  memory: 1Gi\n  cpu: 4 cores\n": (
+        "4: capacity.cpu is no quantity: quantities must match the regular expression"
+        " '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'"
+    ),
+    "capacity:\n  cpu: 4\n": "2: missing key 'memory' in capacity",
+    "capacity: {memory: 1Gi}\nlabel: {}\n": "3: unknown key 'label', did you mean 'labels'?",
+    "version: '1.30'\ncapacity: {memory: 1Gi}\n": (
+        "2: version must be Kubernetes 1.31 to 1.37, not '1.30'"
+    ),
+    "capacity: {memory: 1Gi}\nkubelet:\n  evictionHrad: {}\n": (
+        "4: kubelet.evictionHrad is no field of a KubeletConfiguration,"
+        " did you mean 'evictionHard'?"
+    ),
+    "capacity: {memory: 1Gi}\napproximate: {memory: 2Gi}\n": (
+        "3: missing key 'source' in approximate"
+    ),
+    "kubeletConfig: k.yaml\ncapacity: {memory: 1Gi}\n": (
+        "2: kubeletConfig names 'k.yaml', which does not exist"
+    ),
+}
+
+
+@pytest.mark.parametrize(("text", "message"), INVALID_PROFILES.items())
+def test_reports_invalid_profile_with_line(repository, text, message):
+    repository.write_file("n1.yaml", "name: n1\n" + text)
+    assert repository.load_error("nodes: [n1.yaml]") == f"n1.yaml:{message}"
+
+
+def test_inline_profile_error_points_at_config(repository):
+    text = "nodes:\n- name: n1\n  capacity:\n    memory: 0\n"
+    assert repository.load_error(text) == (
+        ".qoslint.yaml:4: nodes[0].capacity.memory must be more than zero"
+    )
+
+
+def test_rejects_missing_profile_file(repository):
+    assert repository.load_error("nodes:\n- n1.yaml\n") == (
+        ".qoslint.yaml:2: nodes[0] names 'n1.yaml', which does not exist"
+    )
+
+
+def test_rejects_profile_outside_root(repository):
+    assert repository.load_error("nodes:\n- ../n1.yaml\n") == (
+        ".qoslint.yaml:2: nodes[0] names '../n1.yaml', which is outside of the root"
+    )
+
+
+def test_rejects_unknown_profile_name(repository):
+    assert repository.load_error("nodes:\n- hetzner/cx22\n") == (
+        ".qoslint.yaml:2: nodes[0] names the node profile 'hetzner/cx22', which is unknown;"
+        " name a YAML file, or write the profile here"
+    )
+
+
+def test_loads_preset_by_name(repository):
+    config = repository.load_text("nodes:\n- eks/m5.large\n")
+    (node,) = config.clusters[0].nodes
+    assert (node.name, str(node.version)) == ("eks/m5.large", "1.36")
+    assert node.max_memory_bytes == 8 * 2**30
+    assert node.kubelet["evictionHard"].ref.path == ("nodes", 0, "kubelet", "evictionHard")
+    (notice,) = config.notices
+    assert notice.file == ".qoslint.yaml"
+    assert notice.message.startswith(
+        "Nodes of the profile eks/m5.large have 7759462Ki to 8Gi of memory, and scores are those "
+    )
+
+
+def test_misspelled_preset_gets_suggestion(repository):
+    assert repository.load_error("nodes:\n- eks/m5.larg\n") == (
+        ".qoslint.yaml:2: nodes[0] names the node profile 'eks/m5.larg', which is unknown,"
+        " did you mean 'eks/m5.large'?"
+    )
+
+
+def test_rejects_duplicate_node_name(repository):
+    text = "nodes:\n- {name: n1, capacity: {memory: 1Gi}}\n- {name: n1, capacity: {memory: 2Gi}}\n"
+    assert repository.load_error(text) == ".qoslint.yaml:3: nodes[1] is a second node named 'n1'"
+
+
+def test_rejects_symlinked_profile(repository, tmp_path_factory):
+    outside = tmp_path_factory.mktemp("outside") / "n1.yaml"
+    outside.write_text("name: n1\n")
+    (repository.root / "n1.yaml").symlink_to(outside)
+    with pytest.raises(ConfigError, match=r"but 'n1.yaml' is a symbolic link$"):
+        repository.load_text("nodes: [n1.yaml]")

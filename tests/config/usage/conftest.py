@@ -1,0 +1,38 @@
+"""A fixture that parses usage files from text."""
+
+import json
+import textwrap
+
+import pytest
+
+from qoslint.config.usage.loader import parse_usage
+from qoslint.core.errors import ConfigError
+
+
+class UsageParser:
+    """A parser that treats each input as a file named `u`."""
+
+    def parse(self, text, default_resource=None):
+        text = textwrap.dedent(text) if isinstance(text, str) else json.dumps(text, indent=1)
+        return parse_usage(text, "u", default_resource)
+
+    def rows(self, text, default_resource=None):
+        """Return each measurement as a tuple, without its field reference."""
+        return [
+            tuple(measurement[:-1]) for measurement in self.parse(text, default_resource).usages
+        ]
+
+    def notices(self, text, default_resource=None):
+        file = self.parse(text, default_resource)
+        notices = map(file.build_notice, file.unused)
+        return [f"{notice.line}: {notice.message}" for notice in notices]
+
+    def error(self, text, default_resource=None):
+        with pytest.raises(ConfigError) as raised:
+            self.parse(text, default_resource)
+        return str(raised.value)
+
+
+@pytest.fixture
+def usage():
+    return UsageParser()

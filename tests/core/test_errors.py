@@ -1,0 +1,39 @@
+"""Typo correction."""
+
+import pytest
+
+from qoslint.core.errors import correct_typo
+
+KNOWN = ("system-cluster-critical", "system-node-critical", "team-high", "team-10", "prod.web")
+
+
+@pytest.mark.parametrize(
+    ("word", "expected"),
+    [
+        ("team-hihg", "team-high"),
+        ("team-hgh", "team-high"),
+        ("team-highh", "team-high"),
+        ("team-hugh", "team-high"),
+        ("teem-high", "team-high"),
+        ("system-cluster-criticla", "system-cluster-critical"),
+        # Two typos, a digit, a short part or an extra part may indicate a different name.
+        ("taem-hihg", None),
+        ("team-11", None),
+        ("team-highs1", None),
+        ("prod.wed", None),
+        ("team_high", None),
+        ("team-high-x", None),
+        ("team", None),
+        ("", None),
+    ],
+)
+def test_corrects_only_single_typos(word, expected):
+    assert correct_typo(word, KNOWN) == expected
+
+
+def test_ambiguous_typo_is_not_corrected():
+    assert correct_typo("team-hilh", ("team-high", "team-hill")) is None
+
+
+def test_known_name_is_not_a_typo():
+    assert correct_typo("team-high", ("team-high",)) is None

@@ -1,0 +1,168 @@
+"""Conflicting LimitRanges, and the causes of their defaults and rejections."""
+
+from __future__ import annotations
+
+import time
+
+import pytest
+
+from qoslint.k8s.admission.chain import admit_pod
+from qoslint.k8s.admission.limit_ranges import MAX_LIMIT_RANGE_ORDERS
+from qoslint.k8s.admission.scope import load_scope
+from qoslint.k8s.api.admission_outcome import AdmissionCause, AdmissionStage, UnknownDependency
+from qoslint.k8s.api.features import resolve_features
+from qoslint.k8s.api.qos import QOSClass
+from qoslint.k8s.api.workloads import decode_pod_spec
+
+BEST_EFFORT_SPEC = {"containers": [{"name": "c", "image": "i"}]}
+
+
+def make_limit_range(**lists):
+    item = {"type": "Container", **lists}
+    return {"metadata": {"name": "l"}, "spec": {"limits": [item]}}
+
+
+def admit_spec(*limit_ranges, spec=BEST_EFFORT_SPEC):
+    loaded = load_scope(resolve_features("1.36"), limit_ranges=limit_ranges)
+    assert not loaded.errors
+    return admit_pod(decode_pod_spec(spec), loaded.scope)
+
+
+def format_limits(outcome):
+    return {name: str(q) for name, q in outcome.pod.containers[0].resources.limits.items()}
+
+
+def get_causes(outcome):
+    return {
+        change.path[-2:]: change.cause
+        for change in outcome.changes
+        if change.stage is AdmissionStage.LIMIT_RANGER
+    }
+
+
+def test_conflicting_defaults_give_two_outcomes_input_order_first():
+    first, second = admit_spec(
+        make_limit_range(default={"memory": "1Gi"}), make_limit_range(default={"memory": "2Gi"})
+    )
+    assert [format_limits(first), format_limits(second)] == [{"memory": "1Gi"}, {"memory": "2Gi"}]
+    assert [first.limit_range_order, second.limit_range_order] == [(0, 1), (1, 0)]
+
+
+def test_order_can_change_qos_class():
+    both = {"cpu": "1", "memory": "1Gi"}
+    outcomes = admit_spec(
+        make_limit_range(default=both),
+        make_limit_range(default=both, defaultRequest={"cpu": "100m"}),
+    )
+    assert [outcome.qos for outcome in outcomes] == [QOSClass.GUARANTEED, QOSClass.BURSTABLE]
+
+
+def test_order_is_irrelevant_for_disjoint_resources():
+    (outcome,) = admit_spec(
+        make_limit_range(default={"memory": "1Gi"}), make_limit_range(default={"cpu": "1"})
+    )
+    assert format_limits(outcome) == {"cpu": "1", "memory": "1Gi"}
+
+
+def test_equal_values_that_print_differently_are_two_outcomes():
+    binary, decimal = "1Gi", "1073741824"
+    outcomes = admit_spec(
+        make_limit_range(default={"memory": binary}), make_limit_range(default={"memory": decimal})
+    )
+    assert [format_limits(outcome) for outcome in outcomes] == [
+        {"memory": binary},
+        {"memory": decimal},
+    ]
+
+
+def test_order_is_irrelevant_if_no_default_applies():
+    spec = {"containers": [{"name": "c", "image": "i", "resources": {"limits": {"cpu": "1"}}}]}
+    assert len(admit_spec(*(make_limit_range(default={"cpu": n}) for n in "234"), spec=spec)) == 1
+
+
+def test_resources_of_one_limit_range_stay_together():
+    outcomes = admit_spec(
+        make_limit_range(default={"cpu": "1", "memory": "1Gi"}),
+        make_limit_range(default={"cpu": "2", "memory": "2Gi"}),
+    )
+    assert [format_limits(outcome) for outcome in outcomes] == [
+        {"cpu": "1", "memory": "1Gi"},
+        {"cpu": "2", "memory": "2Gi"},
+    ]
+
+
+def test_overlapping_limit_ranges_give_all_reachable_combinations():
+    outcomes = admit_spec(
+        make_limit_range(default={"cpu": "1"}),
+        make_limit_range(default={"cpu": "2", "memory": "2Gi"}),
+        make_limit_range(default={"memory": "3Gi"}),
+    )
+    assert {tuple(format_limits(outcome).values()) for outcome in outcomes} == {
+        ("1", "2Gi"),
+        ("1", "3Gi"),
+        ("2", "2Gi"),
+        ("2", "3Gi"),
+    }
+
+
+def test_too_many_orders_are_reported_as_unknown():
+    many = (
+        make_limit_range(default={"cpu": str(n)}) for n in range(1, MAX_LIMIT_RANGE_ORDERS + 10)
+    )
+    outcomes = admit_spec(*many)
+    assert len(outcomes) == MAX_LIMIT_RANGE_ORDERS
+    assert outcomes[0].unknowns == (UnknownDependency("LimitRange", "order", ()),)
+
+
+@pytest.mark.slow
+def test_hundreds_of_conflicting_limit_ranges_are_fast():
+    names = [f"example.com/r{n}" for n in range(60)]
+    ranges = [
+        make_limit_range(default={name: str(n + k) for k, name in enumerate(names)})
+        for n in range(1, 200)
+    ]
+    start = time.process_time()
+    admit_spec(*ranges)
+    assert time.process_time() - start < 5
+
+
+@pytest.mark.parametrize(
+    ("lists", "limit_from", "request_from"),
+    [
+        ({"max": {"cpu": "1"}}, "max", "max"),
+        ({"default": {"cpu": "1"}, "max": {"cpu": "2"}}, "default", "default"),
+        ({"max": {"cpu": "1"}, "defaultRequest": {"cpu": "1"}}, "max", "defaultRequest"),
+        ({"min": {"cpu": "1"}, "max": {"cpu": "1"}}, "max", "max"),
+        ({"min": {"cpu": "1"}}, None, "min"),
+    ],
+)
+def test_a_derived_default_points_at_the_key_that_was_authored(lists, limit_from, request_from):
+    (outcome,) = admit_spec(make_limit_range(**lists))
+    path = ("spec", "limits", 0)
+    expected = {("requests", "cpu"): AdmissionCause(0, "LimitRange", (*path, request_from, "cpu"))}
+    if limit_from:
+        expected["limits", "cpu"] = AdmissionCause(0, "LimitRange", (*path, limit_from, "cpu"))
+    assert get_causes(outcome) == expected
+
+
+def test_each_violation_is_rejected_with_field_path():
+    spec = {
+        "containers": [
+            {"name": "c", "image": "i", "resources": {"limits": {"cpu": "4", "memory": "1Mi"}}}
+        ]
+    }
+    bounds = make_limit_range(max={"cpu": "2"}, min={"memory": "2Mi"})
+    (outcome,) = admit_spec(bounds, spec=spec)
+    resources = ("containers", 0, "resources")
+    assert [(r.path, r.cause.path, r.message) for r in outcome.rejections] == [
+        (
+            (*resources, "requests", "memory"),
+            ("spec", "limits", 0, "min", "memory"),
+            "minimum memory usage per Container is 2Mi, but request is 1Mi",
+        ),
+        (
+            (*resources, "limits", "cpu"),
+            ("spec", "limits", 0, "max", "cpu"),
+            "maximum cpu usage per Container is 2, but limit is 4",
+        ),
+    ]

@@ -1,0 +1,102 @@
+"""In-place pod resize."""
+
+import pytest
+
+from qoslint.k8s.admission.resize import (
+    find_lowered_memory_limits,
+    find_restarted_containers,
+    validate_pod_resize,
+)
+from qoslint.k8s.api.features import KubernetesVersion, resolve_features
+from qoslint.k8s.api.workloads import decode_pod_spec
+
+BURSTABLE = {"requests": {"cpu": "1", "memory": "1Gi"}, "limits": {"cpu": "2", "memory": "2Gi"}}
+GUARANTEED = {"requests": {"cpu": "1", "memory": "1Gi"}, "limits": {"cpu": "1", "memory": "1Gi"}}
+
+
+def make_pod(resources, init=None, **fields):
+    policy = fields.pop("resizePolicy", [])
+    spec = {
+        "containers": [
+            {"name": "app", "image": "a", "resources": resources, "resizePolicy": policy}
+        ],
+        "initContainers": [{"name": "setup", "image": "a", "resources": init}] if init else [],
+        **fields,
+    }
+    return decode_pod_spec(spec)
+
+
+def get_resize_errors(old, new, version="1.36"):
+    return [*validate_pod_resize(old, new, resolve_features(KubernetesVersion.parse(version)))]
+
+
+def with_amounts(resources, **amounts):
+    return {key: {**resources[key], **amounts} for key in ("requests", "limits")}
+
+
+def test_accepts_increase_within_qos_class():
+    assert (
+        get_resize_errors(make_pod(GUARANTEED), make_pod(with_amounts(GUARANTEED, memory="2Gi")))
+        == []
+    )
+
+
+def test_rejects_qos_class_change():
+    more = {**GUARANTEED, "limits": {"cpu": "2", "memory": "1Gi"}}
+    expected = ["Pod QOS Class may not change as a result of resizing"]
+    assert get_resize_errors(make_pod(GUARANTEED), make_pod(more)) == expected
+    assert get_resize_errors(make_pod({}), make_pod({"requests": {"memory": "1Gi"}})) == expected
+
+
+def test_rejects_removed_limit():
+    bare = {"requests": {"cpu": "1", "memory": "1Gi"}, "limits": {"cpu": "2"}}
+    assert get_resize_errors(make_pod(BURSTABLE), make_pod(bare)) == [
+        "resource limits cannot be removed"
+    ]
+
+
+def test_only_cpu_and_memory_can_be_resized():
+    disk = with_amounts(BURSTABLE, **{"ephemeral-storage": "1Gi"})
+    expected = ["only cpu and memory resources are mutable"]
+    assert get_resize_errors(make_pod(BURSTABLE), make_pod(disk)) == expected
+    assert get_resize_errors(make_pod(BURSTABLE), make_pod(BURSTABLE, nodeName="n")) == expected
+
+
+@pytest.mark.parametrize(
+    ("version", "expected"),
+    [
+        ("1.32", ["Kubernetes 1.32 resizes no pods without InPlacePodVerticalScaling"]),
+        ("1.33", ["memory limits cannot be decreased unless resizePolicy is RestartContainer"]),
+        ("1.34", []),
+    ],
+)
+def test_a_lower_memory_limit_is_accepted_since_1_34(version, expected):
+    lower = {**BURSTABLE, "limits": {"cpu": "2", "memory": "1536Mi"}}
+    assert get_resize_errors(make_pod(BURSTABLE), make_pod(lower), version) == expected
+    assert [
+        container.name
+        for container in find_lowered_memory_limits(make_pod(BURSTABLE), make_pod(lower))
+    ] == ["app"]
+
+
+def test_init_containers_are_resized_since_1_36():
+    more = with_amounts(GUARANTEED, cpu="2")
+    old, new = make_pod(GUARANTEED, GUARANTEED), make_pod(GUARANTEED, more)
+    assert get_resize_errors(old, new, "1.35") == ["Kubernetes 1.35 resizes no init containers"]
+    assert get_resize_errors(old, new, "1.36") == []
+
+
+def test_windows_pods_and_static_pods_are_never_resized():
+    windows = make_pod(GUARANTEED, os={"name": "windows"})
+    assert get_resize_errors(windows, windows) == ["windows pods cannot be resized"]
+    static = make_pod(GUARANTEED)._replace(static=True)
+    assert get_resize_errors(static, static) == ["static pods cannot be resized"]
+
+
+def test_restart_follows_resize_policy_of_changed_resource():
+    policy = [{"resourceName": "memory", "restartPolicy": "RestartContainer"}]
+    old = make_pod(GUARANTEED, resizePolicy=policy)
+    more_memory = make_pod(with_amounts(GUARANTEED, memory="2Gi"), resizePolicy=policy)
+    more_cpu = make_pod(with_amounts(GUARANTEED, cpu="2"), resizePolicy=policy)
+    assert [container.name for container in find_restarted_containers(old, more_memory)] == ["app"]
+    assert [*find_restarted_containers(old, more_cpu)] == []

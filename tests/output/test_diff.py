@@ -1,0 +1,163 @@
+"""Output of `qoslint diff`, including large documents and untrusted names."""
+
+import pytest
+
+from qoslint.output.commands.diff import render_diff, render_diff_markdown
+from qoslint.output.escaping import MAX_MARKDOWN_LENGTH
+from qoslint.output.style import PLAIN_STYLE
+
+
+def make_location(file="a.yaml", line=1):
+    return {"revision": "head", "file": file, "line": line, "column": 1}
+
+
+def make_difference(field, container=None, kind=None, before="1Gi", after="2Gi"):
+    return {
+        "field": field,
+        "container": container,
+        "containerType": kind,
+        "node": None,
+        "before": before,
+        "after": after,
+    }
+
+
+def make_workload(name, causes=(0,), differences=None, change_type="kept", file="a.yaml"):
+    return {
+        "cluster": "prod",
+        "namespace": "shop",
+        "kind": "Deployment",
+        "name": name,
+        "fate": change_type,
+        "was": f"shop/Deployment/{name}",
+        "at": make_location(file),
+        "before": None,
+        "after": None,
+        "differences": [make_difference("qosClass")] if differences is None else differences,
+        "causes": list(causes),
+        "expectations": [],
+        "resize": None,
+        "ranks": [],
+    }
+
+
+def make_document(workloads, causes=1, name="PriorityClass low"):
+    edit = {"field": "value", "before": "1", "after": None, "at": make_location("base.yaml")}
+    entries = [
+        {
+            "kind": "PriorityClass",
+            "name": name,
+            "what": "changed",
+            "edits": [edit],
+            "workloads": [entry for entry in workloads if number in entry["causes"]],
+        }
+        for number in range(causes)
+    ]
+    return {
+        "schemaVersion": 1,
+        "base": {"name": "main", "commit": "0123456789abcdef"},
+        "head": {"name": "", "commit": None},
+        "causes": entries,
+        "workloads": workloads,
+        "nodes": [],
+        "unchanged": 3,
+    }
+
+
+def extract_rows(page):
+    return [line for line in page.splitlines() if line.startswith("| Deployment")]
+
+
+def test_markdown_lists_workloads_and_causes():
+    assert render_diff_markdown(make_document([make_workload("api")])) == (
+        """\
+<!-- qoslint diff -->
+### From main (0123456789ab) to the work tree
+
+**1 workload changed, 3 unchanged.**
+
+| workload | what changes | where |
+|---|---|---|
+| Deployment shop/api | class: 1Gi → 2Gi | a.yaml:1 |
+
+**Causes**
+
+- PriorityClass low changed (base.yaml:1): changes 1 workload; value: 1 → none (base.yaml:1)
+"""
+    )
+
+
+def test_markdown_without_changes_has_no_table():
+    assert render_diff_markdown(make_document([], causes=0)).splitlines()[2:] == [
+        "",
+        "**Class, admission, priority, resources, scores and order of eviction stay as they are in "
+        "3 workloads; nothing else is compared.**",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("hostile", "shown"),
+    [
+        ("@team", "<span>@</span>team"),
+        ("#12", r"<span>\#</span>12"),
+        ("https://x", r"https\://x"),
+        ("[x](y)", r"\[x\](y)"),
+        ("a|b", r"a\|b"),
+        ("<b>", r"\<b\>"),
+    ],
+)
+def test_markdown_escapes_markup_and_mentions(hostile, shown):
+    differences = [make_difference(hostile), make_difference("requests.memory", hostile, "init")]
+    page = render_diff_markdown(
+        make_document(
+            [make_workload(hostile, differences=differences, file=f"{hostile}.yaml")], name=hostile
+        )
+    )
+    assert hostile not in page.replace(shown, "")
+    assert page.count(shown) == 5
+
+
+def test_markdown_fits_comment_and_counts_omissions():
+    workloads = [make_workload(f"{'x' * 900}-{number}", causes=[number]) for number in range(200)]
+    page = render_diff_markdown(make_document(workloads, causes=200))
+    shown = len(extract_rows(page))
+    assert 10 < shown < 100
+    assert len(page) < MAX_MARKDOWN_LENGTH
+    assert f"\n{200 - shown} more workloads not shown here.\n" in page
+    assert page.endswith("- and 100 more\n")
+
+
+def test_large_workload_does_not_hide_others():
+    large = make_workload("a", differences=[make_difference(f"field-{n}") for n in range(5000)])
+    page = render_diff_markdown(make_document([large, make_workload("b")]))
+    assert len(extract_rows(page)) == 2
+    assert extract_rows(page)[0].endswith(" more changes | a.yaml:1 |")
+
+
+def test_containers_are_labeled_by_type():
+    differences = [
+        make_difference("requests.memory", "setup", "init"),
+        make_difference("requests.memory", "proxy", "sidecar"),
+        make_difference("requests.memory", "app", "container"),
+    ]
+    lines = render_diff(
+        make_document([make_workload("api", differences=differences)]), PLAIN_STYLE
+    ).splitlines()
+    assert lines[5:8] == [
+        "    init container 'setup' requests.memory: 1Gi → 2Gi",
+        "    sidecar 'proxy' requests.memory: 1Gi → 2Gi",
+        "    container 'app' requests.memory: 1Gi → 2Gi",
+    ]
+
+
+def test_truncated_workloads_appear_under_next_cause():
+    text = render_diff(
+        make_document([make_workload(f"w{n:03}", [0, 1]) for n in range(160)], 2), PLAIN_STYLE
+    )
+    first, second = (part.splitlines() for part in text.split("\n\n")[1:3])
+    assert [line for line in first if line.startswith("  and")] == ["  and 110 more"]
+    entries = [line.split()[1] for line in (*first, *second) if line.endswith("a.yaml:1")]
+    assert entries == [f"shop/w{n:03}" for n in range(100)]
+    above = [line.split()[1].rstrip(":") for line in second if line.endswith(": see above")]
+    assert above == [f"shop/w{n:03}" for n in range(50)]
+    assert "  and 60 more" in second

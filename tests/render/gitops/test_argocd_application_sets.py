@@ -1,0 +1,269 @@
+"""ApplicationSet generators and templates."""
+
+from __future__ import annotations
+
+from textwrap import indent
+
+import pytest
+
+from qoslint.render.gitops.argocd.templates import ApplicationSetError, TemplateEvaluator
+from qoslint.render.target import RenderTarget, UnresolvedTarget
+
+ORIGIN = "https://github.com/acme/deploy"
+APPS = {f"apps/{name}/deployment.yaml": "" for name in ("api", "web")}
+
+
+def make_application_set(
+    generators: str, path: str = "'{{path}}'", name: str = "x", extra_spec: str = ""
+) -> str:
+    return f"""\
+apiVersion: argoproj.io/v1alpha1
+kind: ApplicationSet
+metadata: {{name: all, namespace: argocd}}
+spec:
+{indent(extra_spec, "  ")}
+  generators:
+{indent(generators, "    ")}
+  template:
+    metadata: {{name: {name}}}
+    spec:
+      destination: {{namespace: shop}}
+      source:
+        repoURL: {ORIGIN}
+        path: {path}
+"""
+
+
+def _get_directories(targets):
+    assert all(isinstance(target, RenderTarget) for target in targets), targets
+    return [target.spec.directory for target in targets]
+
+
+def test_list_generator_yields_application_per_element(argo):
+    text = make_application_set(
+        "- list: {elements: [{env: api, values: {x: '1'}}, {env: web}]}",
+        "'apps/{{ env }}'",
+        "'{{env}}-{{values.x}}'",
+    )
+    targets = argo({**APPS, "set.yaml": text})
+    assert _get_directories(targets) == ["apps/api", "apps/web"]
+    assert [target.name for target in targets] == [
+        "Application argocd/api-1",
+        # An unknown parameter is left as written.
+        "Application argocd/web-{{values.x}}",
+    ]
+    assert {target.file for target in targets} == {"set.yaml"}
+    assert {target.line for target in targets} == {14}
+
+
+def test_git_generator_skips_hidden_and_excluded_directories(argo):
+    git = f"""\
+- git:
+    repoURL: {ORIGIN}.git
+    directories:
+      - path: apps/*
+      - path: apps/web
+        exclude: true
+    values: {{where: '{{{{path.basename}}}}-{{{{path[0]}}}}'}}
+"""
+    files = {**APPS, "apps/.hidden/a.yaml": "", "apps/api/deeper/a.yaml": ""}
+    (target,) = argo({**files, "set.yaml": make_application_set(git, name="'{{values.where}}'")})
+    assert target.spec.directory == "apps/api"
+    assert target.name == "Application argocd/api-apps"
+
+
+def test_git_generator_uses_file_content_as_parameters(argo):
+    git = f"- git: {{repoURL: '{ORIGIN}', files: [{{path: 'envs/**/config.json'}}]}}\n"
+    files = {
+        **APPS,
+        "envs/prod/config.json": '{"app": {"name": "api"}, "count": 1000000}',
+        "envs/dev/config.json": '[{"app": {"name": "web"}, "count": 2}]',
+    }
+    text = make_application_set(git, "'apps/{{app.name}}'", "'{{path.basename}}-{{count}}'")
+    targets = argo({**files, "set.yaml": text})
+    assert _get_directories(targets) == ["apps/web", "apps/api"]
+    assert [target.name for target in targets] == [
+        "Application argocd/dev-2",
+        # Go formats the number as a float.
+        "Application argocd/prod-1e+06",
+    ]
+
+
+def test_matrix_passes_first_generator_parameters_to_second(argo):
+    matrix = f"""\
+- matrix:
+    generators:
+      - list: {{elements: [{{kind: apps}}, {{kind: infra}}]}}
+      - git: {{repoURL: {ORIGIN}, directories: [{{path: '{{{{kind}}}}/*'}}]}}
+"""
+    files = {**APPS, "infra/dns/a.yaml": ""}
+    text = make_application_set(matrix, name="'{{kind}}-{{path.basename}}'")
+    targets = argo({**files, "set.yaml": text})
+    assert _get_directories(targets) == ["apps/api", "apps/web", "infra/dns"]
+    assert targets[2].name == "Application argocd/infra-dns"
+
+
+def test_merge_generator_overrides_by_merge_keys(argo):
+    merge = """\
+- merge:
+    mergeKeys: [env]
+    generators:
+      - list: {elements: [{env: a, app: api}, {env: b, app: api}]}
+      - list: {elements: [{env: b, app: web}, {env: c, app: web}]}
+"""
+    targets = argo({**APPS, "set.yaml": make_application_set(merge, "'apps/{{app}}'")})
+    assert _get_directories(targets) == ["apps/api", "apps/web"]
+
+
+def test_go_templates_support_fields_lists_and_functions(argo):
+    git = f"- git: {{repoURL: {ORIGIN}, directories: [{{path: apps/*}}]}}\n"
+    text = make_application_set(
+        git,
+        "'{{ index .path.segments 0 }}/{{.path.basename}}'",
+        '\'{{ .path.basename | upper | trimSuffix "I" }}-{{ .nothing | default "none" }}\'',
+        "goTemplate: true",
+    )
+    targets = argo({**APPS, "set.yaml": text})
+    assert _get_directories(targets) == ["apps/api", "apps/web"]
+    assert [target.name for target in targets] == [
+        "Application argocd/AP-none",
+        "Application argocd/WEB-none",
+    ]
+
+
+def test_missingkey_error_rejects_unset_field(argo):
+    text = make_application_set(
+        "- list: {elements: [{env: api}]}",
+        "'apps/{{.envs}}'",
+        extra_spec="goTemplate: true\ngoTemplateOptions: [missingkey=error]",
+    )
+    (unresolved,) = argo({**APPS, "set.yaml": text})
+    assert "'.envs', which is not set" in unresolved.message
+    assert unresolved.line == 8
+
+
+def test_selector_filters_parameter_sets(argo):
+    text = make_application_set(
+        """\
+- list: {elements: [{env: api}, {env: web}, {env: gone}]}
+  selector:
+    matchExpressions:
+      - {key: env, operator: In, values: [api, web]}
+      - {key: env, operator: NotIn, values: [web]}
+""",
+        "'apps/{{env}}'",
+    )
+    assert _get_directories(argo({**APPS, "set.yaml": text})) == ["apps/api"]
+
+
+def test_generator_template_overrides_set_template(argo):
+    generator = "- list: {elements: [{env: api}], template: {spec: {source: {path: apps/web}}}}"
+    assert _get_directories(
+        argo({**APPS, "set.yaml": make_application_set(generator, "'apps/{{env}}'")})
+    ) == ["apps/web"]
+
+
+def test_template_patch_changes_application(argo):
+    patch = "templatePatch: |\n  spec:\n    source: {path: 'apps/{{env}}'}"
+    text = make_application_set("- list: {elements: [{env: web}]}", "apps/api", extra_spec=patch)
+    assert _get_directories(argo({**APPS, "set.yaml": text})) == ["apps/web"]
+
+
+def test_parameters_are_substituted_in_inline_values(argo):
+    text = make_application_set("- list: {elements: [{env: web, memory: 1Gi}]}", "'charts/{{env}}'")
+    text += "        helm: {values: 'not: this', valuesObject: {limits: {m: '{{memory}}'}}}\n"
+    (target,) = argo({"charts/web/Chart.yaml": "", "set.yaml": text})
+    (layer,) = target.spec.layers
+    assert (layer.text, layer.path, layer.line) == ('{"limits": {"m": "1Gi"}}', (), 15)
+
+
+@pytest.mark.parametrize(
+    "generator",
+    ["clusters: {}", "pullRequest: {}", "scmProvider: {}", "plugin: {}", "somethingNew: {}"],
+)
+def test_external_generators_are_unresolved(argo, generator):
+    (unresolved,) = argo({**APPS, "set.yaml": make_application_set(f"- {generator}")})
+    assert isinstance(unresolved, UnresolvedTarget)
+    assert (unresolved.line, unresolved.remote) == (7, None)
+    nested = f"- matrix: {{generators: [{{list: {{elements: [{{a: b}}]}}}}, {{{generator}}}]}}"
+    (unresolved,) = argo({**APPS, "set.yaml": make_application_set(nested)})
+    assert isinstance(unresolved, UnresolvedTarget)
+
+
+def test_git_generator_for_other_repository_is_unresolved(argo):
+    git = "- git: {repoURL: 'https://github.com/acme/other', directories: [{path: '*'}]}"
+    (unresolved,) = argo({**APPS, "set.yaml": make_application_set(git)})
+    assert unresolved.remote
+
+
+def test_parameter_set_count_is_limited(argo):
+    elements = ", ".join("{a: b}" for _ in range(100))
+    inner = f"list: {{elements: [{elements}]}}"
+    matrix = f"{{matrix: {{generators: [{{{inner}}}, {{{inner}}}]}}}}"
+    text = make_application_set(f"- matrix: {{generators: [{matrix}, {{{inner}}}]}}")
+    (unresolved,) = argo({**APPS, "set.yaml": text})
+    assert "more than 5,000" in unresolved.message
+
+
+@pytest.mark.parametrize(
+    ("template", "expected"),
+    [
+        ("a{{ .b }}c", "abc"),
+        ("a  {{- .b -}}  c", "abc"),
+        ("{{/* note */}}x", "x"),
+        ('{{ printf "%s" .b }}', None),
+        ("{{ if .b }}x{{ end }}", None),
+        ("{{ .d.e }}", "7"),
+        ("{{ .d }}", None),
+        ("{{ .gone }}", "<no value>"),
+        ("{{ .gone.deeper }}", None),
+        ("{{ .b.deeper }}", None),
+        ("{{ (index .list 1) | quote }}", '"y"'),
+        ('{{ join "-" .list }}', "x-y"),
+        ("{{ index .list 9 }}", None),
+        ("{{ .b", None),
+        ("{{ b }}", None),
+        ("{{ . }}", None),
+        ("{{ ((((.b)))) }}", "b"),
+        ("{{ " + "(" * 500 + ".b" + ")" * 500 + " }}", None),
+        ("{{ .b | .b }}", None),
+        ("{{ normalize `A_b` }}", "a-b"),
+        ("{{ trunc 3 .long }}{{ trunc -2 .long }}", "abcef"),
+        ('{{ .b | replace "b" "{{" }}', "{{"),
+    ],
+)
+def test_go_template_is_exact_or_rejected(template, expected):
+    parameters = {"b": "b", "d": {"e": 7}, "list": ["x", "y"], "long": "abcdef"}
+    evaluator = TemplateEvaluator(go_template=True)
+    if expected is None:
+        with pytest.raises(ApplicationSetError):
+            evaluator.render_text(template, parameters)
+    else:
+        assert evaluator.render_text(template, parameters) == expected
+
+
+def test_template_output_size_is_limited():
+    long = "x" * 10_000
+    with pytest.raises(ApplicationSetError):
+        TemplateEvaluator(go_template=False).render_text("{{a}}" * 1000, {"a": long})
+
+
+@pytest.mark.parametrize(
+    ("template", "expected"),
+    [
+        ("{{one}}{{ one }}", "twotwo"),
+        ("}} {{", "}} {{"),
+        ("{{ }}", "{{ }}"),
+        ("{{ONE}}", "{{ONE}}"),
+        ("{{\none}}", "{{\none}}"),
+        ("{{number}}", "{{number}}"),
+        ("{{one}} {{", None),
+    ],
+)
+def test_fast_template_replaces_whole_names_only(template, expected):
+    parameters = {"one": "two", "number": 1, "": "nothing"}
+    if expected is None:
+        with pytest.raises(ApplicationSetError):
+            TemplateEvaluator(go_template=False).render_text(template, parameters)
+    else:
+        assert TemplateEvaluator(go_template=False).render_text(template, parameters) == expected

@@ -1,0 +1,275 @@
+"""Resolution of Flux Kustomizations, sources and artifacts."""
+
+from __future__ import annotations
+
+import base64
+from textwrap import indent
+
+import pytest
+
+from qoslint.core.findings import Notice
+from qoslint.render.records import Overlay
+from qoslint.render.target import RenderTarget, UnresolvedTarget
+
+APPS = {"apps/kustomization.yaml": "resources: []\n"}
+CHART = {"charts/web/Chart.yaml": "name: web\nversion: 1.0.0\n"}
+
+
+def make_config_map(name: str, data: str, namespace: str = "shop") -> str:
+    return f"""\
+apiVersion: v1
+kind: ConfigMap
+metadata: {{name: {name}, namespace: {namespace}}}
+data:
+{indent(data, "  ")}
+"""
+
+
+def _assert_all_targets(resolved):
+    assert all(isinstance(target, RenderTarget) for target in resolved), resolved
+    return resolved
+
+
+def test_spec_fields_are_added_to_kustomization(flux, kustomization):
+    spec = """
+        path: ./apps
+        targetNamespace: shop
+        namePrefix: p-
+        components: [../components/a, ../components/gone]
+        ignoreMissingComponents: true
+        images: [{name: web, newTag: "2"}]
+        patches: [{patch: x, target: {kind: Deployment}}]
+        commonMetadata: {labels: {team: a}}
+    """
+    files = {**APPS, "components/a/kustomization.yaml": ""}
+    (target,) = flux({**files, "sync.yaml": kustomization(spec)})
+    assert target.name == "Kustomization flux-system/apps"
+    assert (target.file, target.line, target.namespace) == ("sync.yaml", 10, "shop")
+    assert target.variables is None
+    assert target.spec == Overlay(
+        "apps",
+        {
+            "namespace": "shop",
+            "namePrefix": "p-",
+            "components": ["../components/a"],
+            "images": [{"name": "web", "newTag": "2"}],
+            "patches": [{"patch": "x", "target": {"kind": "Deployment"}}],
+            "labels": [{"pairs": {"team": "a"}, "includeSelectors": False}],
+        },
+        load_restrictor_none=True,
+    )
+
+
+def test_common_annotations_do_not_reach_pod_templates(flux, kustomization):
+    spec = "path: apps\ncommonMetadata: {annotations: {note: x}}\n"
+    (target,) = flux({**APPS, "sync.yaml": kustomization(spec)})
+    (transformer,) = target.spec.additions["transformers"]
+    assert '"metadata/annotations"' in transformer
+    assert "\n" in transformer
+
+
+def test_directory_without_kustomization_includes_all_manifests(flux, kustomization):
+    files = dict.fromkeys(
+        [
+            "apps/b.yml",
+            "apps/a.yaml",
+            "apps/notes.json",
+            "apps/inner/c.yaml",
+            "apps/built/kustomization.yaml",
+            "apps/built/d.yaml",
+            "apps/built/deeper/e.yaml",
+            "apps/x/y/kustomization.yml",
+        ],
+        "",
+    )
+    (target,) = flux({**files, "sync.yaml": kustomization()})
+    assert target.spec.additions["resources"] == [
+        "./a.yaml",
+        "./b.yml",
+        "./built",
+        "./inner/c.yaml",
+        "./x/y",
+    ]
+
+
+@pytest.mark.parametrize("path", ["../../apps", "/apps", "./apps/"])
+def test_path_cannot_escape_source(flux, kustomization, path):
+    (target,) = flux({**APPS, "sync.yaml": kustomization(f"path: {path}")})
+    assert target.spec.directory == "apps"
+
+
+def test_missing_directory_is_reported_at_path(flux, kustomization):
+    (unresolved,) = flux({**APPS, "sync.yaml": kustomization("path: gone")})
+    assert (unresolved.line, unresolved.remote) == (10, None)
+
+
+def test_inline_variables_override_config_maps_and_secrets(flux, kustomization):
+    spec = """
+        path: apps
+        postBuild:
+          substituteFrom:
+            - {kind: ConfigMap, name: first}
+            - {kind: Secret, name: second}
+          substitute: {C: inline}
+    """
+    secret = base64.b64encode(b"second\n").decode()
+    files = {
+        "first.yaml": make_config_map("first", "A: first\nB: first\nC: first", "flux-system"),
+        "second.yaml": f"""\
+            kind: Secret
+            metadata: {{name: second, namespace: flux-system}}
+            data: {{B: {secret}, bad: '%%%'}}
+        """,
+    }
+    (target,) = flux({**APPS, **files, "sync.yaml": kustomization(spec)})
+    assert target.variables == {"A": "first", "B": "second", "C": "inline"}
+    assert target.all_variables_known
+
+
+def test_missing_variable_source_gives_notice(flux, kustomization):
+    spec = "path: apps\npostBuild: {substituteFrom: [{kind: Secret, name: gone}]}\n"
+    notice, target = flux({**APPS, "sync.yaml": kustomization(spec)})
+    assert isinstance(notice, Notice)
+    assert "Secret gone" in notice.message
+    assert target.variables == {}
+    assert not target.all_variables_known
+
+
+def test_encrypted_secret_leaves_variables_unknown(flux, kustomization):
+    spec = "path: apps\npostBuild: {substituteFrom: [{kind: Secret, name: s}]}\n"
+    secret = """\
+        kind: Secret
+        metadata: {name: s, namespace: flux-system}
+        stringData: {A: 'ENC[AES256_GCM,data:x]'}
+        sops: {mac: x}
+    """
+    resolved = flux({**APPS, "s.yaml": secret, "sync.yaml": kustomization(spec)})
+    assert not resolved[-1].all_variables_known
+
+
+def test_invalid_variable_name_is_rejected(flux, kustomization):
+    spec = "path: apps\npostBuild: {substitute: {'a-b': x}}\n"
+    (unresolved,) = flux({**APPS, "sync.yaml": kustomization(spec)})
+    assert "'a-b'" in unresolved.message
+
+
+def test_other_repository_is_reported_at_source_ref(flux, kustomization):
+    text = kustomization("path: apps").replace("acme/deploy", "acme/other")
+    (unresolved,) = flux({**APPS, "sync.yaml": text})
+    assert unresolved.remote
+    assert unresolved.line == 7
+    (target,) = flux(
+        {"copy/apps/a.yaml": "", "sync.yaml": text},
+        remotes={"https://github.com/acme/other": "copy"},
+    )
+    assert target.spec.directory == "copy/apps"
+
+
+def test_undeclared_source_is_this_repository_if_paths_exist(flux, kustomization):
+    text = kustomization("path: apps").partition("---")[0]
+    notice, target = flux({**APPS, "sync.yaml": text}, origins=())
+    assert "'GitRepository flux-system/flux-system' is taken" in notice.message
+    assert target.spec.directory == "apps"
+    (unresolved,) = flux({**APPS, "sync.yaml": kustomization("path: gone").partition("---")[0]})
+    assert unresolved.remote
+
+
+def test_flux_instance_sync_becomes_target(flux):
+    text = """\
+        apiVersion: fluxcd.controlplane.io/v1
+        kind: FluxInstance
+        metadata: {name: flux, namespace: flux-system}
+        spec:
+          sync: {kind: GitRepository, url: "https://github.com/acme/deploy.git", path: apps}
+    """
+    (target,) = flux({**APPS, "instance.yaml": text})
+    assert target.name == "Kustomization flux-system/flux-system"
+    assert target.spec.directory == "apps"
+
+
+ARTIFACTS = """\
+apiVersion: source.extensions.fluxcd.io/v1beta1
+kind: ArtifactGenerator
+metadata: {{name: all, namespace: flux-system}}
+spec:
+  sources: [{{alias: repo, kind: GitRepository, name: flux-system}}]
+  artifacts:
+    - name: apps
+      copy: {copies}
+"""
+
+
+def _resolve_with_artifact(flux, kustomization, copies, path, **files):
+    sync = kustomization(f"path: {path}").replace(
+        "kind: GitRepository\n    name: flux-system", ("kind: ExternalArtifact\n    name: apps"), 1
+    )
+    base_files = {
+        "apps/base/kustomization.yaml": "",
+        "apps/prod/kustomization.yaml": "resources: [../base]\n",
+        "infra/a.yaml": "",
+        "artifacts.yaml": ARTIFACTS.format(copies=copies),
+        "sync.yaml": sync,
+    }
+    return flux({**base_files, **files})
+
+
+@pytest.mark.parametrize(
+    ("copies", "path", "directory"),
+    [
+        (
+            "[{from: '@repo/apps/base/**', to: '@artifact/base/'},"
+            " {from: '@repo/apps/prod/**', to: '@artifact/prod/'}]",
+            "./prod",
+            "apps/prod",
+        ),
+        ("[{from: '@repo/apps/**', to: '@artifact/'}]", "prod", "apps/prod"),
+        ("[{from: '@repo/**', to: '@artifact/'}]", "infra", "infra"),
+        ("[{from: '@repo/apps', to: '@artifact/'}]", "apps/prod", "apps/prod"),
+        ("[{from: '@repo/infra/**', to: '@artifact/x'}]", "x", "infra"),
+        ("[{from: '@repo/infra/**', to: '@artifact/x'}]", "infra", None),
+        # The artifact moves the base relative to the overlay.
+        (
+            "[{from: '@repo/apps/prod/**', to: '@artifact/prod/'},"
+            " {from: '@repo/apps/base/**', to: '@artifact/x/base/'}]",
+            "prod",
+            None,
+        ),
+        ("[{from: '@repo/apps/*.tgz', to: '@artifact/', strategy: Extract}]", "prod", None),
+        ("[{from: '@other/apps/**', to: '@artifact/'}]", "prod", None),
+        ("[{from: nowhere, to: 3}]", "prod", None),
+    ],
+)
+def test_artifact_paths_map_to_repository_paths(flux, kustomization, copies, path, directory):
+    (resolved,) = _resolve_with_artifact(flux, kustomization, copies, path)
+    if directory is None:
+        assert isinstance(resolved, UnresolvedTarget)
+    else:
+        assert resolved.spec.directory == directory
+
+
+def test_nearest_object_wins_among_equal_names(flux, kustomization):
+    files = {}
+    for cluster in ("staging", "prod"):
+        sync = kustomization(
+            "path: apps\npostBuild: {substituteFrom: [{kind: ConfigMap, name: vars}]}\n"
+        )
+        files[f"clusters/{cluster}/sync.yaml"] = sync
+        files[f"clusters/{cluster}/vars.yaml"] = make_config_map(
+            "vars", f"A: {cluster}", "flux-system"
+        )
+    resolved = _assert_all_targets(flux({**APPS, **files}))
+    assert {target.file: target.variables for target in resolved} == {
+        "clusters/staging/sync.yaml": {"A": "staging"},
+        "clusters/prod/sync.yaml": {"A": "prod"},
+    }
+
+
+def test_revision_mismatch_gives_notice(flux, kustomization):
+    text = kustomization("path: apps") + "  ref: {tag: v1}\n"
+    notice, _ = flux({**APPS, "sync.yaml": text}, branch="main")
+    assert "the revision 'v1' of this repository" in notice.message
+    assert notice.line == 19
+    assert (
+        len(flux({**APPS, "sync.yaml": text.replace("tag: v1", "branch: main")}, branch="main"))
+        == 1
+    )

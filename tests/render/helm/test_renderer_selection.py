@@ -1,0 +1,114 @@
+"""Selection and invocation of the Helm renderer."""
+
+import sys
+from pathlib import Path
+
+import pytest
+
+from qoslint.render.helm import renderers
+from qoslint.render.helm.renderers import find_helm_renderer
+from qoslint.render.helm.rendering import render_charts
+from qoslint.render.records import ChartSpec, HelmRenderer
+from tests.render.conftest import write_files
+
+NOWHERE = Path("/nowhere")
+
+
+def write_fake_helm(directory: Path, version: str) -> Path:
+    """Write a fake helm that prints its arguments and environment variable names."""
+    directory.mkdir(parents=True, exist_ok=True)
+    path = directory / "helm"
+    path.write_text(
+        f"#!{sys.executable}\n"
+        "import os, sys\n"
+        f"if sys.argv[1] == 'version': print('v{version}+gabc')\n"
+        "else: print('---\\n# Source: web/templates/a.yaml\\nargs:', sys.argv[1:], "
+        "'\\nenv:', sorted(os.environ))\n"
+    )
+    path.chmod(0o755)
+    return path
+
+
+def test_embedded_sdk_is_preferred(tmp_path):
+    write_fake_helm(tmp_path, "4.9.9")
+    renderer = find_helm_renderer("auto", NOWHERE, str(tmp_path))
+    assert isinstance(renderer, HelmRenderer)
+    assert (renderer.name, renderer.version) == ("embedded", "4.2.3")
+
+
+def test_path_binary_is_used_on_request_or_without_sdk(tmp_path, monkeypatch):
+    path = write_fake_helm(tmp_path, "3.14.0")
+    expected = HelmRenderer("path", "3.14.0", (str(path),))
+    assert find_helm_renderer("path", NOWHERE, str(tmp_path)) == expected
+    monkeypatch.setattr(renderers, "find_spec", lambda name: None)
+    assert find_helm_renderer("auto", NOWHERE, str(tmp_path)) == expected
+    assert find_helm_renderer("embedded", NOWHERE, str(tmp_path)) == (
+        "no Helm engine: the package helm-python-sdk is not installed"
+    )
+    assert find_helm_renderer("auto", NOWHERE, "") == (
+        "no Helm engine: the package helm-python-sdk is not installed and there is no helm on the"
+        " PATH"
+    )
+
+
+def test_unloadable_library_is_reported(tmp_path, monkeypatch):
+    package = tmp_path / "helm_python"
+    write_files(package, {"__init__.py": "", "_native.py": "raise OSError('no library')\n"})
+    command = (*renderers.find_embedded_command()[:-1], str(tmp_path))
+    monkeypatch.setattr(renderers, "find_embedded_command", lambda: command)
+    assert find_helm_renderer("embedded", NOWHERE) == (
+        "no Helm engine: the library of helm-python-sdk cannot be loaded on this platform"
+    )
+
+
+@pytest.mark.parametrize("version", ["3.13.9", "5.0.0", "2.17.0"])
+def test_unsupported_version_is_rejected(version, tmp_path):
+    path = write_fake_helm(tmp_path, version)
+    assert find_helm_renderer("path", NOWHERE, str(tmp_path)) == (
+        f"no Helm engine: {path} is Helm {version}, and 3.14 or later, below 5, is needed"
+    )
+
+
+def test_binary_inside_repository_is_not_run(tmp_path):
+    root, outside = tmp_path / "root", tmp_path / "outside"
+    inner = write_fake_helm(root / "bin", "4.0.0")
+    reason = "lies in what is checked, of which nothing is started"
+    assert (
+        find_helm_renderer("path", root, f"{root}/bin:bin::.")
+        == f"no Helm engine: {inner} {reason}"
+    )
+    outside.mkdir()
+    (outside / "helm").symlink_to(inner)
+    assert (
+        find_helm_renderer("path", root, str(outside)) == f"no Helm engine: {outside}/helm {reason}"
+    )
+    (outside / "helm").unlink()
+    write_fake_helm(outside, "4.0.0")
+    renderer = find_helm_renderer("path", root, f"{root}/bin:{outside}")
+    assert renderer == HelmRenderer("path", "4.0.0", (f"{outside}/helm",))
+
+
+def test_binary_gets_no_secrets_or_injected_options(tmp_path, monkeypatch):
+    monkeypatch.setenv("GITHUB_TOKEN", "canary")
+    renderer = HelmRenderer("path", "4.0.0", (str(write_fake_helm(tmp_path / "bin", "4.0.0")),))
+    write_files(tmp_path, {"web/Chart.yaml": "apiVersion: v2\nname: web\nversion: 0.1.0\n"})
+    chart = ChartSpec("web", "--post-renderer=x", "n", "1.36", skip_crds=True)
+    [output] = render_charts(tmp_path, [chart], renderer)
+    text = output.templates[0].text
+    assert text.split("\n")[0].endswith("'--', '--post-renderer=x', 'web'] ")
+    assert "'--values'" in text
+    assert "GITHUB_TOKEN" not in text
+    for option in ("--dependency-update", "--validate", "--include-crds"):
+        assert option not in text
+
+
+def test_output_is_split_by_source_comment(tmp_path):
+    output = (
+        "---\n# Source: web/templates/a.yaml\na: 1\n"
+        "---\n# Source: web/templates/b.yaml\n# Source: other\nb: 1\n"
+        "---\n# Source: web/templates/a.yaml\na: 2\n"
+    )
+    assert renderers.split_by_template(output) == {
+        "web/templates/a.yaml": "a: 1\n---\na: 2\n",
+        "web/templates/b.yaml": "# Source: other\nb: 1\n",
+    }

@@ -1,0 +1,139 @@
+"""Builds agree with plain `kubectl kustomize DIRECTORY` of the official binaries.
+
+qoslint wraps the kustomization and adds temporary annotations, which must not change the output.
+"""
+
+import os
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from qoslint.core.process import run_process
+from qoslint.render.errors import RenderError
+from qoslint.render.helm.renderers import find_helm_renderer
+from qoslint.render.kustomize.build import build_overlay
+from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
+from qoslint.render.kustomize.helm_command import write_helm_command
+from qoslint.render.kustomize.inputs import find_root_kustomizations
+from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES, is_kustomization
+from qoslint.render.kustomize.renderers import KustomizeRenderer, find_kustomize_renderer
+from qoslint.render.records import Overlay
+
+BINARIES_VARIABLE = "QOSLINT_GENUINE"
+"""The environment variable that names a directory of official binaries."""
+
+OVERLAYS = Path(__file__).parent / "overlays"
+CORPUS = next(
+    filter(Path.is_dir, (entry / "shared/corpus/repos" for entry in Path(__file__).parents)), None
+)
+BINARIES_DIRECTORY = os.environ.get(BINARIES_VARIABLE)
+PROGRAMS = [
+    pytest.param(path, id=path.name)
+    for path in sorted(Path(BINARIES_DIRECTORY).glob("kubectl-*") if BINARIES_DIRECTORY else ())
+] or [
+    pytest.param(
+        None, marks=pytest.mark.skip(reason=f"{BINARIES_VARIABLE} names no genuine kubectl")
+    )
+]
+KUBECTL_ENVIRONMENT = {"KUBERC": "off", "KUBECONFIG": os.devnull}
+
+
+def parse_stream(stream):
+    return [document.data for document in parse_valid_documents("stream", stream)]
+
+
+def build_with_binary(program, directory, *options):
+    """Return the objects that the binary builds, or None if it fails."""
+    command = [str(program), "kustomize", *options, "."]
+    result = run_process(command, cwd=directory, environment=KUBECTL_ENVIRONMENT)
+    return parse_stream(result.stdout.decode()) if result.status == 0 else None
+
+
+def build_with_qoslint(root, directory, kubectl):
+    try:
+        return parse_stream(build_overlay(root, Overlay(directory), kubectl).text)
+    except RenderError:
+        return None
+
+
+def read_kustomizations(root):
+    by_directory = {}
+    for directory, _, files in os.walk(root):
+        for name in KUSTOMIZATION_FILE_NAMES.intersection(files):
+            path = Path(directory, name).relative_to(root).as_posix()
+            for document in parse_valid_documents(path, read_checkout_file(root, path) or "")[:1]:
+                if is_kustomization(document.data):
+                    by_directory[path.rpartition("/")[0]] = document.data
+    return by_directory
+
+
+@pytest.fixture(scope="module")
+def kubectl():
+    renderer = find_kustomize_renderer("embedded", OVERLAYS)
+    assert not isinstance(renderer, str)
+    return renderer
+
+
+@pytest.fixture(scope="module")
+def corpus_builds(kubectl):
+    """qoslint's output for each root kustomization of the corpus."""
+    repositories = sorted(CORPUS.iterdir()) if CORPUS else []
+    directories = [
+        (root, directory)
+        for root in repositories
+        for directory in find_root_kustomizations(read_kustomizations(root))
+    ]
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        outputs = pool.map(lambda entry: build_with_qoslint(*entry, kubectl), directories)
+        return dict(zip(directories, outputs, strict=True))
+
+
+@pytest.mark.parametrize("program", PROGRAMS)
+@pytest.mark.parametrize("directory", ["prod", "base", "classes"])
+def test_sample_overlays_match_binary(directory, program, kubectl):
+    root = OVERLAYS / "everything"
+    expected = build_with_binary(program, root / directory)
+    assert expected is not None
+    assert build_with_qoslint(root, directory, kubectl) == expected
+
+
+@pytest.mark.parametrize("program", PROGRAMS)
+def test_inflated_charts_match_binary(program, kubectl, tmp_path):
+    helm = find_helm_renderer("embedded", OVERLAYS)
+    assert not isinstance(helm, str)
+    overlay = Overlay("prod", helm_command=write_helm_command(tmp_path, helm, "1.36"))
+    built = build_overlay(OVERLAYS / "charts", overlay, kubectl)
+    helm_binary = Path(str(program).replace("kubectl-", "helm-"))
+    options = ("--enable-helm", f"--helm-command={helm_binary}")
+    expected = build_with_binary(program, OVERLAYS / "charts/prod", *options)
+    if expected is None:  # Kustomize before 5.8 does not support Helm 4.
+        expected = build_with_binary(
+            program, OVERLAYS / "charts/prod", "--enable-helm", f"--helm-command={tmp_path}/helm"
+        )
+    assert parse_stream(built.text) == expected
+
+
+@pytest.mark.skipif(CORPUS is None, reason="the corpus is not there")
+@pytest.mark.parametrize("program", PROGRAMS)
+@pytest.mark.corpus
+def test_corpus_kustomizations_match_binary(program, corpus_builds):
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        expected = list(
+            pool.map(lambda entry: build_with_binary(program, entry[0] / entry[1]), corpus_builds)
+        )
+    assert any(expected)
+    for target, ours, theirs in zip(corpus_builds, corpus_builds.values(), expected, strict=True):
+        assert ours == theirs, target
+
+
+@pytest.mark.parametrize("program", PROGRAMS)
+def test_path_kubectl_matches_embedded(program, monkeypatch, tmp_path, kubectl):
+    (tmp_path / "kubectl").symlink_to(program)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    renderer = find_kustomize_renderer("path", OVERLAYS)
+    assert isinstance(renderer, KustomizeRenderer)
+    assert renderer.command == (str(tmp_path / "kubectl"), "kustomize")
+    root = OVERLAYS / "everything"
+    overlay = Overlay("prod")
+    assert build_overlay(root, overlay, renderer) == build_overlay(root, overlay, kubectl)

@@ -1,0 +1,327 @@
+"""Hostile kustomizations fail with a one-line error, within limits and without escaping."""
+
+import sys
+from base64 import b64encode
+
+import pytest
+
+from qoslint.core.process import DEFAULT_LIMITS, MIB
+from qoslint.render.errors import RenderError
+from qoslint.render.kustomize.build import build_overlay
+from qoslint.render.kustomize.renderers import KustomizeRenderer, find_kustomize_renderer
+from qoslint.render.records import Overlay
+
+POD = """
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod}
+    spec: {containers: [{name: a, image: a:1}]}
+"""
+LINUX_ONLY = pytest.mark.skipif(sys.platform != "linux", reason="only Linux limits from outside")
+
+
+@pytest.fixture(scope="module")
+def kubectl():
+    renderer = find_kustomize_renderer("embedded", __file__)
+    assert not isinstance(renderer, str)
+    return renderer
+
+
+@pytest.fixture
+def tripwire(tmp_path):
+    """A renderer that creates a marker file if it is started."""
+    code = f"open({str(tmp_path / 'started')!r}, 'w')"
+    return KustomizeRenderer("path", "kubectl", "1.36.0", (sys.executable, "-c", code))
+
+
+def build_expecting_error(repository, kubectl, directory="prod", limits=DEFAULT_LIMITS, **fields):
+    with pytest.raises(RenderError) as caught:
+        build_overlay(repository.root, Overlay(directory, **fields), kubectl, limits)
+    error = caught.value
+    assert "\n" not in error.message
+    assert str(repository.root) not in error.message
+    return f"{error.file}:{error.line}: {error.message}"
+
+
+@pytest.mark.parametrize(
+    ("entry", "expected"),
+    [
+        ("resources:\n- https://example.com/org/repo//base?ref=v1", "remote base https://"),
+        ("resources:\n- git@example.com:org/repo.git", "remote base git@"),
+        ("resources:\n- github.com/org/repo/base", "remote base github.com/"),
+        ("resources:\n- ssh://git@example.com/repo", "remote base ssh://"),
+        ("components:\n- git::https://example.com/repo", "remote component git::"),
+        ("patches:\n- path: http://example.com/patch.yaml", "remote patch http://"),
+        (
+            "configMapGenerator:\n- files: [x=https://example.com/x]",
+            "remote content of a generated",
+        ),
+        ("transformers:\n- https://example.com/x.yaml", "remote plugin configuration https://"),
+        ("crds:\n- https://example.com/x.yaml", "remote transformer configuration or schema"),
+        ("openapi:\n  path: https://example.com/x.json", "remote transformer configuration"),
+        ("resources:\n- ../../outside", "../../outside, which is outside of the repository"),
+        ("resources:\n- /etc", "/etc, which is outside"),
+        ("patches:\n- path: ../../../etc/passwd", "outside of the repository"),
+        ("secretGenerator:\n- envs: [/etc/environment]", "outside of the repository"),
+        ("helmCharts:\n- {name: web, releaseName: /, repo: https://example.com}", "never fetched"),
+        (
+            "helmGlobals: {chartHome: ../../..}\nhelmCharts:\n- name: web",
+            "the chart web is outside of the repository",
+        ),
+        ("resources:\n- ../prod", "include each other: 'prod' -> 'prod'"),
+    ],
+)
+def test_external_reference_is_rejected_before_build(entry, expected, repository, tripwire):
+    repository.write({"prod/kustomization.yaml": f"# A line.\n{entry}\n"})
+    message = build_expecting_error(repository, tripwire)
+    assert expected in message
+    line = 3 if "chartHome" not in entry else 4
+    assert message.startswith(f"prod/kustomization.yaml:{line}: ")
+    assert not (repository.root / "started").exists()
+
+
+@pytest.mark.parametrize(
+    ("entry", "name"),
+    [
+        ('Resources: ["http://127.0.0.1:9/x.yaml"]', "resources"),
+        ('RESOURCES: ["../../outside"]', "resources"),
+        ('re\u017fources: ["../../outside"]', "resources"),  # Go case-folds this to s
+        ("Components: [../../outside]", "components"),
+        ("patches: [{Path: ../pod.yaml}]", "path"),
+        ("configMapGenerator: [{name: x, Files: [../pod.yaml]}]", "files"),
+        ("HelmCharts: [{name: web, repo: https://example.com}]", "helmCharts"),
+        ("helmCharts: [{name: web, Repo: https://example.com}]", "repo"),
+        ('generators: ["kind: ConfigMapGenerator\\nEnvs: [../pod.yaml]"]', "envs"),
+        ('transformers: ["kind: ReplacementTransformer\\nReplacements: []"]', "replacements"),
+        ("Kind: Component", "kind"),
+    ],
+)
+def test_miscased_field_is_rejected_before_build(entry, name, repository, tripwire, tmp_path):
+    """Kustomize ignores case, so another spelling would bypass the reference checks."""
+    repository.write({"prod/kustomization.yaml": f"resources: [pod.yaml]\n{entry}"})
+    message = build_expecting_error(repository, tripwire)
+    assert message.startswith("prod/kustomization.yaml:2: ")
+    assert message.endswith(f"only that spelling is followed here: write '{name}'")
+    assert not (tmp_path / "started").exists()
+
+
+def test_label_keys_may_resemble_field_names(repository, kubectl):
+    entry = "commonAnnotations: {Resources: a, Path: b}\nlabels: [{pairs: {Name: c}}]"
+    repository.write({"prod/kustomization.yaml": f"resources: [pod.yaml]\n{entry}"})
+    repository.write({"prod/pod.yaml": POD})
+    assert "Resources: a" in build_overlay(repository.root, Overlay("prod"), kubectl).text
+
+
+@pytest.mark.slow
+def test_build_sees_only_referenced_files(repository, kubectl):
+    """A file that only a patch refers to may be in the checkout for another build."""
+    repository.write(
+        {
+            "prod/kustomization.yaml": "generators: [made]",
+            "prod/made/kustomization.yaml": """
+                resources: [maps.yaml]
+                patches:
+                - patch: '[{"op": "add", "path": "/files", "value": ["more.txt"]}]'
+                  target: {kind: ConfigMapGenerator}
+            """,
+            "prod/made/maps.yaml": """
+                apiVersion: builtin
+                kind: ConfigMapGenerator
+                metadata: {name: x}
+            """,
+            "prod/more.txt": "text",
+        }
+    )
+    assert "more.txt" in build_expecting_error(repository, kubectl)
+    repository.write({"prod/made/kustomization.yaml": "resources: [maps.yaml]"})
+    repository.write(
+        {
+            "prod/made/maps.yaml": "{apiVersion: builtin, kind: ConfigMapGenerator, "
+            "metadata: {name: x}, files: [more.txt]}"
+        }
+    )
+    assert "more.txt: text" in build_overlay(repository.root, Overlay("prod"), kubectl).text
+
+
+@pytest.mark.parametrize(
+    "entry", ["resources: [..]", "configMapGenerator: [{name: a, files: [.]}]"]
+)
+def test_directory_in_place_of_file_fails_in_renderer(entry, repository, kubectl):
+    repository.write({"app/prod/kustomization.yaml": f"{entry}\n", "app/pod.yaml": POD})
+    assert build_expecting_error(repository, kubectl, "app/prod").startswith(
+        "app/prod/kustomization.yaml:1: "
+    )
+
+
+def test_cycle_is_rejected_before_build(repository, tripwire):
+    repository.write(
+        {
+            "prod/kustomization.yaml": "resources: [../base]",
+            "base/kustomization.yaml": "namePrefix: x-\ncomponents:\n- ../more",
+            "more/kustomization.yaml": "kind: Component\nresources: [../base]",
+        }
+    )
+    assert build_expecting_error(repository, tripwire) == (
+        "more/kustomization.yaml:2: the kustomizations include each other: "
+        "'base' -> 'more' -> 'base'"
+    )
+
+
+@pytest.mark.parametrize("linked", ["pod.yaml", "base", "base/kustomization.yaml", "prod"])
+def test_symlinks_are_not_followed(linked, repository, tripwire):
+    outside = repository.root / "outside"
+    repository.write(
+        {
+            "outside/base/kustomization.yaml": "resources: []",
+            "outside/pod.yaml": POD,
+            "checkout/other/kustomization.yaml": "resources: [../base, ../pod.yaml]",
+        }
+    )
+    repository.root = repository.root / "checkout"
+    if linked != "base":
+        repository.write({"base/kustomization.yaml": "resources: []"})
+    if linked == "prod":
+        (repository.root / "prod").symlink_to(repository.root / "other")
+    else:
+        (repository.root / "other").rename(repository.root / "prod")
+    target = repository.root / linked
+    target.unlink(missing_ok=True) if linked != "prod" else None
+    if linked != "prod":
+        target.symlink_to(outside / linked)
+    assert "is a symbolic link, which is not followed" in build_expecting_error(
+        repository, tripwire, load_restrictor_none=True
+    )
+
+
+@pytest.mark.slow
+def test_parent_files_need_load_restrictor_none(repository, kubectl):
+    repository.write({"prod/kustomization.yaml": "resources:\n- ../pod.yaml", "pod.yaml": POD})
+    assert "security; file 'pod.yaml' is not in or below 'prod'" in build_expecting_error(
+        repository, kubectl
+    )
+    allowed = Overlay("prod", load_restrictor_none=True)
+    assert build_overlay(repository.root, allowed, kubectl).text.startswith("apiVersion: v1")
+
+
+@pytest.mark.slow
+def test_plugins_are_not_executed(repository, kubectl, tmp_path):
+    program = tmp_path / "program"
+    program.write_text(f"#!/bin/sh\ntouch {tmp_path}/ran\n", "utf-8")
+    program.chmod(0o700)
+    function = """
+        apiVersion: example.com/v1
+        kind: Any
+        metadata:
+          name: any
+          annotations:
+            config.kubernetes.io/function: |
+              exec: {path: ./program}
+    """
+    repository.write(
+        {
+            "exec/kustomization.yaml": "generators: [function.yaml]",
+            "exec/function.yaml": function,
+            "legacy/kustomization.yaml": "generators: [plugin.yaml]",
+            "legacy/plugin.yaml": "{apiVersion: example.com/v1, kind: Any, metadata: {name: any}}",
+            "container/kustomization.yaml": "transformers: [function.yaml]",
+            "container/function.yaml": function.replace(
+                "exec: {path: ./program}", "container: {image: example.com/any}"
+            ),
+        }
+    )
+    (repository.root / "exec/program").write_bytes(program.read_bytes())
+    (repository.root / "exec/program").chmod(0o700)
+    for directory in ("exec", "legacy", "container"):
+        assert build_expecting_error(repository, kubectl, directory)
+    assert not (tmp_path / "ran").exists()
+
+
+def test_alias_bomb_is_rejected(repository, tripwire):
+    lines = ["a0: &a0 [x, x, x, x, x, x, x, x, x, x]"]
+    lines += [f"a{n}: &a{n} [{', '.join([f'*a{n - 1}'] * 10)}]" for n in range(1, 9)]
+    repository.write(
+        {
+            "prod/kustomization.yaml": "resources: [bomb.yaml]",
+            "prod/bomb.yaml": "\n".join(["apiVersion: v1", "kind: Bomb", *lines]),
+        }
+    )
+    assert build_expecting_error(repository, tripwire).startswith("prod/bomb.yaml:")
+
+
+@LINUX_ONLY
+@pytest.mark.slow
+def test_memory_and_output_are_limited(repository, kubectl):
+    names = range(6)
+    repository.write({f"prod/data{n}": "x" * MIB for n in names})
+    files = ", ".join(f"data{n}" for n in names)
+    repository.write(
+        {"prod/kustomization.yaml": f"configMapGenerator: [{{name: all, files: [{files}]}}]"}
+    )
+    limits = DEFAULT_LIMITS._replace(output=2 * MIB)
+    assert "it wrote more than it may" in build_expecting_error(repository, kubectl, limits=limits)
+    limits = DEFAULT_LIMITS._replace(memory=48 * MIB)
+    assert "it used more memory than it may" in build_expecting_error(
+        repository, kubectl, limits=limits
+    )
+
+
+@LINUX_ONLY
+@pytest.mark.slow
+def test_slow_build_times_out(repository, tmp_path):
+    repository.write({"prod/kustomization.yaml": "resources: []"})
+    endless = KustomizeRenderer(
+        "path", "kubectl", "1.36.0", (sys.executable, "-c", "while True: pass")
+    )
+    limits = DEFAULT_LIMITS._replace(seconds=1)
+    assert "it took more time than it may" in build_expecting_error(
+        repository, endless, limits=limits
+    )
+
+
+def test_missing_renderer_is_reported(repository):
+    repository.write({"prod/kustomization.yaml": "resources: []"})
+    gone = KustomizeRenderer("path", "kubectl", "1.36.0", ("/nowhere/kubectl", "kustomize"))
+    assert "/nowhere/kubectl does not start" in build_expecting_error(repository, gone)
+
+
+@pytest.mark.parametrize(
+    ("source", "target", "expected"),
+    [
+        ("", "stringData.a.b", "expected MappingNode but got ScalarNode"),
+        (", options: {delimiter: '-', index: 9}", "stringData.a", "index 9 is out of bounds"),
+    ],
+)
+def test_replacement_error_does_not_leak_secret(repository, kubectl, source, target, expected):
+    data = "stringData: {a: canary}"
+    replacement = (
+        f"{{source: {{kind: Secret, name: s, fieldPath: stringData.a{source}}}, "
+        f"targets: [{{select: {{kind: Secret}}, fieldPaths: [{target}]}}]}}"
+    )
+    repository.write(
+        {
+            "a.yaml": f"{{apiVersion: v1, kind: Secret, metadata: {{name: s}}, {data}}}",
+            "kustomization.yaml": f"{{resources: [a.yaml], replacements: [{replacement}]}}",
+        }
+    )
+    message = build_expecting_error(repository, kubectl, "")
+    assert expected in message
+    assert "canary" not in message
+
+
+@pytest.mark.slow
+def test_generator_error_does_not_leak_secret(repository, kubectl):
+    repository.write(
+        {
+            "prod/kustomization.yaml": "secretGenerator: [{name: s, literals: [canary]}]",
+            "env/kustomization.yaml": "secretGenerator: [{name: s, envs: [s.env]}]",
+            "env/s.env": "9=canary\n",
+            "utf8/kustomization.yaml": "secretGenerator: [{name: s, envs: [s.env]}]",
+        }
+    )
+    (repository.root / "utf8/s.env").write_bytes(b"\xff=canary\n")
+    secret = "{apiVersion: v1, kind: Secret, metadata: {name: s}, data: {a: canary"
+    repository.write({"patch/kustomization.yaml": f"patches: [{{patch: '{secret}'}}]"})
+    for directory in ("prod", "env", "utf8", "patch"):
+        message = build_expecting_error(repository, kubectl, directory)
+        for text in ("canary", b64encode(b"canary").decode(), "99 97 110"):
+            assert text not in message

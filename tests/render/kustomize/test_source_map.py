@@ -1,0 +1,332 @@
+"""The Kustomize source map, verified by editing the lines that it reports."""
+
+import json
+import shutil
+from collections import defaultdict
+from pathlib import Path
+
+import pytest
+
+from qoslint.core.findings import FieldPart
+from qoslint.core.span import LineIndex, get_at_path
+from qoslint.render.helm.renderers import find_helm_renderer
+from qoslint.render.kustomize.build import build_overlay
+from qoslint.render.kustomize.documents import parse_valid_documents
+from qoslint.render.kustomize.helm_command import write_helm_command
+from qoslint.render.kustomize.renderers import find_kustomize_renderer
+from qoslint.render.kustomize.sourcemap.leaves import iter_leaf_values
+from qoslint.render.kustomize.sourcemap.locations import (
+    OverlayField,
+    get_merge_key,
+    locate_overlay_fields,
+)
+from qoslint.render.records import DocumentOrigin, Overlay
+
+pytestmark = pytest.mark.slow
+
+OVERLAYS = Path(__file__).parent / "overlays"
+ROOT, CHARTS = OVERLAYS / "everything", OVERLAYS / "charts"
+PROD = Overlay("prod")
+POD = ("spec", "template", "spec")
+IDENTITY_PATHS = (("kind",), ("apiVersion",), ("metadata", "name"))
+
+
+@pytest.fixture(scope="module")
+def kubectl():
+    renderer = find_kustomize_renderer("embedded", ROOT)
+    assert not isinstance(renderer, str)
+    return renderer
+
+
+@pytest.fixture(scope="module")
+def built(kubectl):
+    return build_overlay(ROOT, PROD, kubectl)
+
+
+def parse_objects(built):
+    return [document.data for document in parse_valid_documents("stream", built.text)]
+
+
+def find_document_number(built, kind, name):
+    numbers = [
+        number
+        for number, data in enumerate(parse_objects(built))
+        if (data["kind"], data["metadata"]["name"]) == (kind, name)
+    ]
+    assert len(numbers) == 1
+    return numbers[0]
+
+
+def is_identifying_field(data, path):
+    """Return whether the field identifies an object or list item, or refers to a name."""
+    name = get_merge_key(get_at_path(data, path[:-1])) if isinstance(path[-2:-1], tuple) else None
+    is_item = len(path) > 1 and isinstance(path[-2], int) and name and name[0] == path[-1]
+    return path in IDENTITY_PATHS or bool(is_item) or "configMapRef" in path
+
+
+def format_source_line(location, root=ROOT):
+    text = (root / location.file).read_text("utf-8")
+    return f"{location.file}: {LineIndex(text).line(location.span.start.line).strip()}"
+
+
+def make_marker(value, number):
+    if isinstance(value, bool):
+        return not value
+    return 1000 + number if isinstance(value, int | float) else f"mark-{number}"
+
+
+def replace_values(text, markers):
+    """Replace the value at each location in `markers`."""
+    lines = LineIndex(text)
+    for location, (value, new) in sorted(markers.items(), reverse=True):
+        start, end = lines.index(location.span.start), lines.index(location.span.end)
+        old, written = text[start:end], json.dumps(new)
+        if old.strip("\"'") != str(value) and old.count(json.dumps(value)) == 1:
+            # The location covers the whole inline patch.
+            written = old.replace(json.dumps(value), written)
+        text = text[:start] + written + text[end:]
+    return text
+
+
+def test_editing_reported_line_changes_field(built, kubectl, tmp_path):
+    before = parse_objects(built)
+    fields = {
+        (number, path): value
+        for number, data in enumerate(before)
+        for path, value in iter_leaf_values((), data)
+        if not is_identifying_field(data, path) and path != ("data", "level")
+    }
+    queries = [OverlayField(number, path, FieldPart.VALUE) for number, path in fields]
+    locations = dict(
+        zip(fields, locate_overlay_fields(ROOT, PROD, built, queries, kubectl), strict=True)
+    )
+    assert all(location.exact for location in locations.values())
+    markers = defaultdict(dict)
+    for number, (field, location) in enumerate(locations.items()):
+        markers[location.file].setdefault(
+            location, (fields[field], make_marker(fields[field], number))
+        )
+    assert sum(map(len, markers.values())) > 35
+    copy = shutil.copytree(ROOT, tmp_path / "copy")
+    for file, changes in markers.items():
+        (copy / file).write_text(replace_values((copy / file).read_text("utf-8"), changes), "utf-8")
+    after = parse_objects(build_overlay(copy, PROD, kubectl))
+    for (number, path), location in locations.items():
+        actual = get_at_path(after[number], path)
+        _, new = markers[location.file][location]
+        assert actual == new or str(new) in str(actual), (path, format_source_line(location))
+    unexpected = {
+        (number, path)
+        for number, data in enumerate(after)
+        for path, actual in iter_leaf_values((), data)
+        if get_at_path(before[number], path) != actual and not is_identifying_field(data, path)
+    } - set(locations)
+    assert not unexpected
+
+
+@pytest.mark.parametrize(
+    ("kind", "name", "path", "line"),
+    [
+        # The base and the patch set the same value; the patch wins.
+        (
+            "Deployment",
+            "p-web",
+            (*POD, "containers", 1, "resources", "limits", "memory"),
+            "prod/web.yaml: memory: 128Mi",
+        ),
+        ("Deployment", "p-web", ("spec", "replicas"), "prod/kustomization.yaml: count: 3"),
+        (
+            "Deployment",
+            "p-web",
+            (*POD, "containers", 1, "image"),
+            'prod/kustomization.yaml: newTag: "7"',
+        ),
+        (
+            "Deployment",
+            "p-web",
+            (*POD, "priorityClassName"),
+            "base/app.yaml: priorityClassName: high",
+        ),
+        ("CronJob", "p-hourly", ("spec", "suspend"), "prod/kustomization.yaml: patch: '[{"),
+        (
+            "Deployment",
+            "p-web",
+            (*POD, "containers", 0, "resources", "limits", "memory"),
+            "prod/kustomization.yaml: memory: 96Mi",
+        ),
+        (
+            "Deployment",
+            "p-web",
+            (*POD, "containers", 1, "env", 0, "value"),
+            "classes/classes.yaml: heap: 700Mi",
+        ),
+        # Through an anchor.
+        (
+            "Deployment",
+            "p-web",
+            (*POD, "initContainers", 0, "resources", "limits", "cpu"),
+            "base/app.yaml: cpu: 50m",
+        ),
+        ("PriorityClass", "p-high", ("metadata", "name"), "classes/classes.yaml: name: high"),
+        (
+            "ConfigMap",
+            "p-settings-k4b9tgf9m9",
+            ("metadata", "name"),
+            "base/kustomization.yaml: - name: settings",
+        ),
+        (
+            "Deployment",
+            "p-web",
+            (*POD, "containers", 3, "name"),
+            "sidecar/agent.yaml: - name: agent",
+        ),
+        (
+            "Deployment",
+            "p-web",
+            (*POD, "containers", 3, "resources", "requests"),
+            "sidecar/agent.yaml: requests:",
+        ),
+        ("Deployment", "p-web", (*POD, "containers", 1, "resources"), "base/app.yaml: resources:"),
+        ("Deployment", "p-web", (*POD, "containers", 1), "base/app.yaml: - name: web"),
+        ("Deployment", "p-web", (*POD, "containers", 3), "sidecar/agent.yaml: - name: agent"),
+    ],
+)
+def test_field_maps_to_line_to_edit(kind, name, path, line, built, kubectl):
+    query = OverlayField(find_document_number(built, kind, name), path)
+    (location,) = locate_overlay_fields(ROOT, PROD, built, [query], kubectl)
+    assert format_source_line(location).startswith(line)
+    assert location.exact
+
+
+@pytest.mark.parametrize(
+    ("kind", "name", "path", "line"),
+    [
+        # The container is declared in the base.
+        (
+            "Deployment",
+            "p-web",
+            (*POD, "containers", 2, "resources", "limits", "memory"),
+            "base/app.yaml: resources: {requests: {cpu: 0.1, memory: 32Mi}, limits: {",
+        ),
+        (
+            "Deployment",
+            "p-web",
+            (*POD, "containers", 0, "resources", "requests", "cpu"),
+            "base/app.yaml: - name: bare",
+        ),
+        # The container is declared only in a patch.
+        (
+            "Deployment",
+            "p-web",
+            (*POD, "containers", 3, "resources", "limits", "memory"),
+            "sidecar/agent.yaml: resources:",
+        ),
+        ("Deployment", "p-web", (*POD, "nodeSelector"), "base/app.yaml: spec:"),
+        (
+            "CronJob",
+            "p-nightly",
+            ("spec", "jobTemplate", "spec", "activeDeadlineSeconds"),
+            "base/jobs.yaml: spec:",
+        ),
+    ],
+)
+def test_absent_field_maps_to_nearest_parent(kind, name, path, line, built, kubectl):
+    query = OverlayField(find_document_number(built, kind, name), path, FieldPart.KEY)
+    (location,) = locate_overlay_fields(ROOT, PROD, built, [query], kubectl)
+    assert format_source_line(location).startswith(line)
+    assert not location.exact
+
+
+def test_controller_additions_map_to_gitops_object(repository, kubectl):
+    repository.write(
+        {
+            "app/kustomization.yaml": "{resources: [web.yaml], namePrefix: a-}",
+            "app/web.yaml": """
+                apiVersion: apps/v1
+                kind: Deployment
+                metadata: {name: web}
+                spec:
+                  replicas: 1
+                  template: {spec: {containers: [{name: web, image: web:1}]}}
+            """,
+            "flux.yaml": """
+                kind: Kustomization
+                spec:
+                  targetNamespace: shop
+                  patches:
+                  - patch: |
+                      kind: Deployment
+                      apiVersion: apps/v1
+                      metadata: {name: web}
+                      spec:
+                        template:
+                          spec:
+                            containers:
+                            - name: web
+                              resources:
+                                requests: {cpu: 100m}
+                    target: {kind: Deployment}
+            """,
+        }
+    )
+    spec = parse_valid_documents("", (repository.root / "flux.yaml").read_text())[0].data["spec"]
+    overlay = Overlay(
+        "app",
+        additions={"namespace": "shop", "namePrefix": "b-", "patches": spec["patches"]},
+        addition_origins={
+            "namespace": DocumentOrigin("flux.yaml", 0, ("spec", "targetNamespace")),
+            "patches": DocumentOrigin("flux.yaml", 0, ("spec", "patches")),
+        },
+    )
+    built = build_overlay(repository.root, overlay, kubectl)
+    # Controllers replace the prefix instead of adding another.
+    number = find_document_number(built, "Deployment", "b-web")
+    assert built.origins == (DocumentOrigin("app/web.yaml", 0),)
+    assert (repository.root / "app/kustomization.yaml").read_text().startswith("{resources")
+    locations = locate_overlay_fields(
+        repository.root,
+        overlay,
+        built,
+        [
+            OverlayField(number, ("metadata", "namespace")),
+            OverlayField(number, (*POD, "containers", 0, "resources", "requests", "cpu")),
+            OverlayField(number, ("spec", "replicas")),
+        ],
+        kubectl,
+    )
+    assert [format_source_line(location, repository.root) for location in locations] == [
+        "flux.yaml: targetNamespace: shop",
+        "flux.yaml: requests: {cpu: 100m}",
+        "app/web.yaml: replicas: 1",
+    ]
+    assert all(location.exact for location in locations)
+
+
+def test_inflated_chart_maps_to_values_templates_and_patches(kubectl, tmp_path):
+    helm = find_helm_renderer("embedded", CHARTS)
+    assert not isinstance(helm, str)
+    overlay = Overlay("prod", helm_command=write_helm_command(tmp_path, helm, "1.36"))
+    built = build_overlay(CHARTS, overlay, kubectl)
+    number = find_document_number(built, "Deployment", "p-shop-web")
+    assert built.origins[number] == DocumentOrigin("prod/charts/web/templates/web.yaml")
+    resources = (*POD, "containers", 0, "resources")
+    paths = [
+        ("spec", "replicas"),
+        (*resources, "limits", "cpu"),
+        (*resources, "limits", "memory"),
+        (*resources, "limits", "ephemeral-storage"),
+        (*resources, "requests", "memory"),
+        (*POD, "terminationGracePeriodSeconds"),
+        (*POD, "containers", 0, "livenessProbe"),
+    ]
+    queries = [OverlayField(number, path) for path in paths]
+    locations = locate_overlay_fields(CHARTS, overlay, built, queries, kubectl)
+    assert [(format_source_line(location, CHARTS), location.exact) for location in locations] == [
+        ("prod/kustomization.yaml: replicas: 4", True),
+        ("prod/charts/web/values.yaml: cpu: 250m", True),
+        ("prod/values.yaml: memory: 256Mi", True),
+        ("prod/charts/web/templates/web.yaml: ephemeral-storage: 1Gi", True),
+        ("prod/kustomization.yaml: value: {memory: 96Mi}", True),
+        ("prod/charts/web/templates/web.yaml: terminationGracePeriodSeconds: 15", True),
+        ("prod/charts/web/templates/web.yaml: - name: web", False),
+    ]

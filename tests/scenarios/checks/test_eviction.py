@@ -1,0 +1,303 @@
+"""Rules about priorities and grace periods in node-pressure eviction."""
+
+import pytest
+
+NODE = '{name: n16, capacity: {cpu: "4", memory: 16Gi}}'
+CLASSES = "".join(
+    f"apiVersion: scheduling.k8s.io/v1\nkind: PriorityClass\nmetadata: {{name: {name}}}\n"
+    f"value: {value}\ndescription: x\n---\n"
+    for name, value in (("gold", 1000000), ("silver", 1000), ("low", -10))
+)
+
+
+def make_workload(name, resources="", *, kind="Pod", annotations="", **spec):
+    """Return a single-container workload; `spec` is inserted verbatim."""
+    template = "".join(f"  {key}: {value}\n" for key, value in spec.items())
+    template += f"  containers:\n  - {{name: a, image: i, resources: {{{resources}}}}}\n"
+    if kind == "Pod":
+        return (
+            f"apiVersion: v1\nkind: Pod\nmetadata: {{name: {name}, namespace: shop, annotations: "
+            f"{{{annotations}}}}}\nspec:\n{template}---\n"
+        )
+    inner = "".join(f"    {line}\n" for line in template.splitlines())
+    return (
+        f"apiVersion: apps/v1\nkind: {kind}\nmetadata: {{name: {name}, namespace: shop, "
+        f"annotations: {{{annotations}}}}}\nspec:\n  selector: {{matchLabels: {{app: {name}}}}}\n"
+        f"  template:\n    metadata: {{labels: {{app: {name}}}}}\n    spec:\n{inner}---\n"
+    )
+
+
+def make_resources(request, limit=None, cpu="100m"):
+    limits = f", limits: {{memory: {limit}}}" if limit else ""
+    return f"requests: {{cpu: {cpu}, memory: {request}}}{limits}"
+
+
+@pytest.fixture
+def check_rule(repository):
+    """Return a function that gives (severity, message) for each finding of one rule."""
+
+    def check(code, text, *, nodes=NODE, kubernetes="1.36", rules=""):
+        config = (
+            f"clusters: [{{name: c, paths: [.], kubernetes: '{kubernetes}', nodes: [{nodes}]}}]\n"
+            f"rules: {{select: [{code}]{rules}}}\n"
+        )
+        report = repository.write({".qoslint.yaml": config, "all.yaml": CLASSES + text}).check()
+        assert not report.failed_checks
+        return [(str(finding.severity), finding.message) for finding in report.findings]
+
+    return check
+
+
+GOLD = make_workload("shop", make_resources("100Mi", "4Gi"), priorityClassName="gold")
+REPORT = make_workload("report", make_resources("2Gi", "2Gi"))
+
+
+def test_exceeding_request_outweighs_priority(check_rule):
+    assert check_rule("QOS402", GOLD + REPORT) == [
+        (
+            "warning",
+            "Pod shop/shop has priority 1000000 and requests 100Mi of memory. At 4Gi it goes, "
+            "when a node n16 that they share runs low on memory, before the pods of 1 workload of "
+            "lower priority which cannot use more than they request: Pod shop/report (0). Whether "
+            "a pod exceeds its request is compared before its priority.",
+        )
+    ]
+
+
+def test_inversion_lists_first_lower_priority_pods(check_rule):
+    others = "".join(
+        make_workload(f"report-{number}", make_resources("1Gi", "1Gi"), priorityClassName=name)
+        for number, name in enumerate(("silver", "silver", "low", "silver", "silver"))
+    )
+    ((_, message),) = check_rule("QOS402", GOLD + REPORT + others)
+    assert "the pods of 6 workloads of lower priority" in message
+    assert (
+        "request: Pod shop/report-2 (-10), Pod shop/report (0), Pod shop/report-0 (1000), "
+        "Pod shop/report-1 (1000) and 2 more."
+    ) in message
+
+
+def test_inversion_without_limit_uses_minimal_excess(check_rule):
+    ((_, message),) = check_rule("QOS402", GOLD.replace(", limits: {memory: 4Gi}", "") + REPORT)
+    assert "At 101Mi it goes, when a node n16 that they share" in message
+
+
+@pytest.mark.parametrize(
+    ("shop", "report"),
+    [
+        (GOLD.replace("4Gi", "100Mi"), REPORT),  # cannot exceed
+        (GOLD, REPORT.replace("limits: {memory: 2Gi}", "limits: {memory: 3Gi}")),  # both can
+        (GOLD, REPORT.replace("  containers", "  priorityClassName: gold\n  containers")),
+        (GOLD.replace("gold", "low"), REPORT),  # low priority
+        (GOLD.replace("gold", "low"), REPORT.replace("0Mi", "0Mi")),
+        (GOLD.replace("gold", "system-node-critical"), REPORT),  # never evicted
+        (
+            GOLD,
+            REPORT.replace(
+                "  containers", "  priorityClassName: system-node-critical\n  containers"
+            ),
+        ),
+        (GOLD.replace("requests: {cpu: 100m, memory: 100Mi}, ", ""), REPORT),  # request = limit
+        (
+            GOLD.replace("annotations: {", 'annotations: {qoslint.dev/expect-outlives: "name=x"'),
+            REPORT,
+        ),
+        (GOLD.replace("  containers", "  nodeSelector: {a: b}\n  containers"), REPORT),
+        (GOLD.replace("gold", "unknown"), REPORT),
+    ],
+)
+def test_inversion_requires_priority_burst_and_shared_node(check_rule, shop, report):
+    assert check_rule("QOS402", shop + report) == []
+
+
+def test_inversion_requires_node_profiles(check_rule):
+    assert check_rule("QOS402", GOLD + REPORT, nodes="") == []
+
+
+def test_sidecar_request_ignored_by_old_kubelet_is_not_inversion(check_rule):
+    sidecar = (
+        "  initContainers:\n  - name: s\n    image: i\n    restartPolicy: Always\n"
+        "    resources: {requests: {memory: 200Mi}, limits: {memory: 200Mi}}\n"
+    )
+    shop = GOLD.replace("4Gi", "100Mi").replace("  containers", f"{sidecar}  containers")
+    assert check_rule("QOS402", shop + REPORT, kubernetes="1.33") == []
+    burst = shop.replace("memory: 100Mi}}", "memory: 1Gi}}")
+    assert len(check_rule("QOS402", burst + REPORT, kubernetes="1.33")) == 1
+
+
+def test_burst_ratio_applies_to_whole_pod(check_rule):
+    ((_, message),) = check_rule("QOS403", GOLD)
+    assert message == (
+        "Pod shop/shop has priority 1000000, requests 100Mi of memory and may use 4Gi, more than 2 "
+        "times as much, most by container 'a': of pods with its priority that exceed their "
+        "requests, the one that is furthest above goes first."
+    )
+    assert check_rule("QOS403", GOLD.replace("4Gi", "200Mi")) == []
+    assert len(check_rule("QOS403", GOLD.replace("4Gi", "201Mi"))) == 1
+    assert check_rule("QOS403", GOLD.replace("memory: 100Mi}, ", "memory: 0}, ")) == []
+
+
+def test_burst_ratio_can_be_fractional(check_rule):
+    options = ", options: {QOS403: {max-ratio: '1.5'}}"
+    assert check_rule("QOS403", GOLD.replace("4Gi", "150Mi"), rules=options) == []
+    ((_, message),) = check_rule("QOS403", GOLD.replace("4Gi", "151Mi"), rules=options)
+    assert "may use 151Mi, more than 1.5 times as much" in message
+
+
+def test_reports_important_pod_without_priority(check_rule):
+    ((_, message),) = check_rule("QOS304", make_workload("db", kind="StatefulSet"))
+    assert message.startswith(
+        "StatefulSet shop/db names no PriorityClass and has priority 0, that of any pod that names "
+        "none: it preempts none of them"
+    )
+    ((_, message),) = check_rule(
+        "QOS304", make_workload("db", kind="StatefulSet", priorityClassName="low")
+    )
+    assert "names PriorityClass low and has priority -10, less than any pod that" in message
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        make_workload("db", kind="StatefulSet", priorityClassName="silver"),
+        make_workload("db", kind="StatefulSet", priorityClassName="unknown"),
+        make_workload("db", kind="Deployment"),
+        make_workload("db", kind="StatefulSet", annotations='qoslint.dev/expect-priority: ">=0"'),
+    ],
+)
+def test_ignores_raised_unknown_or_expected_priority(check_rule, text):
+    assert check_rule("QOS304", text) == []
+
+
+DISK_TOLERATION = "[{key: node.kubernetes.io/disk-pressure, operator: Exists, effect: %s}]"
+
+
+def test_node_name_causes_eviction_loop(check_rule):
+    ((severity, message),) = check_rule(
+        "QOS408", make_workload("db", kind="StatefulSet", nodeName="worker-1")
+    )
+    assert severity == "note"
+    assert message.startswith(
+        "StatefulSet shop/db sets nodeName, which binds its pods to node worker-1 without asking "
+        "the scheduler."
+    )
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        (
+            make_workload("a", kind="Deployment", tolerations=DISK_TOLERATION % "NoSchedule"),
+            ["the taint node.kube"],
+        ),
+        (make_workload("a", kind="Deployment", tolerations=DISK_TOLERATION % "NoExecute"), []),
+        (
+            make_workload("a", kind="Deployment", tolerations="[{operator: Exists}]"),
+            ["every taint, node.kub"],
+        ),
+        (make_workload("a", kind="DaemonSet", tolerations="[{operator: Exists}]"), []),
+        (
+            make_workload("a", kind="DaemonSet", tolerations=DISK_TOLERATION % "NoSchedule"),
+            ["as all DaemonSets do"],
+        ),
+        (
+            make_workload(
+                "a",
+                kind="Deployment",
+                tolerations=(DISK_TOLERATION % '""').replace("disk", "memory"),
+            ),
+            [],
+        ),
+        (make_workload("a", nodeName="worker-1"), []),
+        (make_workload("a", kind="Deployment", nodeName="w", priorityClassName="unknown"), []),
+        (
+            make_workload(
+                "a", kind="Deployment", nodeName="w", priorityClassName="system-node-critical"
+            ),
+            [],
+        ),
+    ],
+)
+def test_pressure_toleration_causes_eviction_loop(check_rule, text, expected):
+    messages = [message for _, message in check_rule("QOS408", text)]
+    assert len(messages) == len(expected)
+    assert all(part in message for part, message in zip(expected, messages, strict=True))
+
+
+def test_zero_replicas_cause_no_eviction_loop(check_rule):
+    text = make_workload("a", kind="Deployment", nodeName="w").replace(
+        "  selector", "  replicas: 0\n  selector"
+    )
+    assert check_rule("QOS408", text) == []
+
+
+SLOW = make_workload(
+    "db", make_resources("1Gi"), kind="StatefulSet", terminationGracePeriodSeconds=600
+)
+SOFT_EVICTION_NODE = (
+    "{{name: soft, capacity: {{memory: 16Gi}}, kubelet: {{evictionSoft: {{memory.available: 1Gi}}, "
+    "evictionSoftGracePeriod: {{memory.available: {grace}}}, evictionMaxPodGracePeriod: {most}}}}}"
+)
+
+
+def test_grace_period_message_groups_nodes(check_rule):
+    nodes = f"{NODE}, {NODE.replace('16', '32')}, {SOFT_EVICTION_NODE.format(grace='1m', most=60)}"
+    assert check_rule("QOS409", SLOW, nodes=nodes) == [
+        (
+            "warning",
+            "StatefulSet shop/db asks for 600 seconds to stop. When it is evicted it does not get "
+            "them: on n16 and n32 all eviction thresholds are hard, and a hard one leaves 1 "
+            "second; on soft a soft eviction threshold leaves at most 60 seconds "
+            "(evictionMaxPodGracePeriod 60), and a hard one 1 second. What it does after that on "
+            "SIGTERM or in a preStop hook is lost.",
+        )
+    ]
+
+
+@pytest.mark.parametrize(
+    ("grace", "max_grace", "expected"),
+    [
+        ("1m", 600, None),
+        ("1m", 599, "at most 599 seconds"),
+        ("1m", 0, "at most 1 second (evictionMaxPodGracePeriod 0)"),
+        ("1m", -1, "at most 1 second (evictionMaxPodGracePeriod -1)"),
+        ("0s", 600, "all eviction thresholds are hard"),  # zero grace means hard
+    ],
+)
+def test_kubelet_caps_soft_eviction_grace_period(check_rule, grace, max_grace, expected):
+    findings = check_rule(
+        "QOS409", SLOW, nodes=SOFT_EVICTION_NODE.format(grace=grace, most=max_grace)
+    )
+    assert [expected in message for _, message in findings] == ([] if expected is None else [True])
+
+
+@pytest.mark.parametrize(
+    ("text", "severities"),
+    [
+        (SLOW.replace("600", "30"), []),
+        (SLOW.replace("StatefulSet", "Deployment"), []),
+        (
+            make_workload("a", "limits: {cpu: 1, memory: 1Gi}", terminationGracePeriodSeconds=31),
+            ["note"],  # important only by its QoS class
+        ),
+        (
+            make_workload("a", priorityClassName="gold", terminationGracePeriodSeconds=31),
+            ["warning"],
+        ),
+        (
+            make_workload(
+                "a", priorityClassName="system-node-critical", terminationGracePeriodSeconds=31
+            ),
+            [],
+        ),
+    ],
+)
+def test_reports_grace_period_only_for_important_pods(check_rule, text, severities):
+    assert [severity for severity, _ in check_rule("QOS409", text)] == severities
+
+
+def test_node_without_thresholds_never_evicts(check_rule):
+    node = (
+        '{name: none, capacity: {memory: 16Gi}, kubelet: {evictionHard: {memory.available: "0%"}}}'
+    )
+    assert check_rule("QOS409", SLOW, nodes=node) == []

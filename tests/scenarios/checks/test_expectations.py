@@ -1,0 +1,370 @@
+"""Expectations end to end: messages, locations and numbers."""
+
+import pytest
+
+NODE = '{name: n16, capacity: {cpu: "8", memory: 16Gi}}'
+
+
+def make_pod(name, *, namespace="shop", request=None, limit=None, priority=None, annotations=None):
+    resources = []
+    if request:
+        resources.append(f"requests: {{memory: {request}}}")
+    if limit:
+        resources.append(f"limits: {{memory: {limit}}}")
+    annotation_lines = "".join(
+        f"    qoslint.dev/{key}: '{value}'\n" for key, value in (annotations or {}).items()
+    )
+    return (
+        f"apiVersion: v1\nkind: Pod\nmetadata:\n  name: {name}\n  namespace: {namespace}\n"
+        + (f"  annotations:\n{annotation_lines}" if annotation_lines else "")
+        + "spec:\n"
+        + (f"  priorityClassName: {priority}\n" if priority else "")
+        + f"  containers:\n    - {{name: a, image: i, resources: {{{', '.join(resources)}}}}}\n"
+        + "---\n"
+    )
+
+
+PRIORITY_CLASS = (
+    "apiVersion: scheduling.k8s.io/v1\nkind: PriorityClass\nmetadata: {name: high}\n"
+    "value: 1000\ndescription: x\n---\n"
+)
+OUTLIVES = {"expect-outlives": "namespace=batch"}
+
+
+@pytest.fixture
+def check_expectations(repository):
+    """Return a function that gives (code, severity, message) for expectation findings."""
+
+    def check(text, *, nodes=NODE, config="", codes=("QOS401", "QOS313", "QOS809", "QOS905")):
+        files = {
+            ".qoslint.yaml": f"clusters: [{{name: c, paths: [.], nodes: [{nodes}]}}]\n{config}",
+            "all.yaml": PRIORITY_CLASS + text,
+        }
+        report = repository.write(files).check()
+        assert not report.failed_checks
+        return [
+            (finding.rule, str(finding.severity), finding.message)
+            for finding in report.findings
+            if finding.rule in codes
+        ]
+
+    return check
+
+
+def test_counterexample_names_node_usage_and_sort_key(check_expectations):
+    text = make_pod("api", request="512Mi", limit="900Mi", annotations=OUTLIVES)
+    text += make_pod("import", namespace="batch", request="2Gi", limit="2Gi")
+    assert check_expectations(text) == [
+        (
+            "QOS401",
+            "error",
+            "On node n16, if the scheduler puts both on one such node, "
+            "Pod shop/api at 900Mi (request 512Mi, priority 0) goes before Pod "
+            "batch/import at 2Gi (request 2Gi, priority 0), though it shall outlive it: it uses "
+            "more than it requests, and the other does not. That is the order of these two; what "
+            "else runs there and ranks before both goes first.",
+        )
+    ]
+
+
+def test_counterexample_without_limit_uses_minimal_excess(check_expectations):
+    text = make_pod("api", request="512Mi", annotations=OUTLIVES)
+    text += make_pod("import", namespace="batch", request="2Gi", limit="2Gi")
+    ((_, _, message),) = check_expectations(text)
+    assert "Pod shop/api at 513Mi (request 512Mi" in message
+
+
+def test_counterexample_must_fit_on_node(check_expectations):
+    text = make_pod("api", request="1Gi", limit="1Gi", annotations=OUTLIVES)
+    text += make_pod("import", namespace="batch", request="12Gi", limit="20Gi", priority="high")
+    # `import` is evicted first only above its 12Gi request; below that, `api` is.
+    ((_, _, message),) = check_expectations(text)
+    assert "its priority 0 is below the other's 1000" in message
+
+
+def test_ignores_pods_too_large_to_share_node(check_expectations):
+    text = make_pod("api", request="9Gi", annotations=OUTLIVES)
+    text += make_pod("import", namespace="batch", request="9Gi", limit="9Gi")
+    assert check_expectations(text) == []
+
+
+def test_tied_pods_can_be_evicted_in_either_order(check_expectations):
+    text = make_pod("api", limit="1Gi", annotations=OUTLIVES)
+    # A pod uses at least one byte, which here is its whole request.
+    text += make_pod("import", namespace="batch", request="1")
+    ((_, _, message),) = check_expectations(text)
+    assert "may go before" in message
+    assert "both rank alike, and either may go first" in message
+
+
+def test_no_memory_threshold_means_no_violation(check_expectations):
+    node = "{name: k3s, capacity: {memory: 16Gi}, kubelet: {evictionHard: {nodefs.available: 5%}}}"
+    text = make_pod("api", annotations={**OUTLIVES, "expect-protected": "true"})
+    assert (
+        check_expectations(text + make_pod("import", namespace="batch", limit="1Gi"), nodes=node)
+        == []
+    )
+
+
+def test_assumed_placement_reports_pairwise_order(check_expectations):
+    node = '{name: n8, capacity: {cpu: "8", memory: 8Gi}, daemons: {memory: 1Gi}}'
+    text = make_pod("api", request="512Mi", limit="900Mi", annotations=OUTLIVES)
+    ((_, _, message),) = check_expectations(
+        text + make_pod("import", namespace="batch", limit="2Gi"), nodes=node
+    )
+    assert "goes before Pod batch/import at 2Gi" in message
+    assert (
+        "That is the order of these two; a threshold is met once all else on the node uses enough, "
+        "and what of that ranks before both goes first."
+    ) in message
+
+
+@pytest.mark.parametrize("placement", ["count: 1", "pods: [{namespace: '*'}]"])
+def test_known_placement_gives_unconditional_message(check_expectations, placement):
+    node = f'{{name: n16, capacity: {{cpu: "8", memory: 16Gi}}, {placement}}}'
+    text = make_pod("api", request="512Mi", limit="900Mi", annotations=OUTLIVES)
+    text += make_pod("import", namespace="batch", limit="2Gi")
+    ((_, _, message),) = check_expectations(text, nodes=node)
+    assert message.startswith("On node n16, Pod shop/api at 513Mi")
+    assert "is evicted before Pod batch/import at 2Gi" in message
+    assert "That is while daemons use 13723Mi + 1 byte, which no profile states." in message
+    ((_, _, message),) = check_expectations(text, nodes=node.replace(placement, "count: 2"))
+    assert message.startswith("On node n16, if the scheduler puts both on one such node, Pod ")
+
+
+class TestProtectedPodProof:
+    NODE = (
+        '{name: n8, count: 1, capacity: {cpu: "8", memory: 8Gi}, '
+        "kubelet: {kubeReserved: {memory: 1Gi}}}"
+    )
+    PROTECTED = make_pod("api", limit="1Gi", annotations={"expect-protected": "true"})
+
+    def get_proof(self, check_expectations, text, **node):
+        ((_, severity, message),) = check_expectations(
+            text, codes=("QOS411",), config="rules: {extend: [QOS411]}\n", **node
+        )
+        assert severity == "note"
+        return message
+
+    def test_includes_node_memory(self, check_expectations):
+        message = self.get_proof(
+            check_expectations, self.PROTECTED + make_pod("b", request="2Gi"), nodes=self.NODE
+        )
+        assert "on n8 it cannot use more than the 1Gi that it requests." in message
+        assert (
+            "If all pods stay within their requests (3Gi together) and daemons use no more than "
+            "1Gi, at least 4Gi of 8Gi is left, and the kubelet evicts nobody while 100Mi is."
+        ) in message
+        assert "critical" not in message
+
+    def test_assumed_placement_is_bounded_by_allocatable(self, check_expectations):
+        node = self.NODE.replace("count: 1, ", "")
+        message = self.get_proof(check_expectations, self.PROTECTED, nodes=node)
+        assert "(at most 7068Mi together, which is allocatable)" in message
+        assert "at least 100Mi of 8Gi is left" in message
+
+    def test_mentions_critical_pods_if_present(self, check_expectations):
+        critical = make_pod("c", limit="1Gi", priority="system-node-critical")
+        message = self.get_proof(check_expectations, self.PROTECTED + critical, nodes=self.NODE)
+        assert "Nor can any critical pod there, which the kubelet never evicts." in message
+
+
+def test_supports_pid_signal(check_expectations):
+    kubelet = '{evictionHard: {pid.available: "100"}}'
+    node = f"{{name: n16, capacity: {{memory: 16Gi, pid: 1000}}, kubelet: {kubelet}}}"
+    config = (
+        "expect:\n  - pods: {name: api}\n    outlives: {name: import}\n    signals: [memory, pid]\n"
+    )
+    text = make_pod("api", limit="1Gi") + make_pod("import", limit="2Gi")
+    ((_, _, message),) = check_expectations(text, nodes=node, config=config)
+    assert "Pod shop/api at 999 processes (priority 0)" in message
+    assert message.endswith("(expect[0] of .qoslint.yaml expects it.)")
+
+
+def test_unknown_filesystem_size_is_a_note(check_expectations):
+    config = "expect:\n  - {pods: {name: api}, outlives: {name: import}, signals: [disk]}\n"
+    ((_, severity, message),) = check_expectations(
+        make_pod("api") + make_pod("import"), config=config
+    )
+    assert severity == "note"
+    assert "capacity is not known for nodefs.available of node n16" in message
+
+
+def test_reports_selector_without_matches(check_expectations):
+    ((_, severity, message),) = check_expectations(make_pod("api", annotations=OUTLIVES))
+    assert severity == "note"
+    assert "selects no pod" in message
+
+
+def test_unmatched_config_expectation_gives_notice(repository):
+    expected = "\n".join(f"- {{pods: {{name: {name}}}, protected: true}}" for name in "abc")
+    files = {".qoslint.yaml": f"expect:\n{expected}\n", "all.yaml": make_pod("b")}
+    notices = [
+        notice for notice in repository.write(files).check().notices if "expect[" in notice.message
+    ]
+    assert [(notice.file, notice.line) for notice in notices] == [(".qoslint.yaml", 2)]
+    assert "expect[0] selects no pod" in notices[0].message
+    assert "and 1 more of them" in notices[0].message
+
+
+def test_unknown_pod_is_a_note(check_expectations):
+    text = make_pod("api", limit="1Gi", priority="high", annotations=OUTLIVES)
+    ((_, severity, message),) = check_expectations(
+        text + make_pod("import", namespace="batch", request="'${MEMORY}'")
+    )
+    assert severity == "note"
+    assert "Pod batch/import: it depends on what is not known" in message
+
+
+def test_skips_rejected_pod(check_expectations):
+    text = make_pod("api", request="2Gi", limit="1Gi", annotations={"expect-protected": "true"})
+    assert check_expectations(text) == []
+
+
+def test_evictable_neighbors_do_not_violate_protection(check_expectations):
+    text = make_pod("store", limit="2Gi", annotations={"expect-protected": "true"})
+    assert check_expectations(text + make_pod("greedy", priority="high")) == []
+
+
+@pytest.mark.parametrize(
+    ("annotation", "value", "expected"),
+    [
+        ("expect-outlive", "name=x", "has no meaning. Did you mean qoslint.dev/expect-outlives?"),
+        ("expect-outlives", "name", "is 'name', which is no selector such as namespace=batch"),
+        ("expect-outlives", "nmae=x", "did you mean name?"),
+        ("expect-priority", "1000", "is '1000', which is no comparison such as >=1000."),
+        ("expect-fits", "n16,,", "which is no list of node profiles such as n16,n32."),
+        ("expect-protected", "yes", "is 'yes', which is neither true nor false."),
+        ("zzz", "1", "has no meaning. Known are"),
+    ],
+)
+def test_reports_invalid_annotation(check_expectations, annotation, value, expected):
+    ((rule, severity, message),) = check_expectations(
+        make_pod("api", annotations={annotation: value})
+    )
+    assert (rule, severity) == ("QOS905", "error")
+    assert expected in message
+
+
+@pytest.mark.parametrize("value", ["${OUTLIVES}", "{{ .Values.outlives }}"])
+def test_placeholder_is_not_invalid(check_expectations, value):
+    assert check_expectations(make_pod("api", annotations={"expect-outlives": value})) == []
+
+
+def test_unknown_node_profile_suggests_closest_name(check_expectations):
+    ((rule, severity, message),) = check_expectations(
+        make_pod("api", annotations={"expect-fits": "n61"})
+    )
+    assert (rule, severity) == ("QOS809", "note")
+    assert "did you mean 'n16'?" in message
+
+
+def test_fits_violation_gives_amounts(check_expectations):
+    text = make_pod("api", request="16Gi", annotations={"expect-fits": "n16"})
+    ((_, _, message),) = check_expectations(text)
+    assert message == (
+        "Pod shop/api requests 16Gi of memory, and does not fit on node n16: together that is 16Gi "
+        "of 16284Mi that is allocatable, and the pods stay Pending there."
+    )
+
+
+def test_satisfied_expectation_gives_proof_when_enabled(check_expectations):
+    config = "rules: {extend: [QOS411]}\n"
+    text = make_pod("api", limit="1Gi", priority="high", annotations=OUTLIVES)
+    text += make_pod("import", namespace="batch")
+    ((_, severity, message),) = check_expectations(text, config=config, codes=("QOS401", "QOS411"))
+    assert severity == "note"
+    assert "on n16 it goes after each of 1 workload that it shall outlive" in message
+
+
+KILLED_AFTER = {"expect-killed-after": "namespace=batch"}
+
+
+def check_oom_order(check_expectations, text, **options):
+    return check_expectations(text, codes=("QOS502",), **options)
+
+
+def test_oom_order_violation_gives_both_scores(check_expectations):
+    text = make_pod("api", request="512Mi", limit="900Mi", annotations=KILLED_AFTER)
+    text += make_pod("import", namespace="batch", request="2Gi", limit="4Gi", priority="high")
+    assert check_oom_order(check_expectations, text) == [
+        (
+            "QOS502",
+            "error",
+            "On node n16, container 'a' of Pod shop/api has oom_score_adj 969, and no container of "
+            "Pod batch/import more than 875 ('a'): when the node is out of memory, the kernel "
+            "kills Pod shop/api before Pod batch/import, which shall go first, unless that uses 94 "
+            "thousandths of the node's memory and swap more.",
+        )
+    ]
+
+
+def test_equal_oom_scores_are_a_note(check_expectations):
+    text = make_pod("api", request="512Mi", limit="512Mi", annotations=KILLED_AFTER)
+    text += make_pod("import", namespace="batch", request="512Mi")
+    ((_, severity, message),) = check_oom_order(check_expectations, text)
+    assert severity == "note"
+    assert "container 'a' has oom_score_adj 969, and Pod batch/import has 969 ('a')" in message
+    assert "what each of them uses decides" in message
+
+
+@pytest.mark.parametrize(
+    ("sizes", "severities"),
+    [
+        (("1Gi", "8Gi"), ["error"]),  # its first container scores above both of the other
+        (("3Gi", "8Gi"), ["note"]),  # between the other pod's two scores
+        (("7Gi", "8Gi"), []),
+    ],
+)
+def test_compares_highest_oom_score_with_range_of_other_pod(check_expectations, sizes, severities):
+    containers = "".join(
+        f"    - {{name: {name}, image: i, resources: {{requests: {{memory: {size}}}}}}}\n"
+        for name, size in zip("bc", sizes, strict=True)
+    )
+    text = make_pod("api", namespace="batch", request="2Gi") + make_pod("x", request="1Mi")
+    text += (
+        "apiVersion: v1\nkind: Pod\nmetadata:\n  name: own\n  namespace: shop\n  annotations: "
+        "{qoslint.dev/expect-killed-after: 'namespace=batch'}\nspec:\n  containers:\n"
+    ) + containers
+    text = text.replace(
+        "    - {name: a, image: i, resources: {requests: {memory: 2Gi}}}\n",
+        "    - {name: a, image: i, resources: {requests: {memory: 2Gi}}}\n"
+        "    - {name: d, image: i, resources: {requests: {memory: 5Gi}}}\n",
+    )
+    node = NODE.replace("16Gi", "64Gi")
+    assert [
+        severity for _, severity, _ in check_oom_order(check_expectations, text, nodes=node)
+    ] == severities
+
+
+def test_compares_all_sizes_of_approximate_node(check_expectations):
+    # On the largest node, the requests differ by less than a thousandth of its memory.
+    node = (
+        "{name: varied, capacity: {cpu: '8', memory: 1Gi}, "
+        "approximate: {memory: 900Gi, source: 'https://example.org/1'}}"
+    )
+    text = make_pod("api", request="64Mi", limit="1Gi", annotations=KILLED_AFTER)
+    text += make_pod("import", namespace="batch", request="32Mi", limit="1Gi")
+    ((_, severity, message),) = check_oom_order(check_expectations, text, nodes=node)
+    assert (severity, "has 999 ('a')" in message) == ("note", True)
+    assert check_oom_order(check_expectations, text, nodes=node.replace("900Gi", "2Gi")) == []
+
+
+def test_skips_oom_order_on_windows(check_expectations):
+    text = make_pod("api", request="512Mi", annotations=KILLED_AFTER)
+    text += make_pod("import", namespace="batch", request="2Gi", limit="4Gi")
+    assert (
+        check_oom_order(
+            check_expectations, text, nodes=NODE.replace("name: n16", "name: w, os: windows")
+        )
+        == []
+    )
+
+
+def test_oom_order_is_unknown_without_nodes_or_victims(check_expectations):
+    text = make_pod("api", request="512Mi", annotations=KILLED_AFTER)
+    ((_, _, no_pods),) = check_oom_order(check_expectations, text)
+    assert "selects no pod of this cluster" in no_pods
+    text += make_pod("import", namespace="batch", request="2Gi")
+    ((_, _, no_nodes),) = check_oom_order(check_expectations, text, nodes="")
+    assert "no node profile is known" in no_nodes

@@ -1,0 +1,190 @@
+"""Exact wording of messages that are easy to get wrong."""
+
+from __future__ import annotations
+
+import pytest
+
+from qoslint.cli.main import cli
+
+POD = """
+apiVersion: v1
+kind: Pod
+metadata: {{name: p}}
+spec:
+  containers:
+    - {{name: app, image: x, resources: {resources}}}
+"""
+LIMIT_RANGE = """
+---
+apiVersion: v1
+kind: LimitRange
+metadata: {{name: {name}}}
+spec: {{limits: [{{type: Container, {item}}}]}}
+"""
+
+
+def collect_messages(repository, text, rule):
+    report = repository.write({"app.yaml": text}).check()
+    return [finding.message for finding in report.findings if finding.rule == rule]
+
+
+@pytest.mark.parametrize(
+    ("quantity", "hint"),
+    [
+        ('"100 m"', " Did you mean 100m?"),
+        ("5 Gi", " Did you mean 5Gi?"),
+        ("8GB", " Did you mean 8G?"),
+        ("512mi", " Did you mean 512Mi?"),
+        ("1K", " Did you mean 1k?"),
+        ("much", ""),
+        ("{a: b}", ""),
+    ],
+)
+def test_suggestion_preserves_amount(repository, quantity, hint):
+    text = POD.format(resources=f"{{requests: {{memory: {quantity}}}}}")
+    (message,) = collect_messages(repository, text, "QOS702")
+    assert message.endswith(f"so the API server refuses the whole object.{hint}")
+
+
+@pytest.mark.parametrize(
+    ("quantity", "expected"),
+    [
+        ("500m", "is 500m, which is a fraction that Kubernetes rounds up to 1 byte."),
+        ("512", "is 512, which is 512 bytes. Did you mean 512Mi?"),
+        ("0.5", "is 0.5, which is a fraction that Kubernetes rounds up to 1 byte."),
+    ],
+)
+def test_tiny_memory_is_quoted_as_written(repository, quantity, expected):
+    text = POD.format(resources=f"{{requests: {{memory: {quantity}}}}}")
+    (message,) = collect_messages(repository, text, "QOS701")
+    hint = " Did you mean 500Mi?" if quantity == "500m" else ""
+    assert message == f"requests.memory of Pod default/p {expected}{hint}"
+
+
+def test_larger_extended_resource_default_is_not_reported_as_lower(repository):
+    text = POD.format(resources="{requests: {x.y/gpu: 1}}") + LIMIT_RANGE.format(
+        name="gpus", item="default: {x.y/gpu: 4}"
+    )
+    assert collect_messages(repository, text, "QOS202") == []
+    (message,) = collect_messages(repository, text, "QOS213")
+    assert "must be equal to x.y/gpu limit of 4" in message
+
+
+def test_attributes_defaults_to_their_limit_range(repository):
+    text = (
+        POD.format(resources="{}")
+        + LIMIT_RANGE.format(name="a", item="defaultRequest: {cpu: 100m, ephemeral-storage: 1Gi}")
+        + LIMIT_RANGE.format(name="b", item="default: {memory: 1Gi}")
+    )
+    (message,) = collect_messages(repository, text, "QOS205")
+    assert message == (
+        "Pod default/p is BestEffort as written and runs as Burstable: LimitRange default/a fills "
+        "in requests.cpu 100m, among other things."
+    )
+
+
+def test_container_name_is_not_expanded_as_placeholder(repository):
+    text = POD.format(resources="{limits: {cpu: 1, memory: 1Gi}}").replace(
+        "  containers:", "  initContainers: [{name: '{object}', image: x}]\n  containers:"
+    )
+    (message,) = collect_messages(repository, text, "QOS213")
+    assert 'initContainers[0].name: Invalid value: "{object}"' in message
+
+
+def test_facts_reports_gaps_on_stderr(repository, capfd):
+    from click.testing import CliRunner
+
+    repository.write({"broken.yaml": "apiVersion: v1\nkind: Pod\nspec: [\n"})
+    result = CliRunner().invoke(cli, ["facts", str(repository.root)])
+    assert result.exit_code == 0
+    assert "qoslint: not checked: 1 file not understood" in result.stderr
+
+
+def check_pods(repository, text, **files):
+    report = repository.write({"app.yaml": text, **files}).check()
+    return report, {pod.name: pod for pod in report.pods}
+
+
+@pytest.mark.parametrize(("first", "second"), [("1", "100m"), ("100m", "1")])
+def test_order_dependent_rejection_names_order(repository, first, second):
+    text = (
+        POD.format(resources="{requests: {cpu: 500m}}")
+        + LIMIT_RANGE.format(name="a", item=f"default: {{cpu: {first}}}")
+        + LIMIT_RANGE.format(name="b", item=f"default: {{cpu: {second}}}")
+    )
+    report, pods = check_pods(repository, text)
+    assert pods["p"].status == "unknown"
+    assert report.coverage.gaps == {"pod unknown": 1}
+    (finding,) = (item for item in report.findings if item.rule == "QOS202")
+    order = "b comes before a" if second == "100m" else "a comes before b"
+    assert finding.message.endswith(f"if LimitRange {order}.")
+
+
+def test_limit_range_placeholder_makes_class_unknown(repository):
+    text = POD.format(resources="{}") + LIMIT_RANGE.format(
+        name="a", item='default: {cpu: "${CPU}"}'
+    )
+    report, pods = check_pods(repository, text)
+    assert (pods["p"].status, pods["p"].reason) == ("unknown", "placeholder in LimitRange a")
+    assert report.findings == ()
+
+
+def test_custom_kind_may_omit_names_and_images(repository):
+    text = """
+        apiVersion: serving.knative.dev/v1
+        kind: Service
+        metadata: {name: s}
+        spec: {template: {spec: {containers: [{resources: {requests: {memory: 1Gi}}}]}}}
+    """
+    report, pods = check_pods(repository, text)
+    assert pods["s"].status == "Burstable"
+    assert report.findings == ()
+
+
+def test_windows_pod_has_no_oom_score(repository):
+    nodes = {".qoslint.yaml": "nodes: [{name: lin, capacity: {memory: 8Gi}}]"}
+    text = POD.format(resources="{}").replace("spec:", "spec:\n  os: {name: windows}", 1)
+    _, pods = check_pods(repository, text, **nodes)
+    assert pods["p"].scores == {}
+
+
+def test_class_can_be_known_while_admission_is_unknown(repository):
+    text = POD.format(resources="{requests: {memory: 1Gi}}")
+    text = text.replace("spec:", "spec:\n  priorityClassName: elsewhere", 1)
+    report, pods = check_pods(repository, text)
+    assert pods["p"].status == "Burstable"
+    assert report.coverage.gaps == {"pod of unknown admission": 1}
+
+
+def test_pod_total_lists_only_concurrent_containers(repository):
+    text = (
+        POD.format(resources="{limits: {memory: 1Gi}}").replace(
+            "  containers:",
+            "  initContainers:\n"
+            "    - name: side\n      image: x\n      restartPolicy: Always\n"
+            "      resources: {limits: {memory: 1Mi}}\n"
+            "    - {name: init, image: x, resources: {limits: {memory: 2Gi}}}\n"
+            "  containers:",
+        )
+        + "---\napiVersion: v1\nkind: LimitRange\nmetadata: {name: pods}\n"
+        + "spec: {limits: [{type: Pod, max: {memory: 1Gi}}]}\n"
+    )
+    (message,) = collect_messages(repository, text, "QOS207")
+    assert message == (
+        "LimitRange default/pods refuses Pod default/p: maximum memory usage per Pod is 1Gi, but "
+        "limit is 2049Mi. Its memory requests add up to 2049Mi (init container 'init' 2Gi and "
+        "sidecar 'side' 1Mi), and its limits add up to 2049Mi (init container 'init' 2Gi and "
+        "sidecar 'side' 1Mi)."
+    )
+
+
+def test_conflicting_defaults_list_every_value(repository):
+    text = LIMIT_RANGE.format(name="a", item="default: {cpu: 1}") + LIMIT_RANGE.format(
+        name="b", item="default: {cpu: 2}, maxLimitRequestRatio: {cpu: 1}"
+    )
+    (message,) = collect_messages(repository, text, "QOS204")
+    assert message == (
+        "LimitRange default/a and LimitRange default/b fill in requests.cpu 1 or 2 and limits.cpu "
+        "1 or 2, and Kubernetes applies them in no defined order. Two pods of one workload can get "
+        "different values."
+    )

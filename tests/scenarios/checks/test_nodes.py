@@ -1,0 +1,135 @@
+"""Each kubelet configuration is checked once, using its node profile if it has one."""
+
+PROFILE = """
+clusters:
+  - name: production
+    paths: [apps]
+    nodes:
+      - {name: worker, capacity: {cpu: 4, memory: 16Gi}, kubeletConfig: nodes/kubelet.yaml}
+"""
+APP = "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}\n"
+HEADER = "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"
+SOFT = """systemReserved: {memory: 1Gi}
+evictionMaxPodGracePeriod: 60
+evictionSoftGracePeriod: {memory.available: 1m}
+evictionSoft: {memory.available: 50Mi}
+"""
+
+
+def list_findings(report):
+    return [
+        (finding.rule, finding.location.file, finding.location.span.start.line, finding.objects)
+        for finding in report.findings
+    ]
+
+
+def test_referenced_file_is_checked_once_as_profile(repository):
+    repository.write(
+        {".qoslint.yaml": PROFILE, "apps/app.yaml": APP, "nodes/kubelet.yaml": HEADER + SOFT}
+    )
+    assert list_findings(repository.check()) == [
+        ("QOS603", "nodes/kubelet.yaml", 6, ("node profile worker",))
+    ]
+
+
+def test_compares_percentages_with_bytes_using_profile_capacity(repository):
+    half = SOFT.replace("50Mi", "0.5%")
+    files = {"apps/app.yaml": APP, "nodes/kubelet.yaml": HEADER + half}
+    assert list_findings(repository.write({**files, ".qoslint.yaml": PROFILE}).check()) == [
+        ("QOS603", "nodes/kubelet.yaml", 6, ("node profile worker",))
+    ]
+
+
+def test_does_not_compare_percentages_with_bytes_without_profile(repository):
+    repository.write({"nodes/kubelet.yaml": HEADER + SOFT.replace("50Mi", "0.5%")})
+    assert list_findings(repository.check()) == []
+
+
+def test_file_outside_clusters_is_checked_for_each_version(repository):
+    config = """
+clusters:
+  - {name: old, paths: [apps], kubernetes: "1.32"}
+  - {name: new, paths: [apps], kubernetes: "1.33"}
+"""
+    merged = "systemReserved: {memory: 1Gi}\nmergeDefaultEvictionSettings: true\nevictionHard: {}\n"
+    repository.write(
+        {".qoslint.yaml": config, "apps/app.yaml": APP, "nodes/kubelet.yaml": HEADER + merged}
+    )
+    assert [(rule, line) for rule, _, line, _ in list_findings(repository.check())] == [
+        ("QOS601", 5),
+        ("QOS602", 5),
+    ]
+
+
+def test_context_is_not_checked(repository):
+    config = "clusters: [{name: production, paths: [apps], context: [nodes]}]\n"
+    repository.write({".qoslint.yaml": config, "apps/app.yaml": APP, "nodes/kubelet.yaml": HEADER})
+    assert list_findings(repository.check()) == []
+
+
+def test_respects_defaults_of_each_provisioning_tool(repository):
+    partial = "{evictionHard: {nodefs.available: 5%}}"
+    repository.write(
+        {
+            "openshift.yaml": "apiVersion: machineconfiguration.openshift.io/v1\n"
+            "kind: KubeletConfig\nmetadata: {name: workers}\n"
+            f"spec:\n  kubeletConfig: {partial}\n",
+            "eksctl.yaml": "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\n"
+            "metadata: {name: prod}\nmanagedNodeGroups:\n"
+            f"- {{name: workers, kubeletExtraConfig: {partial}}}\n",
+            "kubeadm.yaml": "apiVersion: kubeadm.k8s.io/v1beta3\nkind: InitConfiguration\n"
+            "nodeRegistration:\n  kubeletExtraArgs:\n    eviction-hard: nodefs.available<5%\n",
+        }
+    )
+    assert [(rule, file, line) for rule, file, line, _ in list_findings(repository.check())] == [
+        ("QOS601", "kubeadm.yaml", 5),
+        ("QOS602", "kubeadm.yaml", 5),
+        ("QOS601", "openshift.yaml", 5),
+        ("QOS602", "openshift.yaml", 5),
+    ]
+
+
+def test_skips_placeholders(repository):
+    repository.write({"kubelet.yaml": HEADER + "evictionHard: {memory.available: '${FREE}'}\n"})
+    assert list_findings(repository.check()) == []
+
+
+def test_skips_inline_profile_outside_requested_paths(repository):
+    inline = PROFILE.replace(
+        "kubeletConfig: nodes/kubelet.yaml", "kubelet: {evictionHard: {nodefs.available: 1%}}"
+    )
+    repository.write({".qoslint.yaml": inline, "apps/app.yaml": APP})
+    assert list_findings(repository.check("apps")) == []
+    assert {rule for rule, *_ in list_findings(repository.check())} == {
+        "QOS601",
+        "QOS602",
+        "QOS605",
+    }
+
+
+def test_skips_toml_profiles_without_locations(repository):
+    repository.write(
+        {
+            "pyproject.toml": "[[tool.qoslint.clusters]]\n"
+            'name = "production"\npaths = ["apps"]\n'
+            'nodes = [{name = "worker", capacity = {memory = "16Gi"}, '
+            'kubelet = {evictionHard = {"nodefs.available" = "1%"}}}]\n',
+            "apps/app.yaml": APP,
+        }
+    )
+    assert list_findings(repository.check()) == []
+
+
+def test_hostile_configurations_crash_no_check(repository):
+    texts = (
+        "evictionHard: [1, 2]\n",
+        "evictionHard: {memory.available: 99999999999999999999999999999Gi}\n",
+        "evictionHard: {memory.available: ''}\nevictionSoft: {'': 1%}\n",
+        "evictionHard: null\nevictionMaxPodGracePeriod: 99999999999999999999\n",
+        "systemReserved: {memory: 1Gi, cpu: -1}\nimageGCHighThresholdPercent: x\n",
+        "kubeReserved: [memory]\nfeatureGates: {Nonsense: true}\n",
+    )
+    repository.write({f"n{index}.yaml": HEADER + text for index, text in enumerate(texts)})
+    report = repository.check()
+    assert report.failed_checks == ()
+    assert {finding.location.file for finding in report.findings} >= {"n0.yaml", "n3.yaml"}

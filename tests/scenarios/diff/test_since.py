@@ -1,0 +1,335 @@
+"""`qoslint check --since` reports only the findings that a change causes or touches."""
+
+import json
+
+import pytest
+
+from qoslint.core.errors import UsageError
+
+API = """
+    apiVersion: v1
+    kind: Pod
+    metadata:
+      name: api
+      namespace: shop
+    spec:
+      containers:
+        - name: app
+          image: registry.example/app:1
+          resources:
+            requests: {cpu: "1", memory: 1Gi}
+            limits: {cpu: "1", memory: 1Gi}
+"""
+BARE = """
+    apiVersion: v1
+    kind: Pod
+    metadata:
+      name: NAME
+      namespace: shop
+    spec:
+      containers:
+        - name: app
+          image: registry.example/app:1
+"""
+OLD = BARE.replace("NAME", "old")
+CAPS = """
+    apiVersion: v1
+    kind: LimitRange
+    metadata: {name: caps, namespace: shop}
+    spec:
+      limits:
+        - type: Container
+          max: {memory: 512Mi}
+"""
+
+
+def check_since(history, *arguments):
+    result = history.run("check", "--since", *arguments, "--format", "json")
+    assert result.exit_code in (0, 1), result.output
+    report = json.loads(result.stdout)
+    findings = [
+        (entry["rule"], entry["at"]["file"], entry["at"]["line"], entry["objects"])
+        for entry in report["findings"]
+    ]
+    return findings, report
+
+
+def test_omits_and_counts_existing_findings(history):
+    history.commit({"old.yaml": OLD})
+    history.commit({"new.yaml": BARE.replace("NAME", "new")})
+    findings, report = check_since(history, "HEAD~1")
+    assert findings == [("QOS103", "new.yaml", 8, ["Pod shop/new"])]
+    assert "1 finding is not told, which the change since HEAD~1 neither causes nor touches." in {
+        entry["message"] for entry in report["notices"]
+    }
+
+
+def test_reports_finding_caused_by_other_file(history):
+    history.commit({"api.yaml": API, "old.yaml": OLD})
+    history.commit({"caps.yaml": CAPS})
+    findings, _ = check_since(history, "HEAD~1")
+    assert ("QOS203", "api.yaml", 12, ["Pod shop/api"]) in findings
+    assert ("QOS003", "caps.yaml", 3, ["LimitRange shop/caps"]) in findings
+
+
+def test_tracks_findings_across_moved_lines_and_files(history):
+    history.commit({"old.yaml": OLD})
+    history.commit({"apps/older.yaml": f"\n    # Moved, and longer.{OLD}"}, "old.yaml")
+    findings, _ = check_since(history, "HEAD~1")
+    assert findings == []
+
+
+def test_reports_existing_finding_on_edited_line(history):
+    history.commit({"old.yaml": OLD})
+    history.commit({"old.yaml": OLD.replace("name: app", "name: app # one")})
+    findings, _ = check_since(history, "HEAD~1")
+    assert findings == [("QOS103", "old.yaml", 8, ["Pod shop/old"])]
+
+
+def test_inserted_container_does_not_make_findings_new(history):
+    two_containers = OLD.replace(
+        "        - name: app\n",
+        "        - name: first\n          image: registry.example/first:1\n        - name: app\n",
+    )
+    history.commit({"old.yaml": OLD.replace("- name: app", "- name: last")})
+    history.commit({"old.yaml": two_containers.replace("- name: app", "- name: last")})
+    findings, _ = check_since(history, "HEAD~1")
+    assert {rule for rule, *_ in findings} <= {"QOS103"}
+
+
+def test_demotion_that_violates_expectation_is_an_error(history):
+    annotated = API.replace(
+        "      namespace: shop\n",
+        "      namespace: shop\n      annotations: {qoslint.dev/expect-qos: Guaranteed}\n",
+    )
+    history.commit({"api.yaml": annotated})
+    history.commit({"api.yaml": annotated.replace('limits: {cpu: "1", ', "limits: {")})
+    result = history.run("check", "--since", "HEAD~1", "--format", "json", "--select", "QOS001")
+    (finding,) = json.loads(result.stdout)["findings"]
+    assert finding["severity"] == "error"
+    assert finding["message"] == (
+        "Pod shop/api becomes Burstable from Guaranteed, although it is expected not to: container "
+        "'app' limits.cpu 1 was removed (api.yaml:13 of HEAD~1)."
+    )
+
+
+def test_change_cannot_disable_rule_with_base_config(history):
+    history.commit({".qoslint.yaml": "rules: {preset: default}\n", "api.yaml": API})
+    history.commit(
+        {".qoslint.yaml": "rules: {ignore: [QOS103]}\n", "new.yaml": BARE.replace("NAME", "new")}
+    )
+    with_head_config, _ = check_since(history, "HEAD~1")
+    with_base_config, _ = check_since(history, "HEAD~1", "--settings-from", "HEAD~1")
+    assert with_head_config == [("QOS007", ".qoslint.yaml", 1, [".qoslint.yaml"])]
+    assert [entry[:2] for entry in with_base_config] == [
+        ("QOS007", ".qoslint.yaml"),
+        ("QOS103", "new.yaml"),
+    ]
+
+
+def test_change_rules_require_since(history):
+    history.commit({"api.yaml": API})
+    result = history.run("check", "--format", "json")
+    ran = {entry["code"] for entry in json.loads(result.stdout)["rules"]}
+    assert not {code for code in ran if code.startswith("QOS0")}
+    _, report = check_since(history, "HEAD")
+    assert {"QOS001", "QOS006"} <= {entry["code"] for entry in report["rules"]}
+
+
+def test_writes_all_and_change_findings_to_separate_outputs(history):
+    """Code scanning needs all findings, because it treats omitted ones as fixed."""
+    ignoring = {".qoslint.yaml": "rules: {ignore: [QOS103]}\n"}
+    history.commit({"old.yaml": OLD, "api.yaml": API})
+    bare = API[: API.index("          resources:")]
+    history.commit({"api.yaml": bare, **ignoring})
+    parts = {"all.json": "--output-all", "changes.json": "--output-changes", "r.json": "--output"}
+    options = [entry for file, option in parts.items() for entry in (option, f"json:{file}")]
+    result = history.run("check", "--since", "HEAD~1", "--settings-from", "HEAD~1", *options)
+    assert result.exit_code == 0, result.output
+    reports = {file: json.loads((history.root / file).read_text("utf-8")) for file in parts}
+    findings = {
+        file: [(entry["rule"], entry["at"]["file"]) for entry in report["findings"]]
+        for file, report in reports.items()
+    }
+    state = [("QOS103", "api.yaml"), ("QOS103", "old.yaml")]
+    changes = [("QOS001", "api.yaml"), ("QOS006", "api.yaml"), ("QOS007", ".qoslint.yaml")]
+    assert sorted(findings["changes.json"]) == changes
+    assert findings["all.json"] == state
+    assert sorted(findings["r.json"]) == [*changes, state[0]]
+    assert not [entry for entry in reports["all.json"]["notices"] if "not told" in entry["message"]]
+    # Without --since, the report has all findings and no change findings.
+    (history.root / ".qoslint.yaml").unlink()
+    without_since = history.run("check", *options)
+    assert without_since.exit_code == 0, without_since.output
+    reports = {file: json.loads((history.root / file).read_text("utf-8")) for file in parts}
+    assert reports["all.json"]["findings"] == reports["r.json"]["findings"]
+    assert [entry["rule"] for entry in reports["r.json"]["findings"]] == ["QOS103", "QOS103"]
+    assert reports["changes.json"]["findings"] == []
+
+
+def test_commit_id_is_labeled_as_base(history):
+    history.commit({"api.yaml": API})
+    base = history.git("rev-parse", "HEAD").strip()
+    history.commit({"api.yaml": API.replace('limits: {cpu: "1", ', "limits: {")})
+    result = history.run("check", "--since", base, "--format", "json", "--select", "QOS001")
+    (finding,) = json.loads(result.stdout)["findings"]
+    assert finding["message"].endswith(f"(api.yaml:12 of the base {base[:12]}).")
+    assert history.diff(base).startswith(f"From the base {base[:12]} to the work tree\n")
+
+
+def test_rejects_incompatible_options(history):
+    history.commit({"api.yaml": API})
+    for arguments, expected in (
+        (("--since", "HEAD", "--fix"), "--since compares revisions"),
+        (("--settings-from", "HEAD"), "give --since too"),
+    ):
+        result = history.run("check", *arguments)
+        assert expected in str(result.exception)
+
+
+def test_change_may_delete_requested_path(history):
+    history.commit({"apps/old.yaml": OLD})
+    history.commit({"other.yaml": "a: 1\n"}, "apps/old.yaml")
+    findings, report = check_since(history, "HEAD~1", "apps")
+    assert findings == []
+    assert report["pods"] == []
+
+
+def test_path_missing_from_both_revisions_is_an_error(history):
+    history.commit({"apps/old.yaml": OLD})
+    for command in (("check", "--since", "HEAD", "aps"), ("diff", "HEAD", "--path", "aps")):
+        result = history.run(*command)
+        assert isinstance(result.exception, UsageError)
+        assert "'aps' exists at neither of the revisions" in str(result.exception)
+
+
+def test_omits_previously_unused_suppression(history):
+    unused = OLD.replace("name: app\n", "name: app # qoslint: ignore[QOS103] gone since\n", 1)
+    unused = unused.replace("app:1\n", "app:1\n          resources: {requests: {memory: 1Gi}}\n")
+    used = OLD.replace("- name: app\n", "- name: app # qoslint: ignore[QOS103] a toy\n").replace(
+        "name: old", "name: toy"
+    )
+    assert "ignore" in unused
+    history.commit({"unused.yaml": unused, "accepted.yaml": used})
+    history.commit({"other.yaml": "a: 1\n"})
+    assert "QOS903" in {entry["rule"] for entry in json.loads(check_all(history))["findings"]}
+    findings, _ = check_since(history, "HEAD~1")
+    assert findings == []
+
+
+def test_reports_newly_unused_suppression(history):
+    used = OLD.replace("- name: app\n", "- name: app # qoslint: ignore[QOS103] a toy\n")
+    history.commit({"accepted.yaml": used})
+    defaults = CAPS.replace("max:", "default:")
+    history.commit({"caps.yaml": defaults})
+    findings, _ = check_since(history, "HEAD~1")
+    assert ("QOS903", "accepted.yaml") in {(rule, file) for rule, file, *_ in findings}
+
+
+def check_all(history):
+    return history.run("check", "--format", "json").stdout
+
+
+def test_reports_finding_that_spreads_to_another_cluster(history):
+    config = "clusters: [{name: one, paths: [apps]}, {name: two, paths: [other]}]\n"
+    history.commit({".qoslint.yaml": config, "apps/old.yaml": OLD, "other/api.yaml": API})
+    both = config.replace("[other]", "[other, apps]")
+    history.commit({".qoslint.yaml": both})
+    findings, report = check_since(history, "HEAD~1", "--select", "QOS103")
+    assert findings == [("QOS103", "apps/old.yaml", 8, ["Pod shop/old"])]
+    assert report["findings"][0]["clusters"] == ["one", "two"]
+
+
+def test_renamed_cluster_does_not_make_findings_new(history):
+    config = "clusters: [{name: one, paths: [apps]}]\n"
+    history.commit({".qoslint.yaml": config, "apps/old.yaml": OLD})
+    history.commit({".qoslint.yaml": config.replace("one", "two")})
+    findings, _ = check_since(history, "HEAD~1", "--select", "QOS103")
+    assert findings == []
+
+
+@pytest.mark.slow
+def test_change_cannot_extend_baseline(history):
+    history.commit({"api.yaml": API, "known.json": '{"schemaVersion": 1, "accepted": []}\n'})
+    history.commit({"new.yaml": BARE.replace("NAME", "new")})
+    history.run("check", "--write-baseline", "known.json")
+    history.commit({})
+    with_head_config, _ = check_since(history, "HEAD~2", "--baseline", "known.json")
+    with_base_config, _ = check_since(
+        history, "HEAD~2", "--baseline", "known.json", "--settings-from", "HEAD~2"
+    )
+    assert with_head_config == [("QOS007", "known.json", 1, ["known.json"])]
+    assert [entry[:2] for entry in with_base_config] == [
+        ("QOS007", "known.json"),
+        ("QOS103", "new.yaml"),
+    ]
+
+
+def test_baseline_missing_from_base_suppresses_nothing(history):
+    history.commit({"api.yaml": API})
+    history.commit({"new.yaml": BARE.replace("NAME", "new")})
+    history.run("check", "--write-baseline", "known.json")
+    arguments = ("HEAD~1", "--settings-from", "HEAD~1", "--baseline")
+    with_base_config, report = check_since(history, *arguments, "known.json")
+    assert [entry[:2] for entry in with_base_config] == [
+        ("QOS007", "known.json"),
+        ("QOS103", "new.yaml"),
+    ]
+    assert "'known.json' is not at HEAD~1: no baseline accepts anything." in list_notices(report)
+    result = history.run("check", "--since", *arguments, "nkown.json")
+    assert str(result.exception).startswith("the baseline 'nkown.json' does not exist")
+
+
+def list_notices(report):
+    return [entry["message"] for entry in report["notices"]]
+
+
+def test_config_missing_from_base_gives_notice(history):
+    history.commit({"api.yaml": API})
+    files = {"ci.yaml": "rules: {ignore: [QOS103]}\n", "new.yaml": BARE.replace("NAME", "new")}
+    history.commit(files)
+    arguments = ("--settings-from", "HEAD~1", "--config")
+    with_base_config, report = check_since(history, "HEAD~1", *arguments, "ci.yaml")
+    expected = "'ci.yaml' is not at HEAD~1: the default settings judge."
+    assert [entry[:2] for entry in with_base_config] == [
+        ("QOS007", "ci.yaml"),
+        ("QOS103", "new.yaml"),
+    ]
+    assert list_notices(report).count(expected) == 1
+    assert expected in history.run("diff", "HEAD~1", *arguments, "ci.yaml").stderr
+    _, report = check_since(history, "HEAD~1", "--settings-from", "HEAD", "--config", "ci.yaml")
+    assert expected not in list_notices(report)
+
+
+def test_config_missing_from_both_revisions_is_an_error(history):
+    history.commit({"api.yaml": API, "ci.yaml": "rules: {}\n"})
+    for config_args in ((), ("--settings-from", "HEAD")):
+        for command in (("check", "--since", "HEAD"), ("diff", "HEAD")):
+            result = history.run(*command, *config_args, "--config", "cy.yaml")
+            assert isinstance(result.exception, UsageError)
+            assert "cy.yaml' does not exist" in str(result.exception)
+
+
+def test_change_can_fix_invalid_config_and_baseline(history):
+    history.commit({"api.yaml": API, "ci.yaml": "rules: 1\n", "known.json": "[]\n"})
+    history.commit({"ci.yaml": "rules: {}\n", "known.json": '{"schemaVersion": 1, "accepted": []}'})
+    findings, _ = check_since(history, "HEAD~1", "--config", "ci.yaml", "--baseline", "known.json")
+    assert findings == []
+
+
+def test_invalid_baseline_error_names_revision(history):
+    history.commit({"api.yaml": API, "known.json": "[]\n"})
+    result = history.run(
+        *("check", "--since", "HEAD", "--settings-from", "HEAD", "--baseline", "known.json")
+    )
+    assert str(result.exception).startswith("at HEAD: known.json")
+
+
+def test_unrelated_histories_are_an_error(history):
+    history.commit({"api.yaml": API})
+    history.git("switch", "--quiet", "--orphan", "other")
+    history.commit({"other.yaml": OLD})
+    result = history.run("check", "--since", "main")
+    assert str(result.exception) == (
+        "main and HEAD have no commit in common: name one from which the other comes"
+    )

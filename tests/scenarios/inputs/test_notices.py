@@ -1,0 +1,21 @@
+"""Notices about unverified Kubernetes versions and unused config files."""
+
+from __future__ import annotations
+
+
+def collect_notices(repository, config):
+    repository.write({".qoslint.yaml": config, "a/a.yaml": "kind: ConfigMap\n"})
+    return [notice.message for notice in repository.check().notices]
+
+
+def test_unverified_version_gives_notice(repository):
+    (message,) = collect_notices(repository, 'kubernetes: "1.37"')
+    assert message.startswith("Kubernetes 1.37 is computed as its source says;")
+    assert collect_notices(repository, 'kubernetes: "1.36"') == []
+
+
+def test_unused_nested_config_gives_notice(repository):
+    repository.write({"a/.qoslint.yaml": 'kubernetes: "1.31"', "a/b.yaml": "kind: ConfigMap\n"})
+    (notice,) = repository.check().notices
+    assert notice.file == "a/.qoslint.yaml"
+    assert notice.message == "These settings are not used; those of the run: none."

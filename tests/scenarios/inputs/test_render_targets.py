@@ -1,0 +1,292 @@
+"""Every manifest is rendered, read directly or reported as unchecked."""
+
+from __future__ import annotations
+
+import pytest
+
+CHART = "{apiVersion: v2, name: web, version: 1.0.0}\n"
+REMOTE = "https://example.org/install.yaml"
+SOPS = "sops: {mac: 'ENC[AES256_GCM,data:x]', version: 3.8.0}\n"
+
+
+def make_deployment(name):
+    return f"""\
+apiVersion: apps/v1
+kind: Deployment
+metadata: {{name: {name}}}
+spec:
+  selector: {{matchLabels: {{app: web}}}}
+  template:
+    metadata: {{labels: {{app: web}}}}
+    spec:
+      containers:
+      - name: main
+        image: x
+"""
+
+
+def make_application(name, path):
+    return f"""\
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata: {{name: {name}, namespace: argocd}}
+spec:
+  destination: {{namespace: prod}}
+  source: {{repoURL: https://example.org/acme/shop.git, path: {path}}}
+"""
+
+
+@pytest.fixture
+def run_check(repository):
+    repository.write({".git/config": '[remote "origin"]\nurl = https://example.org/acme/shop\n'})
+
+    def run(files, *paths):
+        return repository.write(files).check(*paths)
+
+    return run
+
+
+def list_pods(report):
+    return [f"{line.namespace}/{line.name}" for line in report.pods]
+
+
+def list_locations(report, rule):
+    locations = (entry.location for entry in report.findings if entry.rule == rule)
+    return [f"{entry.file}:{entry.span.start.line}" for entry in locations]
+
+
+@pytest.mark.slow
+def test_reads_plain_manifest_inside_chart_directory(run_check):
+    report = run_check(
+        {
+            "Chart.yaml": CHART,
+            "templates/web.yaml": make_deployment("web"),
+            "k8s/other.yaml": make_deployment("other"),
+        }
+    )
+    assert list_pods(report) == ["default/other", "default/web"]
+
+
+@pytest.mark.slow
+def test_follows_application_inside_its_own_chart(run_check):
+    report = run_check(
+        {
+            "shop/Chart.yaml": CHART,
+            "shop/templates/web.yaml": make_deployment("web"),
+            "shop/argocd/app.yaml": make_application("web", "shop"),
+        }
+    )
+    assert list_pods(report) == ["prod/web"]
+
+
+@pytest.mark.slow
+def test_follows_application_despite_remote_base(run_check):
+    report = run_check(
+        {
+            "apps/kustomization.yaml": f"namePrefix: x-\nresources: [{REMOTE}, app.yaml]\n",
+            "apps/app.yaml": make_application("web", "web"),
+            "web/Chart.yaml": CHART,
+            "web/templates/web.yaml": make_deployment("web"),
+        }
+    )
+    assert list_pods(report) == ["prod/web"]
+    assert list_locations(report, "QOS902") == ["apps/kustomization.yaml:2"]
+
+
+def test_clusters_can_reuse_application_name(run_check):
+    report = run_check(
+        {
+            "clusters/a/app.yaml": make_application("web", "overlays/a"),
+            "clusters/b/app.yaml": make_application("web", "overlays/b"),
+            "overlays/a/kustomization.yaml": "resources: [web.yaml]\n",
+            "overlays/a/web.yaml": make_deployment("a"),
+            "overlays/b/kustomization.yaml": "resources: [web.yaml]\n",
+            "overlays/b/web.yaml": "# One more line.\n" + make_deployment("b"),
+        }
+    )
+    assert list_locations(report, "QOS103") == ["overlays/a/web.yaml:10", "overlays/b/web.yaml:11"]
+
+
+def test_counts_unrendered_targets_with_same_name(run_check):
+    missing = make_application("web", "web").replace("path: web", "chart: web")
+    report = run_check({f"clusters/{name}/app.yaml": missing for name in "abc"})
+    assert report.coverage.gaps == {"target not rendered": 3}
+    assert any("3 of 3 targets went unchecked" in entry.message for entry in report.notices)
+
+
+def test_reports_duplicate_generated_application_name(run_check):
+    application_set = """\
+        apiVersion: argoproj.io/v1alpha1
+        kind: ApplicationSet
+        metadata: {name: all, namespace: argocd}
+        spec:
+          generators: [{list: {elements: [{path: a}, {path: b}]}}]
+          template:
+            metadata: {name: web}
+            spec:
+              destination: {namespace: prod}
+              source: {repoURL: https://example.org/acme/shop.git, path: '{{path}}'}
+        """
+    report = run_check(
+        {
+            "set.yaml": application_set,
+            "a/a.yaml": make_deployment("a"),
+            "b/b.yaml": make_deployment("b"),
+        }
+    )
+    assert "prod/a" in list_pods(report)
+    assert "is deployed by the same name" in report.findings[-1].message
+    assert report.coverage.gaps == {"target not rendered": 1}
+
+
+@pytest.mark.slow
+def test_inflated_chart_is_checked_once(run_check):
+    report = run_check(
+        {
+            "shop/kustomization.yaml": """\
+                helmCharts: [{name: web, releaseName: web, valuesInline: {cpu: 2}}]
+                """,
+            "shop/charts/web/Chart.yaml": CHART,
+            "shop/charts/web/values.yaml": "cpu: 1\n",
+            "shop/charts/web/templates/web.yaml": make_deployment("web")
+            + "        resources: {requests: {cpu: '{{ .Values.cpu }}'}}\n",
+        }
+    )
+    assert list_pods(report) == ["default/web"]
+    assert report.coverage.workloads == 1
+
+
+def test_reports_render_failure_outside_requested_paths(run_check):
+    files = {
+        "overlays/prod/kustomization.yaml": "resources: [../../base]\n",
+        "base/kustomization.yaml": "resources: [gone.yaml]\n",
+    }
+    assert list_locations(run_check(files, "overlays"), "QOS901") == ["base/kustomization.yaml:1"]
+
+
+def test_counts_unreadable_deployed_manifest(run_check):
+    files = {
+        "app.yaml": make_application("web", "plain"),
+        "plain/a.yaml": make_deployment("a"),
+        "plain/b.yaml": make_deployment("b") + SOPS,
+    }
+    coverage = run_check(files).coverage
+    assert (coverage.read, coverage.not_understood) == (2, {"encrypted with SOPS": 1})
+
+
+def test_encrypted_object_does_not_hide_rest_of_kustomization(run_check):
+    report = run_check(
+        {
+            "kustomization.yaml": "resources: [web.yaml, secret.yaml, hidden.yaml]\n",
+            "web.yaml": make_deployment("web"),
+            "secret.yaml": "apiVersion: v1\nkind: Secret\nmetadata: {name: s}\n" + SOPS,
+            "hidden.yaml": make_deployment("hidden") + SOPS,
+        }
+    )
+    assert list_pods(report) == ["default/web"]
+    assert any("encrypted with SOPS" in entry.message for entry in report.notices)
+
+
+def test_counts_only_application_of_requested_path(run_check):
+    files = {
+        ".qoslint.yaml": "clusters: [{name: prod, paths: [.]}]\n",
+        "apps.yaml": f"{make_application('a', 'a')}---\n{make_application('b', 'b')}",
+        "a/a.yaml": make_deployment("a"),
+        "b/b.yaml": make_deployment("b"),
+    }
+    coverage = run_check(files, "a").coverage
+    assert (coverage.workloads, coverage.unassigned_files) == (1, ())
+
+
+def test_included_kustomization_is_checked_once(run_check):
+    flux = """\
+        apiVersion: source.toolkit.fluxcd.io/v1
+        kind: GitRepository
+        metadata: {name: shop, namespace: flux-system}
+        spec: {url: https://example.org/acme/shop}
+        ---
+        apiVersion: kustomize.toolkit.fluxcd.io/v1
+        kind: Kustomization
+        metadata: {name: apps, namespace: flux-system}
+        spec: {path: apps, targetNamespace: prod, sourceRef: {kind: GitRepository, name: shop}}
+        """
+    report = run_check(
+        {
+            "cluster/flux.yaml": flux,
+            "apps/web/kustomization.yaml": "resources: [web.yaml]\n",
+            "apps/web/web.yaml": make_deployment("web"),
+        }
+    )
+    assert list_pods(report) == ["prod/web"]
+
+
+@pytest.mark.slow
+def test_recursive_applications_terminate(run_check):
+    template = make_application("{{ .Release.Name }}x", "web")
+    chart = {"web/Chart.yaml": CHART, "web/templates/app.yaml": template}
+    report = run_check(chart | {"app.yaml": make_application("x", "web")})
+    assert any("were followed 10 times" in entry.message for entry in report.notices)
+
+
+@pytest.mark.parametrize(("reference", "rule"), [(REMOTE, "QOS902"), ("gone.yaml", "QOS901")])
+def test_reports_shared_missing_resource_once(run_check, reference, rule):
+    report = run_check(
+        {
+            "base/kustomization.yaml": f"resources:\n- {reference}\n",
+            "overlays/prod/kustomization.yaml": "resources: [../../base]\n",
+            "overlays/test/kustomization.yaml": "resources: [../../base]\n",
+        }
+    )
+    assert list_locations(report, rule) == ["base/kustomization.yaml:2"]
+    [finding] = report.findings
+    assert finding.objects == ("overlays/prod", "overlays/test")
+    assert finding.message.startswith("overlays/prod is not rendered: ")
+
+
+def test_reports_remote_chart_at_first_reference(run_check):
+    chart = "  source: {{repoURL: {url}, chart: web, targetRevision: {version}}}\n"
+    text = make_application("web", "web").partition("  source")[0]
+    report = run_check(
+        {
+            "b.yaml": text.replace("web", "b")
+            + chart.format(url="https://charts.example/", version="1.0.0"),
+            "a.yaml": text.replace("web", "a")
+            + chart.format(url="https://charts.example", version="2.0.0"),
+        }
+    )
+    [finding] = report.findings
+    assert (finding.rule, finding.location.file) == ("QOS902", "a.yaml")
+    assert finding.objects == ("Application argocd/a", "Application argocd/b")
+    assert [(entry.location.file, entry.message) for entry in finding.related] == [
+        ("b.yaml", "the same of Application argocd/b")
+    ]
+
+
+def test_groups_remote_files_by_directory(run_check):
+    reference = ("x.org/v1/a.yaml", "x.org/v1/b.yaml", "x.org/v2/a.yaml", "x.org/v2//in?ref=v2")
+    resources = "".join(f"- https://{entry}\n" for entry in reference)
+    report = run_check({"kustomization.yaml": f"resources:\n{resources}"})
+    assert list_locations(report, "QOS902") == ["kustomization.yaml:2", "kustomization.yaml:4"]
+
+
+@pytest.mark.slow
+def test_failure_with_default_values_suggests_environments(run_check):
+    template = make_application("web-{{ .Values.stage }}", "web").replace(
+        "path: web}", "path: web, helm: {valueFiles: ['values-{{ .Values.stage }}.yaml']}}"
+    )
+    files = {
+        "apps/Chart.yaml": CHART,
+        "apps/values.yaml": "stage: ''\n",
+        "apps/prod.yaml": "stage: prod\n",
+        "apps/templates/web.yaml": template,
+        "web/Chart.yaml": CHART,
+    }
+    [finding] = run_check(files).findings
+    assert finding.message.endswith(
+        "apps, the chart that this comes from, is rendered with nothing but its own values; name "
+        "those of its environments under `charts` in the settings."
+    )
+    config = "charts: [{path: apps, environments: {prod: {values: [prod.yaml]}}}]\n"
+    [finding] = run_check({**files, ".qoslint.yaml": config}).findings
+    assert "values-prod.yaml" in finding.message
+    assert "environments" not in finding.message

@@ -1,0 +1,267 @@
+"""Simulation and ranking of `examples/pressure`, through the CLI."""
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from qoslint.cli.main import cli
+from qoslint.core.schema import validate_json
+
+EXAMPLE = Path(__file__).parents[2] / "examples" / "pressure"
+API = "shop/Deployment/api"
+BATCH = "batch/Deployment/batch-import"
+INGRESS = "ingress/Deployment/ingress-nginx"
+METRICS = "monitoring/DaemonSet/metrics-agent"
+SHIPPER = "monitoring/DaemonSet/log-shipper"
+REDIS = "shop/StatefulSet/redis-cache"
+
+
+@pytest.fixture
+def simulate_text(tmp_path, monkeypatch):
+    """Copy the example and return a function that runs `simulate` in the copy."""
+    shutil.copytree(EXAMPLE, tmp_path / "pressure")
+    monkeypatch.chdir(tmp_path / "pressure")
+
+    def run(*arguments, api_priority=0):
+        classes = Path("apps/priorities.yaml")
+        text = (EXAMPLE / classes).read_text("utf-8")
+        assert "value: 0 " in text
+        classes.write_text(text.replace("value: 0 ", f"value: {api_priority} "), "utf-8")
+        result = CliRunner().invoke(cli, ["simulate", "--usage", "usage.yaml", *arguments])
+        assert result.exit_code == 0, result.output
+        return result.stdout
+
+    return run
+
+
+@pytest.fixture
+def simulate_json(simulate_text):
+    """Return a function that simulates daemon growth from 512Mi and gives the JSON result."""
+
+    def run(growth, scenario="usage", **options):
+        arguments = ("--daemons", f"512Mi..{growth}", "--scenario", scenario, "--format", "json")
+        document = json.loads(simulate_text(*arguments, **options))
+        assert list(validate_json(document, "simulation")) == []
+        return document
+
+    return run
+
+
+def get_pod_name(document, index):
+    return document["pods"][index]["pod"]
+
+
+def list_evicted(document):
+    return [get_pod_name(document, entry["pod"]) for entry in document["outcome"]["evicted"]]
+
+
+def get_survivors(document):
+    return {get_pod_name(document, index) for index in document["outcome"]["notEvicted"]}
+
+
+def get_ranks(document):
+    """Return each pod's rank in the first step that has a ranking."""
+    ranking = next(step["ranking"] for step in document["steps"] if step["ranking"])
+    return {get_pod_name(document, row["pod"]): row["rank"] for row in ranking}
+
+
+def test_example_node_capacity_and_thresholds(simulate_json):
+    node = simulate_json("512Mi")["node"]
+    assert (node["memory"], node["allocatable"]) == ("6756Mi", "6Gi")
+    assert [entry["value"] for entry in node["thresholds"]] == ["100Mi", "100Mi"]
+
+
+def test_daemons_at_1400mi_evict_log_shipper(simulate_json, simulate_text):
+    document = simulate_json("1400Mi@10Mi/s")
+    assert list_evicted(document) == [SHIPPER]
+    (step,) = [step for step in document["steps"] if step["evicted"]]
+    assert (step["daemons"], step["conditions"]) == ("1400Mi", ["MemoryPressure"])
+    assert {entry["signal"]: entry["available"] for entry in step["signals"]} == {
+        "memory.available": "34Mi",
+        "allocatableMemory.available": "922Mi",
+    }
+    assert step["evicted"][0]["message"] == (
+        "The node was low on resource: memory. Threshold quantity: 100Mi, available: 34Mi. "
+        "Container log-shipper was using 300Mi, request is 0, has larger consumption of memory. "
+    )
+    text = simulate_text("--daemons", "512Mi..1400Mi@10Mi/s")
+    assert "90 s  daemons 1400Mi; 34Mi available < 100Mi: MemoryPressure" in text
+    assert "334Mi available (threshold 100Mi): still MemoryPressure" in text
+    assert f"Evicted: {SHIPPER}, which gets 1 s to end." in text
+
+
+def test_daemons_at_2000mi_evict_ingress_before_batch(simulate_json):
+    document = simulate_json("2000Mi@5Mi/s")
+    assert list_evicted(document) == [SHIPPER, INGRESS]
+    assert get_ranks(document)[INGRESS] < get_ranks(document)[BATCH]
+    assert BATCH in get_survivors(document)
+
+
+def test_low_priority_api_is_evicted_third(simulate_json):
+    document = simulate_json("2600Mi@5Mi/s", api_priority=-1000)
+    assert list_evicted(document) == [SHIPPER, INGRESS, API]
+    assert get_survivors(document) == {BATCH, METRICS, REDIS}
+
+
+def test_high_priority_api_survives(simulate_json):
+    before = simulate_json("2600Mi@5Mi/s", api_priority=0)
+    after = simulate_json("2600Mi@5Mi/s", api_priority=2000)
+    assert (get_ranks(before)[API], get_ranks(after)[API]) == (4, 6)
+    assert list_evicted(after) == [SHIPPER, INGRESS, BATCH]
+    assert get_survivors(after) == {API, METRICS, REDIS}
+
+
+def test_sudden_growth_triggers_oom_killer(simulate_json, simulate_text):
+    document = simulate_json("2600Mi")
+    assert document["outcome"]["by"] == "kernel"
+    assert list_evicted(document) == []
+    kill = document["steps"][-1]
+    assert (kill["by"], kill["second"], kill["used"]) == ("kernel", 1, "7922Mi")
+    assert get_pod_name(document, kill["suspects"][0]["pod"]) == INGRESS
+    text = " ".join(simulate_text("--daemons", "512Mi..2600Mi").split())
+    assert "so the kernel acts first" in text
+    assert "A request counts through oom_score_adj alone" in text
+    killed = f"ingress-nginx of {INGRESS}, log-shipper of {SHIPPER} and metrics-agent of {METRICS}"
+    assert f"Killed by the kernel: {killed}. That frees 1480Mi where 1166Mi is missing" in text
+    assert "then 314Mi is free and the rest stays." in text
+    assert (kill["killed"], kill["available"]) == (3, "314Mi")
+    assert f"Innocent, in pods within their requests: metrics-agent of {METRICS}." in text
+    assert f"The kubelet evicted nobody: at 1 s the kernel kills {killed}" in text
+    assert f"Still there then: {BATCH}, {API} and {REDIS}." in text
+    above = {entry["process"]: entry["exceedsRequest"] for entry in kill["suspects"]}
+    assert above == {
+        "ingress-nginx": True,
+        "log-shipper": True,
+        "metrics-agent": False,
+        "batch-import": False,
+        "daemons": None,
+        "redis-cache": False,
+        "api": False,
+    }
+    assert "above request request 1 ingress-nginx" in text
+
+
+@pytest.mark.slow
+def test_growth_faster_than_monitoring_can_trigger_oom_killer(simulate_json, simulate_text):
+    outcomes = {rate: simulate_json(f"2600Mi@{rate}Mi/s")["outcome"]["by"] for rate in range(1, 21)}
+    assert {outcomes[rate] for rate in range(1, 10)} == {"kubelet"}
+    assert {outcomes[rate] for rate in range(10, 21)} == {"kubelet", "kernel"}
+    text = " ".join(simulate_text("--daemons", "512Mi..2600Mi@12Mi/s").split())
+    assert "Growth of up to 9.0Mi/s in all (100Mi in 10 + 1 s: until the kubelet evicts," in text
+    assert "evictionMonitoringPeriod" in text
+    node = simulate_json("2600Mi@12Mi/s")["node"]
+    assert [entry["inTime"] for entry in node["thresholds"]] == [str(100 * 2**20 // 11)] * 2
+
+
+def test_terminating_pod_still_uses_memory(simulate_json, simulate_text):
+    document = simulate_json("2600Mi@90Mi/s")
+    kill = document["steps"][-1]
+    assert (kill["by"], kill["second"], kill["used"]) == ("kernel", 11, "6824Mi")
+    assert list_evicted(document) == [SHIPPER]
+    text = " ".join(simulate_text("--daemons", "512Mi..2600Mi@90Mi/s").split())
+    assert "The pod that was evicted has not ended yet, so the kernel acts first." in text
+    assert f"log-shipper of {SHIPPER} (evicted, not ended yet)" in text
+
+
+@pytest.mark.slow
+def test_reports_daemon_usage_that_triggers_oom_killer(simulate_json, simulate_text):
+    text = " ".join(simulate_text("--daemons", "512Mi..2600Mi").split())
+    assert "there is room for 1434Mi outside of pods" in text
+    assert simulate_json("2600Mi")["daemonsFit"] == "1434Mi"
+    assert simulate_json("1435Mi")["outcome"]["by"] == "kernel"
+    for peak in ("1400Mi", "1434Mi"):
+        document = simulate_json(peak)
+        assert (document["outcome"]["by"], list_evicted(document)) == ("kubelet", [SHIPPER])
+    assert "room for" not in simulate_text("--daemons", "512Mi")
+
+
+def test_lists_survivors_and_replacement_pods(simulate_text):
+    text = " ".join(simulate_text("--daemons", "512Mi..1400Mi@10Mi/s").split())
+    assert f"{BATCH}, {INGRESS}, {METRICS}, {API} and {REDIS} survive" in text
+    assert (
+        f"What replaces {SHIPPER} is not played. In a cluster it can be back on this node within "
+        "seconds, and use memory again: it tolerates the taint of MemoryPressure"
+    ) in text
+    text = " ".join(simulate_text("--daemons", "512Mi..2000Mi@10Mi/s").split())
+    assert f"What replaces {INGRESS} is not played. The scheduler keeps it off this node" in text
+    assert "until 5m0s after a threshold was met the last time. Where the API server runs" in text
+    assert "PodTolerationRestriction, which is off by default, pods that are not BestEffort" in text
+
+
+def test_leak_exceeds_measured_usage(simulate_json, simulate_text):
+    document = simulate_json("512Mi", scenario="leak:ingress-nginx")
+    assert document["outcome"]["by"] == "kernel"
+    (leaking,) = (entry for entry in document["pods"] if entry["pod"] == INGRESS)
+    assert leaking["containers"][0]["memory"]["from"] == "6244Mi"
+    (api,) = (entry for entry in document["pods"] if entry["pod"] == API)
+    assert api["containers"][0]["memory"]["from"] == "900Mi"
+
+
+def test_output_is_deterministic(simulate_text):
+    arguments = ("--daemons", "512Mi..2600Mi@5Mi/s", "--format")
+    for output_format in ("text", "json", "markdown"):
+        assert simulate_text(*arguments, output_format) == simulate_text(*arguments, output_format)
+
+
+def test_one_expectation_is_violated_and_one_satisfied(simulate_text):
+    result = CliRunner().invoke(cli, ["check", "--select", "QOS401,QOS411", "--format", "json"])
+    findings = {entry["rule"]: entry for entry in json.loads(result.stdout)["findings"]}
+    assert findings.keys() == {"QOS401", "QOS411"}
+    assert findings["QOS401"]["objects"] == ["Deployment ingress/ingress-nginx"]
+    assert findings["QOS401"]["message"] == (
+        "On node worker, Deployment ingress/ingress-nginx at 513Mi (request 256Mi, priority 1000) "
+        "is evicted before Deployment batch/batch-import at 2Gi (request 2Gi, priority -100), "
+        "though it shall outlive it: it uses more than it requests, and the other does not. That "
+        "is with DaemonSet monitoring/metrics-agent, Deployment shop/api and StatefulSet "
+        "shop/redis-cache at their requests, while daemons use 512Mi, which the profile states. "
+        "DaemonSet monitoring/log-shipper at 1 byte goes first and frees too little. (expect[0] of "
+        ".qoslint.yaml expects it.)"
+    )
+    assert findings["QOS411"]["objects"] == ["Deployment shop/api"]
+    assert [findings[code]["severity"] for code in sorted(findings)] == ["error", "note"]
+
+
+def test_simulation_reproduces_counterexample(simulate_text):
+    used = {
+        API: "1Gi",
+        BATCH: "2Gi",
+        INGRESS: "513Mi",
+        METRICS: "512Mi",
+        REDIS: "2Gi",
+        SHIPPER: "1",
+    }
+    text = "".join(f"  {pod}: {{memory: {amount}}}\n" for pod, amount in used.items())
+    Path("usage.yaml").write_text(f"usage:\n{text}", "utf-8")
+    document = json.loads(simulate_text("--scenario", "usage", "--format", "json"))
+    assert list_evicted(document) == [SHIPPER, INGRESS]
+    assert BATCH in get_survivors(document)
+
+
+def test_reports_daemon_usage_that_triggers_first_eviction(simulate_text, simulate_json):
+    result = CliRunner().invoke(
+        cli, ["rank", "--scenario", "usage", "--usage", "usage.yaml", "--color", "never"]
+    )
+    assert (
+        "If something else takes the rest, such as daemons above 1334Mi, pods go in"
+        in result.output
+    )
+    assert list_evicted(simulate_json("1334Mi@5Mi/s")) == []
+    assert list_evicted(simulate_json("1335Mi@5Mi/s")) == [SHIPPER]
+
+
+def test_rank_explains_leak_scenario(simulate_text):
+    arguments = ["rank", "--scenario", "leak:ingress-nginx", "--usage", "usage.yaml"]
+    result = CliRunner().invoke(cli, arguments)
+    assert "Of the pod that leaks, what was measured is not its most" in result.output
+    assert "Of the pod that leaks" not in CliRunner().invoke(cli, ["rank"]).output
+
+
+def test_assumed_placement_is_mentioned_first(simulate_text):
+    config = Path(".qoslint.yaml")
+    config.write_text(config.read_text("utf-8").replace("count: 1", "count: 2"), "utf-8")
+    text = " ".join(simulate_text("--daemons", "512Mi").split())
+    before, _ = text.split("Played:")
+    assert "as if all shared one node, which is only assumed" in before

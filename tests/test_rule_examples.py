@@ -1,0 +1,89 @@
+"""Structure and examples of the built-in rule pages."""
+
+import importlib
+import importlib.resources
+import inspect
+import re
+
+import pytest
+
+from qoslint.api.plugin_loader import load_builtin_plugins
+from qoslint.api.rule_examples import fix_example, run_example
+from qoslint.core.package_data import find_data_dir
+from qoslint.core.schema import validate_json
+from qoslint.engine.protocols import CHECK_PROTOCOLS
+from qoslint.engine.registry import extract_first_sentence, load_pages
+from qoslint.engine.rule_pages import RulePage, list_builtin_checks
+from qoslint.source.document import load_yaml
+
+BUILTIN_PLUGINS = load_builtin_plugins()
+PAGES = list(load_pages(BUILTIN_PLUGINS.rule_packs))
+EXAMPLES = [
+    pytest.param(example, id=f"{page.code} {example.title}")
+    for page in PAGES
+    for example in page.parse_examples()
+]
+SECTIONS = ("What it finds", "Why it matters", "What to do", "Examples", "When to allow it")
+PITFALL_NOTE = re.compile(r"^### .+\n\nEasily got wrong: [^\n]+\n", re.MULTILINE)
+
+
+@pytest.mark.parametrize("example", EXAMPLES)
+def test_example_produces_exactly_its_marked_findings(example):
+    result = run_example(example, BUILTIN_PLUGINS)
+    assert result.actual == result.expected
+
+
+@pytest.mark.parametrize("example", EXAMPLES)
+def test_fix_removes_its_finding_and_adds_none(example):
+    result = fix_example(example, BUILTIN_PLUGINS)
+    assert result.remaining == result.initial - result.fixed
+    assert result.files == example.apply_diffs()
+
+
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.code)
+class TestPage:
+    def test_front_matter_follows_its_schema(self, page: RulePage):
+        (file,) = (f for f in find_data_dir("rules").iterdir() if f.name.startswith(page.code))
+        front = re.match(r"---\n(.*?\n)---\n", file.read_text("utf-8"), re.DOTALL)
+        assert front
+        assert list(validate_json(load_yaml(front[1]), "rule")) == []
+
+    def test_has_all_sections(self, page: RulePage):
+        assert [title for title in SECTIONS if not page.parse_sections().get(title)] == []
+
+    def test_has_positive_and_negative_examples(self, page: RulePage):
+        fires = [
+            page.code in {code for *_, code in e.parse_markers()} for e in page.parse_examples()
+        ]
+        assert any(fires)
+        assert not all(fires)
+
+    def test_documents_a_pitfall(self, page: RulePage):
+        assert PITFALL_NOTE.search(page.parse_sections()["Examples"])
+
+    def test_the_advice_is_one_sentence_on_one_line(self, page: RulePage):
+        advice = extract_first_sentence(page.parse_sections()["What to do"])
+        assert advice.endswith(".")
+        assert "\n" not in advice
+
+    def test_its_check_satisfies_exactly_one_protocol(self, page: RulePage):
+        module = importlib.import_module(page.check)
+        (name,) = [
+            name for name, protocol in CHECK_PROTOCOLS.items() if isinstance(module, protocol)
+        ]
+        check = getattr(module, name)
+        assert inspect.isgeneratorfunction(check)
+        expected = inspect.get_annotations(getattr(CHECK_PROTOCOLS[name], name), eval_str=True)
+        (_, subject), *more = inspect.get_annotations(check, eval_str=True).items()
+        assert subject == next(iter(expected.values()))
+        assert [name for name, _ in more] == [*["options"][: len(page.options)], "return"]
+        assert dict(more)["return"] == expected["return"]
+
+
+def test_pages_and_check_modules_match_one_to_one():
+    assert set(list_builtin_checks().values()) == {page.check for page in PAGES}
+
+
+def test_codes_are_unique():
+    codes = [page.code for page in PAGES]
+    assert len(codes) == len(set(codes))

@@ -140,7 +140,8 @@ INVALID_PACKS = {
     ),
     "options of the check": (
         {"ACME101-a.md": PAGE.replace("since", "check: tiny_memory\nsince")},
-        ": ACME101-a.md: its check qoslint.checks.quantities.tiny_memory has options; the page states none",
+        ": ACME101-a.md: its check "
+        "qoslint.checks.quantities.tiny_memory has options; the page states none",
     ),
     "options of the page": (
         {

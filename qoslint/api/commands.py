@@ -57,13 +57,9 @@ from qoslint.model.admission.node_evaluation import evaluate_node_configurations
 from qoslint.model.admission.summary import summarize_pods
 from qoslint.model.admission.what_if import parse_what_if
 from qoslint.model.nodes.presets import load_node_profiles
+from qoslint.results.common import iter_document_refs, resolve_document_refs
 from qoslint.results.eviction_message import build_evicted_document, parse_eviction_argument
-from qoslint.results.explain import (
-    NodeRankQuery,
-    build_explain_document,
-    iter_document_refs,
-    resolve_document_refs,
-)
+from qoslint.results.explain import NodeRankQuery, build_explain_document
 from qoslint.results.facts import JsonObject, build_facts_document, iter_facts_refs
 from qoslint.results.nodes import build_nodes_document, build_presets_document
 from qoslint.results.ranking import build_rank_document

@@ -5,14 +5,14 @@ Documents contain `FieldRef` values until `resolve_document_refs` replaces them 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from typing import NamedTuple, TypeAlias
 
 from qoslint.analysis.eviction.node_ranking import RankingQuery
 from qoslint.analysis.eviction.workload_rank import substitute_workload
 from qoslint.core.errors import find_closest_match
-from qoslint.core.findings import FieldPart, FieldRef, Location
+from qoslint.core.findings import FieldPart
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.k8s.admission.chain import get_admission_warnings
 from qoslint.k8s.api.admission_outcome import AdmissionCause, AdmissionOutcome, AdmissionStage
@@ -43,12 +43,8 @@ from qoslint.model.admission.what_if import (
 from qoslint.model.clusters.cluster import list_priority_class_names
 from qoslint.model.manifests.workloads import Workload
 from qoslint.model.nodes.kubelet import Kubelet
-from qoslint.results.facts import (
-    serialize_evaluation,
-    serialize_outcome,
-    serialize_quantities,
-    split_container_path,
-)
+from qoslint.results.common import serialize_quantities
+from qoslint.results.facts import serialize_evaluation, serialize_outcome, split_container_path
 from qoslint.results.guaranteed import multiply_quantity, serialize_guaranteed_edits
 from qoslint.results.workload_rank import serialize_workload_rank
 
@@ -291,31 +287,6 @@ def build_explain_document(
     """
     pods = [_serialize_pod(evaluated, cluster, assignments, node) for evaluated, cluster in matches]
     return {"schemaVersion": SCHEMA_VERSION, "pods": pods}
-
-
-def iter_document_refs(value: object) -> Iterator[FieldRef]:
-    """Yield every field reference in a document."""
-    if isinstance(value, FieldRef):
-        yield value
-    elif isinstance(value, dict):
-        for item in value.values():
-            yield from iter_document_refs(item)
-    elif isinstance(value, list):
-        for item in value:
-            yield from iter_document_refs(item)
-
-
-def resolve_document_refs(value: object, locations: Mapping[FieldRef, Location]) -> object:
-    """Return a copy with each field reference replaced by its file, line and column."""
-    if isinstance(value, FieldRef):
-        location = locations[value]
-        line, column = location.span.start
-        return {"file": location.file, "line": line, "column": column}
-    if isinstance(value, dict):
-        return {key: resolve_document_refs(item, locations) for key, item in value.items()}
-    if isinstance(value, list):
-        return [resolve_document_refs(item, locations) for item in value]
-    return value
 
 
 def _serialize_pod(

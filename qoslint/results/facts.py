@@ -15,7 +15,6 @@ from qoslint.k8s.api.pod import (
     Container,
     FieldPath,
     Pod,
-    ResourceList,
     Resources,
     is_critical_pod,
 )
@@ -31,6 +30,7 @@ from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import EffectivePod, EvaluatedWorkload
 from qoslint.model.admission.steps import AdmissionStep, describe_admission_order
 from qoslint.model.nodes.kubelet import Kubelet, find_configured_threshold
+from qoslint.results.common import serialize_quantities
 
 JsonObject: TypeAlias = dict[str, object]
 
@@ -268,8 +268,3 @@ def _serialize_location(ref: FieldRef, locations: _Locations) -> JsonObject:
     location = locations[ref]
     start = location.span.start
     return {"file": location.file, "line": start.line, "column": start.column}
-
-
-def serialize_quantities(resources: ResourceList | None) -> dict[str, str]:
-    """Map resource names to canonical quantities."""
-    return {name: quantity.canonical() for name, quantity in (resources or {}).items()}

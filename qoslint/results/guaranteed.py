@@ -21,7 +21,7 @@ from qoslint.model.admission.effective_pod import EffectivePod, EvaluatedWorkloa
 from qoslint.model.admission.what_if import TemplateEdit, admit_with_edits, template_edit_to_json
 from qoslint.model.clusters.cluster import Cluster
 from qoslint.model.manifests.workloads import Workload
-from qoslint.results.facts import serialize_quantities
+from qoslint.results.common import serialize_quantities
 
 JsonObject: TypeAlias = dict[str, object]
 

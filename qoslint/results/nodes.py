@@ -26,7 +26,7 @@ from qoslint.model.nodes.kubelet import (
 )
 from qoslint.model.nodes.presets import ProviderData, load_providers
 from qoslint.model.nodes.profile import NO_PROFILE_HELP, parse_node_profile
-from qoslint.results.facts import serialize_quantities
+from qoslint.results.common import serialize_quantities
 
 JsonObject: TypeAlias = dict[str, object]
 RefSerializer: TypeAlias = Callable[[FieldRef], object]

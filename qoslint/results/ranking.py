@@ -20,7 +20,7 @@ from qoslint.k8s.kubelet.thresholds import Signal, Threshold
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.nodes.kubelet import find_configured_threshold
 from qoslint.model.nodes.profile import get_capacity_key
-from qoslint.results.facts import serialize_quantities
+from qoslint.results.common import serialize_quantities
 
 JsonObject: TypeAlias = dict[str, object]
 

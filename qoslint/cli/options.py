@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import shutil
 import sys
 import tempfile
 from collections.abc import Callable, Iterable
@@ -29,7 +30,7 @@ from qoslint.output.formats.summary import (
     describe_unread_files,
     format_notice,
 )
-from qoslint.output.style import ANSI_PALETTE, PLAIN_STYLE, Style
+from qoslint.output.style import ANSI_PALETTE, PLAIN_PALETTE, Style
 from qoslint.render.options import RendererMode
 
 if TYPE_CHECKING:
@@ -231,10 +232,13 @@ def format_option(command: _Command) -> _Command:
     )(command)
 
 
-def choose_style(color: str) -> Style:
+def choose_style(color: str, verbosity: int = 0) -> Style:
     """Choose colors by --color, then NO_COLOR, FORCE_COLOR and terminal detection."""
 
-    return Style(ANSI_PALETTE) if _is_color_enabled(color) else PLAIN_STYLE
+    palette = ANSI_PALETTE if _is_color_enabled(color) else PLAIN_PALETTE
+    if sys.stdout is not None and sys.stdout.isatty():
+        return Style(palette, shutil.get_terminal_size().columns, verbosity, is_terminal=True)
+    return Style(palette, verbosity=verbosity)
 
 
 def _is_color_enabled(color: str) -> bool:

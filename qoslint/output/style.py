@@ -40,10 +40,14 @@ ANSI_PALETTE = Palette(
 
 
 class Style(NamedTuple):
-    """A palette and the width, in columns, for wrapping text and clipping source lines."""
+    """The colors, width in columns and level of detail of human-readable output."""
 
     palette: Palette = PLAIN_PALETTE
     width: int = 100
+    verbosity: int = 0
+    """-1 for --quiet, 1 for --verbose."""
+    is_terminal: bool = False
+    """Whether to wrap prose and truncate tables to `width`. Piped output is left intact."""
 
 
 PLAIN_STYLE = Style()

@@ -1,0 +1,154 @@
+"""Terminal layout on rich: wrapped prose and borderless tables.
+
+Strings are always literal text, never rich markup, and their control characters are escaped.
+Only output for a terminal is wrapped or truncated.
+
+    render([join(styled("shop/web", "strong"), ": Burstable"), "", Table(columns, rows)], style)
+"""
+
+from __future__ import annotations
+
+import io
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from typing import Literal, TypeAlias
+
+from rich.console import Console, RenderableType
+from rich.text import Text
+from rich.theme import Theme
+
+from qoslint.output.escaping import escape_hidden
+from qoslint.output.style import PLAIN_PALETTE, Style
+
+Role: TypeAlias = Literal["", "error", "warning", "note", "good", "strong", "faint"]
+Cell: TypeAlias = str | Text
+"""A line or table cell. Build a `Text` with `styled` or `join`, which escape it."""
+
+_THEME = Theme(
+    {
+        "error": "bold red",
+        "warning": "bold yellow",
+        "note": "bold cyan",
+        "good": "green",
+        "strong": "bold",
+        "faint": "dim",
+    }
+)
+_GAP = "  "
+_MIN_WIDTH = 12
+_HANGING_INDENT = re.compile(r" *(?:[-*] |[0-9]+\. |help: |note: )?")
+
+
+@dataclass(frozen=True)
+class Column:
+    """A table column.
+
+    In a narrow terminal, columns are ellipsized in descending order of `shrink`. Those with
+    `shrink=0` are shortened only as a last resort.
+    """
+
+    header: str
+    justify: Literal["left", "right"] = "left"
+    shrink: int = 0
+
+
+@dataclass(frozen=True)
+class Table:
+    """A kubectl-style table with one line per row. Empty headers print no header line."""
+
+    columns: Sequence[Column | str]
+    rows: Sequence[Sequence[Cell]]
+    indent: int = 0
+
+
+Block: TypeAlias = RenderableType | Table
+
+
+def styled(text: str, role: Role = "") -> Text:
+    """Return escaped text in the color of `role`."""
+    return Text(escape_hidden(text), role)
+
+
+def join(*parts: Cell, wrap: bool = True) -> Text:
+    """Concatenate parts into one line. Use `wrap=False` for source code and commands."""
+    return Text.assemble(*map(_to_text, parts), no_wrap=not wrap)
+
+
+def render(blocks: Iterable[Block], style: Style) -> str:
+    """Render blocks to a string in which every line ends with a newline.
+
+    A string or `Text` is one line. On a terminal it wraps at words, aligned after its indentation
+    and list marker. Other rich renderables are laid out for `style.width` and are not escaped.
+    """
+    has_color = style.palette != PLAIN_PALETTE
+    output = io.StringIO()
+    console = Console(
+        file=output,
+        width=style.width,
+        height=25,  # Without both dimensions, rich inspects the real terminal.
+        color_system="standard" if has_color else None,
+        force_terminal=has_color,
+        force_jupyter=False,
+        legacy_windows=False,
+        no_color=False,
+        theme=_THEME,
+        markup=False,
+        emoji=False,
+        highlight=False,
+    )
+    for block in blocks:
+        for line in _lay_out(block, console, style):
+            line.rstrip()
+            if has_color:
+                console.print(line, soft_wrap=True)
+            else:
+                output.write(f"{line.plain}\n")
+    return output.getvalue()
+
+
+def _to_text(cell: Cell) -> Text:
+    return styled(cell) if isinstance(cell, str) else cell.copy()
+
+
+def _lay_out(block: Block, console: Console, style: Style) -> Iterable[Text]:
+    if isinstance(block, Table):
+        return _lay_out_table(block, style)
+    if isinstance(block, str | Text):
+        line = _to_text(block)
+        if style.is_terminal and not line.no_wrap and line.cell_len > style.width:
+            return _wrap(line, console)
+        return [line]
+    return (
+        Text.assemble(*((segment.text, segment.style or "") for segment in segments))
+        for segments in console.render_lines(block, pad=False)
+    )
+
+
+def _wrap(line: Text, console: Console) -> Iterator[Text]:
+    prefix = _HANGING_INDENT.match(line.plain)
+    indent = prefix.end() if prefix else 0
+    parts = line[indent:].wrap(console, max(console.width - indent, _MIN_WIDTH))
+    for index, part in enumerate(parts):
+        yield Text.assemble(" " * indent if index else line[:indent], part)
+
+
+def _lay_out_table(table: Table, style: Style) -> Iterator[Text]:
+    # rich.table.Table cannot choose which column to shorten first.
+    columns = [Column(column) if isinstance(column, str) else column for column in table.columns]
+    rows = [[_to_text(cell) for cell in row] for row in table.rows]
+    if any(column.header for column in columns):
+        rows.insert(0, [styled(column.header, "strong") for column in columns])
+    widths = [max(cell.cell_len for cell in cells) for cells in zip(*rows, strict=True)]
+    if style.is_terminal:
+        for _ in range(table.indent + sum(widths) + len(_GAP) * (len(widths) - 1) - style.width):
+            index = max(
+                range(len(widths)),
+                key=lambda i: (columns[i].shrink if widths[i] > _MIN_WIDTH else 0, widths[i]),
+            )
+            widths[index] = max(widths[index] - 1, 1)
+    for row in rows:
+        for cell, column, width in zip(row, columns, widths, strict=True):
+            cell.truncate(width, overflow="ellipsis")
+            cell.align(column.justify, width)
+        yield Text.assemble(" " * table.indent, Text(_GAP).join(row))

@@ -6,6 +6,8 @@ import base64
 import binascii
 from collections.abc import Iterator
 
+from qoslint.core.fields import as_string_map, get_field
+
 _MIN_FRAGMENT_LENGTH = 8
 """Shorter strings are likely to match by coincidence."""
 
@@ -26,6 +28,24 @@ def iter_scalars(value: object) -> Iterator[str]:
             yield from iter_scalars(item)
     elif isinstance(value, str | int):
         yield str(value)
+
+
+def is_encrypted_value(value: object) -> bool:
+    """Return whether SOPS has encrypted a scalar."""
+    return isinstance(value, str) and value.startswith("ENC[")
+
+
+def read_data_entries(data: object) -> dict[str, str]:
+    """Return the decoded text entries of a ConfigMap or Secret. Encrypted ones stay as written."""
+    entries = as_string_map(get_field(data, "data"))
+    if get_field(data, "kind") != "Secret":
+        return entries
+    decoded = {
+        key: text
+        for key, value in entries.items()
+        if (text := value if is_encrypted_value(value) else _decode_base64(value)) or not value
+    }
+    return decoded | as_string_map(get_field(data, "stringData"))
 
 
 def _decode_base64(value: str) -> str:

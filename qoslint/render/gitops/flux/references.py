@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import base64
-import binascii
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple, NoReturn
 
@@ -21,11 +19,11 @@ from qoslint.render.gitops.repository import (
     SourceRoots,
     UnresolvedTargetError,
 )
+from qoslint.render.secrets import read_data_entries
 from qoslint.render.target import UnresolvedTarget
 from qoslint.source.document import RemoteDependency
 
 SOURCE_GROUP = "source.toolkit.fluxcd.io"
-EXTENSIONS_GROUP = "source.extensions.fluxcd.io"
 
 
 class ArtifactDefinition(NamedTuple):
@@ -107,25 +105,12 @@ def find_data_object(
     obj = context.objects.find(build_object_key(kind, object_name), owner.namespace, owner)
     if obj is None or kind not in ("ConfigMap", "Secret") or "sops" in obj.data:
         return None
-    entries = dict(_decode_entries(obj.data, kind))
+    entries = read_data_entries(obj.data)
     plain_field = "data" if kind == "ConfigMap" else "stringData"
     paths: dict[str, FieldPath] = {
         name: (plain_field, name) for name in as_string_map(obj.data.get(plain_field))
     }
     return DataObject(obj, entries, paths)
-
-
-def _decode_entries(data: Fields, kind: str) -> Iterator[tuple[str, str]]:
-    for name, value in as_string_map(data.get("data")).items():
-        if kind == "ConfigMap":
-            yield name, value
-            continue
-        try:
-            yield name, base64.b64decode(value.replace("\n", ""), validate=True).decode()
-        except (binascii.Error, ValueError):
-            continue
-    if kind == "Secret":
-        yield from as_string_map(data.get("stringData")).items()
 
 
 def iter_data_references(data: object) -> Iterator[tuple[str, str]]:

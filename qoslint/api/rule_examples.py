@@ -16,6 +16,7 @@ from qoslint.core.errors import PluginError, QoslintError, format_suggestion
 from qoslint.core.findings import Finding, Report
 from qoslint.engine.plugins.registry import PluginRegistry
 from qoslint.engine.rule_pages import AFTER_DIR, BEFORE_DIR, RuleExample, RulePage
+from qoslint.model.nodes.kubelet_sources import NODE_KINDS
 from qoslint.results.diff import WORK_TREE, ComparedRevision
 from qoslint.source.document import InvalidDocument, Source, parse_documents
 from qoslint.source.worktree import MANIFEST_SUFFIXES
@@ -168,7 +169,7 @@ def _validate_yaml(page: RulePage, example: RuleExample, plugins: PluginRegistry
     for file, text in example.files.items():
         if not file.endswith(MANIFEST_SUFFIXES):
             continue
-        for item in parse_documents(Source(file, file, text), plugins.kinds.names):
+        for item in parse_documents(Source(file, file, text), plugins.kinds.names | NODE_KINDS):
             if not isinstance(item, InvalidDocument) or item.reason:
                 continue
             line = item.span.start.line

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Mapping
-from typing import NamedTuple, TypeAlias, TypeVar
+from collections.abc import Iterable, Mapping
+from typing import NamedTuple, TypeAlias
 
 from qoslint.core.findings import FieldPart, FieldRef, Location
 from qoslint.core.span import FieldPath, LineIndex, Position, Span
@@ -17,8 +17,6 @@ from qoslint.source.nodes import (
     get_effective_entries,
     read_nodes,
 )
-
-_Result = TypeVar("_Result")
 
 
 class _FieldNode(NamedTuple):
@@ -45,18 +43,11 @@ def locate_fields(
     """
     fields = list(fields)
     paths = [path for path, _ in fields]
-    return visit_root(document, paths, lambda root: _find_spans(document, root, fields))
+    return _find_spans(document, parse_root(document, paths), fields)
 
 
-def visit_root(
-    document: Document, paths: Iterable[FieldPath], visitor: Callable[[YamlNode], _Result]
-) -> _Result:
-    """Call `visitor` with a syntax tree that covers `paths`, and return its result."""
-    return visitor(_parse_root(document, paths))
-
-
-def _parse_root(document: Document, paths: Iterable[FieldPath]) -> YamlNode:
-
+def parse_root(document: Document, paths: Iterable[FieldPath]) -> YamlNode:
+    """Return a syntax tree of the document that covers `paths`."""
     text = masked = document.text
     if text.lstrip()[:1] in ("{", "["):
         # Only JSON has escaped surrogates.

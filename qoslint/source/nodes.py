@@ -31,10 +31,6 @@ from qoslint.source.scalars import (
 from qoslint.source.stream import skip_blanks_and_comments
 
 
-class UnseenError(Exception):
-    """The inside of a node is asked for that only the events show."""
-
-
 @dataclass(slots=True)
 class YamlNode:
     """A value's range in code point offsets. For an alias, `target` is the anchored node."""
@@ -44,14 +40,11 @@ class YamlNode:
     items: Sequence[YamlNode] = ()
     entries: Sequence[MappingEntry] = ()
     target: YamlNode | None = None
-    unseen: bool = False
     by_key: Mapping[str, MappingEntry] | None = None
     """Cache for `get_effective_entries`."""
 
     def resolve_alias(self) -> YamlNode:
         """Return the anchored node for an alias, or else this node."""
-        if self.unseen:
-            raise UnseenError
         return self if self.target is None else self.target
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import gzip
-import json
 import os
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -15,20 +14,9 @@ from qoslint.source.document import Document, Source, parse_documents
 from qoslint.source.edit.changes import NewValue
 from qoslint.source.edit.replacements import apply_splices, compute_replacements
 from qoslint.source.edit.splices import Splice
-from qoslint.source.loader import load_events
 
 TESTS_DIR = Path(__file__).parents[1]
 FULL_VECTORS_DIR = TESTS_DIR.parents[1] / "shared" / "vectors"
-
-
-def agrees_with_events(value: object, text: str) -> bool:
-    """Whether a reader read the text; fail if the events read anything else."""
-    if value is None:
-        return False
-    by_events = load_events(text)
-    assert by_events.warnings == ()
-    assert json.dumps(value) == json.dumps(by_events.value)
-    return True
 
 
 @pytest.fixture

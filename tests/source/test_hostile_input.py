@@ -14,30 +14,30 @@ CPU_SECONDS = 30
 
 PARSE_SCRIPT = """
 import gc, json, sys
-from qoslint.finding import Part
-from qoslint.source.document import Document, Source, documents
-from qoslint.source.locate import locate
-from qoslint.source.text import NotTextError, decode
-from qoslint.source.tree import Skipped, WorkTree
+from qoslint.core.findings import FieldPart
+from qoslint.source.document import Document, Source, parse_documents
+from qoslint.source.locations import locate_field
+from qoslint.source.encoding import NotTextError, decode_text
+from qoslint.source.worktree import SkippedFile, WorkTree
 from pathlib import Path
 
 gc.disable()
 tree = WorkTree(Path(sys.argv[1]))
-told = []
+outcomes = []
 for file in tree.walk(["."]):
-    if isinstance(file, Skipped):
-        told.append(file.reason)
+    if isinstance(file, SkippedFile):
+        outcomes.append(file.reason)
         continue
     try:
-        text = decode(tree.read(file.path))
+        text = decode_text(tree.read(file.path))
     except NotTextError as error:
-        told.append(error.reason)
+        outcomes.append(error.reason)
         continue
-    for item in documents(Source(file.path, file.path, text), {"Pod"}):
+    for item in parse_documents(Source(file.path, file.path, text), {"Pod"}):
         if isinstance(item, Document) and item.number < 10:
-            locate(item, ("a", 0, "b"), Part.VALUE)
-        told.append(getattr(item, "message", type(item).__name__))
-print(json.dumps([len(told), told[:3]]))
+            locate_field(item, ("a", 0, "b"), FieldPart.VALUE)
+        outcomes.append(getattr(item, "message", type(item).__name__))
+print(json.dumps([len(outcomes), outcomes[:3]]))
 """
 
 
@@ -124,7 +124,7 @@ def build_merge_chain():
         ),
         pytest.param(
             lambda: "kind: ConfigMap\ndata: {}\n---\n" * 100_000,
-            ["Passed"] * 100_000,
+            ["SkippedDocument"] * 100_000,
             id="100,000 passed documents",
         ),
         pytest.param(

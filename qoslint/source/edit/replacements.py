@@ -23,7 +23,7 @@ from qoslint.source.edit.changes import (
 )
 from qoslint.source.edit.splices import Splice, plan_splices
 from qoslint.source.loader import YamlError
-from qoslint.source.locations import visit_root
+from qoslint.source.locations import parse_root
 from qoslint.source.nodes import YamlNode
 from qoslint.source.stream import split_documents
 
@@ -52,9 +52,7 @@ def compute_replacements(
         return verified
     paths = [path for edits in groups for path, _ in edits]
     lines = LineIndex(document.text)
-    proposals = visit_root(
-        document, paths, lambda root: _build_proposals(document, lines, root, groups)
-    )
+    proposals = _build_proposals(document, lines, parse_root(document, paths), groups)
     for proposal in _verify_proposals(document, proposals):
         verified[proposal.number] = tuple(
             Replacement(

@@ -212,7 +212,9 @@ def test_local_storage_is_capped_by_limits_unless_critical():
     pod = make_pod(make_limits(ephemeral_storage="1Gi"), {})
     assert get_usage_range(pod, Signal.NODEFS) == UsageRange(0, GI)
     assert get_usage_range(pod._replace(priority=CRITICAL), Signal.NODEFS) == UsageRange(0, 10 * GI)
-    assert get_usage_range(pod, Signal.NODEFS, limits_local_storage=False) == UsageRange(0, 10 * GI)
+    assert get_usage_range(pod, Signal.NODEFS, local_storage_isolation=False) == UsageRange(
+        0, 10 * GI
+    )
     assert get_usage_range(pod, Signal.NODEFS_INODES) == UsageRange(0, 10 * GI)
     assert get_usage_range(pod, Signal.IMAGEFS, filesystems=FilesystemLayout.SPLIT) == UsageRange(
         0, 0

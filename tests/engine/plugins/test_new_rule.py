@@ -25,7 +25,8 @@ POD = "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec: {containers: [{name
 def plugins(tmp_path, monkeypatch):
     """Copy the built-in rules into another pack and add one rule."""
     shutil.copytree(find_data_dir("rules"), tmp_path / "rules")
-    shutil.copytree(Path(qoslint.checks.__file__).parent, tmp_path / "copied_checks")
+    for family in Path(qoslint.checks.__file__).parent.glob("[!_]*"):
+        shutil.copytree(family, tmp_path / "copied_checks", dirs_exist_ok=True)
     before = {*tmp_path.rglob("*")}
     page = (tmp_path / "rules/QOS103-best-effort-pod.md").read_text("utf-8")
     page = page.replace(f"~ {OLD}", f"~ {OLD}, {NEW}")

@@ -4,6 +4,7 @@ from qoslint.model.clusters.spec import ClusterSpec, build_kind_filter
 from qoslint.model.injection.injectors import load_injectors
 from qoslint.model.injection.policies import POLICY_KINDS
 from qoslint.model.manifests.kinds import build_kind_registry, load_builtin_kinds
+from qoslint.model.nodes.kubelet_sources import NODE_KINDS
 from qoslint.render.gitops.objects import DEPLOYING_KINDS
 
 KINDS = build_kind_registry(load_builtin_kinds())
@@ -11,7 +12,7 @@ KINDS = build_kind_registry(load_builtin_kinds())
 
 def test_gitops_and_policy_kinds_are_parsed():
     kind_filter = build_kind_filter(KINDS, ())
-    assert kind_filter.relevant == KINDS.names
+    assert kind_filter.relevant == KINDS.names | NODE_KINDS
     extra_kinds = {*DEPLOYING_KINDS, "MutatingWebhookConfiguration"}
     assert extra_kinds <= kind_filter.parsed - kind_filter.relevant
     assert {kind for _, kind in POLICY_KINDS} <= kind_filter.parsed

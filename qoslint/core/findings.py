@@ -98,6 +98,8 @@ class Problem(NamedTuple):
     """Problems of one rule with the same non-empty key are merged into one finding."""
     edits: tuple[Edit, ...] = ()
     """Edits that together fix the problem; set only if the fix is unambiguous."""
+    help: str = ""
+    """A fix specific to this problem, shown instead of the rule's advice; may use `OBJECT`."""
 
 
 class Location(NamedTuple):
@@ -155,6 +157,8 @@ class Finding:
     """The `Problem.group_key` that merged several locations into this finding."""
     occurrences: tuple[tuple[FindingKey, str], ...] = ()
     """(key, cluster name) pairs; the name is empty outside any cluster."""
+    help: str = ""
+    """A fix specific to this finding; if empty, `RuleInfo.help` applies."""
 
     @property
     def stable_keys(self) -> tuple[FindingKey, ...]:

@@ -116,6 +116,7 @@ def _build_finding(
         related=tuple(dict.fromkeys(related)),
         fixes=fix,
         group_key=first.violation.group_key,
+        help=first.violation.help,
         occurrences=tuple(
             dict.fromkeys(
                 (build_finding_key(item.violation, documents), item.violation.affected.cluster)

@@ -150,6 +150,7 @@ class Violation:
     affected: AffectedObject
     edits: tuple[Edit, ...] = ()
     group_key: str = ""
+    help: str = ""
 
     @property
     def message(self) -> str:
@@ -221,6 +222,7 @@ def _build_violation(rule: Rule, problem: Problem, affected: AffectedObject) -> 
         affected=affected,
         edits=tuple(edit._replace(ref=_rebase_ref(edit.ref, affected)) for edit in problem.edits),
         group_key=problem.group_key,
+        help=problem.help.replace(OBJECT, affected.label),
     )
 
 

@@ -199,12 +199,21 @@ def describe_affected(objects: Sequence[str], clusters: Sequence[str]) -> Iterat
         yield f"In {_CLUSTER_NOUNS[len(clusters) > 1]} {join_truncated(clusters, ', ')}."
 
 
+def format_message_with_help(finding: Finding) -> str:
+    """Return the message and the finding's own help, for formats without a help field."""
+    message = sanitize_text(finding.message)
+    if not finding.help:
+        return message
+    separator = " " if message.endswith((".", "?")) else ". "
+    return f"{message}{separator}Help: {sanitize_text(finding.help)}"
+
+
 def format_message(finding: Finding, clusters: Sequence[str]) -> str:
-    """Return the finding's message followed by the affected objects and clusters."""
+    """Return the finding's message followed by its own help, objects and clusters."""
     objects = [*map(sanitize_text, finding.objects)]
     return " ".join(
         [
-            sanitize_text(finding.message),
+            format_message_with_help(finding),
             *describe_affected(objects, [*map(sanitize_text, clusters)]),
         ]
     )

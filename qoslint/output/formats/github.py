@@ -56,7 +56,7 @@ def _format_command(result: ReportedFinding, lines: LineLookup, rule: RuleInfo |
     }
     encoded = ",".join(f"{key}={_escape_property(str(value))}" for key, value in properties.items())
     message = format_message_with_related(finding, result.clusters)
-    if rule and rule.help:
+    if rule and rule.help and not finding.help:
         message += f"\n{sanitize_text(rule.help)}"
     return f"::{_COMMANDS[finding.severity]} {encoded}::{_escape_data(message)}"
 

@@ -68,6 +68,7 @@ def _serialize_finding(result: ReportedFinding, names: Mapping[str, str]) -> _Js
         "name": names.get(finding.rule, ""),
         "severity": str(finding.severity),
         "message": finding.message,
+        "help": finding.help,
         "at": _serialize_location(finding.location),
         "objects": list(finding.objects),
         "clusters": list(finding.clusters),

@@ -60,6 +60,7 @@ def _build_failure_case(result: ReportedFinding, help_text: str) -> ET.Element:
         message=format_message(finding, result.clusters),
         type=str(finding.severity),
     )
+    help_text = "" if finding.help else help_text
     failure.text = "\n".join([format_concise_line(result), sanitize_text(help_text)]).rstrip()
     return case
 

@@ -26,6 +26,7 @@ from qoslint.output.formats.findings import (
     clip_to_first_line,
     compute_line_hashes,
     describe_affected,
+    format_message_with_help,
     join_truncated,
     make_line_lookup,
     prepare_findings,
@@ -123,7 +124,7 @@ def _qualify_object_names(finding: Finding) -> Iterable[str]:
 def _format_alert_message(
     findings: Sequence[Finding], related: Sequence[RelatedLocation], clusters: Sequence[str]
 ) -> str:
-    messages = list(dict.fromkeys(sanitize_text(item.message) for item in findings))
+    messages = list(dict.fromkeys(map(format_message_with_help, findings)))
     names = list(dict.fromkeys(sanitize_text(name) for item in findings for name in item.objects))
     # Escape after joining: a link could start in one message and end in the next.
     sentences = [

@@ -296,8 +296,8 @@ def _format_finding(
             "clusters" if len(finding.clusters) > 1 else "cluster", finding.clusters
         )
     yield from _format_related_locations(finding.related, get_line, style)
-    if rule and rule.help:
-        yield f"  {palette.paint(palette.strong, 'help')}: {sanitize_text(rule.help)}"
+    if advice := finding.help or (rule.help if rule else ""):
+        yield f"  {palette.paint(palette.strong, 'help')}: {sanitize_text(advice)}"
 
 
 def _format_source_excerpt(

@@ -8,6 +8,7 @@ import os
 import re
 import subprocess
 import sys
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -100,3 +101,12 @@ def test_output_matches_golden_file(golden, report, texts):
 
 def test_every_format_has_golden_file():
     assert {name for name, _ in GOLDEN_CASES.values()} == set(FORMATS)
+
+
+@pytest.mark.parametrize("name", FORMATS)
+def test_specific_help_appears_once(name, report, texts):
+    finding = replace(report.findings[0], help="Request 1Gi instead")
+    output = render_report(name, report._replace(findings=(finding,)), texts)
+    assert output.count("Request 1Gi instead") == (2 if name == "junit" else 1)
+    if name in ("text", "github", "junit"):
+        assert "Do what above-maximum asks for" not in output

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from enum import Enum
 from typing import NamedTuple
 
+from qoslint.cli.options import Output
 from qoslint.config.baseline_file import read_baseline
 from qoslint.config.loader import Config
 from qoslint.core.errors import UsageError
@@ -60,7 +61,7 @@ class CheckOptions(NamedTuple):
     paths: tuple[str, ...]
     config: str | None
     renderer: RendererMode | None
-    form: str
+    output: Output
     outputs: tuple[str, ...]
     outputs_all: tuple[str, ...]
     outputs_changes: tuple[str, ...]
@@ -84,7 +85,6 @@ class CheckOptions(NamedTuple):
     baseline: str | None
     write_baseline: str | None
     require_current_baseline: bool
-    color: str
 
     @property
     def is_change(self) -> bool:
@@ -105,7 +105,7 @@ class CheckOptions(NamedTuple):
         if outputs:
             return outputs
         # With --dry-run, the diff replaces the default report.
-        return [] if self.dry_run else [OutputSpec(ReportScope.DEFAULT, self.form, _STDIN)]
+        return [] if self.dry_run else [OutputSpec(ReportScope.DEFAULT, self.output.format, _STDIN)]
 
     def get_override_flags(self) -> dict[str, str]:
         """Map each config key overridden on the command line to its flag."""

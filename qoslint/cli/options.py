@@ -8,8 +8,9 @@ import shutil
 import sys
 import tempfile
 from collections.abc import Callable, Iterable
+from functools import wraps
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 import click
 
@@ -20,7 +21,6 @@ from qoslint.config.lookup import ProjectInputs
 from qoslint.config.paths import escapes_repository
 from qoslint.core.errors import UsageError
 from qoslint.core.findings import Coverage, Notice
-from qoslint.core.schema import Json
 from qoslint.engine.plugins.registry import PluginRegistry
 from qoslint.engine.registry import load_pages
 from qoslint.k8s.kubelet.thresholds import Signal
@@ -76,6 +76,8 @@ def _delegate_to_shell(incomplete: str, kind: str) -> list[CompletionItem]:
 DEFAULT_SCENARIO = "peak"
 _SCENARIOS = (DEFAULT_SCENARIO, "requests", "usage")
 
+_Callback = Callable[..., int]
+_Document = TypeVar("_Document")
 _Command = TypeVar("_Command", bound=Callable[..., object])
 
 
@@ -163,18 +165,6 @@ def resolve_cache_dir(root: Path) -> Path | None:
     )
 
 
-def color_option(command: _Command) -> _Command:
-    """Add --color."""
-    return click.option(
-        "--color",
-        type=click.Choice(("auto", "always", "never")),
-        default="auto",
-        show_default=True,
-        help="Colours in the text format; auto: on a terminal, and as NO_COLOR and FORCE_COLOR "
-        "say.",
-    )(command)
-
-
 def usage_option(command: _Command) -> _Command:
     """Add --usage."""
     return click.option(
@@ -219,17 +209,6 @@ def validate_scenario(_: click.Context, __: click.Parameter, value: str | None) 
     if value in (None, *_SCENARIOS) or (value.startswith("leak:") and value != "leak:"):
         return value
     raise click.BadParameter(f"{value!r} is none of {', '.join(_SCENARIOS)} and leak:WORKLOAD.")
-
-
-def format_option(command: _Command) -> _Command:
-    """Add --format with the choices text, json and markdown."""
-    return click.option(
-        "--format",
-        "form",
-        type=click.Choice(("text", "json", "markdown")),
-        default="text",
-        show_default=True,
-    )(command)
 
 
 def choose_style(color: str, verbosity: int = 0) -> Style:
@@ -287,16 +266,6 @@ def print_text(text: str) -> None:
     write_output(escape_ci_commands(text))
 
 
-def print_document(
-    document: Json, format_name: str, color: str, render: Callable[[Json, Style], str]
-) -> None:
-    """Print a document as JSON, or as text using `render`."""
-    if format_name == "json":
-        write_output(dump_json(document))
-    else:
-        print_text(render(document, choose_style(color)))
-
-
 def write_output(text: str, file: str = "-") -> None:
     """Write `text` unchanged to stdout (`-`), or atomically to a file.
 
@@ -345,3 +314,61 @@ def _get_file_mode(target: Path) -> int:
     mask = os.umask(0)
     os.umask(mask)
     return 0o666 & ~mask
+
+
+class Output(NamedTuple):
+    """The output options of a command."""
+
+    format: str
+    style: Style
+
+    def print(
+        self,
+        document: _Document,
+        render: Callable[[_Document, Style], str],
+    ) -> None:
+        """Print a document as JSON, or as text using `render`."""
+        if self.format == "json":
+            write_output(dump_json(document))
+        else:
+            print_text(render(document, self.style))
+
+
+def output_options(*formats: str, extensible: bool = False) -> Callable[[_Callback], _Callback]:
+    """Add -o, -q, -v and --color, passed as `output`. The first format is the default.
+
+    If `extensible`, other format names are accepted and the command must validate them.
+    """
+
+    def decorate(command: _Callback) -> _Callback:
+        @click.option(
+            "-o",
+            "--format",
+            "format_name",
+            metavar="FORMAT",
+            default=formats[0],
+            type=str if extensible else click.Choice(formats),
+            help=f"Output format: {', '.join((f'{formats[0]} (default)', *formats[1:]))}.",
+        )
+        @click.option("-q", "--quiet", is_flag=True, help="Print only the result.")
+        @click.option("-v", "--verbose", is_flag=True, help="Also print details and assumptions.")
+        @click.option(
+            "--color",
+            type=click.Choice(("auto", "always", "never")),
+            default="auto",
+            metavar="WHEN",
+            help="Use color: auto (default), always, never. Respects NO_COLOR and FORCE_COLOR.",
+        )
+        @wraps(command)
+        def wrapper(
+            format_name: str, quiet: bool, verbose: bool, color: str, **params: object
+        ) -> int:
+            if quiet and verbose:
+                raise UsageError("--quiet cannot be used with --verbose")
+            return command(
+                output=Output(format_name, choose_style(color, verbose - quiet)), **params
+            )
+
+        return wrapper
+
+    return decorate

@@ -61,6 +61,8 @@ def _build_lines(view: _ConfigView) -> Iterator[AnnotatedLine]:
     rendering = config.rendering
     yield _build_line("renderer", rendering.renderer, view)
     yield _build_line("remotes", dict(rendering.remotes), view)
+    if rendering.exclude:
+        yield _build_line("exclude", rendering.exclude, view)
     yield from _dump_clusters(view)
     if rendering.charts:
         yield AnnotatedLine("charts:", view.describe_origin("charts", ("charts",)))

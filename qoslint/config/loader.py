@@ -37,6 +37,7 @@ from qoslint.model.clusters.spec import ClusterSpec
 from qoslint.model.manifests.selectors import build_pod_selector
 from qoslint.model.nodes.profile import freeze_json
 from qoslint.render.options import DEFAULT_RENDER_OPTIONS, RenderOptions
+from qoslint.source.exclusion import rebase_pattern
 from qoslint.source.paths import is_under_any
 
 
@@ -139,10 +140,19 @@ def load_config(project: ProjectInputs, plugins: PluginRegistry) -> Config:
         kubernetes=partial(_find_cluster_version, clusters),
         remotes={url: file.resolve_path(("remotes", url)) for url in file.data.get("remotes", {})},
         charts=charts.environments,
+        exclude=tuple(_parse_exclude(file)),
     )
     config = Config(project.root, file, clusters, selection, plugins, notices, rendering)
     with_entries = config._replace(cluster_entries=entries, chart_entries=charts.entries)
     return _add_stdin_and_context(with_entries, project)
+
+
+def _parse_exclude(file: ConfigFile) -> Iterator[str]:
+    for index, pattern in enumerate(file.data.get("exclude", ())):
+        try:
+            yield rebase_pattern(pattern, file.directory)
+        except ValueError as error:
+            raise file.field_error(("exclude", index), str(error)) from error
 
 
 def _add_stdin_and_context(config: Config, project: ProjectInputs) -> Config:

@@ -39,6 +39,8 @@ class RenderOptions(NamedTuple):
     """The directories of vendored repositories and charts, by URL."""
     charts: Mapping[str, tuple[ChartEnvironment, ...]] = MappingProxyType({})
     """Environments by chart directory; "" is the root."""
+    exclude: tuple[str, ...] = ()
+    """Root-relative gitignore patterns of files that discovery skips. Renderers may read them."""
     cache: Path | None = None
     """The cache directory; None disables the cache."""
 

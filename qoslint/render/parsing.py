@@ -42,6 +42,7 @@ class UnreadReason(StrEnum):
 _HARMLESS_REASONS = frozenset(
     {
         SkipReason.NOT_YAML,
+        SkipReason.EXCLUDED,
         SkipReason.GIT,
         UnreadReason.EMPTY,
         UnreadReason.NO_KIND,

@@ -212,6 +212,7 @@ class SkipReason(StrEnum):
     """The reason a file is skipped, worded to follow a count: "3 files not YAML or JSON"."""
 
     NOT_YAML = "not YAML or JSON"
+    EXCLUDED = "excluded"
     GIT = "inside .git"
     TOO_LARGE = "larger than 20 MiB"
     TOO_DEEP = "below more than 128 folders"

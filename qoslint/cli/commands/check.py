@@ -16,11 +16,10 @@ from qoslint.api.comparison import ChangeCheckResult, check_since
 from qoslint.api.plugin_loader import load_plugins
 from qoslint.cli.check_options import CheckOptions, find_option_conflicts, select_report
 from qoslint.cli.options import (
-    choose_style,
-    color_option,
     complete_files,
     complete_rule_codes,
     load_cli_config,
+    output_options,
     path_and_config_options,
     rendering_options,
     write_output,
@@ -184,14 +183,20 @@ _FAIL_LEVELS = ("error", "warning", "note", "never")
 @click.command("check")
 @path_and_config_options
 @rendering_options
-@click.option(
-    "--format",
-    "form",
-    metavar="FORMAT",
-    default="text",
-    show_default=True,
-    help="How to print the findings: text, concise, json, sarif, github, gitlab, markdown, junit, "
-    "rdjson, checkstyle, azure, sonar, or a plugin's; --output takes its place.",
+@output_options(
+    "text",
+    "concise",
+    "json",
+    "sarif",
+    "github",
+    "gitlab",
+    "markdown",
+    "junit",
+    "rdjson",
+    "checkstyle",
+    "azure",
+    "sonar",
+    extensible=True,
 )
 @click.option(
     "--output",
@@ -313,7 +318,6 @@ _FAIL_LEVELS = ("error", "warning", "note", "never")
     is_flag=True,
     help="Exit 1 if the baseline holds findings that no longer occur.",
 )
-@color_option
 def command(**params: Any) -> int:  # noqa: ANN401 - click converts each parameter
     """Check manifests for admission failures and QoS problems.
 
@@ -348,7 +352,7 @@ def command(**params: Any) -> int:  # noqa: ANN401 - click converts each paramet
         selected = select_report(report, full_report, scope)._replace(
             category=options.sarif_category
         )
-        style = choose_style(options.color) if file == "-" else PLAIN_STYLE
+        style = options.output.style if file == "-" else PLAIN_STYLE
         write_output(render_report(format_name, selected, texts.get, style, plugins.formats), file)
     return _decide_exit_status(report, options)
 

@@ -7,9 +7,8 @@ import click
 from qoslint.api import comparison
 from qoslint.api.plugin_loader import load_plugins
 from qoslint.cli.options import (
-    color_option,
-    format_option,
-    print_document,
+    Output,
+    output_options,
     print_notices_and_gaps,
     rendering_options,
     write_output,
@@ -47,8 +46,7 @@ from qoslint.render.options import RendererMode
     help="Compare with BASE itself, not with the commit at which HEAD left it.",
 )
 @rendering_options
-@format_option
-@color_option
+@output_options("text", "json", "markdown")
 def command(
     base: str,
     head: str | None,
@@ -57,8 +55,7 @@ def command(
     settings_from: str | None,
     exact: bool,
     renderer: RendererMode | None,
-    form: str,
-    color: str,
+    output: Output,
 ) -> int:
     """Show changes in QoS class, admission, priority, OOM scores and eviction order.
 
@@ -84,8 +81,8 @@ def command(
         print_notices_and_gaps(result.notices, coverage)
     if result.base and result.head and (gaps := describe_coverage_gaps(result.base, 0)):
         print_stderr(f"qoslint: at the older revision, not checked: {gaps}")
-    if form == "markdown":
+    if output.format == "markdown":
         write_output(render_diff_markdown(result.document))
     else:
-        print_document(result.document, form, color, render_diff)
+        output.print(result.document, render_diff)
     return 0

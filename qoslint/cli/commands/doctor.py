@@ -6,9 +6,9 @@ import click
 
 from qoslint.api.doctor import diagnose, is_healthy
 from qoslint.cli.options import (
-    color_option,
+    Output,
+    output_options,
     path_and_config_options,
-    print_document,
     rendering_options,
     resolve_cache_dir,
 )
@@ -19,12 +19,9 @@ from qoslint.render.options import RendererMode
 @click.command("doctor")
 @path_and_config_options
 @rendering_options
-@click.option(
-    "--format", "form", type=click.Choice(("text", "json")), default="text", show_default=True
-)
-@color_option
+@output_options("text", "json")
 def command(
-    paths: tuple[str, ...], config: str | None, renderer: RendererMode | None, form: str, color: str
+    paths: tuple[str, ...], config: str | None, renderer: RendererMode | None, output: Output
 ) -> int:
     """Show the available renderers, configuration and plugins.
 
@@ -34,5 +31,5 @@ def command(
     """
 
     document = diagnose(paths, config, renderer, resolve_cache_dir)
-    print_document(document, form, color, render_doctor)
+    output.print(document, render_doctor)
     return 0 if is_healthy(document) else 2

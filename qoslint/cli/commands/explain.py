@@ -9,11 +9,11 @@ from qoslint.api.commands import RankOptions
 from qoslint.api.plugin_loader import load_plugins
 from qoslint.cli.options import (
     DEFAULT_SCENARIO,
-    color_option,
+    Output,
     complete_rule_codes,
     load_cli_config,
+    output_options,
     path_and_config_options,
-    print_document,
     print_notices_and_gaps,
     rendering_options,
     scenario_option,
@@ -60,10 +60,7 @@ from qoslint.render.options import RendererMode
     help="Instead say what the message of an evicted pod tells, as kubectl describe shows it, and "
     "which key decided; with a WORKLOAD, compared with its requests in the files.",
 )
-@click.option(
-    "--format", "form", type=click.Choice(("text", "json")), default="text", show_default=True
-)
-@color_option
+@output_options("text", "json")
 def command(
     what: str | None,
     paths: tuple[str, ...],
@@ -75,8 +72,7 @@ def command(
     scenario: str,
     usage: tuple[str, ...],
     evicted: str | None,
-    form: str,
-    color: str,
+    output: Output,
 ) -> int:
     """Explain a rule (QOS103), or how a workload gets its QoS class and priority.
 
@@ -99,18 +95,18 @@ def command(
     if evicted is not None:
         if what_if or rank_query:
             raise UsageError("--evicted takes no --what-if and no --node")
-        _explain_eviction(evicted, what, paths, config, renderer, form, color)
+        _explain_eviction(evicted, what, paths, config, renderer, output)
         return 0
     if what is None:
         raise UsageError("name a rule or a workload to explain, or give --evicted MESSAGE")
     plugins = load_plugins()
     page = commands.find_rule(what, plugins.rule_packs)
     if page is None:
-        _explain_workload(what, paths, config, renderer, what_if, rank_query, form, color, plugins)
+        _explain_workload(what, paths, config, renderer, what_if, rank_query, output, plugins)
     elif paths or what_if or rank_query:
         raise UsageError(f"{page.code} is a rule: it takes no PATH and no --what-if or --node")
     else:
-        _explain_rule(page, form, color)
+        _explain_rule(page, output)
     return 0
 
 
@@ -120,8 +116,7 @@ def _explain_eviction(
     paths: tuple[str, ...],
     config_file: str | None,
     renderer: RendererMode | None,
-    form: str,
-    color: str,
+    output: Output,
 ) -> None:
 
     if workload is None:
@@ -134,12 +129,12 @@ def _explain_eviction(
                 message, workload, project.paths, config
             )
         print_notices_and_gaps(notices, coverage)
-    print_document(document, form, color, render_eviction_explanation)
+    output.print(document, render_eviction_explanation)
 
 
-def _explain_rule(page: RulePage, form: str, color: str) -> None:
+def _explain_rule(page: RulePage, output: Output) -> None:
 
-    print_document(build_rule_page_document(page), form, color, render_rule_page)
+    output.print(build_rule_page_document(page), render_rule_page)
 
 
 def _explain_workload(
@@ -149,8 +144,7 @@ def _explain_workload(
     renderer: RendererMode | None,
     what_if: tuple[str, ...],
     rank_query: RankOptions | None,
-    form: str,
-    color: str,
+    output: Output,
     plugins: PluginRegistry,
 ) -> None:
 
@@ -159,4 +153,4 @@ def _explain_workload(
         name, project.paths, load_cli_config(project, plugins, renderer), what_if, rank_query
     )
     print_notices_and_gaps(notices, coverage)
-    print_document(document, form, color, render_explanation)
+    output.print(document, render_explanation)

@@ -7,8 +7,10 @@ import click
 from qoslint.api import commands
 from qoslint.api.plugin_loader import load_plugins
 from qoslint.cli.options import (
+    Output,
     dump_json,
     load_cli_config,
+    output_options,
     path_and_config_options,
     print_notices_and_gaps,
     rendering_options,
@@ -22,9 +24,9 @@ from qoslint.render.options import RendererMode
 @click.command("facts")
 @path_and_config_options
 @rendering_options
-@click.option("--format", "form", type=click.Choice(("json",)), default="json", show_default=True)
+@output_options("json")
 def command(
-    paths: tuple[str, ...], config: str | None, renderer: RendererMode | None, form: str
+    paths: tuple[str, ...], config: str | None, renderer: RendererMode | None, output: Output
 ) -> int:
     """Print each pod's QoS class, admission, priority and OOM scores, with derivations.
 

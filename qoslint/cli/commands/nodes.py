@@ -7,10 +7,10 @@ import click
 from qoslint.api import commands
 from qoslint.api.plugin_loader import load_plugins
 from qoslint.cli.options import (
-    color_option,
+    Output,
     dump_json,
+    output_options,
     path_and_config_options,
-    print_document,
     print_notices,
     write_output,
 )
@@ -38,10 +38,7 @@ from qoslint.output.commands.nodes import render_nodes, render_presets
     help="Print profiles of nodes that exist: FILEs hold `kubectl get nodes -o json`, and one the "
     "`/configz` of their kubelets; - is standard input. PATHs are then more such files.",
 )
-@click.option(
-    "--format", "form", type=click.Choice(("text", "json")), default="text", show_default=True
-)
-@color_option
+@output_options("text", "json")
 def command(
     paths: tuple[str, ...],
     config: str | None,
@@ -49,8 +46,7 @@ def command(
     listed: bool,
     presets: tuple[str, ...],
     seen: tuple[str, ...],
-    form: str,
-    color: str,
+    output: Output,
 ) -> int:
     """Show the allocatable resources and eviction thresholds of node profiles.
 
@@ -61,7 +57,7 @@ def command(
     if sum(map(bool, (nodes, listed, presets, seen))) > 1:
         raise UsageError("--node, --presets, --preset and --from exclude each other")
     if seen:
-        _print_imported_profiles((*seen, *paths), form)
+        _print_imported_profiles((*seen, *paths), output)
         return 0
     plugins = load_plugins()
     names = presets or (() if listed or nodes else commands.parse_preset_names(paths, plugins))
@@ -72,14 +68,14 @@ def command(
         document = commands.list_nodes(project_config, nodes)
         print_notices(project_config.notices)
 
-    print_document(document, form, color, render_presets if listed else render_nodes)
+    output.print(document, render_presets if listed else render_nodes)
     return 0
 
 
-def _print_imported_profiles(files: tuple[str, ...], form: str) -> None:
+def _print_imported_profiles(files: tuple[str, ...], output: Output) -> None:
 
     imported = read_kubectl_nodes(files)
-    if form == "json":
+    if output.format == "json":
         print_notices(Notice(remark) for remark in imported.notes)
         write_output(dump_json({"nodes": list(imported.profiles)}))
     else:

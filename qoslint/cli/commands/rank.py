@@ -7,11 +7,10 @@ import click
 from qoslint.api import commands
 from qoslint.api.plugin_loader import load_plugins
 from qoslint.cli.options import (
-    color_option,
-    format_option,
+    Output,
     load_cli_config,
+    output_options,
     path_and_config_options,
-    print_document,
     print_notices_and_gaps,
     rendering_options,
     scenario_option,
@@ -42,8 +41,7 @@ from qoslint.render.options import RendererMode
     metavar="WORKLOAD",
     help="Show usages with which its pods get their earliest and latest ranks.",
 )
-@format_option
-@color_option
+@output_options("text", "json", "markdown")
 def command(
     paths: tuple[str, ...],
     config: str | None,
@@ -53,8 +51,7 @@ def command(
     scenario: str,
     usage: tuple[str, ...],
     pods: tuple[str, ...],
-    form: str,
-    color: str,
+    output: Output,
 ) -> int:
     """Rank the pods of each node profile in the kubelet's eviction order.
 
@@ -69,8 +66,8 @@ def command(
     with show_progress():
         document, coverage, notices = commands.rank(project.paths, project_config, query)
     print_notices_and_gaps(notices, coverage)
-    if form == "markdown":
+    if output.format == "markdown":
         write_output(render_rankings_markdown(document))
     else:
-        print_document(document, form, color, render_rankings)
+        output.print(document, render_rankings)
     return 0

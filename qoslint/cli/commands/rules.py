@@ -5,20 +5,17 @@ from __future__ import annotations
 import click
 
 from qoslint.api.plugin_loader import load_plugins
-from qoslint.cli.options import color_option, print_document
+from qoslint.cli.options import Output, output_options
 from qoslint.engine.registry import load_pages
 from qoslint.output.commands.rules import build_rules_document, render_rule_table
 
 
 @click.command("rules")
-@click.option(
-    "--format", "form", type=click.Choice(("text", "json")), default="text", show_default=True
-)
-@color_option
-def command(form: str, color: str) -> int:
+@output_options("text", "json")
+def command(output: Output) -> int:
     """List all rules with their code, name, severity, preset, confidence and summary."""
 
     rule_pages = tuple(load_pages(load_plugins().rule_packs))
     document = build_rules_document(rule_pages)
-    print_document(document, form, color, render_rule_table)
+    output.print(document, render_rule_table)
     return 0

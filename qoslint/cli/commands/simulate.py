@@ -13,11 +13,10 @@ from qoslint.analysis.eviction.simulation import (
 from qoslint.api import commands
 from qoslint.api.plugin_loader import load_plugins
 from qoslint.cli.options import (
-    color_option,
-    format_option,
+    Output,
     load_cli_config,
+    output_options,
     path_and_config_options,
-    print_document,
     print_notices_and_gaps,
     rendering_options,
     usage_option,
@@ -69,8 +68,7 @@ _MAX_SECONDS = 86400
     help="How long to play. By default until nothing grows any more and the kubelet has answered, "
     "an hour at the most.",
 )
-@format_option
-@color_option
+@output_options("text", "json", "markdown")
 def command(
     paths: tuple[str, ...],
     config: str | None,
@@ -82,8 +80,7 @@ def command(
     ramps: tuple[str, ...],
     daemons: str | None,
     seconds: int | None,
-    form: str,
-    color: str,
+    output: Output,
 ) -> int:
     """Simulate a node running out of memory: which pods are evicted or killed, and when.
 
@@ -119,9 +116,9 @@ def command(
             project.paths, project_config, node_name, plan, usage
         )
     print_notices_and_gaps(notices, coverage)
-    if form == "markdown":
+    if output.format == "markdown":
         write_output(render_simulation_markdown(document))
         return 0
 
-    print_document(document, form, color, render_simulation)
+    output.print(document, render_simulation)
     return 0

@@ -202,7 +202,9 @@ class Discovery(NamedTuple):
         return (
             *self.assumptions,
             *_iter_coverage_notices(self),
-            *report_unsupported_tools(self._paths),
+            *report_unsupported_tools(
+                {*self._paths} - {*self.skipped.get(SkipReason.EXCLUDED, ())}
+            ),
         )
 
     @property

@@ -32,8 +32,16 @@ from qoslint.render.parsing import (
     parse_file_bytes,
 )
 from qoslint.render.pipeline.runner import SharedRenders
+from qoslint.source.exclusion import build_exclude_filter
 from qoslint.source.loader import AliasBudget
-from qoslint.source.worktree import STDIN, ManifestFile, SkippedFile, UnreadableFileError, WorkTree
+from qoslint.source.worktree import (
+    STDIN,
+    ManifestFile,
+    SkippedFile,
+    SkipReason,
+    UnreadableFileError,
+    WorkTree,
+)
 
 # These files can look like complete objects. Files with any other role are still read if they
 # contain a workload.
@@ -56,7 +64,11 @@ def discover_documents(
         UsageError: `tree` cannot walk one of the paths.
     """
     paths = list(paths)
-    entries = list(tree.walk(paths))
+    is_excluded = build_exclude_filter(options.exclude, paths)
+    entries = [
+        SkippedFile(item.path, SkipReason.EXCLUDED) if is_excluded(item.path) else item
+        for item in tree.walk(paths)
+    ]
     files = (item.path for item in entries if isinstance(item, ManifestFile))
     # Standard input has no parent directory.
     ancestor_files = iter_ancestor_files(tree, (path for path in paths if path != STDIN))

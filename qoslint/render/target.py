@@ -12,7 +12,7 @@ from qoslint.core.findings import Notice
 from qoslint.render.errors import RenderError
 from qoslint.render.parsing import ParsedFile, UnreadReason
 from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
-from qoslint.source.document import InvalidDocument, RemoteDependency, Source, SourceMap
+from qoslint.source.document import InvalidDocument, RemoteDependency, Route, Source, SourceMap
 
 
 class DirectorySpec(NamedTuple):
@@ -56,11 +56,21 @@ class RenderTarget(NamedTuple):
     """Whether values come from ConfigMaps or Secrets."""
     caveat: str = ""
     """A reason why the target may not be deployed, without a final period; or ""."""
+    deployer: str = ""
+    """The kind of the GitOps object that deploys the target; "" for a standalone target."""
+    destination: str = ""
+    server_side_apply: bool = False
+
+    @property
+    def route(self) -> Route:
+        """The route by which the output reaches a cluster."""
+        return Route(self.file, self.variant, self.destination)
 
     @property
     def id(self) -> str:
         """An identifier that is unique in a run. Names can repeat across clusters."""
-        return f"{self.name}, {self.file}:{self.line}"
+        cluster = (self.variant, self.destination) if self.deployer else ()
+        return ", ".join((self.name, f"{self.file}:{self.line}", *filter(None, cluster)))
 
     @property
     def output_caveat(self) -> str:
@@ -92,6 +102,16 @@ class UnresolvedTarget(NamedTuple):
     """The locally available values of a remote chart."""
     parent_file: str = ""
     """The file of the target that rendered the object, if different from `file`."""
+    deployer: str = ""
+    variant: str = ""
+    destination: str = ""
+    directory: str | None = None
+    """The local directory that would have been rendered, if it is known."""
+
+    @property
+    def route(self) -> Route:
+        """The route by which the output would reach a cluster."""
+        return Route(self.files[0], self.variant, self.destination)
 
     @property
     def files(self) -> tuple[str, ...]:

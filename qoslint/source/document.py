@@ -55,6 +55,20 @@ class RenderInfo(NamedTuple):
     """Indexes of the documents whose data differs from the deployed data."""
     uncertainty: str = ""
     """The reason these objects may not be deployed as rendered (no final period), or ""."""
+    destination: str = ""
+    """The cluster that the objects are sent to; see `Route`."""
+    server_side_apply: bool = False
+
+
+class Route(NamedTuple):
+    """The start and end of a chain of GitOps objects, which together determine the cluster."""
+
+    file: str
+    """The manifest, kustomization or Chart.yaml at which the chain starts."""
+    variant: str = ""
+    """The environment, if `file` is a chart that is rendered for several."""
+    destination: str = ""
+    """The last cluster name or server URL in the chain; "" for the cluster that holds `file`."""
 
 
 class Source(NamedTuple):
@@ -67,6 +81,12 @@ class Source(NamedTuple):
     path: str
     text: str
     rendered: RenderInfo | None = None
+
+    @property
+    def route(self) -> Route:
+        """The route by which the objects in the text reach a cluster."""
+        info = self.rendered
+        return Route(self.path, info.variant, info.destination) if info else Route(self.path)
 
 
 def is_source_under(source: Source, paths: PathSet) -> bool:

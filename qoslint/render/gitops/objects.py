@@ -213,6 +213,7 @@ def _iter_scopes(obj: GitOpsObject) -> Iterator[str]:
     source = obj.document.source
     if source.rendered is not None:
         yield f"//{source.id}"
+        yield f"//{source.route}"
     yield source.path
     names = source.path.split("/")[:-1][:_MAX_DIRECTORY_DEPTH]
     for depth in range(len(names), -1, -1):

@@ -56,7 +56,11 @@ def parse_rendered_texts(
     render_info = RenderInfo(
         target.name, context.source_map, inputs, target.namespace, target.variant, stubbed_documents
     )
-    render_info = render_info._replace(uncertainty=target.output_caveat)
+    render_info = render_info._replace(
+        uncertainty=target.output_caveat,
+        destination=target.destination,
+        server_side_apply=target.server_side_apply,
+    )
     sources = tuple(Source(key, target.file, text, render_info) for key, text in substituted)
     parsed_files = (
         parse_source(source, context.kind_filter, context.alias_budget) for source in sources

@@ -15,6 +15,7 @@ from qoslint.render.gitops.argocd.application import (
     iter_application_paths,
 )
 from qoslint.render.gitops.argocd.sources import resolve_application
+from qoslint.render.gitops.destinations import add_destination
 from qoslint.render.gitops.objects import GitOpsObject, LineResolver, iter_gitops_objects
 from qoslint.render.gitops.repository import (
     MAX_TARGETS,
@@ -59,10 +60,12 @@ def _resolve_all(
     context: ArgoContext,
 ) -> Iterator[RenderTarget | UnresolvedTarget | Notice]:
     for application in applications:
-        yield from resolve_application(application, context)
+        for resolution in resolve_application(application, context):
+            yield add_destination(resolution, application.object)
     for application_set in application_sets:
         for generated in argocd_application_set.generate_applications(application_set, context):
             if isinstance(generated, UnresolvedTarget):
-                yield generated
+                yield add_destination(generated, application_set)
             else:
-                yield from resolve_application(generated, context)
+                for resolution in resolve_application(generated, context):
+                    yield add_destination(resolution, application_set, generated.data)

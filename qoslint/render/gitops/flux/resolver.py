@@ -8,6 +8,7 @@ from itertools import chain, islice
 
 from qoslint.core.fields import get_field, get_str
 from qoslint.core.findings import Notice
+from qoslint.render.gitops.destinations import add_destination
 from qoslint.render.gitops.flux import artifacts, helm_release, kustomization
 from qoslint.render.gitops.flux.kustomization import KUSTOMIZATION_GROUP
 from qoslint.render.gitops.flux.references import SOURCE_GROUP, FluxContext
@@ -130,9 +131,10 @@ def _resolve_all(
 ) -> Iterator[RenderTarget | UnresolvedTarget | Notice]:
     for obj in deployers:
         try:
-            yield from _HANDLERS[obj.group, obj.kind][1](obj, context)
+            for resolution in _HANDLERS[obj.group, obj.kind][1](obj, context):
+                yield add_destination(resolution, obj)
         except UnresolvedTargetError as error:
-            yield error.unresolved
+            yield add_destination(error.unresolved, obj)
         except ScanBudgetError:
             message = (
                 "the objects together name more files than qoslint looks through, so what this "

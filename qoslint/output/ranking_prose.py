@@ -82,7 +82,7 @@ def describe_threshold_usage(ranking: Json) -> Iterator[str]:
 
 def is_capacity_unknown(ranking: Json) -> bool:
     """Return whether the profile omits the capacity of the signal's resource."""
-    return ranking["size"]["quantity"] is None
+    return ranking["capacity"]["quantity"] is None
 
 
 def describe_missing_feasible_ranks(ranking: Json) -> Iterator[str]:
@@ -92,7 +92,8 @@ def describe_missing_feasible_ranks(ranking: Json) -> Iterator[str]:
     if is_capacity_unknown(ranking):
         fits = ", nor which usages fit the node" if ranking["thresholds"] else ""
         yield (
-            f"`{UNKNOWN_VALUE}`: the profile does not state `capacity.{ranking['size']['name']}`, "
+            f"`{UNKNOWN_VALUE}`: the profile does not state "
+            f"`capacity.{ranking['capacity']['name']}`, "
             f"so that the most that pods can use is not known{fits}."
         )
     if ranking["rows"][0]["earliest"]["feasible"] is None:
@@ -112,7 +113,7 @@ def describe_signal_caveats(ranking: Json) -> Iterator[str]:
             "The threshold counts threads as well, the order only processes: pods of few processes "
             "can meet it with many threads."
         )
-    if ranking["range"]["most"] == "0" and ranking["rows"]:
+    if ranking["usageRange"]["max"] == "0" and ranking["rows"]:
         yield (
             "The kubelet measures nothing of a pod on this filesystem, on which only images lie: "
             "every pod uses 0 of it."
@@ -151,7 +152,7 @@ def describe_witness(witness: Json, pod: str, signal: str) -> str:
 
 
 def _describe_witness_rule(witness: Json, signal: str) -> str:
-    rising = witness["others"] == "least"
+    rising = witness["others"] == "min"
     comparison, side, bound = ("more", "before", "least") if rising else ("less", "behind", "most")
     pod_usage, others = _format_exact_usage(signal, witness["usage"]), witness["others"]
     description = f"it at {pod_usage}, the others at the {others} they may use"
@@ -167,15 +168,15 @@ def _describe_witness_rule(witness: Json, signal: str) -> str:
 
 
 def _describe_no_feasible_rank(ranking: Json) -> str:
-    signal, usage_range = ranking["signal"], ranking["range"]
+    signal, usage_range = ranking["signal"], ranking["usageRange"]
     if not ranking["thresholds"]:
         return f"without a threshold for {signal} the kubelet evicts nobody for it"
     min_total, max_total = _parse_usage_limits(ranking)
     if min_total.nanos > max_total.nanos:
         return "no usages of pods meet the threshold, so that nobody is evicted"
-    if parse_quantity(usage_range["least"]).nanos > max_total.nanos:
+    if parse_quantity(usage_range["min"]).nanos > max_total.nanos:
         combined, capacity = (
-            _format_quantity(ranking, parse_quantity(usage_range["least"])),
+            _format_quantity(ranking, parse_quantity(usage_range["min"])),
             _format_quantity(ranking, max_total),
         )
         return (
@@ -183,7 +184,7 @@ def _describe_no_feasible_rank(ranking: Json) -> str:
             "node has for pods, so that not all of them run there at once"
         )
     combined, trigger = (
-        _format_quantity(ranking, parse_quantity(usage_range["most"])),
+        _format_quantity(ranking, parse_quantity(usage_range["max"])),
         _format_quantity(ranking, min_total),
     )
     return (
@@ -230,7 +231,7 @@ def _format_simulate_hint(ranking: Json) -> str:
 
 
 def _parse_usage_limits(ranking: Json) -> tuple[Quantity, Quantity]:
-    return parse_quantity(ranking["limits"]["least"]), parse_quantity(ranking["limits"]["most"])
+    return parse_quantity(ranking["limits"]["min"]), parse_quantity(ranking["limits"]["max"])
 
 
 def _subtract(larger: Quantity, smaller: Quantity) -> Quantity:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple, TypedDict
 
 from qoslint.analysis.diff.impact import CauseImpact, get_change_ref, group_by_cause
 from qoslint.analysis.diff.properties import find_changed_container
@@ -14,6 +14,7 @@ from qoslint.analysis.diff.records import (
     FieldChange,
     NodeChange,
     PropertyChange,
+    PropertyValue,
     RankChange,
     RankRange,
     ResizeAssessment,
@@ -23,11 +24,154 @@ from qoslint.analysis.diff.records import (
 from qoslint.analysis.eviction.node_ranking import format_qualified_name
 from qoslint.core.findings import OBJECT, Location
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
-
-JsonObject: TypeAlias = dict[str, object]
+from qoslint.results.common import (
+    LocationJson,
+    RejectionJson,
+    serialize_location,
+    serialize_rejections,
+)
 
 SCHEMA_VERSION = 1
 """Incremented on incompatible changes."""
+
+
+class RevisionJson(TypedDict):
+    """A compared revision. The working tree has no commit."""
+
+    name: str
+    commit: str | None
+
+
+class RevisionLocationJson(LocationJson):
+    """A location in the `base` or `head` revision."""
+
+    revision: str
+
+
+class ValueChangeJson(TypedDict):
+    """A changed value; None means absent or unknown."""
+
+    field: str
+    before: PropertyValue
+    after: PropertyValue
+
+
+class EditJson(ValueChangeJson):
+    """A changed manifest field. `field` is empty if the whole object was added or deleted."""
+
+    at: RevisionLocationJson
+
+
+class DifferenceJson(ValueChangeJson):
+    """A changed property of the admitted pod."""
+
+    container: str | None
+    containerType: str | None
+    node: str | None
+
+
+class WorkloadNameJson(TypedDict):
+    """A workload's cluster and `namespace/Kind/name`."""
+
+    cluster: str
+    pod: str
+
+
+class CauseJson(TypedDict):
+    """A changed input and the workloads that it affects."""
+
+    kind: str
+    name: str
+    changeType: str
+    edits: list[EditJson]
+    workloads: list[WorkloadNameJson]
+
+
+class PodSummaryJson(TypedDict):
+    """A workload's admission result in one revision."""
+
+    admitted: bool | None
+    rejections: list[RejectionJson]
+    qosClasses: list[str]
+    priority: int | None
+
+
+class ExpectationChangeJson(TypedDict):
+    """An expectation that is new or has a different status."""
+
+    description: str
+    before: str | None
+    after: str
+    reason: str
+
+
+class ResizeJson(TypedDict):
+    """The ways in which a resource change can reach running pods."""
+
+    rollout: bool
+    inPlace: bool
+    obstacles: list[str]
+    restarted: list[str]
+    notes: list[str]
+
+
+class RankRangeJson(TypedDict):
+    """The bounds of an eviction rank over all usage."""
+
+    earliest: int
+    latest: int
+
+
+class RankChangeJson(TypedDict):
+    """A changed memory eviction rank among `pods` pods."""
+
+    node: str
+    pods: int
+    before: RankRangeJson
+    after: RankRangeJson
+    overtaken: list[str]
+
+
+class WorkloadChangeJson(TypedDict):
+    """A changed workload. `causes` are indexes into the document's causes."""
+
+    cluster: str
+    namespace: str
+    kind: str
+    name: str
+    changeType: str
+    previousName: str | None
+    at: RevisionLocationJson
+    before: PodSummaryJson | None
+    after: PodSummaryJson | None
+    differences: list[DifferenceJson]
+    causes: list[int]
+    expectations: list[ExpectationChangeJson]
+    resize: ResizeJson | None
+    ranks: list[RankChangeJson]
+
+
+class NodeChangeJson(TypedDict):
+    """A changed node profile and the workloads that can run on it."""
+
+    cluster: str
+    name: str
+    changeType: str
+    differences: list[ValueChangeJson]
+    edits: list[EditJson]
+    pods: list[str]
+
+
+class DiffDocument(TypedDict):
+    """The result of `qoslint diff`."""
+
+    schemaVersion: int
+    base: RevisionJson
+    head: RevisionJson
+    causes: list[CauseJson]
+    workloads: list[WorkloadChangeJson]
+    nodes: list[NodeChangeJson]
+    unchanged: int
 
 
 class ComparedRevision(NamedTuple):
@@ -59,7 +203,7 @@ def build_diff_document(
     head: ComparedRevision,
     comparison: Comparison,
     locations: Mapping[RevisionRef, Location],
-) -> JsonObject:
+) -> DiffDocument:
     """Build the document, with causes by impact and workloads by cluster and name."""
     impacts = group_by_cause(comparison.workloads, locations)
     numbers: dict[WorkloadChange, list[int]] = {}
@@ -68,8 +212,8 @@ def build_diff_document(
             numbers.setdefault(change, []).append(number)
     return {
         "schemaVersion": SCHEMA_VERSION,
-        "base": base._asdict(),
-        "head": head._asdict(),
+        "base": {"name": base.name, "commit": base.commit},
+        "head": {"name": head.name, "commit": head.commit},
         "causes": [_serialize_cause(impact, locations) for impact in impacts],
         "workloads": [
             _serialize_workload(change, numbers.get(change, ()), locations)
@@ -80,24 +224,24 @@ def build_diff_document(
     }
 
 
-def _serialize_cause(impact: CauseImpact, locations: Mapping[RevisionRef, Location]) -> JsonObject:
+def _serialize_cause(impact: CauseImpact, locations: Mapping[RevisionRef, Location]) -> CauseJson:
     cause = impact.cause
     return {
         "kind": str(cause.kind),
         "name": cause.name,
-        "what": str(cause.change_type),
+        "changeType": str(cause.change_type),
         "edits": _serialize_edits(cause.edits, locations),
         "workloads": [_serialize_name(change) for change in impact.changes],
     }
 
 
-def _serialize_name(change: WorkloadChange) -> JsonObject:
+def _serialize_name(change: WorkloadChange) -> WorkloadNameJson:
     return {"cluster": change.subject.cluster, "pod": format_qualified_name(change.subject)}
 
 
 def _serialize_edits(
     edits: Iterable[FieldChange], locations: Mapping[RevisionRef, Location]
-) -> list[JsonObject]:
+) -> list[EditJson]:
     return [
         {
             "field": edit.field,
@@ -109,15 +253,15 @@ def _serialize_edits(
     ]
 
 
-def _serialize_location(ref: RevisionRef, locations: Mapping[RevisionRef, Location]) -> JsonObject:
-    location = locations[ref]
-    line, column = location.span.start
-    return {"revision": str(ref.side), "file": location.file, "line": line, "column": column}
+def _serialize_location(
+    ref: RevisionRef, locations: Mapping[RevisionRef, Location]
+) -> RevisionLocationJson:
+    return {"revision": str(ref.side), **serialize_location(locations[ref])}
 
 
 def _serialize_workload(
     change: WorkloadChange, causes: Sequence[int], locations: Mapping[RevisionRef, Location]
-) -> JsonObject:
+) -> WorkloadChangeJson:
     subject, before = change.subject, change.before
     obj = subject.workload.object
     return {
@@ -125,11 +269,11 @@ def _serialize_workload(
         "namespace": subject.namespace,
         "kind": obj.kind,
         "name": obj.name,
-        "fate": str(change.change_type),
-        "was": None if before is None else format_qualified_name(before),
+        "changeType": str(change.change_type),
+        "previousName": None if before is None else format_qualified_name(before),
         "at": _serialize_location(get_change_ref(change), locations),
-        "before": before and _serialize_summary(before),
-        "after": change.after and _serialize_summary(change.after),
+        "before": _serialize_summary(before) if before else None,
+        "after": _serialize_summary(change.after) if change.after else None,
         "differences": [_serialize_difference(entry, change) for entry in change.differences],
         "causes": list(causes),
         "expectations": [_serialize_expectation(entry, subject) for entry in change.expectations],
@@ -138,53 +282,52 @@ def _serialize_workload(
     }
 
 
-def _serialize_summary(evaluated: EvaluatedWorkload) -> JsonObject:
+def _serialize_summary(evaluated: EvaluatedWorkload) -> PodSummaryJson:
     effective = evaluated.effective
     created = effective if effective and effective.admitted is not False else None
     return {
         "admitted": evaluated.admitted,
-        "rejections": [
-            {"by": str(rejection.stage), "message": rejection.message}
-            for rejection in evaluated.rejections
-        ],
+        "rejections": serialize_rejections(evaluated.rejections),
         "qosClasses": [str(qos) for qos in created.possible_classes] if created else [],
         "priority": created.pod.priority if created else None,
     }
 
 
-def _serialize_difference(difference: PropertyChange, change: WorkloadChange) -> JsonObject:
+def _serialize_difference(difference: PropertyChange, change: WorkloadChange) -> DifferenceJson:
     key = difference.key
     container = find_changed_container(change, key.container)
     return {
         "field": key.field,
         "container": key.container or None,
-        "containerType": container and str(container.type),
+        "containerType": str(container.type) if container else None,
         "node": key.node or None,
         "before": difference.before,
         "after": difference.after,
     }
 
 
-def _serialize_expectation(change: ExpectationChange, subject: EvaluatedWorkload) -> JsonObject:
+def _serialize_expectation(
+    change: ExpectationChange, subject: EvaluatedWorkload
+) -> ExpectationChangeJson:
     return {
-        "expects": change.description,
+        "description": change.description,
         "before": change.before or None,
         "after": change.after,
-        "because": change.reason.replace(OBJECT, subject.label),
+        "reason": change.reason.replace(OBJECT, subject.label),
     }
 
 
-def _serialize_resize(resize: ResizeAssessment) -> JsonObject:
+def _serialize_resize(resize: ResizeAssessment) -> ResizeJson:
     return {
         "rollout": resize.rollout,
         "inPlace": not resize.obstacles,
         "obstacles": list(resize.obstacles),
         "restarted": list(resize.restarted),
-        "remarks": list(resize.remarks),
+        "notes": list(resize.remarks),
     }
 
 
-def _serialize_rank_change(change: RankChange) -> JsonObject:
+def _serialize_rank_change(change: RankChange) -> RankChangeJson:
     return {
         "node": change.node,
         "pods": change.pods,
@@ -194,15 +337,17 @@ def _serialize_rank_change(change: RankChange) -> JsonObject:
     }
 
 
-def _serialize_ranks(ranks: RankRange) -> JsonObject:
+def _serialize_ranks(ranks: RankRange) -> RankRangeJson:
     return {"earliest": ranks.earliest, "latest": ranks.latest}
 
 
-def _serialize_node(change: NodeChange, locations: Mapping[RevisionRef, Location]) -> JsonObject:
+def _serialize_node(
+    change: NodeChange, locations: Mapping[RevisionRef, Location]
+) -> NodeChangeJson:
     return {
         "cluster": change.cluster,
         "name": change.name,
-        "what": str(change.change_type),
+        "changeType": str(change.change_type),
         "differences": [
             {"field": entry.key.field, "before": entry.before, "after": entry.after}
             for entry in change.differences

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
-from typing import TypeAlias
+from typing import TypeAlias, TypedDict
 
 from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.findings import HERE, FieldRef
@@ -26,10 +26,15 @@ from qoslint.model.nodes.kubelet import (
 )
 from qoslint.model.nodes.presets import ProviderData, load_providers
 from qoslint.model.nodes.profile import NO_PROFILE_HELP, parse_node_profile
-from qoslint.results.common import serialize_quantities
+from qoslint.results.common import (
+    LocationJson,
+    QuantitiesJson,
+    defer_location,
+    serialize_quantities,
+)
+from qoslint.results.ranking import ThresholdJson
 
-JsonObject: TypeAlias = dict[str, object]
-RefSerializer: TypeAlias = Callable[[FieldRef], object]
+RefSerializer: TypeAlias = Callable[[FieldRef], LocationJson | None]
 
 MAX_KUBELET_SKEW = 3
 """Minor versions by which a kubelet may trail the API server (version skew policy)."""
@@ -39,7 +44,111 @@ _RESERVED_CPUS = "reservedSystemCPUs"
 _EVICTION_SIGNAL = {MEMORY: "memory.available", EPHEMERAL_STORAGE: "nodefs.available"}
 
 
-def serialize_node_profile(kubelet: Kubelet, serialize_ref: RefSerializer) -> JsonObject:
+KubepodsJson = TypedDict(
+    "KubepodsJson",
+    {
+        "memory.max": int | None,
+        "cpu.shares": int | None,
+        "cpu.weight": int | None,
+        "pids.max": int | None,
+        "enforced": bool,
+    },
+)
+"""The limits of the cgroup that contains all pods."""
+
+
+class ReservationJson(TypedDict):
+    """A deduction from capacity and the kubelet field that causes it."""
+
+    by: str
+    quantity: str
+    origin: str
+    at: LocationJson | None
+
+
+class NodeResourceJson(TypedDict):
+    """A resource's capacity, reservations and allocatable amount."""
+
+    resource: str
+    capacity: str
+    by: str
+    at: LocationJson | None
+    reserved: list[ReservationJson]
+    allocatable: str
+
+
+class NodeThresholdJson(ThresholdJson):
+    """An eviction threshold and its origin: `set`, `default` or `merged`."""
+
+    signal: str
+    minimumReclaim: str | None
+    origin: str
+    copyOf: str | None
+    at: LocationJson | None
+
+
+class ApproximationJson(TypedDict):
+    """The upper bound of a capacity that varies between machines of one type."""
+
+    source: str
+    maxMemory: str
+
+
+class VersionSkewJson(TypedDict):
+    """The number of minor versions by which the kubelet trails the API server."""
+
+    cluster: str
+    behind: int
+    supported: bool
+
+
+class NodeProfileJson(TypedDict):
+    """The fields common to configured profiles and presets."""
+
+    name: str
+    version: str
+    os: str
+    cgroup: str
+    filesystems: str
+    disks: QuantitiesJson
+    count: int | None
+    at: LocationJson | None
+    approximate: ApproximationJson | None
+    resources: list[NodeResourceJson]
+    unknown: list[str]
+    thresholds: list[NodeThresholdJson]
+    missingThresholds: list[str]
+    kubepods: KubepodsJson | None
+    startupErrors: list[str]
+    daemons: QuantitiesJson
+
+
+class ClusterNodeJson(NodeProfileJson):
+    """A configured profile and the clusters that use it."""
+
+    clusters: list[str]
+    skew: VersionSkewJson
+
+
+class PresetJson(NodeProfileJson):
+    """A preset with its nominal size and sources. Plugin presets have no product."""
+
+    product: str | None
+    versions: str | None
+    size: QuantitiesJson
+    formula: list[str]
+    sources: list[str]
+
+
+class NodesDocument(TypedDict):
+    """The result of `qoslint nodes`. Amounts are canonical Kubernetes quantities."""
+
+    schemaVersion: int
+    nodes: list[ClusterNodeJson]
+    presets: list[PresetJson]
+
+
+def serialize_node_profile(kubelet: Kubelet, serialize_ref: RefSerializer) -> NodeProfileJson:
     """Serialize a profile's capacity, reservations, allocatable and eviction thresholds."""
     node, resources = kubelet.node, kubelet.resources
     allocatable, approximation = resources.allocatable, node.approximate
@@ -55,20 +164,24 @@ def serialize_node_profile(kubelet: Kubelet, serialize_ref: RefSerializer) -> Js
         "count": node.count,
         "at": serialize_ref(node.ref),
         "approximate": approximation
-        and {"source": approximation.source, "mostMemory": approximation.max_memory.canonical()},
+        and {"source": approximation.source, "maxMemory": approximation.max_memory.canonical()},
         "resources": list(_serialize_resources(kubelet, allocatable, serialize_ref))
         if allocatable
         else [],
         "unknown": [name for name in _EXPECTED_CAPACITIES if name not in node.capacity],
         "thresholds": [_serialize_threshold(entry, kubelet, serialize_ref) for entry in thresholds],
-        "unwatched": [name for name in get_default_eviction_hard(node.os) if name not in watched],
+        "missingThresholds": [
+            name for name in get_default_eviction_hard(node.os) if name not in watched
+        ],
         "kubepods": _serialize_kubepods(kubelet),
-        "refusals": [text for failure in resources.failures for text in failure.messages],
+        "startupErrors": [text for failure in resources.failures for text in failure.messages],
         "daemons": serialize_quantities(node.daemons),
     }
 
 
-def serialize_version_skew(kubelet: KubernetesVersion, cluster: KubernetesVersion) -> JsonObject:
+def serialize_version_skew(
+    kubelet: KubernetesVersion, cluster: KubernetesVersion
+) -> VersionSkewJson:
     """Serialize how far a kubelet trails the API server, and whether that is supported."""
     skew = cluster.minor - kubelet.minor
     return {
@@ -80,7 +193,7 @@ def serialize_version_skew(kubelet: KubernetesVersion, cluster: KubernetesVersio
 
 def _serialize_resources(
     kubelet: Kubelet, allocatable: NodeAllocatable, serialize_ref: RefSerializer
-) -> Iterator[JsonObject]:
+) -> Iterator[NodeResourceJson]:
     for name, remaining in allocatable.allocatable.items():
         by, ref = _find_capacity_source(name, kubelet)
         yield {
@@ -88,11 +201,11 @@ def _serialize_resources(
             "capacity": allocatable.capacity[name].canonical(),
             "by": by,
             "at": ref and serialize_ref(ref),
-            "withheld": [
+            "reserved": [
                 {
                     "by": term,
                     "quantity": quantity,
-                    "because": str(ThresholdOrigin.SET if source else ThresholdOrigin.DEFAULT),
+                    "origin": str(ThresholdOrigin.SET if source else ThresholdOrigin.DEFAULT),
                     "at": source and serialize_ref(source),
                 }
                 for term, quantity, source in _iter_reservations(name, kubelet, allocatable)
@@ -150,7 +263,7 @@ def _find_reservation_ref(kubelet: Kubelet, by: str, path: tuple[str, ...]) -> F
 
 def _serialize_threshold(
     threshold: Threshold, kubelet: Kubelet, serialize_ref: RefSerializer
-) -> JsonObject:
+) -> NodeThresholdJson:
     configured = find_configured_threshold(threshold, kubelet)
     capacity = kubelet.resources.capacities.get(threshold.signal)
     fixed = threshold.value.quantity
@@ -159,11 +272,11 @@ def _serialize_threshold(
     return {
         "signal": str(threshold.signal),
         "value": configured.text,
-        "resolved": resolved and resolved.canonical(),
+        "resolved": None if resolved is None else resolved.canonical(),
         "kind": "hard" if threshold.is_hard else "soft",
         "gracePeriod": format_duration(threshold.grace_period),
         "minimumReclaim": kubelet.configuration.eviction_minimum_reclaim.get(configured.signal),
-        "because": str(get_threshold_origin(configured, kubelet)),
+        "origin": str(get_threshold_origin(configured, kubelet)),
         "copyOf": None if configured.signal is threshold.signal else str(configured.signal),
         "at": ref and serialize_ref(ref),
     }
@@ -190,7 +303,7 @@ def _extend_ref(ref: FieldRef, *path: str) -> FieldRef:
     return FieldRef(ref.object, (*ref.path, *map(str, path)))
 
 
-def _serialize_kubepods(kubelet: Kubelet) -> JsonObject | None:
+def _serialize_kubepods(kubelet: Kubelet) -> KubepodsJson | None:
     cgroup = kubelet.resources.kubepods
     if cgroup is None:
         return None
@@ -209,7 +322,7 @@ _SCHEMA_VERSION = 1
 
 def build_nodes_document(
     clusters: Iterable[ClusterSpec], selected: Collection[str] = ()
-) -> JsonObject:
+) -> NodesDocument:
     """Build the document of the `selected` profiles, or all, with unresolved references.
 
     Raises:
@@ -228,7 +341,7 @@ def build_nodes_document(
             {
                 "clusters": names,
                 "skew": serialize_version_skew(kubelet.node.version, version),
-                **serialize_node_profile(kubelet, lambda ref: ref),
+                **serialize_node_profile(kubelet, defer_location),
             }
             for version, kubelet, names in profiles
             if not selected or kubelet.node.name in selected
@@ -255,7 +368,7 @@ def _group_profiles(
 
 def build_presets_document(
     presets: Mapping[str, Json], selected: Collection[str] = ()
-) -> JsonObject:
+) -> NodesDocument:
     """Build the document of the `selected` presets, or all, at the default version.
 
     Raises:
@@ -276,7 +389,7 @@ def build_presets_document(
     }
 
 
-def _serialize_preset(data: Mapping[str, Json], provider: ProviderData | None) -> JsonObject:
+def _serialize_preset(data: Mapping[str, Json], provider: ProviderData | None) -> PresetJson:
     node = parse_node_profile(data, DEFAULT_VERSION, FieldRef(HERE, ()))
     shape = node.name.partition("/")[2]
     machine = provider["machines"].get(shape) if provider else None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
 from itertools import islice
-from typing import TypeAlias
+from typing import TypedDict
 
 from qoslint.analysis.eviction.bounds import Witness
 from qoslint.analysis.eviction.node_ranking import NodeRanking, format_qualified_name
@@ -20,19 +20,207 @@ from qoslint.k8s.kubelet.thresholds import Signal, Threshold
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.nodes.kubelet import find_configured_threshold
 from qoslint.model.nodes.profile import get_capacity_key
-from qoslint.results.common import serialize_quantities
-
-JsonObject: TypeAlias = dict[str, object]
+from qoslint.results.common import QuantitiesJson, serialize_quantities
 
 MAX_LISTED_PODS = 20
 """Lists of pod names are truncated to keep the document's size linear."""
 
-_DEFAULT_USAGE_NAMES = {DefaultUsage.MIN: "least", DefaultUsage.MAX: "most"}
+_DEFAULT_USAGE_NAMES = {DefaultUsage.MIN: "min", DefaultUsage.MAX: "max"}
+
+
+class PodListJson(TypedDict):
+    """A number of pods and the names of the first `MAX_LISTED_PODS`."""
+
+    count: int
+    pods: list[str]
+
+
+class RankedPodListJson(PodListJson):
+    """Pods in eviction order. Tied pods have the same rank."""
+
+    ranks: list[int]
+
+
+class ThresholdJson(TypedDict):
+    """An eviction threshold as configured, and resolved against the capacity if that is known."""
+
+    value: str
+    resolved: str | None
+    kind: str
+    gracePeriod: str
+
+
+class UsageRangeJson(TypedDict):
+    """An inclusive range of quantities."""
+
+    min: str
+    max: str
+
+
+class PressureRangeJson(UsageRangeJson):
+    """The total pod usage that fits the node and meets a threshold; empty if min exceeds max."""
+
+    withDaemons: str
+    daemons: str | None
+
+
+class ExcessJson(TypedDict):
+    """A resource whose total request exceeds allocatable."""
+
+    resource: str
+    requested: str
+    allocatable: str
+
+
+class ExclusionJson(TypedDict):
+    """A workload without a pod on the node."""
+
+    pod: str
+    reason: str
+
+
+class PopulationJson(TypedDict):
+    """The method that selected a node's pods: `listed`, `all` or `possible`."""
+
+    kind: str
+    fits: bool
+    excess: list[ExcessJson]
+    excluded: list[ExclusionJson]
+
+
+class RankBoundJson(TypedDict):
+    """An extreme rank over all usage, and over usage that fits the node and meets a threshold."""
+
+    bound: int
+    feasible: int | None
+
+
+class WitnessUsagesJson(TypedDict):
+    """Usage by pod name. The other pods use their `min` or `max`."""
+
+    others: str
+    set: dict[str, str]
+
+
+class WitnessJson(TypedDict):
+    """Example usage that gives a pod one of its extreme ranks."""
+
+    bound: str
+    rank: int
+    feasible: bool
+    usage: str
+    others: str
+    moved: int
+    total: str | None
+    usages: WitnessUsagesJson | None
+
+
+class SortKeysJson(TypedDict):
+    """The kubelet's three sort keys, and the usage and request that they derive from."""
+
+    exceedsRequest: bool
+    priority: int
+    overage: str
+    usage: str
+    request: str
+
+
+class RankingRowJson(SortKeysJson, UsageRangeJson):
+    """A ranked pod. Position 1 is evicted first."""
+
+    position: int
+    tie: bool
+    earliest: RankBoundJson
+    latest: RankBoundJson
+    victimEarliest: RankBoundJson | None
+    victimLatest: RankBoundJson | None
+    pod: str
+    qosClass: str
+    evictable: bool
+    decidedBy: str | None
+    evictedBefore: PodListJson
+    bystanders: PodListJson
+    witnesses: list[WitnessJson]
+
+
+class PriorityLevelJson(TypedDict):
+    """The pods of one priority."""
+
+    priority: int
+    pods: PodListJson
+
+
+class PreemptionJson(TypedDict):
+    """Priority levels, highest first. Each can preempt those after it."""
+
+    levels: list[PriorityLevelJson]
+    never: PodListJson
+    critical: PodListJson
+
+
+class DaemonVictimsJson(TypedDict):
+    """The eviction order if only system daemons grow."""
+
+    aboveRequest: RankedPodListJson
+    bystanders: RankedPodListJson
+
+
+class RankedNodeJson(TypedDict):
+    """The node profile of a ranking."""
+
+    name: str
+    version: str
+    filesystems: str
+    capacity: QuantitiesJson
+    allocatable: QuantitiesJson
+    approximate: str | None
+
+
+class CapacityJson(TypedDict):
+    """The capacity key that a signal measures, and its value if the profile sets it."""
+
+    name: str
+    quantity: str | None
+
+
+class SignalPressureJson(TypedDict):
+    """A signal's thresholds and the total pod usage in a scenario."""
+
+    signal: str
+    thresholds: list[ThresholdJson]
+    total: str
+    feasible: bool
+    limits: PressureRangeJson | None
+    measured: int
+
+
+class RankingJson(SignalPressureJson):
+    """The eviction order on one node profile."""
+
+    cluster: str
+    node: RankedNodeJson
+    capacity: CapacityJson
+    reclaimed: list[str]
+    usageRange: UsageRangeJson
+    population: PopulationJson
+    ifDaemonsGrow: DaemonVictimsJson
+    alwaysAboveRequest: PodListJson
+    measuredAboveRequest: PodListJson
+    rows: list[RankingRowJson]
+    preemption: PreemptionJson
+
+
+class RankDocument(TypedDict):
+    """The result of `qoslint rank`. Amounts are canonical Kubernetes quantities."""
+
+    schemaVersion: int
+    scenario: str
+    rankings: list[RankingJson]
 
 
 def build_rank_document(
     rankings: Iterable[NodeRanking], scenario: str, detailed: Collection[EvaluatedWorkload] = ()
-) -> JsonObject:
+) -> RankDocument:
     """Build the document; witnesses of `detailed` workloads include per-pod usages."""
     return {
         "schemaVersion": 1,
@@ -43,7 +231,7 @@ def build_rank_document(
 
 def _serialize_ranking(
     node_ranking: NodeRanking, detailed: Collection[EvaluatedWorkload]
-) -> JsonObject:
+) -> RankingJson:
     node, pressure = node_ranking.kubelet.node, node_ranking.pressure
     allocatable = node_ranking.kubelet.resources.allocatable
     signal, usages = (
@@ -62,7 +250,7 @@ def _serialize_ranking(
             "approximate": node.approximate.source if node.approximate else None,
         },
         "signal": str(signal),
-        "size": {
+        "capacity": {
             "name": get_capacity_key(signal, node.filesystems),
             "quantity": None
             if pressure.capacity is None
@@ -73,9 +261,9 @@ def _serialize_ranking(
         "total": usage_to_quantity(signal, total).canonical(),
         "feasible": pressure.pressure_range.contains(total),
         "limits": serialize_pressure_range(pressure, signal),
-        "range": {
-            "least": usage_to_quantity(signal, sum(usage.lo for usage in usages)).canonical(),
-            "most": usage_to_quantity(signal, sum(usage.hi for usage in usages)).canonical(),
+        "usageRange": {
+            "min": usage_to_quantity(signal, sum(usage.lo for usage in usages)).canonical(),
+            "max": usage_to_quantity(signal, sum(usage.hi for usage in usages)).canonical(),
         },
         "population": serialize_population(node_ranking.population),
         "measured": len(node_ranking.measured),
@@ -89,7 +277,7 @@ def _serialize_ranking(
     }
 
 
-def _serialize_preemption(node_ranking: NodeRanking) -> JsonObject:
+def _serialize_preemption(node_ranking: NodeRanking) -> PreemptionJson:
     order = compute_preemption_order(
         [member.evaluation.effective.pod for member in node_ranking.population.members]
     )
@@ -103,25 +291,25 @@ def _serialize_preemption(node_ranking: NodeRanking) -> JsonObject:
     }
 
 
-def _serialize_daemon_victims(node_ranking: NodeRanking) -> JsonObject:
+def _serialize_daemon_victims(node_ranking: NodeRanking) -> DaemonVictimsJson:
     """Serialize the eviction order when only usage outside of pods grows."""
     bystanders, above = node_ranking.bystanders, node_ranking.bystanders.above_request_count
 
-    def serialize_slice(part: slice) -> JsonObject:
+    def serialize_slice(part: slice) -> RankedPodListJson:
         ranks = list(bystanders.ranks[part][:MAX_LISTED_PODS])
         return {**_serialize_pods(bystanders.order[part], node_ranking), "ranks": ranks}
 
     return {
         "aboveRequest": serialize_slice(slice(above)),
-        "innocentVictims": serialize_slice(slice(above, None)),
+        "bystanders": serialize_slice(slice(above, None)),
     }
 
 
-def _serialize_pods(pods: Sequence[int], node_ranking: NodeRanking) -> JsonObject:
+def _serialize_pods(pods: Sequence[int], node_ranking: NodeRanking) -> PodListJson:
     return _serialize_truncated_pods(len(pods), pods, node_ranking)
 
 
-def serialize_thresholds(node_ranking: NodeRanking) -> list[JsonObject]:
+def serialize_thresholds(node_ranking: NodeRanking) -> list[ThresholdJson]:
     """Serialize the signal's thresholds, resolved against the node's capacity."""
     return [
         _serialize_threshold(threshold, node_ranking)
@@ -129,15 +317,15 @@ def serialize_thresholds(node_ranking: NodeRanking) -> list[JsonObject]:
     ]
 
 
-def serialize_pressure_range(pressure: SignalPressure, signal: Signal) -> JsonObject | None:
+def serialize_pressure_range(pressure: SignalPressure, signal: Signal) -> PressureRangeJson | None:
     """Serialize the total pod usage that triggers eviction; None if unknown."""
     minimum, maximum = pressure.pressure_range
     max_safe_usage = pressure.max_safe_usage
     if max_safe_usage is None or minimum is None or maximum is None:
         return None
     return {
-        "least": usage_to_quantity(signal, minimum).canonical(),
-        "most": usage_to_quantity(signal, maximum).canonical(),
+        "min": usage_to_quantity(signal, minimum).canonical(),
+        "max": usage_to_quantity(signal, maximum).canonical(),
         "withDaemons": usage_to_quantity(signal, max_safe_usage).canonical(),
         "daemons": None
         if pressure.daemons is None
@@ -145,7 +333,7 @@ def serialize_pressure_range(pressure: SignalPressure, signal: Signal) -> JsonOb
     }
 
 
-def _serialize_threshold(threshold: Threshold, node_ranking: NodeRanking) -> JsonObject:
+def _serialize_threshold(threshold: Threshold, node_ranking: NodeRanking) -> ThresholdJson:
     capacity = node_ranking.pressure.capacity
     return {
         "value": find_configured_threshold(threshold, node_ranking.kubelet).text,
@@ -155,20 +343,20 @@ def _serialize_threshold(threshold: Threshold, node_ranking: NodeRanking) -> Jso
     }
 
 
-def serialize_population(population: Population) -> JsonObject:
+def serialize_population(population: Population) -> PopulationJson:
     """Serialize how a node's pods were chosen and why others were excluded."""
     return {
         "kind": str(population.kind),
         "fits": population.fits,
         "excess": [_serialize_excess(entry) for entry in population.excess],
-        "leftOut": [
-            {"pod": format_qualified_name(entry.evaluated), "why": entry.reason}
+        "excluded": [
+            {"pod": format_qualified_name(entry.evaluated), "reason": entry.reason}
             for entry in population.excluded
         ],
     }
 
 
-def _serialize_excess(excess: RequestExcess) -> JsonObject:
+def _serialize_excess(excess: RequestExcess) -> ExcessJson:
     return {
         "resource": excess.resource,
         "requested": excess.requested_text,
@@ -178,7 +366,7 @@ def _serialize_excess(excess: RequestExcess) -> JsonObject:
 
 def serialize_row(
     row: RankingRow, node_ranking: NodeRanking, detailed: Collection[EvaluatedWorkload] = ()
-) -> JsonObject:
+) -> RankingRowJson:
     """Serialize a ranked pod, with per-pod witness usages if it is in `detailed`."""
     signal, candidate = node_ranking.ranking.signal, node_ranking.ranking.candidates[row.pod]
     member = node_ranking.population.members[row.pod]
@@ -189,32 +377,27 @@ def serialize_row(
         "tie": row.tie,
         "earliest": _serialize_bound(row.earliest),
         "latest": _serialize_bound(row.latest),
-        "victimEarliest": _serialize_bound(row.victim_earliest),
-        "victimLatest": _serialize_bound(row.victim_latest),
+        "victimEarliest": row.victim_earliest and _serialize_bound(row.victim_earliest),
+        "victimLatest": row.victim_latest and _serialize_bound(row.victim_latest),
         "pod": node_ranking.names[row.pod],
         "qosClass": str(member.evaluation.qos),
         "exceedsRequest": row.exceeds_request,
         "priority": candidate.priority,
         "usage": usage_to_quantity(signal, row.usage).canonical(),
-        "least": usage_to_quantity(signal, candidate.usage.lo).canonical(),
-        "most": usage_to_quantity(signal, candidate.usage.hi).canonical(),
+        "min": usage_to_quantity(signal, candidate.usage.lo).canonical(),
+        "max": usage_to_quantity(signal, candidate.usage.hi).canonical(),
         "request": candidate.request.canonical(),
         "overage": overage.canonical(),
         "evictable": not candidate.critical,
         "decidedBy": row.decided_by,
-        "goBefore": _serialize_truncated_pods(
+        "evictedBefore": _serialize_truncated_pods(
             bystanders.count_victims(row.pod), bystanders.iter_victims(row.pod), node_ranking
         ),
-        "innocentVictims": _serialize_truncated_pods(
+        "bystanders": _serialize_truncated_pods(
             bystanders.count_bystanders(row.pod), bystanders.iter_bystanders(row.pod), node_ranking
         ),
         "witnesses": [
-            {
-                **_serialize_witness(witness, signal),
-                "usages": _serialize_witness_usages(witness, node_ranking)
-                if member.evaluated in detailed
-                else None,
-            }
+            _serialize_witness(witness, node_ranking, detailed=member.evaluated in detailed)
             for witness in row.witnesses
         ],
     }
@@ -222,19 +405,21 @@ def serialize_row(
 
 def _serialize_truncated_pods(
     count: int, pods: Iterable[int], node_ranking: NodeRanking
-) -> JsonObject:
+) -> PodListJson:
     return {
         "count": count,
         "pods": [node_ranking.names[index] for index in islice(pods, MAX_LISTED_PODS)],
     }
 
 
-def _serialize_bound(rank: RankBound | None) -> JsonObject | None:
-    return rank and {"bound": rank.value, "feasible": rank.feasible}
+def _serialize_bound(rank: RankBound) -> RankBoundJson:
+    return {"bound": rank.value, "feasible": rank.feasible}
 
 
-def _serialize_witness(witness: Witness, signal: Signal) -> JsonObject:
-    rule = witness.rule
+def _serialize_witness(
+    witness: Witness, node_ranking: NodeRanking, *, detailed: bool
+) -> WitnessJson:
+    rule, signal = witness.rule, node_ranking.ranking.signal
     total = None if rule.total is None else usage_to_quantity(signal, rule.total).canonical()
     return {
         "bound": str(witness.bound),
@@ -244,10 +429,11 @@ def _serialize_witness(witness: Witness, signal: Signal) -> JsonObject:
         "others": _DEFAULT_USAGE_NAMES[rule.default],
         "moved": rule.moved,
         "total": total,
+        "usages": _serialize_witness_usages(witness, node_ranking) if detailed else None,
     }
 
 
-def _serialize_witness_usages(witness: Witness, node_ranking: NodeRanking) -> JsonObject:
+def _serialize_witness_usages(witness: Witness, node_ranking: NodeRanking) -> WitnessUsagesJson:
     signal = node_ranking.ranking.signal
     scenario = witness.to_scenario(node_ranking.ranking.candidates, signal)
     return {

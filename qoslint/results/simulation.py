@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
-from typing import TypeAlias
+from typing import Literal, TypedDict
 
 from qoslint.analysis.eviction.node_ranking import format_pod_name
 from qoslint.analysis.eviction.population import NodePod
@@ -42,9 +42,165 @@ from qoslint.k8s.eviction.simulation import (
 from qoslint.k8s.gocompat.duration import format_duration
 from qoslint.k8s.kubelet.thresholds import MEMORY_SIGNALS, Signal, signal_to_resource
 from qoslint.model.nodes.placement import DAEMON_SET
-from qoslint.results.ranking import serialize_population
+from qoslint.results.ranking import PopulationJson, SortKeysJson, serialize_population
 
 _MAX_LISTED = 5
+
+
+RampJson = TypedDict("RampJson", {"from": str, "to": str, "perSecond": str, "startSecond": int})
+"""Memory usage that changes linearly."""
+
+
+class MemoryThresholdJson(TypedDict):
+    """A memory threshold, and the growth per second up to which eviction precedes an OOM kill."""
+
+    signal: str
+    value: str
+    gracePeriodSeconds: int
+    maxSafeGrowth: str
+    maxDelaySeconds: int
+    maxTerminationSeconds: int
+    minReclaim: str | None
+
+
+class SimulatedNodeJson(TypedDict):
+    """The memory and thresholds of the simulated node."""
+
+    name: str
+    version: str
+    memory: str
+    allocatable: str
+    kubepodsLimit: str | None
+    approximate: str | None
+    thresholds: list[MemoryThresholdJson]
+
+
+class SimulatedContainerJson(TypedDict):
+    """A container that runs for the lifetime of its pod."""
+
+    name: str
+    oomScoreAdj: int
+    memory: RampJson
+
+
+class SimulatedPodJson(TypedDict):
+    """A pod on the node. Other records refer to it by index."""
+
+    pod: str
+    qosClass: str
+    priority: int
+    critical: bool
+    measured: bool
+    containers: list[SimulatedContainerJson]
+
+
+class ObservationJson(TypedDict):
+    """The state of one threshold in a kubelet pass."""
+
+    signal: str
+    available: str
+    threshold: str
+    gracePeriodSeconds: int
+    met: bool
+    since: int | None
+
+
+class PassRowJson(SortKeysJson):
+    """A pod's rank in a kubelet pass."""
+
+    pod: int
+    rank: int
+    tie: bool
+    critical: bool
+
+
+class EvictionJson(TypedDict):
+    """An evicted pod and its status message."""
+
+    pod: int
+    gracePeriodSeconds: int
+    message: str
+    tiesWith: list[int]
+
+
+class KubeletPassJson(TypedDict):
+    """One run of the eviction manager."""
+
+    second: int
+    by: Literal["kubelet"]
+    daemons: str
+    available: str
+    signals: list[ObservationJson]
+    conditions: list[str]
+    reclaims: str | None
+    ranking: list[PassRowJson]
+    skippedCritical: list[int]
+    evicted: list[EvictionJson]
+
+
+class PodRequestJson(TypedDict):
+    """The memory request of a process's pod; None for system daemons."""
+
+    exceedsRequest: bool | None
+    request: str | None
+
+
+class OOMCandidateJson(PodRequestJson):
+    """A process that the OOM killer can select, with its badness in pages."""
+
+    pod: int | None
+    process: str
+    oomScoreAdj: int
+    memory: str
+    badness: int
+
+
+class OOMKillJson(TypedDict):
+    """An out-of-memory event in which the first `killed` candidates are killed."""
+
+    second: int
+    by: Literal["kernel"]
+    daemons: str
+    scope: str
+    used: str
+    limit: str
+    oomCandidates: list[OOMCandidateJson]
+    killed: int
+    available: str
+
+
+class EvictionTimeJson(TypedDict):
+    """The time at which a pod is evicted."""
+
+    pod: int
+    second: int
+
+
+class OutcomeJson(TypedDict):
+    """The final state. `available` is None after an OOM kill."""
+
+    second: int
+    by: Literal["kubelet", "kernel"] | None
+    evicted: list[EvictionTimeJson]
+    notEvicted: list[int]
+    available: str | None
+
+
+class SimulationDocument(TypedDict):
+    """The result of `qoslint simulate`. Amounts are canonical Kubernetes quantities."""
+
+    schemaVersion: int
+    cluster: str
+    node: SimulatedNodeJson
+    population: PopulationJson
+    scenario: str
+    assumptions: list[str]
+    daemons: RampJson
+    daemonHeadroom: str
+    pods: list[SimulatedPodJson]
+    seconds: int
+    steps: list[KubeletPassJson | OOMKillJson]
+    outcome: OutcomeJson
 
 
 def describe_assumptions(simulation: Simulation) -> Iterator[str]:
@@ -227,10 +383,7 @@ def _describe_ties(simulation: Simulation) -> Iterator[str]:
             return
 
 
-JsonObject: TypeAlias = dict[str, object]
-
-
-def _serialize_steps(simulation: Simulation) -> Iterator[JsonObject]:
+def _serialize_steps(simulation: Simulation) -> Iterator[KubeletPassJson | OOMKillJson]:
     for step in _iter_notable_steps(simulation):
         yield (
             _serialize_oom_kill(step, simulation)
@@ -267,7 +420,7 @@ def _get_visible_state(step: KubeletPass, simulation: Simulation) -> object:
     return step.result.conditions, met, skipped
 
 
-def _serialize_pass(step: KubeletPass, simulation: Simulation) -> JsonObject:
+def _serialize_pass(step: KubeletPass, simulation: Simulation) -> KubeletPassJson:
     second = step.second
     daemons = simulation.node.daemons[0].memory.at(second)
     return {
@@ -279,7 +432,9 @@ def _serialize_pass(step: KubeletPass, simulation: Simulation) -> JsonObject:
         "conditions": [str(condition) for condition in step.result.conditions],
         "reclaims": str(step.result.reclaims[0].threshold.signal) if step.result.reclaims else None,
         "ranking": list(_serialize_ranking(step, simulation)),
-        "refused": list(step.result.reclaims[0].skipped_critical) if step.result.reclaims else [],
+        "skippedCritical": list(step.result.reclaims[0].skipped_critical)
+        if step.result.reclaims
+        else [],
         "evicted": [
             *_serialize_storage_evictions(step),
             *_serialize_pressure_evictions(step, simulation),
@@ -287,7 +442,7 @@ def _serialize_pass(step: KubeletPass, simulation: Simulation) -> JsonObject:
     }
 
 
-def _serialize_signals(step: KubeletPass, simulation: Simulation) -> Iterator[JsonObject]:
+def _serialize_signals(step: KubeletPass, simulation: Simulation) -> Iterator[ObservationJson]:
     met = thresholds_met(simulation.config.thresholds, step.observations)
     for threshold in simulation.config.thresholds:
         observation = step.observations.get(threshold.signal)
@@ -304,7 +459,7 @@ def _serialize_signals(step: KubeletPass, simulation: Simulation) -> Iterator[Js
         }
 
 
-def _serialize_ranking(step: KubeletPass, simulation: Simulation) -> Iterator[JsonObject]:
+def _serialize_ranking(step: KubeletPass, simulation: Simulation) -> Iterator[PassRowJson]:
     """Serialize the ranking for the first threshold that the kubelet handles."""
     rank = 1
     for reclaim in step.result.reclaims[:1]:
@@ -340,14 +495,14 @@ def _get_usage_and_request(
     return used, get_signal_request(running.pod, signal, simulation.config.features)
 
 
-def _serialize_storage_evictions(step: KubeletPass) -> Iterator[JsonObject]:
+def _serialize_storage_evictions(step: KubeletPass) -> Iterator[EvictionJson]:
     for eviction in step.result.local_storage:
         yield _serialize_eviction(eviction.victim, eviction.message, ())
 
 
 def _serialize_pressure_evictions(
     step: KubeletPass, simulation: Simulation
-) -> Iterator[JsonObject]:
+) -> Iterator[EvictionJson]:
     for reclaim in step.result.reclaims[:1]:
         for victim in reclaim.victims[:1]:
             others = tuple(tied.pod for tied in reclaim.victims[1:])
@@ -356,7 +511,9 @@ def _serialize_pressure_evictions(
             )
 
 
-def _serialize_eviction(victim: EvictionVictim, message: str, others: Sequence[int]) -> JsonObject:
+def _serialize_eviction(
+    victim: EvictionVictim, message: str, others: Sequence[int]
+) -> EvictionJson:
     return {
         "pod": victim.pod,
         "gracePeriodSeconds": max(1, victim.grace_period_override),
@@ -383,15 +540,15 @@ def _build_message(
     )
 
 
-def _serialize_oom_kill(kill: OOMKill, simulation: Simulation) -> JsonObject:
+def _serialize_oom_kill(kill: OOMKill, simulation: Simulation) -> OOMKillJson:
     return {
         "second": kill.second,
         "by": "kernel",
         "daemons": _format_bytes(simulation.node.daemons[0].memory.at(kill.second)),
-        "full": str(kill.scope),
+        "scope": str(kill.scope),
         "used": _format_bytes(kill.used),
         "limit": _format_bytes(kill.limit),
-        "suspects": [
+        "oomCandidates": [
             _serialize_oom_candidate(candidate, kill.second, simulation)
             for candidate in kill.candidates
         ],
@@ -402,7 +559,7 @@ def _serialize_oom_kill(kill: OOMKill, simulation: Simulation) -> JsonObject:
 
 def _serialize_oom_candidate(
     candidate: OOMCandidate, second: int, simulation: Simulation
-) -> JsonObject:
+) -> OOMCandidateJson:
     if candidate.pod is None:
         processes = [(process.name, process.oom_score_adj) for process in simulation.node.daemons]
     else:
@@ -420,7 +577,7 @@ def _serialize_oom_candidate(
 
 def _serialize_pod_request(
     candidate: OOMCandidate, second: int, simulation: Simulation
-) -> JsonObject:
+) -> PodRequestJson:
     """Serialize the request comparison that the kubelet makes but the OOM killer ignores."""
     if candidate.pod is None:
         return {"exceedsRequest": None, "request": None}
@@ -433,7 +590,7 @@ def _serialize_pod_request(
     }
 
 
-def build_simulation_document(simulation: Simulation) -> JsonObject:
+def build_simulation_document(simulation: Simulation) -> SimulationDocument:
     """Build the document, with pods by namespace, kind and name and steps by time."""
     return {
         "schemaVersion": 1,
@@ -443,7 +600,7 @@ def build_simulation_document(simulation: Simulation) -> JsonObject:
         "scenario": simulation.scenario,
         "assumptions": list(describe_assumptions(simulation)),
         "daemons": _serialize_ramp(simulation.node.daemons[0].memory),
-        "daemonsFit": _format_bytes(
+        "daemonHeadroom": _format_bytes(
             max(0, simulation.node.memory - _sum_initial_memory(simulation))
         ),
         "pods": list(_serialize_pods(simulation)),
@@ -453,7 +610,7 @@ def build_simulation_document(simulation: Simulation) -> JsonObject:
     }
 
 
-def _serialize_node(simulation: Simulation) -> JsonObject:
+def _serialize_node(simulation: Simulation) -> SimulatedNodeJson:
     node, resources = simulation.kubelet.node, simulation.kubelet.resources
     allocatable = resources.allocatable
     limit, grace = simulation.node.kubepods_limit, compute_max_grace_period(simulation.config)
@@ -471,13 +628,13 @@ def _serialize_node(simulation: Simulation) -> JsonObject:
                 "signal": str(threshold.signal),
                 "value": threshold.resolve(resources.capacities[threshold.signal]).canonical(),
                 "gracePeriodSeconds": threshold.grace_period // NANOS_PER_UNIT,
-                "inTime": _format_bytes(
+                "maxSafeGrowth": _format_bytes(
                     compute_max_safe_growth(
                         threshold, resources.capacities[threshold.signal], grace
                     )
                 ),
-                "worstWaitSeconds": compute_max_eviction_delay(threshold),
-                "worstGraceSeconds": grace,
+                "maxDelaySeconds": compute_max_eviction_delay(threshold),
+                "maxTerminationSeconds": grace,
                 "minReclaim": None
                 if threshold.min_reclaim is None
                 else threshold._replace(value=threshold.min_reclaim)
@@ -490,7 +647,7 @@ def _serialize_node(simulation: Simulation) -> JsonObject:
     }
 
 
-def _serialize_pods(simulation: Simulation) -> Iterator[JsonObject]:
+def _serialize_pods(simulation: Simulation) -> Iterator[SimulatedPodJson]:
     members = zip(simulation.names, simulation.population.members, simulation.pods, strict=True)
     for index, (name, member, running) in enumerate(members):
         yield {
@@ -514,7 +671,7 @@ def _sum_initial_memory(simulation: Simulation) -> int:
     return sum(sum_pod_memory(pod, 0) for pod in simulation.pods)
 
 
-def _serialize_outcome(simulation: Simulation) -> JsonObject:
+def _serialize_outcome(simulation: Simulation) -> OutcomeJson:
     passes = [step for step in simulation.steps if isinstance(step, KubeletPass)]
     kills = [step for step in simulation.steps if isinstance(step, OOMKill)]
     evicted = [(victim.pod, step.second) for step in passes for victim in step.evicted]
@@ -540,10 +697,10 @@ def _serialize_outcome(simulation: Simulation) -> JsonObject:
     }
 
 
-def _serialize_ramp(ramp: UsageRamp) -> JsonObject:
+def _serialize_ramp(ramp: UsageRamp) -> RampJson:
     return {
         "from": _format_bytes(ramp.start),
         "to": _format_bytes(ramp.target),
         "perSecond": _format_bytes(ramp.per_second),
-        "begins": ramp.start_second,
+        "startSecond": ramp.start_second,
     }

@@ -28,8 +28,8 @@ def make_workload(name, causes=(0,), differences=None, change_type="kept", file=
         "namespace": "shop",
         "kind": "Deployment",
         "name": name,
-        "fate": change_type,
-        "was": f"shop/Deployment/{name}",
+        "changeType": change_type,
+        "previousName": f"shop/Deployment/{name}",
         "at": make_location(file),
         "before": None,
         "after": None,
@@ -47,7 +47,7 @@ def make_document(workloads, causes=1, name="PriorityClass low"):
         {
             "kind": "PriorityClass",
             "name": name,
-            "what": "changed",
+            "changeType": "changed",
             "edits": [edit],
             "workloads": [entry for entry in workloads if number in entry["causes"]],
         }

@@ -120,7 +120,7 @@ def test_sudden_growth_triggers_oom_killer(simulate_json, simulate_text):
     assert list_evicted(document) == []
     kill = document["steps"][-1]
     assert (kill["by"], kill["second"], kill["used"]) == ("kernel", 1, "7922Mi")
-    assert get_pod_name(document, kill["suspects"][0]["pod"]) == INGRESS
+    assert get_pod_name(document, kill["oomCandidates"][0]["pod"]) == INGRESS
     text = " ".join(simulate_text("--daemons", "512Mi..2600Mi").split())
     assert "so the kernel acts first" in text
     assert "A request counts through oom_score_adj alone" in text
@@ -131,7 +131,7 @@ def test_sudden_growth_triggers_oom_killer(simulate_json, simulate_text):
     assert f"Innocent, in pods within their requests: metrics-agent of {METRICS}." in text
     assert f"The kubelet evicted nobody: at 1 s the kernel kills {killed}" in text
     assert f"Still there then: {BATCH}, {API} and {REDIS}." in text
-    above = {entry["process"]: entry["exceedsRequest"] for entry in kill["suspects"]}
+    above = {entry["process"]: entry["exceedsRequest"] for entry in kill["oomCandidates"]}
     assert above == {
         "ingress-nginx": True,
         "log-shipper": True,
@@ -153,7 +153,7 @@ def test_growth_faster_than_monitoring_can_trigger_oom_killer(simulate_json, sim
     assert "Growth of up to 9.0Mi/s in all (100Mi in 10 + 1 s: until the kubelet evicts," in text
     assert "evictionMonitoringPeriod" in text
     node = simulate_json("2600Mi@12Mi/s")["node"]
-    assert [entry["inTime"] for entry in node["thresholds"]] == [str(100 * 2**20 // 11)] * 2
+    assert [entry["maxSafeGrowth"] for entry in node["thresholds"]] == [str(100 * 2**20 // 11)] * 2
 
 
 def test_terminating_pod_still_uses_memory(simulate_json, simulate_text):
@@ -170,7 +170,7 @@ def test_terminating_pod_still_uses_memory(simulate_json, simulate_text):
 def test_reports_daemon_usage_that_triggers_oom_killer(simulate_json, simulate_text):
     text = " ".join(simulate_text("--daemons", "512Mi..2600Mi").split())
     assert "there is room for 1434Mi outside of pods" in text
-    assert simulate_json("2600Mi")["daemonsFit"] == "1434Mi"
+    assert simulate_json("2600Mi")["daemonHeadroom"] == "1434Mi"
     assert simulate_json("1435Mi")["outcome"]["by"] == "kernel"
     for peak in ("1400Mi", "1434Mi"):
         document = simulate_json(peak)

@@ -46,7 +46,7 @@ from qoslint.k8s.admission.resize import (
 from qoslint.k8s.api.pod import Pod
 from qoslint.k8s.api.qos import QOSClass
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.model.admission.effective_pod import EffectivePod, EvaluatedWorkload
 from qoslint.model.admission.wording import describe_container
 from qoslint.model.clusters.expectations import (
     ExpectedCondition,
@@ -137,27 +137,26 @@ class ExpectationStatus(NamedTuple):
     reason: str
 
 
-ExpectationStatuses = Mapping[tuple[int, ExpectedCondition], ExpectationStatus]
-"""Statuses by the `id()` of the evaluated workload and the expected condition."""
+ExpectationStatuses = Mapping[tuple[EvaluatedWorkload, ExpectedCondition], ExpectationStatus]
 
 
 def compute_statuses(cluster: EvaluatedCluster | None) -> ExpectationStatuses:
     """Return the status of every well-formed expectation in a cluster."""
     if cluster is None:
         return {}
-    statuses: dict[tuple[int, ExpectedCondition], ExpectationStatus] = {}
+    statuses: dict[tuple[EvaluatedWorkload, ExpectedCondition], ExpectationStatus] = {}
     for evaluated in cluster.workloads:
         for expectation in evaluated.expectations:
             if isinstance(expectation.condition, ExpectQos):
-                statuses[id(evaluated), expectation.condition] = _compute_qos_status(
+                statuses[evaluated, expectation.condition] = _compute_qos_status(
                     evaluated, expectation.condition
                 )
             elif not isinstance(expectation.condition, InvalidExpectation):
-                statuses[id(evaluated), expectation.condition] = ExpectationStatus(
+                statuses[evaluated, expectation.condition] = ExpectationStatus(
                     REJECTED, "the pods are refused"
                 )
     statuses.update(
-        ((id(result.evaluated), result.expectation.condition), _to_status(result))
+        ((result.evaluated, result.expectation.condition), _to_status(result))
         for result in _evaluate_all(cluster)
     )
     return statuses
@@ -203,8 +202,8 @@ def diff_expectations(
 ) -> Iterator[ExpectationChange]:
     """Yield the workload's expectations that are new or whose state changed."""
     for condition in dict.fromkeys(expectation.condition for expectation in after.expectations):
-        current = new.get((id(after), condition))
-        previous = old.get((id(before), condition)) if before else None
+        current = new.get((after, condition))
+        previous = old.get((before, condition)) if before else None
         if current and (previous is None or previous.state != current.state):
             state = previous.state if previous else ""
             clause = describe_expectation(condition).removesuffix(", as expected,")
@@ -281,16 +280,16 @@ def _compare_pairs(
 
 
 class _DifferenceCache:
-    """A cache of property changes, since many workloads share an effective pod."""
+    """Property changes within one cluster pair, where many workloads share an effective pod."""
 
     def __init__(self) -> None:
-        self._cache: dict[tuple[int, int], tuple[PropertyChange, ...]] = {}
+        self._cache: dict[tuple[EffectivePod, EffectivePod], tuple[PropertyChange, ...]] = {}
 
     def get(self, matched: MatchedWorkload) -> tuple[PropertyChange, ...]:
         """Return the property changes of a workload."""
-        key = id(matched.before.effective), id(matched.after.effective)
         if matched.before.effective is None or matched.after.effective is None:
             return tuple(_diff_workload(matched))
+        key = matched.before.effective, matched.after.effective
         if key not in self._cache:
             self._cache[key] = tuple(_diff_workload(matched))
         return self._cache[key]

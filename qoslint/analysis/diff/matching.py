@@ -62,9 +62,9 @@ def pair_workloads(clusters: ClusterPair) -> Iterator[WorkloadPair]:
             removed, added, key, allow_duplicates=change_type is WorkloadChangeType.RETAINED
         )
         yield from (WorkloadPair(before, after, change_type) for before, after in matches)
-        matched_ids = {id(evaluated) for match in matches for evaluated in match}
-        removed = [evaluated for evaluated in removed if id(evaluated) not in matched_ids]
-        added = [evaluated for evaluated in added if id(evaluated) not in matched_ids]
+        matched = {evaluated for match in matches for evaluated in match}
+        removed = [evaluated for evaluated in removed if evaluated not in matched]
+        added = [evaluated for evaluated in added if evaluated not in matched]
     yield from (WorkloadPair(evaluated, None, WorkloadChangeType.REMOVED) for evaluated in removed)
     yield from (WorkloadPair(None, evaluated, WorkloadChangeType.ADDED) for evaluated in added)
 

@@ -182,9 +182,12 @@ def _diff_node_ranks(
 ) -> Iterator[tuple[int, RankChange]]:
     old_candidates, new_candidates = _map_candidates(before, old), _map_candidates(after, new)
     common = [
-        (index, id(pair.before), id(pair.after))
+        (index, pair.before, pair.after)
         for index, pair in enumerate(pairs)
-        if id(pair.before) in old_candidates and id(pair.after) in new_candidates
+        if pair.before
+        and pair.after
+        and pair.before in old_candidates
+        and pair.after in new_candidates
     ]
     old_order = _build_rank_index([old_candidates[key] for _, key, _ in common])
     new_order = _build_rank_index([new_candidates[key] for _, _, key in common])
@@ -209,11 +212,13 @@ def _get_label(pair: WorkloadPair) -> str:
     return pair.after.label
 
 
-def _map_candidates(cluster: EvaluatedCluster, kubelet: Kubelet) -> Mapping[int, EvictionCandidate]:
-    """Return one candidate per workload on the node, by the `id()` of the workload."""
+def _map_candidates(
+    cluster: EvaluatedCluster, kubelet: Kubelet
+) -> Mapping[EvaluatedWorkload, EvictionCandidate]:
+    """Return one candidate per workload on the node."""
     population = build_population(cluster, kubelet)
     candidate_set = build_candidate_set(population, kubelet, Signal.MEMORY, NO_MEASUREMENTS, ())
-    members = (id(member.evaluated) for member in population.members)
+    members = (member.evaluated for member in population.members)
     return dict(zip(members, candidate_set.candidates, strict=True))
 
 

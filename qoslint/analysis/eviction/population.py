@@ -96,14 +96,14 @@ class Population:
 def build_population(cluster: EvaluatedCluster, kubelet: Kubelet) -> Population:
     """Return the pods that share a node, ordered by namespace, kind and name."""
     evaluations = {
-        id(evaluated): evaluation
+        evaluated: evaluation
         for evaluation, workloads in cluster.evaluations
         for evaluated in workloads
     }
     members: list[NodePod] = []
     excluded: list[ExcludedWorkload] = []
     for evaluated in cluster.workloads:
-        evaluation = evaluations.get(id(evaluated))
+        evaluation = evaluations.get(evaluated)
         if evaluation is None:
             excluded.append(ExcludedWorkload(evaluated, _explain_unevaluated(evaluated)))
         elif reason := get_exclusion_reason(kubelet, evaluated, evaluation) or _explain_oversized(

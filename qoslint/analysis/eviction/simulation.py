@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 from typing import NamedTuple
@@ -411,15 +411,10 @@ def _assign_growths(
 
 
 def _find_member_indexes(name: str, cluster: EvaluatedCluster, population: Population) -> list[int]:
-    workload_ids = {id(evaluated) for evaluated, _ in find_workload(name, (cluster,))}
-    indexes = [
-        i for i, entry in enumerate(population.members) if id(entry.evaluated) in workload_ids
-    ]
+    workloads = {evaluated for evaluated, _ in find_workload(name, (cluster,))}
+    indexes = [i for i, entry in enumerate(population.members) if entry.evaluated in workloads]
     if not indexes:
-        reasons: Mapping[int, str] = {
-            id(entry.evaluated): entry.reason for entry in population.excluded
-        }
-        reason = next(reasons[entry] for entry in workload_ids if entry in reasons)
+        reason = next(entry.reason for entry in population.excluded if entry.evaluated in workloads)
         raise UsageError(f"{name!r} has no pod on the node: {reason}")
     return indexes
 

@@ -68,15 +68,15 @@ def _format_cause_title(cause: Json, count: int) -> str:
             return f"Namespace of {cause['name']} changed ({location})"
         case "unknown":
             return f"What is known of {cause['name']} changed ({location})"
-    return f"{cause['name']} {cause['what']} ({location}): {changes}"
+    return f"{cause['name']} {cause['changeType']} ({location}): {changes}"
 
 
 def _format_workload_title(workload: Json) -> str:
     name = f"{workload['kind']} {workload['namespace']}/{workload['name']}"
     if workload["cluster"]:
         name = f"{name} in cluster {workload['cluster']}"
-    if workload["fate"] in ("renamed", "moved"):
-        return f"{name}, {workload['fate']} from {workload['was']}"
+    if workload["changeType"] in ("renamed", "moved"):
+        return f"{name}, {workload['changeType']} from {workload['previousName']}"
     return name
 
 
@@ -130,8 +130,8 @@ def _format_value(value: Json) -> str:
 def _describe_expectations(workload: Json) -> Iterator[str]:
     for expectation in workload["expectations"]:
         before = expectation["before"] or "new"
-        answer = f"{before} → {expectation['after']}: {expectation['because']}"
-        yield f"expectation ({expectation['expects']}): {answer}"
+        answer = f"{before} → {expectation['after']}: {expectation['reason']}"
+        yield f"expectation ({expectation['description']}): {answer}"
 
 
 def _describe_resize(workload: Json) -> Iterator[str]:
@@ -141,7 +141,7 @@ def _describe_resize(workload: Json) -> Iterator[str]:
         return
     restarted = resize["restarted"]
     restarts = f"restarts {join_with_and(restarted)}" if restarted else "restarts no container"
-    remarks = "".join(f"; {remark}" for remark in resize["remarks"])
+    remarks = "".join(f"; {remark}" for remark in resize["notes"])
     match resize["rollout"], resize["inPlace"]:
         case True, True:
             yield (
@@ -187,7 +187,8 @@ def _describe_node_change(node: Json) -> Iterator[str]:
     pods = format_count(len(node["pods"]), "workload")
     in_cluster = f" of cluster {node['cluster']}" if node["cluster"] else ""
     yield (
-        f"Node profile {node['name']}{in_cluster} {node['what']} ({location}): {pods} may run there"
+        f"Node profile {node['name']}{in_cluster} {node['changeType']} ({location}): "
+        f"{pods} may run there"
     )
     yield from (f"  {line}" for line in _describe_edits(node["edits"]))
     for difference in node["differences"]:
@@ -278,7 +279,7 @@ def _format_omitted_count(workloads: Sequence[object], suffix: str) -> Iterator[
 
 def _format_workloads_without_cause(workloads: Sequence[Json], palette: Palette) -> Iterator[str]:
     for change_type in ("added", "removed", "renamed", "moved", "kept"):
-        group = [workload for workload in workloads if workload["fate"] == change_type]
+        group = [workload for workload in workloads if workload["changeType"] == change_type]
         if group:
             yield palette.paint(palette.strong, _format_group_title(change_type, len(group)))
             for workload in group[:_MAX_WORKLOADS_PER_GROUP]:
@@ -333,12 +334,12 @@ def _format_row(workload: Json) -> str:
 
 def _format_changes_cell(workload: Json) -> str:
     lines = [*map(_escape, _describe_workload_changes(workload))]
-    if workload["fate"] in ("added", "removed"):
-        lines.insert(0, _escape(f"{workload['fate']}{_summarize_workload(workload)}"))
+    if workload["changeType"] in ("added", "removed"):
+        lines.insert(0, _escape(f"{workload['changeType']}{_summarize_workload(workload)}"))
     shown = [*take_fitting_lines(_MAX_CELL_LENGTH, lines)]
     if omitted := len(lines) - len(shown):
         shown.append(f"and {format_count(omitted, 'more change')}")
-    return "<br>".join(shown) or str(workload["fate"])
+    return "<br>".join(shown) or str(workload["changeType"])
 
 
 def _format_cause_list(document: Json) -> Iterator[str]:

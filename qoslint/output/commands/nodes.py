@@ -64,7 +64,7 @@ def _format_profile(profile: Json, style: Style) -> Iterator[str]:
     palette = style.palette
     yield palette.paint(palette.strong, _format_title(profile))
     yield from (f"  {line}" for line in _format_notes(profile))
-    yield from (f"  Such a kubelet does not start: {text}" for text in profile["refusals"])
+    yield from (f"  Such a kubelet does not start: {text}" for text in profile["startupErrors"])
     for resource in profile["resources"]:
         yield from _format_allocatable(resource)
     if profile["disks"]:
@@ -109,7 +109,7 @@ def _format_notes(profile: Json) -> Iterator[str]:
             item["capacity"] for item in profile["resources"] if item["resource"] == "memory"
         )
         yield (
-            f"Approximate: such nodes have {min_memory} to {approximation['mostMemory']} of "
+            f"Approximate: such nodes have {min_memory} to {approximation['maxMemory']} of "
             "memory, and these are the numbers of the least. Source: "
             f"{sanitize_text(approximation['source'])}"
         )
@@ -139,8 +139,8 @@ def _format_allocatable(resource: Json) -> Iterator[str]:
         resource["by"], resource["by"]
     )
     rows = [("", resource["capacity"], start + _format_location_suffix(resource["at"]))]
-    for term in resource["withheld"]:
-        unset = " (default)" if term["because"] == "default" else ""
+    for term in resource["reserved"]:
+        unset = " (default)" if term["origin"] == "default" else ""
         rows.append(
             ("-", term["quantity"], term["by"] + (_format_location_suffix(term["at"]) or unset))
         )
@@ -176,7 +176,7 @@ def _build_threshold_row(threshold: Json, profile: Json) -> tuple[str, str, str]
         "default": f"default of Kubernetes {profile['version']} on {profile['os']}",
         "merged": "default, kept by mergeDefaultEvictionSettings",
         "set": "set",
-    }[threshold["because"]]
+    }[threshold["origin"]]
     reason = [threshold["kind"], f"{origin}{_format_location_suffix(threshold['at'])}"]
     if threshold["copyOf"]:
         reason.append(f"follows {threshold['copyOf']}")
@@ -186,13 +186,14 @@ def _build_threshold_row(threshold: Json, profile: Json) -> tuple[str, str, str]
 
 
 def _describe_missing_thresholds(profile: Json) -> Iterator[str]:
-    if profile["unwatched"]:
+    if profile["missingThresholds"]:
         yield (
-            f"  Without threshold: {join_with_and(profile['unwatched'])}. A kubelet that is given "
+            f"  Without threshold: {join_with_and(profile['missingThresholds'])}. A "
+            f"kubelet that is given "
             "any evictionHard has no other hard thresholds, unless mergeDefaultEvictionSettings "
             "is true (since 1.33)."
         )
-    if "memory.available" in profile["unwatched"]:
+    if "memory.available" in profile["missingThresholds"]:
         yield (
             "  It never evicts for memory: when memory runs out, the kernel kills by oom_score_adj "
             "and usage."

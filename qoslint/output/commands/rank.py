@@ -37,12 +37,12 @@ def _describe_bystanders(ranking: Json) -> Iterator[str]:
     limits = ranking["limits"]
     is_unreachable = (
         limits is not None
-        and parse_quantity(limits["least"]).nanos > parse_quantity(limits["most"]).nanos
+        and parse_quantity(limits["min"]).nanos > parse_quantity(limits["max"]).nanos
     )
     if (
         not ranking["thresholds"]
         or is_unreachable
-        or ranking["range"]["most"] == "0"
+        or ranking["usageRange"]["max"] == "0"
         or not ranking["rows"]
     ):
         return
@@ -64,9 +64,9 @@ def _describe_steady_usage(ranking: Json) -> str:
 
 def _describe_growth_cases(ranking: Json) -> Iterator[str]:
     yield _describe_daemon_growth(ranking["ifDaemonsGrow"])
-    growing = [row for row in ranking["rows"] if row["innocentVictims"]["count"]]
+    growing = [row for row in ranking["rows"] if row["bystanders"]["count"]]
     for row in growing[:_MAX_GROWING_PODS]:
-        victims = _format_pod_names(row["innocentVictims"], _MAX_NAMED_VICTIMS)
+        victims = _format_pod_names(row["bystanders"], _MAX_NAMED_VICTIMS)
         critical = "" if row["evictable"] else ", which is critical and never evicted,"
         early = ", if a threshold is met while it is within its own request" if not critical else ""
         yield (
@@ -97,7 +97,7 @@ def _describe_always_above_request(ranking: Json) -> Iterator[str]:
 
 
 def _describe_daemon_growth(order: Json) -> str:
-    above_request, bystanders = order["aboveRequest"], order["innocentVictims"]
+    above_request, bystanders = order["aboveRequest"], order["bystanders"]
     above = (
         f"first those above their requests ({_format_eviction_order(above_request)})"
         if above_request["count"]
@@ -124,10 +124,10 @@ def _describe_victims_above_request(ranking: Json) -> Iterator[str]:
     """Describe pods above their requests that precede a growing pod, grouping equal cases."""
     groups: dict[str, list[str]] = {}
     for row in ranking["rows"]:
-        count = row["goBefore"]["count"] - row["innocentVictims"]["count"]
+        count = row["evictedBefore"]["count"] - row["bystanders"]["count"]
         if count:
             # Pods above their requests come first in the list.
-            above = {"count": count, "pods": row["goBefore"]["pods"][:count]}
+            above = {"count": count, "pods": row["evictedBefore"]["pods"][:count]}
             groups.setdefault(_format_pod_names(above, _MAX_NAMED_VICTIMS), []).append(
                 sanitize_text(row["pod"])
             )
@@ -145,14 +145,14 @@ def _describe_victims_above_request(ranking: Json) -> Iterator[str]:
 
 
 def _describe_count_signal_victims(ranking: Json) -> Iterator[str]:
-    growing = [row for row in ranking["rows"] if row["goBefore"]["count"]]
+    growing = [row for row in ranking["rows"] if row["evictedBefore"]["count"]]
     if not growing:
         return
     yield "If only one pod grows and the others use their least, these may be evicted before it:"
     for row in growing[:_MAX_GROWING_PODS]:
         yield (
             f"  - before {sanitize_text(row['pod'])}: "
-            f"{_format_pod_names(row['goBefore'], _MAX_NAMED_VICTIMS)}."
+            f"{_format_pod_names(row['evictedBefore'], _MAX_NAMED_VICTIMS)}."
         )
     if len(growing) > _MAX_GROWING_PODS:
         yield f"  - likewise before {len(growing) - _MAX_GROWING_PODS} more pods."
@@ -313,9 +313,11 @@ def _format_notes(ranking: Json) -> Iterator[str]:
         yield "Critical pods are ranked, but the kubelet does not evict them; it takes the next."
     yield from describe_missing_feasible_ranks(ranking)
     yield from _describe_bystanders(ranking)
-    excluded = ranking["population"]["leftOut"]
+    excluded = ranking["population"]["excluded"]
     for item in excluded[:_MAX_EXCLUDED]:
-        yield f"Not on this node: {sanitize_text(item['pod'])}, for {sanitize_text(item['why'])}."
+        yield (
+            f"Not on this node: {sanitize_text(item['pod'])}, for {sanitize_text(item['reason'])}."
+        )
     if len(excluded) > _MAX_EXCLUDED:
         yield f"Nor are {format_count(len(excluded) - _MAX_EXCLUDED, 'more workload')}."
     yield from _describe_preemption(ranking)

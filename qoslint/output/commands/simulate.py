@@ -98,13 +98,15 @@ def _describe_safe_growth_rate(thresholds: Json) -> Iterator[str]:
     """Describe the fastest growth at which eviction still precedes an OOM kill."""
     on_node = [threshold for threshold in thresholds if threshold["signal"] == _NODE_SIGNAL]
     best = max(
-        on_node, key=lambda threshold: parse_quantity(threshold["inTime"]).nanos, default=None
+        on_node,
+        key=lambda threshold: parse_quantity(threshold["maxSafeGrowth"]).nanos,
+        default=None,
     )
     if best is None:
         return
-    wait, grace = best["worstWaitSeconds"], best["worstGraceSeconds"]
+    wait, grace = best["maxDelaySeconds"], best["maxTerminationSeconds"]
     yield (
-        f"Growth of up to {_format_rate(best['inTime'])} in all "
+        f"Growth of up to {_format_rate(best['maxSafeGrowth'])} in all "
         f"({format_mebibytes(best['value'])} in {wait} + {grace} s: until the kubelet evicts, and "
         "until the pod has ended) cannot fill the node before the first evicted pod is gone. "
         "With faster growth the kernel may kill first, and later, too, if evicted pods free "
@@ -114,7 +116,7 @@ def _describe_safe_growth_rate(thresholds: Json) -> Iterator[str]:
 
 
 def _describe_daemon_headroom(document: Json) -> Iterator[str]:
-    daemons, headroom = document["daemons"], document["daemonsFit"]
+    daemons, headroom = document["daemons"], document["daemonHeadroom"]
     if parse_quantity(daemons["to"]).nanos <= parse_quantity(daemons["from"]).nanos:
         return
     if parse_quantity(daemons["from"]).nanos > parse_quantity(headroom).nanos:
@@ -202,8 +204,8 @@ def _describe_delays(step: Json) -> Iterator[str]:
 
 
 def _describe_spared_pods(step: Json, document: Json) -> Iterator[str]:
-    if step["refused"]:
-        names = [_get_pod_name(document, index) for index in step["refused"]]
+    if step["skippedCritical"]:
+        names = [_get_pod_name(document, index) for index in step["skippedCritical"]]
         are = "is critical and is" if len(names) == 1 else "are critical and are"
         nobody = "" if step["evicted"] else " Nobody is left to evict."
         yield f"{join_truncated(names, len(names))} {are} not evicted.{nobody}"
@@ -297,13 +299,13 @@ def _build_oom_rows(step: Json, document: Json) -> list[tuple[str, ...]]:
             "" if process["pod"] is None else "yes" if process["exceedsRequest"] else "no",
             "" if process["pod"] is None else format_mebibytes(process["request"]),
         )
-        for number, process in enumerate(step["suspects"][:_MAX_ROWS], start=1)
+        for number, process in enumerate(step["oomCandidates"][:_MAX_ROWS], start=1)
     ]
 
 
 def _describe_oom_kill(step: Json, document: Json) -> Iterator[str]:
     """Yield the reason for the OOM kill, then sentences about its victims."""
-    scope = "the node has" if step["full"] == "node" else "all pods together are limited to"
+    scope = "the node has" if step["scope"] == "node" else "all pods together are limited to"
     timing = f"The kubelet looks only every {MONITORING_PERIOD_SECONDS} s, so the kernel acts first"
     if step["second"] == 0:
         timing = "It is so from the start, so the kernel acts before the kubelet can"
@@ -316,10 +318,10 @@ def _describe_oom_kill(step: Json, document: Json) -> Iterator[str]:
         "pages. A request counts through oom_score_adj alone, which is lower the more a "
         "Burstable pod requests."
     )
-    if not step["suspects"]:
+    if not step["oomCandidates"]:
         yield "There is no process that it may kill."
         return
-    victims = step["suspects"][: step["killed"]]
+    victims = step["oomCandidates"][: step["killed"]]
     yield (
         f"Killed by the kernel: {_format_processes(victims, document)}{_describe_oom_ties(step)}. "
         f"{_describe_freed_memory(step, victims)}"
@@ -332,7 +334,7 @@ def _describe_oom_kill(step: Json, document: Json) -> Iterator[str]:
 def _has_terminating_pod(step: Json, document: Json) -> bool:
     """Return whether an evicted pod still uses memory."""
     evicted = {entry["pod"] for entry in document["outcome"]["evicted"]}
-    return any(entry["pod"] in evicted for entry in step["suspects"])
+    return any(entry["pod"] in evicted for entry in step["oomCandidates"])
 
 
 def _format_processes(victims: list[Json], document: Json) -> str:
@@ -340,7 +342,7 @@ def _format_processes(victims: list[Json], document: Json) -> str:
 
 
 def _describe_oom_ties(step: Json) -> str:
-    first, *others = step["suspects"]
+    first, *others = step["oomCandidates"]
     ties = [process for process in others if process["badness"] == first["badness"]]
     rivals = "another" if len(ties) == 1 else f"one of {len(ties)} others"
     return f", or {rivals} just as bad" if ties else ""
@@ -361,7 +363,9 @@ def _describe_freed_memory(step: Json, victims: list[Json]) -> str:
 
 
 def _list_killed_processes(kill: Json) -> list[tuple[int | None, str]]:
-    return [(process["pod"], process["process"]) for process in kill["suspects"][: kill["killed"]]]
+    return [
+        (process["pod"], process["process"]) for process in kill["oomCandidates"][: kill["killed"]]
+    ]
 
 
 def _format_process(candidate: Json, document: Json) -> str:
@@ -410,7 +414,7 @@ def _describe_oom_outcome(kills: list[Json], document: Json) -> Iterator[str]:
             "and the kernel kills first: for which of them is open."
         )
     else:
-        victims = first["suspects"][: first["killed"]]
+        victims = first["oomCandidates"][: first["killed"]]
         names = (
             _format_processes(victims, document) or "nothing, as there is nothing that it may kill"
         )
@@ -477,7 +481,7 @@ def _format_kernel_step(step: Json, document: Json, style: Style) -> Iterator[st
         f"{step['second']} s", f"daemons {format_mebibytes(step['daemons'])}: {reason}", style
     )
     yield from _format_table(_OOM_HEADER, _build_oom_rows(step, document))
-    yield from _wrap_indented(_format_omitted_rows(step["suspects"]), style)
+    yield from _wrap_indented(_format_omitted_rows(step["oomCandidates"]), style)
     for line in _wrap_indented(killed, style):
         yield palette.paint(palette.error, line)
 
@@ -552,7 +556,7 @@ def _format_markdown_kernel_step(step: Json, document: Json) -> Iterator[str]:
     yield ""
     yield from _format_paragraphs([reason])
     yield from _format_markdown_table(_OOM_HEADER, _build_oom_rows(step, document))
-    yield from _format_paragraphs(_format_omitted_rows(step["suspects"]))
+    yield from _format_paragraphs(_format_omitted_rows(step["oomCandidates"]))
     for line in killed:
         yield f"**{escape_markdown(line)}**"
         yield ""

@@ -93,14 +93,14 @@ def test_each_reservation_has_source_location(run_nodes):
     memory = get_resource(profiles["n2"], "memory")
     assert [
         (entry["by"], entry["quantity"], format_location(entry["at"]))
-        for entry in memory["withheld"]
+        for entry in memory["reserved"]
     ] == [
         ("systemReserved", "512Mi", ".qoslint.yaml:11"),
         ("evictionHard", "100Mi", None),
         ("hugePages", "1Gi", ".qoslint.yaml:9"),
     ]
     assert memory["allocatable"] == "14748Mi"
-    assert get_resource(profiles["n2"], "cpu")["withheld"][0]["by"] == "reservedSystemCPUs"
+    assert get_resource(profiles["n2"], "cpu")["reserved"][0]["by"] == "reservedSystemCPUs"
     pods = get_resource(profiles["n2"], "pods")
     assert (pods["by"], pods["capacity"], format_location(pods["at"])) == (
         "podsPerCore",
@@ -108,10 +108,10 @@ def test_each_reservation_has_source_location(run_nodes):
         ".qoslint.yaml:16",
     )
     assert (
-        format_location(get_resource(profiles["n1"], "memory")["withheld"][0]["at"]) == "n1.yaml:7"
+        format_location(get_resource(profiles["n1"], "memory")["reserved"][0]["at"]) == "n1.yaml:7"
     )
     assert (
-        format_location(get_resource(profiles["eks/m5.large"], "cpu")["withheld"][0]["at"])
+        format_location(get_resource(profiles["eks/m5.large"], "cpu")["reserved"][0]["at"])
         == ".qoslint.yaml:5"
     )
 
@@ -122,7 +122,7 @@ def test_allocatable_is_capacity_minus_reservations(run_nodes):
     for node in (*presets.values(), *configured.values()):
         for entry in node["resources"]:
             remaining = parse_quantity(entry["capacity"]).nanos
-            remaining -= sum(parse_quantity(term["quantity"]).nanos for term in entry["withheld"])
+            remaining -= sum(parse_quantity(term["quantity"]).nanos for term in entry["reserved"])
             assert parse_quantity(entry["allocatable"]).nanos == remaining, (
                 node["name"],
                 entry["resource"],
@@ -132,14 +132,14 @@ def test_allocatable_is_capacity_minus_reservations(run_nodes):
 def test_thresholds_report_their_origin(run_nodes):
     profiles = parse_profiles(run_nodes("--format", "json"))
     thresholds = {entry["signal"]: entry for entry in profiles["n1"]["thresholds"]}
-    assert (thresholds["memory.available"]["because"], thresholds["memory.available"]["value"]) == (
+    assert (thresholds["memory.available"]["origin"], thresholds["memory.available"]["value"]) == (
         "set",
         "5%",
     )
     # 5% of node capacity, and 5% of the kubepods cgroup limit.
     assert thresholds["memory.available"]["resolved"] == "858993472"
     assert thresholds["allocatableMemory.available"]["resolved"] == "805306380"
-    assert thresholds["nodefs.available"]["because"] == "merged"
+    assert thresholds["nodefs.available"]["origin"] == "merged"
     assert format_location(thresholds["nodefs.available"]["at"]) == "n1.yaml:5"
     assert thresholds["containerfs.available"]["copyOf"] == "nodefs.available"
     soft = next(entry for entry in profiles["n2"]["thresholds"] if entry["kind"] == "soft")
@@ -148,8 +148,11 @@ def test_thresholds_report_their_origin(run_nodes):
         "64Mi",
         ".qoslint.yaml:13",
     )
-    assert {entry["because"] for entry in profiles["win"]["thresholds"]} == {"default"}
-    assert profiles["eks/m5.large"]["unwatched"] == ["imagefs.available", "imagefs.inodesFree"]
+    assert {entry["origin"] for entry in profiles["win"]["thresholds"]} == {"default"}
+    assert profiles["eks/m5.large"]["missingThresholds"] == [
+        "imagefs.available",
+        "imagefs.inodesFree",
+    ]
 
 
 def test_reports_unsupported_version_skew(run_nodes):

@@ -65,13 +65,13 @@ def eviction_key(row, usage):
 
 def expand_witness(witness, row, others):
     """Return usage in bytes by pod name, following the witness rule as the schema defines it."""
-    rises = witness["others"] == "least"
+    rises = witness["others"] == "min"
     used = {other["pod"]: parse_bytes(other[witness["others"]]) for other in others}
     used[row["pod"]] = parse_bytes(witness["usage"])
     pod_key = eviction_key(row, used[row["pod"]])
     distances = []
     for other in others:
-        minimum, maximum = parse_bytes(other["least"]), parse_bytes(other["most"])
+        minimum, maximum = parse_bytes(other["min"]), parse_bytes(other["max"])
         steps = range(maximum - minimum + 1)
         if rises:
             distance = bisect_left(
@@ -92,9 +92,9 @@ def expand_witness(witness, row, others):
         for other in others:
             missing, name = total - sum(used.values()), other["pod"]
             if rises:
-                used[name] += max(0, min(missing, parse_bytes(other["most"]) - used[name]))
+                used[name] += max(0, min(missing, parse_bytes(other["max"]) - used[name]))
             else:
-                used[name] += min(0, max(missing, parse_bytes(other["least"]) - used[name]))
+                used[name] += min(0, max(missing, parse_bytes(other["min"]) - used[name]))
     return used
 
 
@@ -110,7 +110,7 @@ def test_witness_rule_reproduces_its_rank(run_rank, daemons):
     config = CONFIG.replace("{memory: 512Mi}", f"{{memory: {daemons}}}")
     result = run_rank("--format", "json", text=text, config=config)
     (ranking,) = json.loads(result.stdout)["rankings"]
-    minimum, maximum = (parse_bytes(ranking["limits"][end]) for end in ("least", "most"))
+    minimum, maximum = (parse_bytes(ranking["limits"][end]) for end in ("min", "max"))
     witnesses = [(row, witness) for row in ranking["rows"] for witness in row["witnesses"]]
     for row, witness in witnesses:
         others = [entry for entry in ranking["rows"] if entry is not row]
@@ -133,7 +133,7 @@ def test_witness_of_many_pods_is_shown_as_rule(run_rank):
     many = "".join(make_pod(f"g{number}", "1025Mi", limit="2Gi") for number in range(30))
     text = run_rank("--pod", "d", text=FOUR_PODS + many).stdout
     assert (
-        "default/Pod/d goes as late as rank 34: it at 1 byte, the others at the least they may "
+        "default/Pod/d goes as late as rank 34: it at 1 byte, the others at the min they may "
         "use, except the 33 for which it takes least, which use just so much more that they are "
         "at or before it; and others use more until all use at least 3484Mi + 1 byte "
         "together."

@@ -47,11 +47,11 @@ def make_config(filesystems, capacity, daemons=""):
 @pytest.mark.parametrize(
     ("filesystems", "signal", "limits"),
     [
-        ("nodefs", "nodefs.inodesFree", {"least": "861", "most": "910"}),
+        ("nodefs", "nodefs.inodesFree", {"min": "861", "max": "910"}),
         ("nodefs", "imagefs.available", None),
-        ("imagefs", "imagefs.inodesFree", {"least": "1701", "most": "1800"}),
-        ("imagefs", "containerfs.inodesFree", {"least": "1701", "most": "1800"}),
-        ("split", "containerfs.inodesFree", {"least": "861", "most": "910"}),
+        ("imagefs", "imagefs.inodesFree", {"min": "1701", "max": "1800"}),
+        ("imagefs", "containerfs.inodesFree", {"min": "1701", "max": "1800"}),
+        ("split", "containerfs.inodesFree", {"min": "861", "max": "910"}),
     ],
 )
 def test_feasible_ranks_need_filesystem_capacity(run_rank, filesystems, signal, limits):
@@ -63,9 +63,9 @@ def test_feasible_ranks_need_filesystem_capacity(run_rank, filesystems, signal, 
     )
     result = run_rank("--signal", signal, "--format", "json", config=config)
     (ranking,) = json.loads(result.stdout)["rankings"]
-    actual = ranking["limits"] and {end: ranking["limits"][end] for end in ("least", "most")}
+    actual = ranking["limits"] and {end: ranking["limits"][end] for end in ("min", "max")}
     assert actual == limits
-    assert (ranking["size"]["quantity"] is None) == (limits is None)
+    assert (ranking["capacity"]["quantity"] is None) == (limits is None)
 
 
 def test_names_missing_capacity(run_rank):
@@ -105,7 +105,7 @@ def test_total_disk_usage_is_upper_bound_per_filesystem(run_rank):
             for row in json.loads(result.stdout)["rankings"][0]["rows"]
             if row["pod"] == "default/Pod/a"
         )
-        assert (row["least"], row["most"], row["usage"]) == (minimum, "5Gi", used)
+        assert (row["min"], row["max"], row["usage"]) == (minimum, "5Gi", used)
 
 
 def test_imagefs_capacity_requires_separate_filesystem(run_rank):

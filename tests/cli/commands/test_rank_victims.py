@@ -55,7 +55,7 @@ class TestBystanders:
         names = [f"default/Pod/{name}" for name in "abdc"]
         assert ranking["ifDaemonsGrow"] == {
             "aboveRequest": {"count": 2, "pods": names[:2], "ranks": [1, 2]},
-            "innocentVictims": {"count": 2, "pods": names[2:], "ranks": [3, 4]},
+            "bystanders": {"count": 2, "pods": names[2:], "ranks": [3, 4]},
         }
         assert (
             "If only daemons grow: first those above their requests (default/Pod/a, then "
@@ -64,7 +64,7 @@ class TestBystanders:
 
     def test_tied_victims_are_unordered(self, run_rank):
         ranking = parse_ranking(run_rank("--format", "json"))
-        assert ranking["ifDaemonsGrow"]["innocentVictims"]["ranks"] == [2, 2, 4]
+        assert ranking["ifDaemonsGrow"]["bystanders"]["ranks"] == [2, 2, 4]
         assert (
             "then the innocent: default/Pod/c and default/Pod/d (a tie: any of them first), then "
             "default/Pod/b."
@@ -89,11 +89,11 @@ class TestBystanders:
         result = run_rank("--format", "json", text=FOUR_PODS + critical)
         (row,) = (row for row in parse_ranking(result)["rows"] if row["pod"] == "default/Pod/e")
         assert (
-            row["goBefore"]["pods"] == [f"default/Pod/{name}" for name in "acdb"]
-            or row["goBefore"]["count"] == 4
+            row["evictedBefore"]["pods"] == [f"default/Pod/{name}" for name in "acdb"]
+            or row["evictedBefore"]["count"] == 4
         )
-        assert row["innocentVictims"]["count"] == 3
-        assert "default/Pod/a" not in row["innocentVictims"]["pods"]
+        assert row["bystanders"]["count"] == 3
+        assert "default/Pod/a" not in row["bystanders"]["pods"]
         text = run_rank(text=FOUR_PODS + critical).stdout
         assert "If only default/Pod/e, which is critical and never evicted, grows: " in text
 

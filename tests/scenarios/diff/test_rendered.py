@@ -198,7 +198,7 @@ def test_rejection_is_attributed_to_chart_value(history):
         edited = VALUES.replace("memory: 512Mi", f"memory: {invalid}", 1)
         history.repository.write({"charts/web/values.yaml": edited})
         (cause,) = history.changes("HEAD")["causes"]
-        assert (cause["kind"], cause["what"]) == ("template", "changed")
+        assert (cause["kind"], cause["changeType"]) == ("template", "changed")
         (edit,) = cause["edits"]
         assert edit["field"].endswith("requests.memory")
         assert (edit["before"], edit["after"]) == ("512Mi", invalid)

@@ -19,7 +19,7 @@ OTHER = API.replace("name: api", "name: other")
 
 
 def list_changes(document):
-    return [(workload["name"], workload["fate"]) for workload in document["workloads"]]
+    return [(workload["name"], workload["changeType"]) for workload in document["workloads"]]
 
 
 def test_compares_with_merge_base(history):

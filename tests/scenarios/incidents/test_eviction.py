@@ -167,7 +167,7 @@ def test_storage_defaults_allow_large_excess(run_rank):
     calico = make_pod("calico-node", **CRITICAL)
     ranking = run_rank((DEFAULTS, jumpbox, calico), *DISK)
     first, second = ranking["rows"]
-    assert (first["pod"], first["request"], first["most"]) == (
+    assert (first["pod"], first["request"], first["max"]) == (
         "internal/Pod/jumpbox",
         "256Mi",
         "32Gi",
@@ -302,10 +302,11 @@ def test_daemon_set_and_pinned_pods_return_under_pressure(run_rank):
     objects = (make_daemon_set("agent"), make_pod("pinned", nodeName="n8"), make_pod("other"))
     ranking = run_rank(objects, node=NODE_UNDER_PRESSURE)
     assert set(get_order(ranking)) == {"agent", "pinned"}
-    (excluded,) = ranking["population"]["leftOut"]
+    (excluded,) = ranking["population"]["excluded"]
     assert excluded["pod"] == "default/Pod/other"
     assert (
-        "does not tolerate the taint node.kubernetes.io/disk-pressure:NoSchedule" in excluded["why"]
+        "does not tolerate the taint node.kubernetes.io/disk-pressure:NoSchedule"
+        in excluded["reason"]
     )
 
 

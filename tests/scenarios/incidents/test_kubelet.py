@@ -112,7 +112,7 @@ def test_priority_is_ignored_without_memory_threshold(run_on_node):
     ramps = ("--ramp", "dns=2Gi..3Gi@2Mi/s", "--ramp", "filler=2Gi..6Gi@5Mi/s")
     simulation = run_on_node("simulate", pods, *ramps, evictionHard={"nodefs.available": "5%"})
     assert (list_evicted(simulation), simulation["outcome"]["by"]) == ([], "kernel")
-    first = simulation["steps"][-1]["suspects"][0]
+    first = simulation["steps"][-1]["oomCandidates"][0]
     assert simulation["pods"][first["pod"]]["pod"] == "default/Pod/dns"
     by_default = run_on_node("simulate", pods, *ramps)
     assert list_evicted(by_default)[0] == "filler"
@@ -141,12 +141,12 @@ def test_fast_growth_is_oom_killed_at_kubepods_limit(run_on_node):
         "simulate", [make_pod("stress", "1Gi"), make_pod("db", "4Gi")], *ramps, **reserved
     )
     kill = simulation["steps"][-1]
-    assert (simulation["outcome"]["by"], kill["full"], kill["limit"]) == (
+    assert (simulation["outcome"]["by"], kill["scope"], kill["limit"]) == (
         "kernel",
         "kubepods",
         "6Gi",
     )
-    assert simulation["pods"][kill["suspects"][0]["pod"]]["pod"] == "default/Pod/stress"
+    assert simulation["pods"][kill["oomCandidates"][0]["pod"]]["pod"] == "default/Pod/stress"
 
 
 @pytest.mark.parametrize(("max_grace", "grace"), [(None, 1), (-1, 1), (20, 20), (3600, 30)])

@@ -139,8 +139,8 @@ def test_memory_request_does_not_tolerate_memory_pressure(run_on_node, memory):
     plain = make_pod("plain", make_container("a", memory))
     document = run_on_node("rank", tolerating, plain, taints=[PRESSURE])
     assert get_order(document) == ["mine"]
-    (excluded,) = document["rankings"][0]["population"]["leftOut"]
-    assert (excluded["pod"], PRESSURE["key"] in excluded["why"]) == ("default/Pod/plain", True)
+    (excluded,) = document["rankings"][0]["population"]["excluded"]
+    assert (excluded["pod"], PRESSURE["key"] in excluded["reason"]) == ("default/Pod/plain", True)
 
 
 def test_memory_qos_does_not_throttle_by_default():

@@ -129,7 +129,7 @@ def test_node_critical_best_effort_pod_is_protected_and_unbounded(
     assert (severities["QOS103"], severities["QOS407"]) == ("note", "warning")
     assert get_oom_scores(repository) == {"agent": ("BestEffort", [-997])}
     agent = get_rows(run_json("rank", files))["agent"]
-    assert (agent["evictable"], agent["victimEarliest"], agent["most"]) == (False, None, "16Gi")
+    assert (agent["evictable"], agent["victimEarliest"], agent["max"]) == (False, None, "16Gi")
 
 
 def test_guaranteed_pod_is_last_for_memory_and_first_for_disk(run_json, check_marked, repository):
@@ -138,7 +138,7 @@ def test_guaranteed_pod_is_last_for_memory_and_first_for_disk(run_json, check_ma
     assert marked <= actual
     memory = get_rows(run_json("rank", files))
     assert (list(memory)[-1], memory["guaranteed"]["exceedsRequest"]) == ("guaranteed", False)
-    assert memory["guaranteed"]["most"] == memory["guaranteed"]["request"] == "1Gi"
+    assert memory["guaranteed"]["max"] == memory["guaranteed"]["request"] == "1Gi"
     usage = "usage:\n  default/Pod/guaranteed: {ephemeral-storage: 1}\n"
     usage += "  default/Pod/batch: {ephemeral-storage: 19Gi}\n"
     usage_file = repository.root / "usage.txt"

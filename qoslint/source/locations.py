@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
+from functools import lru_cache
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.findings import FieldPart, FieldRef, Location
@@ -46,7 +47,18 @@ def locate_fields(
     return _find_spans(document, parse_root(document, paths), fields)
 
 
-def parse_root(document: Document, paths: Iterable[FieldPath]) -> YamlNode:
+def find_field_line(document: Document, path: FieldPath) -> int:
+    """Return the line of a field. Consecutive calls for one document parse it only once."""
+    root, lines = _parse_fully(document)
+    return _find_span(root, path, FieldPart.ENTRY, lines, document.line - 1)[0].start.line
+
+
+@lru_cache(maxsize=8)
+def _parse_fully(document: Document) -> tuple[YamlNode, LineIndex]:
+    return parse_root(document, None), LineIndex(document.text)
+
+
+def parse_root(document: Document, paths: Iterable[FieldPath] | None) -> YamlNode:
     """Return a syntax tree of the document that covers `paths`."""
     text = masked = document.text
     if text.lstrip()[:1] in ("{", "["):

@@ -80,12 +80,13 @@ _PATH_END = -1
 _PathTrie: TypeAlias = dict[str | int, "_PathTrie"]
 
 
-def read_nodes(text: str, next_event: NextEvent, paths: Iterable[FieldPath]) -> YamlNode:
-    """Return the root node, building only anchored nodes and those along `paths`."""
+def read_nodes(text: str, next_event: NextEvent, paths: Iterable[FieldPath] | None) -> YamlNode:
+    """Return the root node, building only anchored nodes and those along `paths` (None: all)."""
     next_event()
     if isinstance(next_event(), StreamEndEvent):
         return YamlNode(0, 0)
-    return _NodeReader(text, next_event).read_node(next_event(), _build_path_trie(paths))
+    steps = None if paths is None else _build_path_trie(paths)
+    return _NodeReader(text, next_event).read_node(next_event(), steps)
 
 
 class _NodeReader:

@@ -219,11 +219,11 @@ REJECTED_CASES = {
         "is not rendered",
     ),
     # Argo CD and Flux
-    "app-parent": (make_application("../outside"), "is none inside of the repository"),
+    "app-parent": (make_application("../outside"), "outside the repository"),
     "app-values": (make_application("{case}/web", "../../../outside/canary.yaml"), "is outside"),
-    "app-absolute": (make_application("{case}/web", "{outside}"), "is not there"),
-    "app-file": (make_application("{case}/web", "file://{outside}"), "nothing is fetched"),
-    "app-zero": (make_application("{case}/web", "a\\0b"), "is not there"),
+    "app-absolute": (make_application("{case}/web", "{outside}"), "does not exist"),
+    "app-file": (make_application("{case}/web", "file://{outside}"), "is remote"),
+    "app-zero": (make_application("{case}/web", "a\\0b"), "does not exist"),
     "release-parent": (make_release("../outside"), "is not rendered"),
     "release-absolute": (make_release("{outside}"), "is not rendered"),
 }

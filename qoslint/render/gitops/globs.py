@@ -12,6 +12,8 @@ from collections.abc import Callable, Sequence
 from functools import lru_cache
 from typing import TypeAlias
 
+from qoslint.render.gitops.repository import LimitError
+
 GlobMatcher: TypeAlias = Callable[[str], bool]
 
 _MAX_PATTERN_LENGTH = 1000
@@ -25,6 +27,14 @@ class _BadPatternError(Exception):
 def has_wildcard(pattern: str) -> bool:
     """Return whether the string is a glob (Argo CD reposerver/repository isGlobPath)."""
     return any(char in pattern for char in "*?[")
+
+
+def get_literal_prefix(pattern: str) -> str:
+    """Return the leading path segments that contain no wildcard or brace."""
+    names = pattern.split("/")
+    return "/".join(
+        itertools.takewhile(lambda name: not (has_wildcard(name) or "{" in name), names)
+    )
 
 
 @lru_cache(maxsize=256)
@@ -121,9 +131,14 @@ def _match_segments(pattern: _Segments, names: list[str]) -> bool:
 
 
 def _expand_braces(pattern: str) -> list[str]:
-    pending = [pattern[:_MAX_PATTERN_LENGTH]]
+    pending = [pattern]
     expanded: list[str] = []
-    while pending and len(pending) + len(expanded) < _MAX_ALTERNATIVES:
+    while pending:
+        if len(pattern) > _MAX_PATTERN_LENGTH or len(pending) + len(expanded) > _MAX_ALTERNATIVES:
+            raise LimitError(
+                f"a glob exceeds {_MAX_PATTERN_LENGTH:,} characters or "
+                f"{_MAX_ALTERNATIVES} alternatives"
+            )
         current = pending.pop()
         braces = _find_braces(current)
         if braces is None:

@@ -2,114 +2,19 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Generic, NamedTuple, TypeAlias, TypeVar
 
 from qoslint.core.fields import Fields, as_mapping, get_str
 from qoslint.core.findings import FieldPart, Notice
 from qoslint.core.span import FieldPath
 from qoslint.render.errors import FileLine
-from qoslint.render.records import ChartSpec, ValuesLayer
+from qoslint.render.records import ValuesLayer
 from qoslint.render.target import RenderTarget, TargetSpec, UnresolvedTarget
-from qoslint.source.document import Document, LocationQuery
-from qoslint.source.locations import locate_fields
+from qoslint.source.document import Document, LocationQuery, RemoteDependency
+from qoslint.source.locations import find_field_line
 
 TargetResolution: TypeAlias = RenderTarget | UnresolvedTarget | Notice
-
-
-class LineResolver:
-    """Batched line lookup, because finding one line parses the whole document.
-
-    `defer` returns negative placeholders, which `resolve` replaces with line numbers.
-    """
-
-    def __init__(self) -> None:
-        """Start with no deferred fields."""
-        self._placeholders: dict[tuple[Document, FieldPath], int] = {}
-
-    def defer(self, document: Document, path: FieldPath) -> int:
-        """Return a negative placeholder for the line of a field."""
-        return self._placeholders.setdefault((document, path), -len(self._placeholders) - 1)
-
-    def resolve(self, resolutions: Iterable[TargetResolution]) -> Iterator[TargetResolution]:
-        """Replace the placeholders. Notices and unresolved targets also get the line's file."""
-        pending = list(resolutions)
-        locations = self._locate_placeholders()
-        caveats = {
-            placeholder: _get_caveat(document)
-            for (document, _), placeholder in self._placeholders.items()
-        }
-        for resolution in pending:
-            location = locations.get(resolution.line)
-            if isinstance(resolution, RenderTarget):
-                yield resolution._replace(
-                    # A target keeps its file, so a line in another file is of no use.
-                    line=1
-                    if location is None or location.file != resolution.file
-                    else location.line,
-                    spec=_resolve_spec_lines(resolution.spec, locations),
-                    caveat=caveats.get(resolution.line, ""),
-                )
-                continue
-            if isinstance(resolution, UnresolvedTarget):
-                parent_file = (
-                    "" if location is None or location.file == resolution.file else resolution.file
-                )
-                layers = _resolve_layer_lines(resolution.layers, locations)
-                resolution = resolution._replace(layers=layers, parent_file=parent_file)
-                if caveats.get(resolution.line) and not resolution.remote:
-                    resolution = resolution._replace(
-                        message=f"{resolution.message}. {caveats[resolution.line]}"
-                    )
-            yield (
-                resolution
-                if location is None
-                else resolution._replace(file=location.file, line=location.line)
-            )
-
-    def _locate_placeholders(self) -> Mapping[int | None, FileLine]:
-        by_document: defaultdict[Document, list[tuple[FieldPath, int]]] = defaultdict(list)
-        for (document, path), placeholder in self._placeholders.items():
-            by_document[document].append((path, placeholder))
-        locations: dict[int | None, FileLine] = {}
-        for document, fields in by_document.items():
-            lines = _locate_lines(document, [path for path, _ in fields])
-            locations.update(zip((placeholder for _, placeholder in fields), lines, strict=True))
-        return locations
-
-
-def _locate_lines(document: Document, paths: Sequence[FieldPath]) -> Iterator[FileLine]:
-    rendered = document.source.rendered
-    if rendered is None:
-        for span, _ in locate_fields(document, [(path, FieldPart.ENTRY) for path in paths]):
-            yield FileLine(document.source.path, span.start.line)
-        return
-    for path in paths:
-        location = rendered.source_map.guess_location(
-            LocationQuery(document, path, FieldPart.ENTRY)
-        )
-        yield FileLine(location.file, location.span.start.line)
-
-
-def _get_caveat(document: Document) -> str:
-    rendered = document.source.rendered
-    return rendered.uncertainty if rendered else ""
-
-
-def _resolve_spec_lines(spec: TargetSpec, locations: Mapping[int | None, FileLine]) -> TargetSpec:
-    if not isinstance(spec, ChartSpec):
-        return spec
-    return spec._replace(layers=_resolve_layer_lines(spec.layers, locations))
-
-
-def _resolve_layer_lines(
-    layers: tuple[ValuesLayer, ...], locations: Mapping[int | None, FileLine]
-) -> tuple[ValuesLayer, ...]:
-    return tuple(
-        layer._replace(line=locations[layer.line].line) if layer.line in locations else layer
-        for layer in layers
-    )
 
 
 _MAX_LIST_DEPTH = 4
@@ -119,13 +24,17 @@ _ANY_NAMESPACE = "*"
 _Item = TypeVar("_Item")
 
 
+def format_title(kind: str, namespace: str | None, name: str) -> str:
+    """Return the display name of an object, such as `Application argocd/web`."""
+    return f"{kind} {namespace}/{name}" if namespace else f"{kind} {name}"
+
+
 class GitOpsObject(NamedTuple):
     """An object in a document. `root` is its path, which is empty outside of a List."""
 
     document: Document
     data: Fields
     root: FieldPath
-    lines: LineResolver
 
     @property
     def kind(self) -> str:
@@ -152,17 +61,44 @@ class GitOpsObject(NamedTuple):
     @property
     def title(self) -> str:
         """The display name, such as `Application argocd/web`."""
-        namespace = self.namespace
-        return f"{self.kind} {namespace}/{self.name}" if namespace else f"{self.kind} {self.name}"
+        return format_title(self.kind, self.namespace, self.name)
 
     @property
     def file(self) -> str:
         """The file that contains the object, or declares the target that rendered it."""
         return self.document.source.path
 
-    def defer_line(self, *path: str | int) -> int:
-        """Return a placeholder for the line of a field; see `LineResolver`."""
-        return self.lines.defer(self.document, (*self.root, *path))
+    @property
+    def caveat(self) -> str:
+        """A reason why the object may not be deployed as it was rendered, or ""."""
+        rendered = self.document.source.rendered
+        return rendered.uncertainty if rendered else ""
+
+    def locate(self, *path: str | int) -> FileLine:
+        """Return the line that declares a field, or its nearest existing parent."""
+        rendered, full_path = self.document.source.rendered, (*self.root, *path)
+        if rendered is None:
+            return FileLine(self.file, find_field_line(self.document, full_path))
+        query = LocationQuery(self.document, full_path, FieldPart.ENTRY)
+        location = rendered.source_map.guess_location(query)
+        return FileLine(location.file, location.span.start.line)
+
+    def build_target(self, spec: TargetSpec, *path: str | int) -> RenderTarget:
+        """Return a target that the field `path` declares."""
+        file, line = self.locate(*path)
+        # A target belongs to `self.file`, so a line in another file is of no use.
+        line = line if file == self.file else 1
+        return RenderTarget(self.title, self.file, spec, line, caveat=self.caveat)
+
+    def build_unresolved(
+        self, message: str, *path: str | int, remote: RemoteDependency | None = None
+    ) -> UnresolvedTarget:
+        """Describe why the object cannot be rendered, pointing at the field `path`."""
+        file, line = self.locate(*path)
+        if self.caveat and not remote:
+            message = f"{message}. {self.caveat}"
+        parent_file = "" if file == self.file else self.file
+        return UnresolvedTarget(self.title, file, line, message, remote, parent_file=parent_file)
 
     def build_layer(self, *path: str | int) -> ValuesLayer:
         """Return the Helm values in a field."""
@@ -220,12 +156,10 @@ def _iter_scopes(obj: GitOpsObject) -> Iterator[str]:
         yield "/".join(names[:depth]) + "/"
 
 
-def iter_gitops_objects(
-    documents: Sequence[Document], lines: LineResolver
-) -> Iterator[GitOpsObject]:
+def iter_gitops_objects(documents: Sequence[Document]) -> Iterator[GitOpsObject]:
     """Yield the objects in the documents, including the items of Lists."""
     for document in documents:
-        yield from _flatten_lists(GitOpsObject(document, as_mapping(document.data), (), lines), 0)
+        yield from _flatten_lists(GitOpsObject(document, as_mapping(document.data), ()), 0)
 
 
 def _flatten_lists(obj: GitOpsObject, depth: int) -> Iterator[GitOpsObject]:

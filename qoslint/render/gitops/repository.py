@@ -5,12 +5,12 @@ from __future__ import annotations
 import re
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from itertools import islice
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
-from qoslint.core.fields import get_str, join_under_root
+from qoslint.core.fields import Fields, get_str, is_true, iter_strings, join_under_root
 from qoslint.core.findings import Notice
+from qoslint.render.gitops.objects import TargetResolution
 from qoslint.render.records import normalize_repo_url
 from qoslint.render.target import UnresolvedTarget
 from qoslint.source.document import load_yaml
@@ -19,14 +19,16 @@ from qoslint.source.loader import YamlError
 ReadText: TypeAlias = Callable[[str], str | None]
 """A function from a root-relative path to the file's text, or None if unreadable."""
 
+PIPE_ADVICE = "pipe the rendered manifests into `qoslint check -`"
+REMOTES_ADVICE = "map its URL to a local directory under `remotes`"
+
 MAX_TARGETS = 20_000
-_MAX_REFERENCED_PATHS = 100_000
 _REMOTE_SECTION = re.compile(r'\s*\[\s*remote\s+"[^"]*"\s*\]', re.IGNORECASE)
 _URL = re.compile(r"\s*url\s*=\s*(.*?)\s*", re.IGNORECASE)
 
 
-class ScanBudgetError(Exception):
-    """The `ScanBudget` is exhausted."""
+class LimitError(Exception):
+    """A GitOps object exceeds a resource limit. The message has no final period."""
 
 
 class ScanBudget:
@@ -37,10 +39,21 @@ class ScanBudget:
         self._remaining = limit
 
     def spend(self, count: int) -> None:
-        """Deduct `count` file names, or raise ScanBudgetError if too few remain."""
+        """Deduct `count` file names, or raise LimitError if too few remain."""
         if count > self._remaining:
-            raise ScanBudgetError
+            raise LimitError("the GitOps objects of this repository scan too many files")
         self._remaining -= count
+
+
+def limit_targets(resolutions: Iterable[TargetResolution]) -> Iterator[TargetResolution]:
+    """Yield at most `MAX_TARGETS` targets, then an unresolved one that represents the rest."""
+    count = 0
+    for item in resolutions:
+        if not isinstance(item, Notice) and (count := count + 1) > MAX_TARGETS:
+            message = f"this and all later targets exceed the limit of {MAX_TARGETS:,} targets"
+            yield UnresolvedTarget(item.name, item.file, item.line, message)
+            return
+        yield item
 
 
 class LocalRepository(NamedTuple):
@@ -81,6 +94,18 @@ class LocalRepository(NamedTuple):
         start = bisect_left(self.files, f"{directory}/")
         # "0" is the character after "/".
         return self.files[start : bisect_left(self.files, f"{directory}0")]
+
+    def list_components(self, options: Fields, directory: str) -> list[str]:
+        """Return the Kustomize `components` in `options`, applying `ignoreMissingComponents`."""
+        return [
+            component
+            for component in iter_strings(options.get("components"))
+            if not is_true(options, "ignoreMissingComponents")
+            or (
+                (path := join_under_root(directory, component)) is not None
+                and self.is_directory(path)
+            )
+        ]
 
     def list_file_names(self, directory: str) -> list[str]:
         """Return the sorted names of the files directly in a directory."""
@@ -158,7 +183,7 @@ def resolve_source_roots(
         roots.setdefault(normalize_repo_url(url), "")
     paths: dict[str, set[str]] = {}
     original_urls: dict[str, str] = {}
-    for source, path in islice(references, _MAX_REFERENCED_PATHS):
+    for source, path in references:
         key = normalize_repo_url(source)
         original_urls.setdefault(key, source)
         paths.setdefault(key, set()).add(join_under_root(path) or "")
@@ -241,8 +266,8 @@ def find_vendored_chart(
 def format_vendoring_advice(chart: RemoteChart) -> str:
     """Explain how to make a remote chart available for rendering."""
     return (
-        f"unpack it to charts/{chart.name}, or say under `remotes` where a copy of "
-        f"{chart.url or chart.name} lies"
+        f"unpack it to charts/{chart.name}, or map {chart.url or chart.name} to a local "
+        "directory under `remotes`"
     )
 
 

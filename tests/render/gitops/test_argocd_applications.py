@@ -263,7 +263,7 @@ def test_only_nonempty_options_select_tool(argo, application):
     assert target.spec == DirectorySpec("x", recurse=True)
     both = application("path: x\ndirectory: {recurse: true}\nhelm: {releaseName: a}\n")
     (unresolved,) = argo({**files, "app.yaml": both})
-    assert "takes only one" in unresolved.message
+    assert "allows only one" in unresolved.message
 
 
 def test_directory_globs_match_across_slashes(argo, application):
@@ -293,7 +293,7 @@ def test_remote_chart_is_unresolved_unless_vendored(argo, application):
     (unresolved,) = argo({"app.yaml": text})
     assert unresolved.remote
     assert unresolved.line == 11
-    assert "redis of https://charts.example.com, version 1.2.3" in unresolved.message
+    assert "redis (https://charts.example.com, version 1.2.3" in unresolved.message
     right = {"charts/redis/Chart.yaml": "name: redis\nversion: 1.2.3\n"}
     assert _get_only_chart(argo({**right, "app.yaml": text})).directory == "charts/redis"
     wrong = {"charts/redis/Chart.yaml": "name: redis\nversion: 1.2.4\n"}

@@ -91,9 +91,6 @@ def test_unknown_variables_are_left_as_written():
 
 
 def test_value_length_is_limited():
-    text = "${A"
-    for _ in range(8):
-        text = "${A//a/" + text + "}"
     with pytest.raises(SubstitutionError):
         substitute_variables("${X//a/${X//a/${X}}}", {"X": "a" * 10_000})
     with pytest.raises(SubstitutionError):
@@ -111,3 +108,7 @@ def test_object_can_disable_substitution(field):
 def test_variable_names_are_ascii_identifiers():
     assert is_variable_name("_a1")
     assert not any(map(is_variable_name, ("1a", "a-b", "", "a b", "ü")))
+
+
+def test_length_of_empty_variable_is_zero():
+    assert substitute_variables("${#A}", {"A": ""}) == "0"

@@ -227,9 +227,11 @@ def test_malformed_flux_field_does_not_crash(flux, number):
 
 
 def test_target_count_is_limited(argo, monkeypatch):
-    monkeypatch.setattr("qoslint.render.gitops.argocd.resolver.MAX_TARGETS", 50)
+    monkeypatch.setattr("qoslint.render.gitops.repository.MAX_TARGETS", 50)
     manifest = json.dumps(make_application(path="plain"))
-    assert len(argo({**REPOSITORY_FILES, "a.yaml": "\n---\n".join([manifest] * 60)})) == 50
+    *targets, rest = argo({**REPOSITORY_FILES, "a.yaml": "\n---\n".join([manifest] * 60)})
+    assert len(targets) == 50
+    assert "limit of 50 targets" in rest.message
 
 
 def test_items_of_large_list_get_distinct_lines(argo):
@@ -261,11 +263,11 @@ def test_scan_budget_limits_globs(argo, flux, monkeypatch):
     manifest = json.dumps(make_application(path="plain"))
     first, second = argo({**files, "a.yaml": f"{manifest}\n---\n{manifest}"})
     assert isinstance(first, RenderTarget)
-    assert "more files than qoslint looks through" in second.message
+    assert "scan too many files" in second.message
     text = json.dumps(
         {**APPLICATION_SET, "spec": {"generators": [DIRECTORY_GENERATOR] * 3, "template": {}}}
     )
-    assert "more files than qoslint looks through" in argo({**files, "a.json": text})[-1].message
+    assert "scan too many files" in argo({**files, "a.json": text})[-1].message
     kustomizations = [
         {
             **KUSTOMIZATION,

@@ -13,7 +13,7 @@ from qoslint.render.gitops.globs import (
     compile_pathspec,
     compile_shell_glob,
 )
-from qoslint.render.gitops.repository import parse_remote_urls
+from qoslint.render.gitops.repository import LimitError, parse_remote_urls
 from qoslint.render.records import normalize_repo_url
 
 
@@ -123,8 +123,12 @@ def test_globs_do_not_backtrack_catastrophically(compile_glob):
     path = "a" * 4000
     assert not compile_glob("*a" * 400 + "b")(path)
     assert not compile_glob("**/" * 300 + "b")("a/" * 1000)
-    assert compile_glob("{a,b}" * 100)("c" * 100) in (True, False)
-    assert compile_glob("[" * 2000)(path) is False
+    for oversized in ("{a,b}" * 100, "[" * 2000):
+        if compile_glob.__name__ in ("compile_gobwas_glob", "compile_doublestar_glob"):
+            with pytest.raises(LimitError):
+                compile_glob(oversized)
+        else:
+            assert not compile_glob(oversized)(path)
 
 
 def test_unsupported_tools_are_detected_by_file_name():

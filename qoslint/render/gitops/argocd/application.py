@@ -18,7 +18,7 @@ from qoslint.core.fields import (
 )
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.render.gitops.globs import has_wildcard
-from qoslint.render.gitops.objects import GitOpsObject
+from qoslint.render.gitops.objects import GitOpsObject, format_title
 from qoslint.render.gitops.repository import (
     LocalRepository,
     ReferencedPath,
@@ -63,12 +63,7 @@ class Application(NamedTuple):
     @property
     def title(self) -> str:
         """The display name, such as `Application argocd/web`."""
-        namespace = self.object.namespace
-        return f"Application {namespace}/{self.name}" if namespace else f"Application {self.name}"
-
-    def defer_line(self, *path: str | int) -> int:
-        """Return a placeholder for the line of a field; see `LineResolver`."""
-        return self.object.defer_line(*self.root, *path)
+        return format_title("Application", self.object.namespace, self.name)
 
     def build_layer(self, *path: str | int) -> ValuesLayer:
         """Return the Helm values in a field, with generator parameters filled in."""
@@ -76,7 +71,9 @@ class Application(NamedTuple):
             return self.object.build_layer(*path)
         value = get_at_path(self.data, path)
         content = value if isinstance(value, str) else json.dumps(value)
-        return ValuesLayer(self.object.file, content, (), self.defer_line(*path))
+        return ValuesLayer(
+            self.object.file, content, (), self.object.locate(*self.root, *path).line
+        )
 
 
 class ApplicationSource(NamedTuple):
@@ -95,17 +92,18 @@ class ApplicationSource(NamedTuple):
         title = self.application.title
         return f"{title}, source {self.number}" if self.number else title
 
-    def defer_line(self, *path: str | int) -> int:
-        """Return a placeholder for the line of a field; see `LineResolver`."""
-        return self.application.defer_line(*self.root, *path)
+    @property
+    def path(self) -> FieldPath:
+        """The path of the source in the declaring object."""
+        return (*self.application.root, *self.root)
 
     def build_unresolved(
         self, message: str, *path: str | int, remote: RemoteDependency | None = None
     ) -> UnresolvedTarget:
         """Describe why the source cannot be rendered, pointing at the field `path`."""
-        return UnresolvedTarget(
-            self.title, self.application.object.file, self.defer_line(*path), message, remote
-        )
+        owner = self.application.object
+        unresolved = owner.build_unresolved(message, *self.path, *path, remote=remote)
+        return unresolved._replace(name=self.title)
 
     def reject(
         self, message: str, *path: str | int, remote: RemoteDependency | None = None
@@ -245,7 +243,7 @@ def apply_overrides(
         try:
             data = load_yaml(content)
         except YamlError as error:
-            source.reject(f"'{path}' cannot be read: {error.message}", "path")
+            source.reject(f"'{path}' is not valid YAML: {error.message}", "path")
         if isinstance(data, Mapping):
             files.append(OverrideFile(path, content, data))
             merged = apply_merge_patch(merged, data)

@@ -31,9 +31,13 @@ from qoslint.render.gitops.argocd.generators import (
     run_generator,
 )
 from qoslint.render.gitops.argocd.templates import ApplicationSetError, TemplateEvaluator
-from qoslint.render.gitops.globs import has_wildcard
+from qoslint.render.gitops.globs import get_literal_prefix
 from qoslint.render.gitops.objects import GitOpsObject
-from qoslint.render.gitops.repository import ReferencedPath, ScanBudgetError
+from qoslint.render.gitops.repository import (
+    REMOTES_ADVICE,
+    LimitError,
+    ReferencedPath,
+)
 from qoslint.render.records import normalize_repo_url
 from qoslint.render.target import UnresolvedTarget
 from qoslint.source.document import RemoteDependency, load_yaml
@@ -41,7 +45,6 @@ from qoslint.source.loader import YamlError
 
 _TEMPLATE_PATH: FieldPath = ("spec", "template")
 _MAX_CHARACTERS = 50_000_000
-_ADVICE = "; write its Applications out, or pipe what they deploy rendered into `qoslint check -`"
 
 
 def generate_applications(
@@ -61,32 +64,18 @@ def generate_applications(
                 application = _build_application(obj, base, parameters, evaluator)
                 remaining = _spend_characters(remaining, application)
                 yield application
-        except ApplicationSetError as error:
-            message = f"{error}, so what it deploys is not checked{_ADVICE}"
-            line = obj.defer_line(*path)
-            yield UnresolvedTarget(obj.title, obj.file, line, message)
-        except ScanBudgetError:
-            message = (
-                "the generators together name more files than qoslint looks through, so what they "
-                "deploy is not checked"
-            )
-            yield UnresolvedTarget(obj.title, obj.file, obj.defer_line(*path), message)
+        except (ApplicationSetError, LimitError) as error:
+            yield obj.build_unresolved(str(error), *path)
         except RemoteRepositoryError as error:
-            message = (
-                f"its git generator reads the repository {error.url}, which is not this one, so "
-                "what it deploys is not checked; if it is this one or a copy is here, say so under "
-                "`remotes`"
-            )
-            line = obj.defer_line(*path)
-            yield UnresolvedTarget(
-                obj.title, obj.file, line, message, RemoteDependency(normalize_repo_url(error.url))
-            )
+            message = f"the git generator reads another repository, {error.url}; {REMOTES_ADVICE}"
+            remote = RemoteDependency(normalize_repo_url(error.url))
+            yield obj.build_unresolved(message, *path, remote=remote)
 
 
 def _spend_characters(remaining: int, application: Application) -> int:
     remaining -= len(json.dumps(application.data))
     if remaining < 0:
-        raise ApplicationSetError("its Applications come to more than 50 MB")
+        raise ApplicationSetError("the generated Applications exceed 50 MB")
     return remaining
 
 
@@ -105,9 +94,9 @@ def _apply_template_patch(data: Fields, patch: str) -> Fields:
     try:
         change = load_yaml(patch)
     except YamlError as error:
-        raise ApplicationSetError(f"its templatePatch cannot be read: {error.message}") from error
+        raise ApplicationSetError(f"templatePatch is not valid YAML: {error.message}") from error
     if "$patch" in patch or "$retainKeys" in patch or "$setElementOrder" in patch:
-        raise ApplicationSetError("its templatePatch has directives of a strategic merge")
+        raise ApplicationSetError("strategic merge directives in templatePatch are not supported")
     return apply_merge_patch(data, as_mapping(change))
 
 
@@ -153,9 +142,4 @@ def _iter_git_paths(options: Fields) -> Iterator[ReferencedPath]:
             path = get_str(entry, "path")
             if not url or "{{" in url + path or is_true(entry, "exclude"):
                 continue
-            literal_segments = []
-            for name in path.split("/"):
-                if has_wildcard(name):
-                    break
-                literal_segments.append(name)
-            yield ReferencedPath(url, "/".join(literal_segments))
+            yield ReferencedPath(url, get_literal_prefix(path))

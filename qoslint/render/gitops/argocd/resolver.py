@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
-from itertools import chain, islice
+from itertools import chain
 
-from qoslint.core.findings import Notice
 from qoslint.render.gitops.argocd import application_set as argocd_application_set
 from qoslint.render.gitops.argocd.application import (
     GROUP,
@@ -16,26 +15,29 @@ from qoslint.render.gitops.argocd.application import (
 )
 from qoslint.render.gitops.argocd.sources import resolve_application
 from qoslint.render.gitops.destinations import add_destination
-from qoslint.render.gitops.objects import GitOpsObject, LineResolver, iter_gitops_objects
+from qoslint.render.gitops.objects import (
+    GitOpsObject,
+    TargetResolution,
+    iter_gitops_objects,
+)
 from qoslint.render.gitops.repository import (
-    MAX_TARGETS,
     LocalRepository,
     ScanBudget,
+    limit_targets,
     resolve_source_roots,
 )
-from qoslint.render.target import RenderTarget, UnresolvedTarget
+from qoslint.render.target import UnresolvedTarget
 from qoslint.source.document import Document
 
 
 def resolve_argocd_targets(
     documents: Sequence[Document], repository: LocalRepository
-) -> Iterator[RenderTarget | UnresolvedTarget | Notice]:
+) -> Iterator[TargetResolution]:
     """Yield the targets that the Applications and ApplicationSets deploy.
 
     Nothing is rendered here. The output of a target may contain more Applications.
     """
-    lines = LineResolver()
-    objects = [obj for obj in iter_gitops_objects(documents, lines) if obj.group == GROUP]
+    objects = [obj for obj in iter_gitops_objects(documents) if obj.group == GROUP]
     applications = [Application(obj, obj.data) for obj in objects if obj.kind == "Application"]
     application_sets = [obj for obj in objects if obj.kind == "ApplicationSet"]
     paths = chain(
@@ -51,14 +53,14 @@ def resolve_argocd_targets(
     resolutions = _resolve_all(
         applications, application_sets, ArgoContext(cached, sources, ScanBudget())
     )
-    yield from lines.resolve(islice(resolutions, MAX_TARGETS))
+    yield from limit_targets(resolutions)
 
 
 def _resolve_all(
     applications: Sequence[Application],
     application_sets: Sequence[GitOpsObject],
     context: ArgoContext,
-) -> Iterator[RenderTarget | UnresolvedTarget | Notice]:
+) -> Iterator[TargetResolution]:
     for application in applications:
         for resolution in resolve_application(application, context):
             yield add_destination(resolution, application.object)

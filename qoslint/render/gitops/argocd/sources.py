@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import posixpath
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 
 from qoslint.core.fields import (
     Fields,
@@ -18,7 +18,6 @@ from qoslint.core.fields import (
     join_under_root,
     list_items,
 )
-from qoslint.core.findings import Notice
 from qoslint.core.span import FieldPath
 from qoslint.render.gitops import repository
 from qoslint.render.gitops.argocd.application import (
@@ -31,10 +30,18 @@ from qoslint.render.gitops.argocd.application import (
     iter_sources,
 )
 from qoslint.render.gitops.argocd.templates import format_go_value
-from qoslint.render.gitops.globs import compile_doublestar_glob, compile_gobwas_glob, has_wildcard
+from qoslint.render.gitops.globs import (
+    compile_doublestar_glob,
+    compile_gobwas_glob,
+    get_literal_prefix,
+    has_wildcard,
+)
+from qoslint.render.gitops.objects import TargetResolution
 from qoslint.render.gitops.repository import (
+    PIPE_ADVICE,
+    REMOTES_ADVICE,
+    LimitError,
     LocalRepository,
-    ScanBudgetError,
     UnresolvedTargetError,
     report_revision_mismatch,
 )
@@ -47,7 +54,7 @@ from qoslint.render.records import (
     build_chart_remote,
     normalize_repo_url,
 )
-from qoslint.render.target import DirectorySpec, RenderTarget, UnresolvedTarget
+from qoslint.render.target import DirectorySpec
 from qoslint.source.document import RemoteDependency
 
 _SCHEME = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*):")
@@ -74,7 +81,7 @@ def _build_chart_spec(
     release = get_str(helm, "releaseName") or source.application.name
     version = get_str(helm, "kubeVersion").removeprefix("v")
     if not context.repository.is_file(join_under_root(directory, "Chart.yaml") or ""):
-        source.reject(f"'{directory or '.'}' holds no Chart.yaml, so it is no chart", "path")
+        source.reject(f"directory '{directory or '.'}' has no Chart.yaml", "path")
     return ChartSpec(
         directory=directory,
         release=release,
@@ -117,7 +124,7 @@ def _iter_helm_parameters(helm: Fields, source: ApplicationSource) -> Iterator[H
         try:
             value = format_go_value(entry.get("value", ""))
         except ValueError:
-            continue
+            source.reject(f"Helm parameter '{name}' must be a string", "helm", "parameters")
         values[is_true(entry, "forceString"), name] = _escape_commas(source.expand_variables(value))
     for (forced, name), value in sorted(values.items(), key=lambda item: item[0][0]):
         yield HelmParameter(name, value, forced)
@@ -160,7 +167,7 @@ class _ValueFileResolver:
         for field_path, name, path in resolved:
             if has_wildcard(path):
                 matches = compile_doublestar_glob(path)
-                candidates = self._list_glob_candidates(path)
+                candidates = self._context.repository.list_files(get_literal_prefix(path))
                 self._context.budget.spend(len(candidates))
                 matched = [file for file in candidates if matches(file)]
                 if not matched and not ignore_missing:
@@ -170,7 +177,7 @@ class _ValueFileResolver:
                 paths.setdefault(path)
             elif not ignore_missing:
                 self._source.reject(
-                    f"the values file '{name}' ({path}) is not there or cannot be read", *field_path
+                    f"values file '{name}' ({path}) does not exist or cannot be read", *field_path
                 )
         for path in paths:
             yield ValuesLayer(path, self._context.repository.read(path) or "")
@@ -185,7 +192,7 @@ class _ValueFileResolver:
             file = self._resolve_path(path, field_path)
             content = self._context.repository.read(file)
             if content is None:
-                self._source.reject(f"the file '{path}' ({file}) is not there", *field_path)
+                self._source.reject(f"file '{path}' ({file}) does not exist", *field_path)
             yield HelmParameter(name, content, literal=True)
 
     def _resolve_values_file(self, name: str, number: int) -> str:
@@ -198,8 +205,7 @@ class _ValueFileResolver:
             root = self._context.sources.find_root(url)
             if root is None:
                 self._source.reject(
-                    f"the file '{name}' is in the repository {url}, which is not here; say under "
-                    "`remotes` where a copy of it lies",
+                    f"file '{name}' is in another repository, {url}; {REMOTES_ADVICE}",
                     *field_path,
                     remote=RemoteDependency(normalize_repo_url(url)),
                 )
@@ -209,8 +215,7 @@ class _ValueFileResolver:
         expanded = self._source.expand_variables(name)
         if _SCHEME.match(expanded):
             self._source.reject(
-                f"the file '{name}' is not in the repository, and nothing is fetched; copy it into "
-                "the repository and name its path",
+                f"file '{name}' is remote; copy it into the repository and refer to it by path",
                 *field_path,
                 remote=RemoteDependency(expanded),
             )
@@ -223,17 +228,8 @@ class _ValueFileResolver:
         base = root if path.startswith("/") else directory
         joined = join_under_root(base, path)
         if joined is None or (root and not f"{joined}/".startswith(f"{root}/")):
-            self._source.reject(f"the file '{name}' is outside of its repository", *field_path)
+            self._source.reject(f"file '{name}' is outside its repository", *field_path)
         return joined
-
-    def _list_glob_candidates(self, pattern: str) -> Sequence[str]:
-        """Return the files under the literal prefix of the pattern."""
-        names = []
-        for part in pattern.split("/")[:-1]:
-            if has_wildcard(part) or "{" in part:
-                break
-            names.append(part)
-        return self._context.repository.list_files("/".join(names))
 
 
 # Argo CD's list, independent of the suffixes that qoslint reads.
@@ -258,8 +254,7 @@ def _build_directory_spec(
     ]
     if jsonnet_files:
         source.reject(
-            f"'{jsonnet_files[0]}' is Jsonnet, which qoslint does not run; pipe what it yields "
-            "into `qoslint check -`",
+            f"'{jsonnet_files[0]}' is Jsonnet, which qoslint does not run; {PIPE_ADVICE}",
             "path",
         )
     return spec
@@ -310,7 +305,7 @@ def _build_kustomize_spec(
         "images": [image for image in images if image],
         "replicas": list(_iter_replicas(options)),
         "patches": list(iter_mappings(options.get("patches"))),
-        "components": list(_iter_components(options, directory, context)),
+        "components": context.repository.list_components(options, directory),
         "commonAnnotations": _build_annotations(source, options),
         **_build_labels(source, options),
     }
@@ -351,16 +346,6 @@ def _iter_replicas(options: Fields) -> Iterator[dict[str, object]]:
             yield {"name": get_str(entry, "name"), "count": count}
 
 
-def _iter_components(options: Fields, directory: str, context: ArgoContext) -> Iterator[str]:
-    for component in iter_strings(options.get("components")):
-        path = join_under_root(directory, component)
-        if is_true(options, "ignoreMissingComponents") and (
-            path is None or not context.repository.is_directory(path)
-        ):
-            continue
-        yield component
-
-
 def _build_labels(source: ApplicationSource, options: Fields) -> dict[str, object]:
     labels = {
         key: source.expand_variables(value)
@@ -389,13 +374,12 @@ _TOOLS = ("kustomize", "helm", "directory", "plugin")
 
 def resolve_application(
     application: Application, context: ArgoContext
-) -> Iterator[RenderTarget | UnresolvedTarget | Notice]:
+) -> Iterator[TargetResolution]:
     """Yield a target for each source of the Application, or the reason it has none."""
     app_sources = list(iter_sources(application))
     if not app_sources:
-        line = application.defer_line("spec")
-        message = "it names no source, so there is nothing that it deploys"
-        yield UnresolvedTarget(application.title, application.object.file, line, message)
+        source = ApplicationSource(application, ("spec",), {})
+        yield source.build_unresolved("neither spec.source nor spec.sources is set")
     ref_sources = get_ref_sources(application)
     namespace = get_str(application.data, "spec", "destination", "namespace") or None
     for source in app_sources:
@@ -409,18 +393,15 @@ def resolve_application(
             layers = tuple(_iter_available_layers(source, ref_sources, context)) if is_chart else ()
             yield error.unresolved._replace(layers=layers)
             continue
-        except ScanBudgetError:
-            yield source.build_unresolved(
-                "the Applications together name more files than qoslint looks through, so what "
-                "this one deploys is not checked"
-            )
+        except LimitError as error:
+            yield source.build_unresolved(str(error))
             continue
-        line = source.defer_line("chart" if get_str(source.data, "chart") else "path")
-        yield RenderTarget(source.title, application.object.file, spec, line, namespace)
+        field = "chart" if get_str(source.data, "chart") else "path"
+        target = application.object.build_target(spec, *source.path, field)
+        yield target._replace(name=source.title, namespace=namespace)
         if context.sources.find_root(get_str(source.data, "repoURL")) == "":
             revision = source.expand_variables(get_str(source.data, "targetRevision"))
-            line = source.defer_line("targetRevision")
-            file = application.object.file
+            file, line = application.object.locate(*source.path, "targetRevision")
             yield from report_revision_mismatch(
                 source.title, revision, file, line, context.repository
             )
@@ -438,8 +419,7 @@ def _build_spec(
         return _build_kustomize_spec(source, merged.data, directory, context)
     if tool == "plugin":
         source.reject(
-            "it is rendered by a plugin of Argo CD, which qoslint does not run; pipe what it "
-            "yields into `qoslint check -`",
+            f"qoslint does not run config management plugins; {PIPE_ADVICE}",
             "plugin",
         )
     return _build_directory_spec(source, merged.data, directory, context)
@@ -456,29 +436,28 @@ def _locate_source(source: ApplicationSource, context: ArgoContext) -> tuple[str
         if directory is None:
             version_suffix = f", version {version}" if version else ""
             source.reject(
-                f"the chart {name} of {url}{version_suffix} is not in the repository; "
+                f"chart {name} ({url}{version_suffix}) is not in the repository; "
                 f"{repository.format_vendoring_advice(chart)}",
                 "chart",
                 remote=build_chart_remote(url, name),
             )
         return directory, directory
     if not url:
-        source.reject("the source names no repository (`repoURL`)")
+        source.reject("repoURL is not set")
     root = context.sources.find_root(url)
     if root is None:
         source.reject(
-            f"its files are in the repository {url}, which is not this one, so what it deploys is "
-            "not checked; if it is this one or a copy is here, say so under `remotes`",
+            f"the source is another repository, {url}; {REMOTES_ADVICE}",
             "repoURL",
             remote=RemoteDependency(normalize_repo_url(url)),
         )
     path = get_str(source.data, "path")
     relative_path = join_under_root(path)
     if not path or relative_path is None:
-        source.reject(f"its path '{path}' is none inside of the repository", "path")
+        source.reject(f"path '{path}' is empty or outside the repository", "path")
     directory = join_under_root(root, relative_path) or ""
     if not context.repository.is_directory(directory):
-        source.reject(f"there is no folder '{path}' in the repository", "path")
+        source.reject(f"directory '{path}' does not exist", "path")
     return root, directory
 
 
@@ -492,7 +471,7 @@ def _detect_tool(
     declared = [tool for tool in _TOOLS if _has_options(get_field(merged.data, tool))]
     if len(declared) > 1:
         source.reject(
-            f"it states options of {' and of '.join(declared)}, of which Argo CD takes only one",
+            f"the source sets {' and '.join(declared)}, but Argo CD allows only one",
             declared[1],
         )
     if declared:

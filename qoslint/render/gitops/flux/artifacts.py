@@ -15,9 +15,17 @@ from qoslint.render.gitops.flux.references import (
     parse_source_ref,
     reject_object,
 )
-from qoslint.render.gitops.globs import has_wildcard
-from qoslint.render.gitops.objects import GitOpsObject, ProximityIndex
-from qoslint.render.gitops.repository import LocalRepository, ReferencedPath
+from qoslint.render.gitops.globs import get_literal_prefix, has_wildcard
+from qoslint.render.gitops.objects import (
+    GitOpsObject,
+    ProximityIndex,
+)
+from qoslint.render.gitops.repository import (
+    PIPE_ADVICE,
+    REMOTES_ADVICE,
+    LocalRepository,
+    ReferencedPath,
+)
 from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
 from qoslint.render.records import normalize_repo_url
 from qoslint.source.document import RemoteDependency
@@ -49,7 +57,7 @@ def resolve_source_path(
             points at `field_path` of `owner`.
     """
     if not source_ref.kind or not source_ref.name:
-        reject_object(owner, "it names no source (`sourceRef` with kind and name)", *field_path)
+        reject_object(owner, "sourceRef needs a kind and a name", *field_path)
     if source_ref.kind == "ExternalArtifact":
         return _resolve_artifact_path(source_ref, path, owner, context, *field_path)
     root = _resolve_source_root(source_ref, owner, context, *field_path)
@@ -65,8 +73,7 @@ def _resolve_source_root(
         title = source_ref.title if url == source_ref.title else f"{source_ref.title} ({url})"
         reject_object(
             owner,
-            f"it is deployed from the {title}, which is not this repository, so what it deploys is "
-            "not checked; if it is this one or a copy is here, say so under `remotes`",
+            f"{title} is not this repository; {REMOTES_ADVICE}",
             *field_path,
             remote=RemoteDependency(normalize_repo_url(url)),
         )
@@ -84,8 +91,7 @@ def _resolve_artifact_path(
     if definition is None:
         reject_object(
             owner,
-            f"no ArtifactGenerator here makes the {source_ref.title}, so what is deployed from it "
-            "is not checked; pipe it rendered into `qoslint check -`",
+            f"no ArtifactGenerator in the repository produces {source_ref.title}; {PIPE_ADVICE}",
             *field_path,
             remote=RemoteDependency(source_ref.title),
         )
@@ -94,14 +100,14 @@ def _resolve_artifact_path(
     if not copies:
         reject_object(
             owner,
-            f"the {source_ref.title} is made by a rule of {generator.title} that qoslint does not "
-            "apply; pipe what is deployed from it into `qoslint check -`",
+            f"{generator.title} builds {source_ref.title} with an unsupported copy rule; "
+            f"{PIPE_ADVICE}",
             *field_path,
         )
     relative_path = secure_join(path)
     directory = _find_copied_directory(copies, relative_path, owner, context, field_path)
     if directory is None:
-        reject_object(owner, f"there is no '{path}' in the {source_ref.title}", *field_path)
+        reject_object(owner, f"'{path}' does not exist in {source_ref.title}", *field_path)
     return directory
 
 
@@ -130,8 +136,8 @@ def _find_copied_directory(
         ):
             reject_object(
                 owner,
-                f"its artifact arranges the files around '{directory}' differently than the "
-                "repository, which qoslint does not; pipe what it deploys into `qoslint check -`",
+                f"the artifact rearranges the files around '{directory}', which is not supported; "
+                f"{PIPE_ADVICE}",
                 *field_path,
             )
         return directory
@@ -213,12 +219,7 @@ def _parse_copy_operation(
         path = secure_join(pattern)
         # A directory becomes a subdirectory of the destination.
         return CopyOperation(source, path, secure_join(to, posixpath.basename(path)), is_exact)
-    names = []
-    for name in pattern.split("/"):
-        if has_wildcard(name):
-            break
-        names.append(name)
-    start = secure_join("/".join(names))
+    start = secure_join(get_literal_prefix(pattern))
     return CopyOperation(source, start, secure_join(to, start), is_exact=False)
 
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import hashlib
 import re
 from collections.abc import Iterator, Mapping
-from itertools import islice
 from typing import NamedTuple
 
 from qoslint.core.fields import (
@@ -32,8 +31,15 @@ from qoslint.render.gitops.flux.references import (
     parse_source_ref,
     reject_object,
 )
-from qoslint.render.gitops.objects import GitOpsObject, build_object_key
-from qoslint.render.gitops.repository import ReferencedPath, UnresolvedTargetError
+from qoslint.render.gitops.objects import (
+    GitOpsObject,
+    build_object_key,
+)
+from qoslint.render.gitops.repository import (
+    ReferencedPath,
+    UnresolvedTargetError,
+)
+from qoslint.render.helm.values import merge_maps
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
 from qoslint.render.target import PostRenderer, RenderTarget
 from qoslint.source.document import load_yaml
@@ -65,9 +71,9 @@ def _collect_release_values(obj: GitOpsObject, context: FluxContext) -> ReleaseV
     layers: list[tuple[ValuesLayer, Fields]] = []
     path_values: list[_TargetPathValue] = []
     notices: list[Notice] = []
-    for number, entry in enumerate(
-        islice(list_items(spec.get("valuesFrom")), _MAX_VALUES_REFERENCES)
-    ):
+    for number, entry in enumerate(list_items(spec.get("valuesFrom"))):
+        if number == _MAX_VALUES_REFERENCES:
+            reject_object(obj, f"valuesFrom has more than {number} entries", "spec", "valuesFrom")
         reference = as_mapping(entry)
         data_object = find_data_object(
             get_str(reference, "kind"), get_str(reference, "name"), obj, context
@@ -105,7 +111,7 @@ def _collect_release_values(obj: GitOpsObject, context: FluxContext) -> ReleaseV
 def _build_entry_layer(data_object: DataObject, name: str) -> ValuesLayer:
     if name in data_object.paths:
         return data_object.object.build_layer(*data_object.paths[name])
-    line = data_object.object.defer_line("data", name)
+    line = data_object.object.locate("data", name).line
     return ValuesLayer(data_object.object.file, data_object.entries[name], (), line)
 
 
@@ -115,8 +121,7 @@ def _load_entry(data_object: DataObject, name: str, obj: GitOpsObject, number: i
     except YamlError as error:
         reject_object(
             obj,
-            f"the values in {data_object.object.title} under '{name}' cannot be read: "
-            f"{error.message}",
+            f"key '{name}' of {data_object.object.title} is not valid YAML: {error.message}",
             "spec",
             "valuesFrom",
             number,
@@ -136,10 +141,9 @@ def _build_missing_values_notice(
 ) -> Notice:
     kind = get_str(reference, "kind") or "object"
     return Notice(
-        f"{obj.title} takes values from '{name}' in the {kind} {get_str(reference, 'name')}, "
-        "which the repository does not hold in plain text; it is rendered without them.",
-        obj.file,
-        obj.defer_line("spec", "valuesFrom", number),
+        f"{obj.title} is rendered without key '{name}' of {kind} {get_str(reference, 'name')}, "
+        "which is encrypted or not in the repository.",
+        *obj.locate("spec", "valuesFrom", number),
     )
 
 
@@ -170,12 +174,12 @@ def _survives_merge(
     inline_copy = _copy_along_path(inline, keys)
     merged: dict[str, object] = {}
     for layer in layers[:layers_before]:
-        merged = _merge_maps(merged, _copy_along_path(layer, keys))
-    merged = _merge_maps(merged, inline_copy)
+        merged = merge_maps(merged, _copy_along_path(layer, keys))
+    merged = merge_maps(merged, inline_copy)
     _set_at_path(merged, keys, marker)
     for layer in layers[layers_before:]:
-        merged = _merge_maps(merged, _copy_along_path(layer, keys))
-    value: object = _merge_maps(merged, inline_copy)
+        merged = merge_maps(merged, _copy_along_path(layer, keys))
+    value: object = merge_maps(merged, inline_copy)
     for key in keys:
         value = value.get(key) if isinstance(value, Mapping) else None
     return value is marker
@@ -198,18 +202,6 @@ def _set_at_path(merged: dict[str, object], keys: list[str], marker: object) -> 
             parent[key] = child
         parent = child
     parent[keys[-1]] = marker
-
-
-def _merge_maps(base: Fields, override: Fields) -> dict[str, object]:
-    """Merge like Flux's `MergeMaps`: a mapping with no counterpart is shared, not copied."""
-    merged = dict(base)
-    for name, value in override.items():
-        old = merged.get(name)
-        if isinstance(value, Mapping) and isinstance(old, Mapping):
-            merged[name] = _merge_maps(old, value)
-        else:
-            merged[name] = value
-    return merged
 
 
 HELM_RELEASE_GROUP = "helm.toolkit.fluxcd.io"
@@ -265,22 +257,16 @@ def _resolve_target(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
     spec = as_mapping(get_field(obj.data, "spec"))
     chart_ref = _find_chart_ref(obj, context)
     if chart_ref is None:
-        reject_object(obj, "it names no chart that is stated in the repository", "spec")
+        reject_object(obj, "spec.chart is not set, and spec.chartRef was not found", "spec")
     directory = _resolve_chart_directory(obj, chart_ref, context)
     base_layers = tuple(_iter_values_files(obj, chart_ref, directory, context))
     values = _collect_release_values(obj, context)
     yield from values.notices
     values = values._replace(layers=(*base_layers, *values.layers))
     release = _build_chart_spec(obj, spec, directory, values, context)
-    line = (
-        obj.defer_line(*chart_ref.field_path) if chart_ref.owner is obj else obj.defer_line("spec")
-    )
-    yield RenderTarget(
-        obj.title,
-        obj.file,
-        release,
-        line,
-        release.namespace,
+    field_path = chart_ref.field_path if chart_ref.owner is obj else ("spec",)
+    yield obj.build_target(release, *field_path)._replace(
+        namespace=release.namespace,
         post_renderers=tuple(_iter_post_renderers(spec)),
         has_values_from=bool(spec.get("valuesFrom")),
     )
@@ -366,9 +352,7 @@ def _resolve_chart_directory(
         chart_ref.source, chart_ref.chart, obj, context, *field_path
     )
     if not context.repository.is_file(f"{directory}/Chart.yaml" if directory else "Chart.yaml"):
-        reject_object(
-            obj, f"there is no chart at '{chart_ref.chart}' in the repository", *field_path
-        )
+        reject_object(obj, f"directory '{chart_ref.chart}' has no Chart.yaml", *field_path)
     return directory
 
 
@@ -412,7 +396,7 @@ def _resolve_registry_chart(
         title = f"{chart_ref.source.title}, {known_url}" if known_url else chart_ref.source.title
         reject_object(
             obj,
-            f"the chart {name} ({title}{version_suffix}) is not in the repository; "
+            f"chart {name} ({title}{version_suffix}) is not in the repository; "
             f"{repository.format_vendoring_advice(chart)}",
             *field_path,
             remote=build_chart_remote(chart.url, name),

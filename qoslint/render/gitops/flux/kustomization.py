@@ -13,10 +13,7 @@ from qoslint.core.fields import (
     as_string_map,
     get_field,
     get_str,
-    is_true,
     iter_mappings,
-    iter_strings,
-    join_under_root,
 )
 from qoslint.core.findings import Notice
 from qoslint.render.gitops.flux import artifacts
@@ -61,7 +58,6 @@ def translate_common_metadata(metadata: object) -> dict[str, object]:
 
 KUSTOMIZATION_GROUP = "kustomize.toolkit.fluxcd.io"
 
-_MAX_FILES = 20_000
 _COPIED_FIELDS = ("patches", "patchesStrategicMerge", "patchesJson6902", "images")
 
 
@@ -92,16 +88,14 @@ def resolve_kustomization(
     path = get_str(spec, "path")
     directory = artifacts.resolve_source_path(source_ref, path, obj, context, "spec", "sourceRef")
     if not context.repository.is_directory(directory):
-        reject_object(obj, f"there is no folder '{path}' in the repository", "spec", "path")
+        reject_object(obj, f"directory '{path}' does not exist", "spec", "path")
     variables = _collect_variables(obj, spec, context)
     if not variables.all_known:
         yield _build_missing_variables_notice(obj, spec, context)
-    yield RenderTarget(
-        obj.title,
-        obj.file,
-        Overlay(directory, _build_additions(spec, directory, context), load_restrictor_none=True),
-        obj.defer_line("spec", "path"),
-        get_str(spec, "targetNamespace") or None,
+    additions = _build_additions(spec, directory, context)
+    overlay = Overlay(directory, additions, load_restrictor_none=True)
+    yield obj.build_target(overlay, "spec", "path")._replace(
+        namespace=get_str(spec, "targetNamespace") or None,
         variables=variables.known,
         all_variables_known=variables.all_known,
     )
@@ -117,7 +111,7 @@ def _build_additions(spec: Fields, directory: str, context: FluxContext) -> dict
     names = {"namespace": "targetNamespace", "namePrefix": "namePrefix", "nameSuffix": "nameSuffix"}
     fields.update({key: get_str(spec, name) for key, name in names.items()})
     fields.update({key: list(iter_mappings(spec.get(key))) for key in _COPIED_FIELDS})
-    fields["components"] = list(_iter_components(spec, directory, repository))
+    fields["components"] = repository.list_components(spec, directory)
     fields.update(translate_common_metadata(spec.get("commonMetadata")))
     if not any(
         repository.is_file(posixpath.join(directory, name)) for name in KUSTOMIZATION_FILE_NAMES
@@ -129,20 +123,10 @@ def _build_additions(spec: Fields, directory: str, context: FluxContext) -> dict
     return {key: value for key, value in fields.items() if value}
 
 
-def _iter_components(spec: Fields, directory: str, repository: LocalRepository) -> Iterator[str]:
-    for component in iter_strings(spec.get("components")):
-        path = join_under_root(directory, component)
-        if is_true(spec, "ignoreMissingComponents") and (
-            path is None or not repository.is_directory(path)
-        ):
-            continue
-        yield component
-
-
 def _scan_manifests(directory: str, repository: LocalRepository) -> Iterator[str]:
     """Yield the YAML files; a directory with a kustomization is one entry (scanManifests)."""
     start = len(directory) + 1 if directory else 0
-    relative_paths = [path[start:] for path in repository.list_files(directory)][:_MAX_FILES]
+    relative_paths = [path[start:] for path in repository.list_files(directory)]
     kustomization_directories = {
         posixpath.dirname(path)
         for path in relative_paths
@@ -187,9 +171,9 @@ def _collect_variables(obj: GitOpsObject, spec: Fields, context: FluxContext) ->
     variables.update(as_string_map(post_build.get("substitute")))
     for name in variables:
         if not is_variable_name(name):
-            message = f"its postBuild sets a variable '{name}', a name that Flux refuses"
+            message = f"Flux rejects the postBuild variable name '{name}'"
             reject_object(obj, message, "spec", "postBuild")
-    always = get_str(post_build, "strategy") == "Always"
+    always = get_str(post_build, "substituteStrategy") == "Always"
     if not variables and not always and all_known:
         return PostBuildVariables(None)
     return PostBuildVariables(
@@ -209,6 +193,5 @@ def _build_missing_variables_notice(
     return Notice(
         f"{obj.title} takes variables from {', '.join(missing)}, which the repository does not "
         "hold in plain text; what they replace stays unknown.",
-        obj.file,
-        obj.defer_line("spec", "postBuild", "substituteFrom"),
+        *obj.locate("spec", "postBuild", "substituteFrom"),
     )

@@ -12,6 +12,7 @@ from qoslint.render.gitops.objects import (
     GitOpsObjectIndex,
     ProximityIndex,
     build_object_key,
+    format_title,
 )
 from qoslint.render.gitops.repository import (
     LocalRepository,
@@ -20,7 +21,6 @@ from qoslint.render.gitops.repository import (
     UnresolvedTargetError,
 )
 from qoslint.render.secrets import read_data_entries
-from qoslint.render.target import UnresolvedTarget
 from qoslint.source.document import RemoteDependency
 
 SOURCE_GROUP = "source.toolkit.fluxcd.io"
@@ -55,8 +55,7 @@ class FluxSourceRef(NamedTuple):
     @property
     def title(self) -> str:
         """The display name, such as `GitRepository flux-system/apps`."""
-        prefix = f"{self.namespace}/" if self.namespace else ""
-        return f"{self.kind} {prefix}{self.name}"
+        return format_title(self.kind, self.namespace, self.name)
 
 
 def parse_source_ref(owner: GitOpsObject, data: object) -> FluxSourceRef:
@@ -85,8 +84,7 @@ def reject_object(
     owner: GitOpsObject, message: str, *path: str | int, remote: RemoteDependency | None = None
 ) -> NoReturn:
     """Raise UnresolvedTargetError, pointing at the field `path` of `owner`."""
-    line = owner.defer_line(*path)
-    raise UnresolvedTargetError(UnresolvedTarget(owner.title, owner.file, line, message, remote))
+    raise UnresolvedTargetError(owner.build_unresolved(message, *path, remote=remote))
 
 
 class DataObject(NamedTuple):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import lru_cache
-from itertools import chain, islice
+from itertools import chain
 
 from qoslint.core.fields import get_field, get_str
 from qoslint.core.findings import Notice
@@ -14,22 +14,22 @@ from qoslint.render.gitops.flux.kustomization import KUSTOMIZATION_GROUP
 from qoslint.render.gitops.flux.references import SOURCE_GROUP, FluxContext
 from qoslint.render.gitops.objects import (
     GitOpsObject,
-    LineResolver,
     ProximityIndex,
+    TargetResolution,
     build_object_key,
     iter_gitops_objects,
 )
 from qoslint.render.gitops.repository import (
-    MAX_TARGETS,
+    LimitError,
     LocalRepository,
     ReferencedPath,
     ScanBudget,
-    ScanBudgetError,
     UnresolvedTargetError,
+    limit_targets,
     report_revision_mismatch,
     resolve_source_roots,
 )
-from qoslint.render.target import RenderTarget, UnresolvedTarget
+from qoslint.render.target import RenderTarget
 from qoslint.source.document import Document
 
 
@@ -77,14 +77,13 @@ _HANDLERS: Mapping[tuple[str, str], tuple[_IterPaths, _Resolve]] = {
 
 def resolve_flux_targets(
     documents: Sequence[Document], repository: LocalRepository
-) -> Iterator[RenderTarget | UnresolvedTarget | Notice]:
+) -> Iterator[TargetResolution]:
     """Yield the targets that the Kustomizations and HelmReleases deploy.
 
     Sources, ConfigMaps and Secrets are looked up in `documents`. Nothing is rendered here. The
     output of a target may contain more Flux objects.
     """
-    lines = LineResolver()
-    declared = list(iter_gitops_objects(documents, lines))
+    declared = list(iter_gitops_objects(documents))
     objects = [*declared, *chain.from_iterable(map(_expand_flux_instance, declared))]
     context = FluxContext(
         # Many objects may refer to the same file.
@@ -104,7 +103,7 @@ def resolve_flux_targets(
         _iter_revision_notices(objects, context._replace(sources=sources)),
         _resolve_all(deployers, context._replace(sources=sources)),
     )
-    yield from lines.resolve(islice(resolutions, MAX_TARGETS))
+    yield from limit_targets(resolutions)
 
 
 def _iter_revision_notices(
@@ -120,24 +119,18 @@ def _iter_revision_notices(
                 get_str(ref, field) for field in ("commit", "name", "semver", "tag", "branch")
             )
             revision = next(filter(None, declared), "")
-            line = obj.defer_line("spec", "ref")
-            yield from report_revision_mismatch(
-                obj.title, revision, obj.file, line, context.repository
-            )
+            file, line = obj.locate("spec", "ref")
+            yield from report_revision_mismatch(obj.title, revision, file, line, context.repository)
 
 
 def _resolve_all(
     deployers: Sequence[GitOpsObject], context: FluxContext
-) -> Iterator[RenderTarget | UnresolvedTarget | Notice]:
+) -> Iterator[TargetResolution]:
     for obj in deployers:
         try:
             for resolution in _HANDLERS[obj.group, obj.kind][1](obj, context):
                 yield add_destination(resolution, obj)
         except UnresolvedTargetError as error:
             yield add_destination(error.unresolved, obj)
-        except ScanBudgetError:
-            message = (
-                "the objects together name more files than qoslint looks through, so what this "
-                "one deploys is not checked"
-            )
-            yield UnresolvedTarget(obj.title, obj.file, obj.defer_line("spec"), message)
+        except LimitError as error:
+            yield obj.build_unresolved(str(error), "spec")

@@ -81,7 +81,8 @@ class _Expander:
         if self._peek(index) == "#":
             name, index = self._read_name(index + 1)
             value = self._look_up(name)
-            return _Expansion(value and str(len(value.encode())), self._expect_closing_brace(index))
+            length = None if value is None else str(len(value.encode()))
+            return _Expansion(length, self._expect_closing_brace(index))
         name, index = self._read_name(index)
         char = self._peek(index)
         value = self._look_up(name)
@@ -218,7 +219,7 @@ _CASE_OPERATORS: Mapping[str, Callable[[str], str]] = {
 
 def _enforce_length_limit(value: str) -> str:
     if len(value) > _MAX_VALUE_LENGTH:
-        raise SubstitutionError("a variable grows beyond a million characters")
+        raise SubstitutionError("a substituted value exceeds 1,000,000 characters")
     return value
 
 
@@ -234,14 +235,14 @@ def _take_substring(value: str, start: str, length: str) -> str:
             return value
         last = first + int(length)
         if last < first:
-            raise SubstitutionError(f"the length {length} of a part of a variable is negative")
+            raise SubstitutionError(f"substring length {length} is negative")
     return content[first:last].decode("utf-8", "replace")
 
 
 def _replace_text(value: str, kind: str, old: str, new: str | None) -> str:
     if kind == "/":
         if len(value) * len(new or "") > 100 * _MAX_VALUE_LENGTH:
-            raise SubstitutionError("a variable grows beyond a million characters")
+            raise SubstitutionError("a substituted value exceeds 1,000,000 characters")
         return value.replace(old, new or "")
     if kind == "":
         return value.replace(old, new or "", 1)

@@ -28,8 +28,6 @@ jobs:
           python-version: ${{ matrix.python }}
       - name: Run all checks
         run: .ci/run
-        env:
-          PYTHON: python3
   action:
     name: Use the action
     runs-on: ${{ matrix.system }}
@@ -50,20 +48,20 @@ jobs:
           python-version: "3.13"
       - name: Check an example with errors
         id: example
-        uses: ./ # zizmor: ignore[self-repository] what is checked out is what is to be tried
+        uses: ./ # zizmor: ignore[self-repository] tests the checked-out Action
         with:
           paths: examples/shop
           since: none
           fail-on: never
           sarif: "false"
           annotations: "false"
-      - name: Expect them
+      - name: Verify the outputs
         env:
           ERRORS: ${{ steps.example.outputs.errors }}
           STATUS: ${{ steps.example.outputs.exit-code }}
         run: test "$STATUS" -eq 0 && test "$ERRORS" -gt 0
-      - name: Check what a pull request changes of the examples
-        uses: ./ # zizmor: ignore[self-repository] what is checked out is what is to be tried
+      - name: Check changes to the examples
+        uses: ./ # zizmor: ignore[self-repository] tests the checked-out Action
         with:
           paths: examples
           fail-on: never

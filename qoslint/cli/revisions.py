@@ -131,8 +131,8 @@ def _relativize_paths(paths: tuple[str, ...]) -> tuple[Path, tuple[str, ...]]:
     root = find_git_root(resolved[0])
     if root is None:
         raise UsageError(
-            f"'{resolved[0]}' is in no Git repository, so that there is no other revision of it "
-            "to compare with: run qoslint inside a clone"
+            f"'{resolved[0]}' is not in a Git repository; "
+            "run qoslint inside a clone to compare revisions"
         )
     for path in resolved:
         if not path.is_relative_to(root):

@@ -30,7 +30,7 @@ def read_baseline(name: str, path: Path | None = None) -> Mapping[FindingKey, in
     """
     path = path or Path(name)
     if not os.path.lexists(path):
-        raise UsageError(f"the baseline {name!r} does not exist; --write-baseline writes one")
+        raise UsageError(f"baseline {name!r} does not exist; create it with --write-baseline")
     text = read_input_text(path, name)
     check_size_limit(name, text)
     file = parse_config_text(text, Path(), name, "")
@@ -45,7 +45,7 @@ def _parse_entries(file: ConfigFile) -> Iterator[tuple[FindingKey, int]]:
         key = FindingKey(entry["rule"], entry["object"], entry["field"])
         if key in seen:
             raise file.error(
-                ("accepted", index), "an entry before is the same: add up their counts"
+                ("accepted", index), "duplicate entry; merge the entries and add their counts"
             )
         seen.add(key)
         yield key, entry.get("count", 1)

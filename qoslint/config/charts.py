@@ -53,10 +53,10 @@ def parse_charts(file: ConfigFile, clusters: Sequence[ClusterSpec]) -> Configure
         chart = by_chart.setdefault(key, {})
         if environment.name in chart:
             raise file.field_error(
-                field, f"is a second environment {environment.name!r} of {directory!r}"
+                field, f"duplicates environment {environment.name!r} of {directory!r}"
             )
         if count == MAX_ENVIRONMENTS:
-            raise file.field_error(field, f"makes more than {MAX_ENVIRONMENTS} environments")
+            raise file.field_error(field, f"expands to more than {MAX_ENVIRONMENTS} environments")
         version = versions.get(environment.name)
         chart[environment.name] = environment._replace(kubernetes=version)
         entries.setdefault(key, {})[field[:_ENTRY_PATH_LENGTH]] = None
@@ -106,7 +106,7 @@ def _find_chart_dirs(file: ConfigFile, field: FieldPath) -> Sequence[str]:
     if not is_pattern(pattern):
         directory = file.resolve_path(field)
         if not is_regular_file(file.root, posixpath.join(directory, _CHART_FILE)):
-            raise file.field_error(field, f"names {pattern!r}, which holds no {_CHART_FILE}")
+            raise file.field_error(field, f"refers to {pattern!r}, which contains no {_CHART_FILE}")
         return [directory]
     try:
         matches = list(glob_directories(file.root, file.directory, pattern))
@@ -117,7 +117,7 @@ def _find_chart_dirs(file: ConfigFile, field: FieldPath) -> Sequence[str]:
     ]
     if not charts:
         raise file.field_error(
-            field, f"is {pattern!r}, which no folder with a {_CHART_FILE} matches"
+            field, f"is {pattern!r}, which matches no directory with a {_CHART_FILE}"
         )
     return charts
 
@@ -149,7 +149,7 @@ def _resolve_values_file(file: ConfigFile, field: FieldPath, chart: str) -> str:
         hint = format_suggestion(posixpath.basename(path), list_files(file.root, parent))
         scope = "" if raw_path.startswith("/") else f" in the chart {chart!r}"
         raise file.field_error(
-            field, f"names {raw_path!r}, which does not exist{scope}{hint}"
+            field, f"refers to {raw_path!r}, which does not exist{scope}{hint}"
         ) from error
     except ConfigPathError as error:
         raise file.field_error(field, str(error)) from error
@@ -173,7 +173,7 @@ def _expand_values_pattern(
                 yield field, directory, ChartEnvironment(name, (values,))
     if not matched:
         scope = f"the chart {charts[0]!r}" if len(charts) == 1 else f"the {len(charts)} charts"
-        raise file.field_error(field, f"is {pattern!r}, which no file in {scope} matches")
+        raise file.field_error(field, f"is {pattern!r}, which matches no file in {scope}")
 
 
 def _split_base_dir(chart: str, raw_path: str) -> tuple[str, str]:

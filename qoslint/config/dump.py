@@ -50,8 +50,8 @@ class _ConfigView(NamedTuple):
 
 def dump_config(config: Config, options: Mapping[str, str]) -> str:
     """Format the config as YAML; `options` maps keys to the CLI options that set them."""
-    file = config.file.name if config.file else "none was found"
-    header = f"# Settings of {config.root}, to which paths are relative. Their file: {file}."
+    file = config.file.name if config.file else "none found"
+    header = f"# Effective configuration. Paths are relative to {config.root}. File: {file}."
     lines = _build_lines(_ConfigView(config, options))
     return "".join(f"{line}\n" for line in (sanitize_text(header), *lines))
 
@@ -75,7 +75,8 @@ def _build_lines(view: _ConfigView) -> Iterator[AnnotatedLine]:
                 environment.name: _dump_environment(environment) for environment in environments
             }
             yield AnnotatedLine(
-                f"    environments: {format_flow_value(by_name)}", "its values, from the root"
+                f"    environments: {format_flow_value(by_name)}",
+                "values files, relative to the root",
             )
     selection = config.selection
     yield AnnotatedLine("rules:", view.describe_origin("rules", ("rules",)))

@@ -141,7 +141,7 @@ def check_size_limit(name: str, text: str) -> None:
 def check_value_limit(name: str, data: Json) -> None:
     """Raise ConfigError if the data has too many values to validate quickly."""
     if _has_too_many_values(data, _MAX_VALUES):
-        raise ConfigError(f"{name}: the file states more than {_MAX_VALUES:,} values")
+        raise ConfigError(f"{name}: the file has more than {_MAX_VALUES:,} values")
 
 
 def _has_too_many_values(value: Json, limit: int) -> bool:
@@ -165,7 +165,7 @@ def read_input_text(path: Path, name: str) -> str:
     if path.is_symlink():
         raise ConfigError(f"{name}: the file is a symbolic link")
     if escapes_repository(path):
-        raise ConfigError(f"{name}: a symbolic link leads to the file out of the repository")
+        raise ConfigError(f"{name}: a symbolic link in the path points outside the repository")
     try:
         return decode_text(WorkTree(path.parent).read(path.name))
     except UnreadableFileError as error:
@@ -178,14 +178,14 @@ def _parse_single_document(name: str, text: str) -> Document | None:
     only: Document | None = None
     for document in _parse_strictly(name, text):
         if only is not None:
-            raise ConfigError(f"{name}:{document.line}: a second document starts here")
+            raise ConfigError(f"{name}:{document.line}: expected a single YAML document")
         only = document
     return only
 
 
 def _parse_strictly(name: str, text: str) -> Iterator[Document]:
     for document in parse_documents(Source(name, name, text), _AnyKind()):
-        assert not isinstance(document, SkippedDocument), "no kind is passed by"
+        assert not isinstance(document, SkippedDocument), "every kind is parsed"
         if isinstance(document, InvalidDocument):
             raise ConfigError(f"{name}:{document.span.start.line}: {document.message}")
         for notice in document.notices:
@@ -229,7 +229,7 @@ def locate_project_refs(
 
 def _read_source_documents(source: str, file: ConfigFile) -> Iterator[Document]:
     if source == file.name:
-        assert file.document is not None, "an empty file names no profiles"
+        assert file.document is not None, "an empty file has no profiles"
         yield file.document
     else:
         yield from read_config_documents(file.root / source, source)

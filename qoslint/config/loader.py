@@ -63,7 +63,7 @@ def _parse_expect_entry(
 ) -> Iterator[ExpectedCondition]:
     entry = file.get_value(field)
     if "signals" in entry and "outlives" not in entry:
-        raise file.field_error((*field, "signals"), "has no meaning without outlives")
+        raise file.field_error((*field, "signals"), "requires outlives")
     if "qos" in entry:
         yield ExpectQos(entry["qos"])
     if "priority" in entry:
@@ -73,9 +73,9 @@ def _parse_expect_entry(
             raise file.field_error((*field, "priority"), str(error)) from error
     for index, name in enumerate(entry.get("fits", ())):
         if name not in nodes:
-            hint = format_suggestion(name, nodes) or "; list it in nodes"
+            hint = format_suggestion(name, nodes) or "; add it to nodes"
             path = (*field, "fits", index)
-            raise file.field_error(path, f"names the node profile {name!r}, which is unknown{hint}")
+            raise file.field_error(path, f"refers to unknown node profile {name!r}{hint}")
     if "fits" in entry:
         yield ExpectFits(tuple(entry["fits"]))
     if "outlives" in entry:
@@ -184,7 +184,7 @@ def _parse_rules(file: ConfigFile, packs: Sequence[RulePack]) -> RuleSelection:
     for path, code in _list_rule_references(rules):
         if not any(known_code.startswith(code) for known_code in known_codes):
             raise file.field_error(
-                ("rules", *path), f"names no rule{format_suggestion(code, known_codes)}"
+                ("rules", *path), f"matches no rule{format_suggestion(code, known_codes)}"
             )
     severity = {code: Severity[name.upper()] for code, name in rules.get("severity", {}).items()}
     return RuleSelection(
@@ -225,9 +225,8 @@ def _report_unverified_versions(clusters: Iterable[ClusterSpec]) -> Iterator[Not
         {KubernetesVersion.parse(spec.kubernetes) for spec in clusters} - {*VERIFIED_VERSIONS}
     ):
         yield Notice(
-            f"Kubernetes {version} is computed as its source says; the results were not compared "
-            f"with the real code, as those of {VERIFIED_VERSIONS[0]} to {VERIFIED_VERSIONS[-1]} "
-            "were."
+            f"Results for Kubernetes {version} follow its source code but are unverified; "
+            f"{VERIFIED_VERSIONS[0]} to {VERIFIED_VERSIONS[-1]} are verified."
         )
 
 
@@ -236,8 +235,8 @@ def _report_approximate_nodes(clusters: Iterable[ClusterSpec]) -> Iterator[Notic
     for name, node in sorted(nodes.items()):
         if node.approximate:
             yield Notice(
-                f"Nodes of the profile {name} have {node.capacity[MEMORY]} to "
-                f"{node.approximate.max_memory} of memory, and scores are those of the least: "
-                "take the capacity of a node of yours for exact ones.",
+                f"Node profile {name} has {node.capacity[MEMORY]} to "
+                f"{node.approximate.max_memory} of memory; scores use the minimum. Set the "
+                "capacity for exact scores.",
                 node.ref.object.source,
             )

@@ -65,7 +65,7 @@ def find_project(
     root = find_git_root(ancestor) or _find_github_workspace(ancestor) or ancestor
     for path in (*starts, *absolute_context):
         if not Path(os.path.realpath(path)).is_relative_to(root.resolve()):
-            raise UsageError(f"'{path}' leads out of '{root}' through a symbolic link")
+            raise UsageError(f"'{path}' resolves outside '{root}' through a symbolic link")
     start = starts[0] if uses_stdin else ancestor
     file = (
         _read_explicit_config(config_path, root)
@@ -107,7 +107,7 @@ def _read_explicit_config(config_path: str, root: Path) -> ConfigFile:
         else read_config_file(path, root.resolve(), config_path, "")
     )
     if file is None:
-        raise UsageError(f"'{config_path}' has no table [tool.qoslint]")
+        raise UsageError(f"'{config_path}' has no [tool.qoslint] table")
     return file
 
 

@@ -30,8 +30,8 @@ from qoslint.source.locations import locate_field
 from qoslint.source.worktree import MANIFEST_SUFFIXES
 
 _SUPPORTED_FORMATS_HINT = (
-    "it needs a KubeletConfiguration, or a file of Karpenter, eksctl, kubeadm, k3s, OpenShift, "
-    "Talos or Cluster API that configures kubelets"
+    "expected a KubeletConfiguration, or a Karpenter, eksctl, kubeadm, k3s, OpenShift, Talos or "
+    "Cluster API file with kubelet settings"
 )
 
 
@@ -52,9 +52,9 @@ def _read_kubelet_file(path: Path, name: str) -> Mapping[str, KubeletField]:
         if len(matching) > 1:
             first, second, *_ = matching
             raise ConfigError(
-                f"{name}:{_find_ref_line(second.ref, documents)}: the file configures kubelets a "
-                f"second time, by {second.name} after {first.name}; name a file that holds one of "
-                "them"
+                f"{name}:{_find_ref_line(second.ref, documents)}: found a second kubelet "
+                f"configuration, {second.name} after {first.name}; use a file that contains only "
+                "one"
             )
         fields.update(*(source.fields for source in matching))
     return fields
@@ -64,7 +64,9 @@ def _describe_missing_kubelet(documents: list[Document]) -> str:
     if not documents:
         return "the file is empty"
     kind = as_str(as_mapping(documents[0].data).get("kind"))
-    return f"the kind {kind!r} configures no kubelet" if kind else "no kubelet is configured here"
+    return (
+        f"kind {kind!r} has no kubelet configuration" if kind else "no kubelet configuration found"
+    )
 
 
 def _find_kind_line(documents: list[Document]) -> int:
@@ -91,7 +93,7 @@ def build_node_reader(
     @cache
     def read_profile_file(path: str) -> ConfigFile:
         loaded = read_config_file(file.root / path, file.root, path, path.rpartition("/")[0])
-        assert loaded is not None, "only TOML can lack settings"
+        assert loaded is not None, "only pyproject.toml can lack a configuration"
         loaded.validate("node-profile")
         return loaded
 
@@ -111,11 +113,9 @@ def build_node_reader(
             else:
                 hint = (
                     format_suggestion(entry, get_presets())
-                    or "; name a YAML file, or write the profile here"
+                    or "; use a YAML file or an inline profile"
                 )
-                raise file.field_error(
-                    field, f"names the node profile {entry!r}, which is unknown{hint}"
-                )
+                raise file.field_error(field, f"refers to unknown node profile {entry!r}{hint}")
 
     return read_nodes
 
@@ -144,7 +144,7 @@ def _require_unique_nodes(
     names: set[str] = set()
     for index, profile in enumerate(profiles):
         if profile.name in names:
-            raise file.field_error((*path, index), f"is a second node named {profile.name!r}")
+            raise file.field_error((*path, index), f"duplicates node profile {profile.name!r}")
         names.add(profile.name)
         yield profile
 

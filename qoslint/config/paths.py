@@ -59,7 +59,7 @@ def resolve_in_root(root: Path, directory: str, raw_path: str) -> str:
     for step in path.split("/"):
         prefix = posixpath.join(prefix, step)
         if _get_file_type(root, prefix, raw_path) == stat.S_IFLNK:
-            raise ConfigPathError(f"names {raw_path!r}, but {prefix!r} is a symbolic link")
+            raise ConfigPathError(f"refers to {raw_path!r}, but {prefix!r} is a symbolic link")
     return path
 
 
@@ -67,7 +67,7 @@ def resolve_file(root: Path, directory: str, raw_path: str) -> str:
     """Resolve a path like `resolve_in_root`, and require a regular file."""
     path = resolve_in_root(root, directory, raw_path)
     if _get_file_type(root, path, raw_path) != stat.S_IFREG:
-        raise ConfigPathError(f"names {raw_path!r}, which is no file")
+        raise ConfigPathError(f"refers to {raw_path!r}, which is not a file")
     return path
 
 
@@ -96,7 +96,9 @@ def glob_environment_files(root: Path, directory: str, pattern: str) -> Iterator
     path = _join_in_root(directory, pattern)
     before, _, after = path.partition("*")
     if not pattern.count("*") == path.count("*") == 1 or is_pattern(before + after):
-        raise ConfigPathError(f"is {pattern!r}; it needs one *, which stands for the environment")
+        raise ConfigPathError(
+            f"is {pattern!r}; it must contain exactly one *, which matches the environment name"
+        )
     parent, _, start = before.rpartition("/")
     end, slash, rest = after.partition("/")
     names = _list_names(root, parent)
@@ -126,9 +128,7 @@ def glob_directories(root: Path, directory: str, pattern: str) -> Iterator[str]:
         ConfigPathError: The pattern leaves the root or uses `**`.
     """
     if "**" in pattern:
-        raise ConfigPathError(
-            f"is {pattern!r}; write one * for each level of folders instead of **"
-        )
+        raise ConfigPathError(f"is {pattern!r}; ** is not supported, use one * per directory level")
     matches = [""]
     for step in _join_in_root(directory, pattern).split("/"):
         matches = [
@@ -145,7 +145,7 @@ def _join_in_root(directory: str, raw_path: str) -> str:
         raise ConfigPathError(f"must be a relative path, not {raw_path!r}")
     path = posixpath.normpath(posixpath.join(directory, raw_path))
     if path.split("/")[0] == "..":
-        raise ConfigPathError(f"names {raw_path!r}, which is outside of the root")
+        raise ConfigPathError(f"refers to {raw_path!r}, which is outside the project root")
     return path
 
 
@@ -153,9 +153,9 @@ def _get_file_type(root: Path, path: str, raw_path: str) -> int:
     try:
         return stat.S_IFMT((root / path).lstat().st_mode)
     except (FileNotFoundError, NotADirectoryError):
-        raise MissingPathError(f"names {raw_path!r}, which does not exist") from None
+        raise MissingPathError(f"refers to {raw_path!r}, which does not exist") from None
     except (OSError, ValueError):
-        raise ConfigPathError(f"names {raw_path!r}, which cannot be read") from None
+        raise ConfigPathError(f"refers to {raw_path!r}, which cannot be read") from None
 
 
 def _list_directories(root: Path, directory: str, pattern: str) -> list[str]:

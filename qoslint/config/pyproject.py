@@ -34,7 +34,7 @@ def parse_tool_table(name: str, text: str) -> Mapping[str, Json] | None:
         return None
     squared_dots = sum(line.count(".") ** 2 for line in text.split("\n"))
     if len(text) > _MAX_LENGTH or squared_dots > _MAX_SQUARED_DOTS:
-        raise ConfigError(f"{name}: the file is too long, or a line of it has too many dots")
+        raise ConfigError(f"{name}: the file is too long, or a key has too many dots")
     tool = _parse_toml(name, text).get("tool")
     if not isinstance(tool, dict) or "qoslint" not in tool:
         return None
@@ -42,10 +42,10 @@ def parse_tool_table(name: str, text: str) -> Mapping[str, Json] | None:
         data: Mapping[str, Json] = _convert_to_json(tool["qoslint"], _MAX_DEPTH)
     except RecursionError:
         location = f"{name}:{find_key_line(text, ())}"
-        raise ConfigError(f"{location}: the settings are nested too deeply") from None
+        raise ConfigError(f"{location}: the configuration is nested too deeply") from None
     except OverflowError:
         location = f"{name}:{find_key_line(text, ())}"
-        raise ConfigError(f"{location}: the settings hold a number beyond 64 bits") from None
+        raise ConfigError(f"{location}: a number exceeds 64 bits") from None
     return data
 
 
@@ -61,7 +61,7 @@ def _parse_toml(name: str, text: str) -> dict[str, Json]:
         message, line = (match["message"], match["line"]) if match else (str(error), None)
         raise ConfigError(f"{name}:{line or text.count(chr(10)) + 1}: {message}") from error
     except ValueError:
-        raise ConfigError(f"{name}: the file holds a number of too many digits") from None
+        raise ConfigError(f"{name}: a number has too many digits") from None
 
 
 def _convert_to_json(value: Json, depth: int) -> Json:

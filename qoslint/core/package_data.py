@@ -15,4 +15,4 @@ def find_data_dir(name: str) -> Path:
     for parent in _SEARCH_DIRS:
         if (parent / name).is_dir():
             return parent / name
-    raise FileNotFoundError(f"qoslint was installed without its {name}/ folder")
+    raise FileNotFoundError(f"the qoslint installation has no {name}/ directory")

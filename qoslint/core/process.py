@@ -40,9 +40,9 @@ class ProcessLimits(NamedTuple):
 class ExceededLimit(StrEnum):
     """The limit that terminated a process; each value continues a sentence after "it"."""
 
-    TIME = "took more time than it may"
-    MEMORY = "used more memory than it may"
-    OUTPUT = "wrote more than it may"
+    TIME = "exceeded the time limit"
+    MEMORY = "exceeded the memory limit"
+    OUTPUT = "exceeded the output limit"
 
 
 class ProcessResult(NamedTuple):

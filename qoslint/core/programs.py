@@ -41,7 +41,7 @@ def find_on_path(
         seen.add(path.resolve())
         if any(candidate.is_relative_to(resolved_root) for candidate in (path, path.resolve())):
             yield RejectedProgram(
-                str(path), "", "lies in what is checked, of which nothing is started"
+                str(path), "", "is inside the checked repository and is never run"
             )
         else:
             yield path

@@ -94,7 +94,7 @@ def _describe_invalid_key(error: ValidationError, path: FieldPath) -> str:
     if "dependentSchemas" in steps:
         other = steps[steps.index("dependentSchemas") + 1]
         return (
-            f"key {_format_value(error.instance)}{_format_parent(path)} cannot stand beside "
+            f"key {_format_value(error.instance)}{_format_parent(path)} cannot be combined with "
             f"{other!r}"
         )
     return f"key{_format_parent(path)} {_describe_invalid_value(error)}"

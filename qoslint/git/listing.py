@@ -176,7 +176,7 @@ def list_sparse_exclusions(git: Git, worktree_files: WorktreeFiles) -> RevisionL
         if entry.mode == _SUBMODULE_MODE
         or (entry.is_skipped and not os.path.lexists(git.root / path))
     }
-    return _build_listing(git, excluded, "what is outside of the sparse checkout")
+    return _build_listing(git, excluded, "the tree outside the sparse checkout")
 
 
 def _read_tree_entries(git: Git, commit: Commit) -> dict[str, GitTreeEntry]:
@@ -223,9 +223,9 @@ def _build_listing(
     directories = _count_directories(blob.path for blob in blobs)
     if max(len(blobs), directories) > _MAX_FILES or total > MAX_REVISION_BYTES:
         raise UsageError(
-            f"{name} holds {len(blobs):,} files of {total >> 20:,} MiB in {directories:,} "
-            f"folders, and more than {_MAX_FILES:,} files, {_MAX_FILES:,} folders or "
-            f"{MAX_REVISION_BYTES >> 20:,} MiB are not unpacked"
+            f"{name} is too large: {len(blobs):,} files, {total >> 20:,} MiB and {directories:,} "
+            f"directories (maximum: {_MAX_FILES:,} files, {MAX_REVISION_BYTES >> 20:,} MiB and "
+            f"{_MAX_FILES:,} directories)"
         )
     submodules = (path for path, entry in entries.items() if entry.mode == _SUBMODULE_MODE)
     return RevisionListing(blobs, tuple(submodules), directories)
@@ -272,8 +272,8 @@ def _iter_blob_sizes(git: Git, objects: Iterable[str]) -> Iterator[tuple[str, in
 def build_missing_object_error(object_id: str) -> GitError:
     """Return the error for an object that the repository does not have."""
     return GitError(
-        f"the repository lacks the object {object_id}: it is damaged, or a partial clone; fetch "
-        "what is missing with `git fetch --refetch --no-filter`"
+        f"Git object {object_id} is missing (damaged repository or partial clone); run `git fetch "
+        "--refetch --no-filter`"
     )
 
 

@@ -85,14 +85,10 @@ def find_git(root: Path) -> Git:
         None,
     )
     if program is None:
-        raise UsageError(
-            "no git is on the PATH, and only git can read another revision: install it, or add its "
-            "folder to the PATH"
-        )
+        raise UsageError("git was not found on PATH; it is required to compare revisions")
     if not (root / ".git").exists():
         raise UsageError(
-            f"'{root}' is in no Git repository, so that there is no other revision of it to "
-            "compare with: run qoslint inside a clone"
+            f"'{root}' is not in a Git repository; run qoslint inside a clone to compare revisions"
         )
     return Git(program, root)
 
@@ -144,23 +140,22 @@ def _check_output(git: Git, command: str, result: ProcessResult) -> bytes:
 def _build_error(git: Git, command: str, result: ProcessResult) -> GitError:
     stderr = result.stderr.decode("utf-8", "replace")
     if result.exceeded:
-        return GitError(f"git {command} {result.exceeded}: the repository is too large for it")
+        return GitError(f"git {command} {result.exceeded}: the repository is too large")
     if "dubious ownership" in stderr or "safe.directory" in stderr:
         return GitError(
-            f"git does not read '{git.root}', for it belongs to another user; if you trust it: "
+            f"git cannot read '{git.root}' because another user owns it; if you trust it, run: "
             f"git config --global --add safe.directory '{git.root}'",
             stderr,
         )
     if "not a git repository" in stderr:
         return GitError(
-            f"'{git.root}' is no Git repository, or what its .git leads to is gone: run qoslint "
-            "inside a whole clone",
+            f"'{git.root}' is not a Git repository, or its .git link is broken; run qoslint "
+            "inside a complete clone",
             stderr,
         )
     if "promisor" in stderr or "lazy fetching" in stderr or "missing blob" in stderr:
         return GitError(
-            "this is a partial clone, and nothing is fetched on the way: fetch what is missing "
-            "with `git fetch --refetch --no-filter`",
+            "objects are missing from this partial clone; run `git fetch --refetch --no-filter`",
             stderr,
         )
     match = _FATAL.search(stderr)

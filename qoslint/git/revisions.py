@@ -16,9 +16,7 @@ from qoslint.core.errors import UsageError
 from qoslint.git.process import Git, run_git, run_git_in_background, run_git_unchecked
 
 _MAX_NAME_LENGTH = 200
-_UNSHALLOW_ADVICE = (
-    "fetch the rest with `git fetch --unshallow`, or set `fetch-depth: 0` for actions/checkout"
-)
+_UNSHALLOW_ADVICE = "run `git fetch --unshallow`, or set `fetch-depth: 0` for actions/checkout"
 
 
 class Commit(NamedTuple):
@@ -32,10 +30,10 @@ def resolve_revision(git: Git, name: str) -> Commit:
     """Resolve a revision name to a commit. Raise UsageError if there is none."""
     short_name = name[:_MAX_NAME_LENGTH]
     if not name or name.startswith("-") or not name.isprintable():
-        raise UsageError(f"{short_name!r} is no name of a revision")
+        raise UsageError(f"{short_name!r} is not a valid revision name")
     commit_id = find_commit(git, name)
     if commit_id is None:
-        raise UsageError(f"there is no revision {short_name!r} here{_suggest_remedy(git, name)}")
+        raise UsageError(f"unknown revision {short_name!r}{_suggest_remedy(git, name)}")
     return Commit(name, commit_id)
 
 
@@ -56,8 +54,8 @@ def find_merge_base(git: Git, base: Commit, head: Commit, unrelated_advice: str)
         run_git(git, "merge-base", base.id, head.id)
     if is_shallow(git):
         raise UsageError(
-            f"this clone is shallow, and does not reach back to where {head.name} left "
-            f"{base.name}: {_UNSHALLOW_ADVICE}"
+            f"the merge base of {head.name} and {base.name} is not in this shallow clone; "
+            f"{_UNSHALLOW_ADVICE}"
         )
     raise UsageError(f"{base.name} and {head.name} have no commit in common: {unrelated_advice}")
 
@@ -86,10 +84,10 @@ def _suggest_remedy(git: Git, name: str) -> str:
     if find_commit(git, f"refs/remotes/origin/{name}"):
         return f"; did you mean 'origin/{name}'?"
     if is_shallow(git):
-        return f": this clone is shallow, and may lack it; {_UNSHALLOW_ADVICE}"
+        return f": this clone is shallow; {_UNSHALLOW_ADVICE}"
     if name == "HEAD":
         return ": the repository has no commit yet"
-    return f": fetch it, as with `git fetch origin {shlex.quote(name[:_MAX_NAME_LENGTH])}`"
+    return f": run `git fetch origin {shlex.quote(name[:_MAX_NAME_LENGTH])}`"
 
 
 _IGNORED_OPTIONS = ("--others", "--ignored", "--exclude-standard")

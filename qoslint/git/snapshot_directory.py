@@ -51,8 +51,8 @@ class SnapshotDirectory:
             if error.errno in _INVALID_NAME_ERRNOS:
                 return
             raise UsageError(
-                f"a revision cannot be unpacked into '{self.root}', for '{path}' cannot be "
-                f"written: {error.strerror}; TMPDIR names a folder with more room"
+                f"cannot extract the revision into '{self.root}': cannot write '{path}': "
+                f"{error.strerror}; set TMPDIR to a directory with more space"
             ) from error
         self.files[path] = len(content)
 

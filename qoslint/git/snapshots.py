@@ -219,7 +219,7 @@ class RevisionSnapshots:
 
     def open_work_tree(self) -> WorkTree:
         """Return the work tree or, if it is sparse, a copy completed from the index."""
-        assert self._worktree_files is not None, "it is what is compared"
+        assert self._worktree_files is not None, "it is the compared revision"
         excluded = list_sparse_exclusions(self._git, self._worktree_files)
         if excluded is None:
             return self._tree

@@ -164,7 +164,7 @@ def read_events(text: str, reader: Callable[[NextEvent], _Result]) -> _Result:
             patched = _mask_colons(patched, error.problem_mark.index, placeholder)
         except (YAMLError, UnicodeEncodeError) as error:
             raise _convert_character_error(error, text) from error
-    raise YamlError("a flow collection with this many colons cannot be read", Position(1, 1))
+    raise YamlError("flow collection has too many colons", Position(1, 1))
 
 
 def create_python_parser(text: str) -> NextEvent:
@@ -208,7 +208,9 @@ def _mask_colons(text: str, index: int, placeholder: str) -> str:
 def _convert_parser_error(error: MarkedYAMLError, text: str) -> YamlError:
     index = min(error.problem_mark.index, len(text))
     if text[index : index + 1] == "\t" and "cannot start any token" in error.problem:
-        return YamlError("a tab cannot indent YAML", LineIndex(text).position(index))
+        return YamlError(
+            "tabs are not allowed in YAML indentation", LineIndex(text).position(index)
+        )
     message = f"{error.context}: {error.problem}" if error.context else error.problem
     if not text[index:].strip() and error.context_mark is not None:
         # Report an unterminated construct where it starts.
@@ -333,7 +335,7 @@ class _YamlDecoder:
         except YAMLError:
             rest = None
         if not isinstance(rest, StreamEndEvent):
-            self._warn("what follows the end of this document is ignored", end)
+            self._warn("content after the end of the document is ignored", end)
 
     def _read_value(self, event: Event) -> object:
         self._nodes += 1
@@ -448,7 +450,9 @@ class _YamlDecoder:
         if self._deepest > MAX_DEPTH:
             raise _build_decode_error(f"nested deeper than {MAX_DEPTH} levels", event)
         if self._nodes > MAX_NODES:
-            raise _build_decode_error(f"more than {MAX_NODES:,} values, aliases resolved", event)
+            raise _build_decode_error(
+                f"more than {MAX_NODES:,} values after expanding aliases", event
+            )
         if self._aliased > 100 and self._aliased > self._nodes * allowed_alias_ratio(self._nodes):
             raise _build_decode_error("document contains excessive aliasing", event)
         if self._aliased > self._max_aliased:
@@ -487,7 +491,7 @@ def _describe_duplicate_key(key: str, old_type: type, new_type: type) -> str:
     key = _truncate_name(key)
     if old_type is new_type:
         return f'key "{key}" already set in map'
-    return f'key "{key}" is set as two types, and which one counts is not defined'
+    return f'key "{key}" appears with two types; the result is undefined'
 
 
 def _has_non_finite(value: object) -> bool:

@@ -174,7 +174,9 @@ def format_json_key(key: object) -> str:
         return _format_float_key(key)
     if isinstance(key, dict | list):
         raise ScalarError("a mapping or sequence cannot be a key")
-    raise ScalarError("a null key is refused" if key is None else f"the key {key} is out of range")
+    raise ScalarError(
+        "null keys are not allowed" if key is None else f"the key {key} is out of range"
+    )
 
 
 def _format_float_key(number: float) -> str:

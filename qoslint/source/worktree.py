@@ -215,7 +215,7 @@ class SkipReason(StrEnum):
     EXCLUDED = "excluded"
     GIT = "inside .git"
     TOO_LARGE = "larger than 20 MiB"
-    TOO_DEEP = "below more than 128 folders"
+    TOO_DEEP = "nested more than 128 directories deep"
     UNREADABLE = "not readable"
     UNREADABLE_DIRECTORY = "directory not readable"
     NOT_REGULAR = "no longer a regular file"
@@ -404,7 +404,7 @@ class WorkTree:
         absolute = self.root / path
         try:
             if absolute.is_symlink():
-                raise UsageError(f"'{path}' is a symbolic link; name the file it leads to")
+                raise UsageError(f"'{path}' is a symbolic link; pass its target instead")
             relative = absolute.resolve(strict=True).relative_to(self.root).as_posix()
             status = absolute.stat()
         except (OSError, RuntimeError) as error:

@@ -156,7 +156,7 @@ def test_missing_key_is_reported_once():
         ({"expect": [{"pods": {"name": "a"}}]}, "expect[0] must have at least 2 keys"),
         (
             {"clusters": [{"each": "*", "name": "a"}]},
-            "key 'name' in clusters[0] cannot stand beside 'each'",
+            "key 'name' in clusters[0] cannot be combined with 'each'",
         ),
     ],
 )

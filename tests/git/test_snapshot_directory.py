@@ -26,7 +26,7 @@ def test_invalid_names_are_skipped_and_full_disk_is_reported(tmp_path, monkeypat
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
     monkeypatch.setattr("qoslint.git.snapshot_directory._write_new_file", raise_disk_full)
-    with pytest.raises(UsageError, match="'b' cannot be written: No space left on device"):
+    with pytest.raises(UsageError, match="cannot write 'b': No space left on device"):
         directory.write("b", b"1")
 
 

@@ -14,7 +14,7 @@ from qoslint.render.helm.renderers import find_helm_renderer
 from qoslint.render.records import HelmRenderer
 
 CHARTS = Path(__file__).with_name("charts")
-BINARIES_VARIABLE = "QOSLINT_GENUINE"
+BINARIES_VARIABLE = "QOSLINT_TEST_RENDERERS"
 """The environment variable that names a directory of official Helm binaries."""
 
 

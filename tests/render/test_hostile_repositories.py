@@ -160,7 +160,7 @@ REJECTED_CASES = {
         "a chart of more than 100 MiB",
     ),
     # Templates
-    "until": (make_chart("{{ range until 2000000000 }}a{{ end }}"), "used more memory than it may"),
+    "until": (make_chart("{{ range until 2000000000 }}a{{ end }}"), "exceeded the memory limit"),
     "include": (
         make_chart('{{ define "x" }}{{ include "x" . }}{{ end }}{{ include "x" . }}'),
         "nested reference name",

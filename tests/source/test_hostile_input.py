@@ -144,7 +144,7 @@ def build_merge_chain():
         ),
         pytest.param(
             lambda: "[" + "[]," * 2_600_000 + "]",
-            ["more than 2,500,000 values, aliases resolved"],
+            ["more than 2,500,000 values after expanding aliases"],
             id="2,600,000 lists",
         ),
         pytest.param(lambda: "a: [" + "x," * 200_000 + "]", ["Document"], id="a long flow line"),
@@ -172,7 +172,9 @@ def build_merge_chain():
             id="40,000 directives behind the document",
         ),
         pytest.param(lambda: "a: [" + "&a," * 300_000 + "]", ["Document"], id="anchors"),
-        pytest.param(lambda: "a:\n\tb: 1\n", ["a tab cannot indent YAML"], id="tab"),
+        pytest.param(
+            lambda: "a:\n\tb: 1\n", ["tabs are not allowed in YAML indentation"], id="tab"
+        ),
         pytest.param(lambda: b"a: \0\n", ["binary"], id="NUL"),
         pytest.param(lambda: b"a: \xc3\x28\n", ["not UTF-8 text"], id="invalid UTF-8"),
     ],

@@ -72,7 +72,7 @@ def test_key_above_int64_is_rejected():
 
 def test_colliding_keys_of_different_types_warn():
     assert load_warnings('1: a\n"1": b\n') == [
-        (Position(2, 1), 'key "1" is set as two types, and which one counts is not defined')
+        (Position(2, 1), 'key "1" appears with two types; the result is undefined')
     ]
 
 
@@ -99,7 +99,7 @@ def test_invalid_timestamp_is_rejected(text):
 
 def test_trailing_content_warns():
     assert load_warnings("{a: 1}\nb: 2\n") == [
-        (Position(2, 1), "what follows the end of this document is ignored")
+        (Position(2, 1), "content after the end of the document is ignored")
     ]
 
 
@@ -114,7 +114,10 @@ def test_redefined_anchor_uses_last_value():
 
 class TestPositions:
     def test_tab_indentation_is_reported(self):
-        assert load_error("a:\n\tb: 1\n") == ("a tab cannot indent YAML", Position(2, 1))
+        assert load_error("a:\n\tb: 1\n") == (
+            "tabs are not allowed in YAML indentation",
+            Position(2, 1),
+        )
 
     @pytest.mark.parametrize(("character", "name"), [("\x01", "U+0001"), ("\ud800", "U+D800")])
     def test_forbidden_character_is_reported(self, character, name):

@@ -228,8 +228,8 @@ class TestPaths:
     @pytest.mark.parametrize(
         ("path", "message"),
         [
-            ("link.yaml", "'link.yaml' is a symbolic link; name the file it leads to"),
-            ("linked", "'linked' is a symbolic link; name the file it leads to"),
+            ("link.yaml", "'link.yaml' is a symbolic link; pass its target instead"),
+            ("linked", "'linked' is a symbolic link; pass its target instead"),
             ("nope.yaml", "'nope.yaml' does not exist or cannot be read"),
             ("..", "'..' is outside of "),
             ("/etc/passwd", "'/etc/passwd' is outside of "),

@@ -23,7 +23,7 @@ def parse_amount(value: Json, resource: UsageResource) -> int:
     try:
         return _round_up_to_units(quantity_from_json(value), value, resource)
     except QuantityError as error:
-        raise AmountError(f"is no quantity: {error}") from error
+        raise AmountError(f"is not a valid quantity: {error}") from error
 
 
 def parse_sample(value: Json, resource: UsageResource) -> int:
@@ -46,7 +46,7 @@ def _round_up_to_units(quantity: Quantity, value: Json, resource: UsageResource)
         raise AmountError(f"must not be negative, not {_format_value(value)}")
     units = -(-quantity.nanos // resource.unit_nanos)
     if units > MAX_USAGE:
-        raise AmountError(f"is {_format_value(value)}, more than the kubelet can count")
+        raise AmountError(f"is {_format_value(value)}, which is out of range")
     return units
 
 

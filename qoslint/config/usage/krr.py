@@ -43,13 +43,13 @@ def parse_scans(file: ConfigFile) -> Iterator[MeasuredUsage | MeasurementNotice]
             first, second = (cluster[:253] for cluster in clusters)
             raise file.error(
                 (*path, "object"),
-                f"the scans are of several clusters, {first!r} and {second!r}: "
-                "run krr for one at a time",
+                f"the scans cover several clusters, {first!r} and {second!r}; run krr for one "
+                "cluster at a time",
             )
         field, value = _get_recommended_memory(file, path)
         ref = FieldRef(ObjectId(file.name, 0, ()), field)
         if kind == _GROUPED_JOB_KIND:
-            message = f"KRR's scan of {kind} {namespace[:253]}/{name[:253]} is not used: it is of "
+            message = f"Ignoring the KRR scan of {kind} {namespace[:253]}/{name[:253]}: it covers "
             yield MeasurementNotice(f"{message}several Jobs together.", ref)
         elif value in (None, "?"):
             unmeasured.append(field)
@@ -63,8 +63,8 @@ def parse_scans(file: ConfigFile) -> Iterator[MeasuredUsage | MeasurementNotice]
             )
     if unmeasured:
         yield MeasurementNotice(
-            f"KRR recommends no memory for {len(unmeasured)} of its scans, for want of data: "
-            "of those containers nothing is known but their limits.",
+            f"KRR has no memory data for {len(unmeasured)} of its scans; those containers are "
+            "bounded by their limits only.",
             FieldRef(ObjectId(file.name, 0, ()), unmeasured[0]),
         )
 
@@ -72,13 +72,13 @@ def parse_scans(file: ConfigFile) -> Iterator[MeasuredUsage | MeasurementNotice]
 def _check_strategy(file: ConfigFile) -> None:
     strategy = file.data.get("strategy")
     if not isinstance(strategy, dict):
-        raise file.error((), "the file has `scans`, as those of KRR, and no strategy")
+        raise file.error((), "the file has KRR `scans` but no strategy")
     name = strategy.get("name")
     if not isinstance(name, str) or name.lower() not in _STRATEGIES:
         raise file.field_error(
             ("strategy", "name"),
-            f"is {str(name)[:100]!r}: only the memory that {' and '.join(_STRATEGIES)} recommend "
-            "is known to bound what was measured",
+            f"is {str(name)[:100]!r}; only the strategies {' and '.join(_STRATEGIES)} give an "
+            "upper bound on measured memory",
         )
 
 
@@ -102,7 +102,7 @@ def _require_number(value: Json) -> Json:
 def _require_list(file: ConfigFile, path: FieldPath) -> Json:
     value = file.get_value(path)
     if not isinstance(value, list):
-        raise file.field_error(path, "must be a list, as KRR writes it")
+        raise file.field_error(path, "must be a list")
     return value
 
 
@@ -110,12 +110,12 @@ def _require_mapping(file: ConfigFile, path: FieldPath) -> Json:
     parent = file.get_value(path[:-1])
     value = parent.get(path[-1]) if isinstance(parent, dict) else None
     if not isinstance(value, dict):
-        raise file.field_error(path, "must be a mapping, as KRR writes it")
+        raise file.field_error(path, "must be a mapping")
     return value
 
 
 def _require_text(file: ConfigFile, path: FieldPath, key: str) -> str:
     value = _require_mapping(file, path).get(key)
     if not isinstance(value, str) or not value:
-        raise file.field_error((*path, key), "must be a name, as KRR writes it")
+        raise file.field_error((*path, key), "must be a name")
     return value

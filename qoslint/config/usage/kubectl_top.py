@@ -57,7 +57,7 @@ def parse_table(name: str, text: str) -> Iterator[MeasuredUsage]:
     for line in _split_table(text):
         if line.number > _MAX_LINES:
             raise ConfigError(
-                f"{name}: the table has more than {_MAX_LINES:,} lines; print it by namespace"
+                f"{name}: the table has more than {_MAX_LINES:,} lines; split it by namespace"
             )
         if columns is None:
             if _CPU in line.words:
@@ -68,8 +68,8 @@ def parse_table(name: str, text: str) -> Iterator[MeasuredUsage]:
             return  # --sum: only the totals follow
         if len(line.words) != len(columns):
             raise ConfigError(
-                f"{name}:{line.number + 1}: the line has {len(line.words)} columns, "
-                f"and the first has {len(columns)}"
+                f"{name}:{line.number + 1}: the line has {len(line.words)} columns, but the "
+                f"header has {len(columns)}"
             )
         yield from _parse_row(name, line, dict(zip(columns, line.words, strict=True)))
 

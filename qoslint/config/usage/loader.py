@@ -51,14 +51,14 @@ class _UsageFormat(NamedTuple):
 _FORMATS = (
     _UsageFormat(
         "usage",
-        "a usage file of qoslint (YAML with `usage`)",
+        "a qoslint usage file (YAML with `usage`)",
         lambda file, _: native.parse_entries(file),
     ),
-    _UsageFormat("data", "an answer of Prometheus' query API", prometheus.parse_response),
-    _UsageFormat("status", "an answer of Prometheus' query API", prometheus.parse_response),
-    _UsageFormat("scans", "KRR's JSON (krr simple -f json)", lambda file, _: krr.parse_scans(file)),
+    _UsageFormat("data", "a Prometheus query response", prometheus.parse_response),
+    _UsageFormat("status", "a Prometheus query response", prometheus.parse_response),
+    _UsageFormat("scans", "KRR JSON (krr simple -f json)", lambda file, _: krr.parse_scans(file)),
 )
-_KUBECTL_TOP_DESCRIPTION = "what `kubectl top pod --containers` prints"
+_KUBECTL_TOP_DESCRIPTION = "`kubectl top pod --containers` output"
 
 
 def read_usage(path: Path, name: str, default_resource: UsageResource | None = None) -> UsageFile:
@@ -102,8 +102,7 @@ def _detect_format(file: ConfigFile) -> _UsageFormat:
         format_suggestion_sentence(key, ["usage", "scans", "data"]) for key in list(keys)[:10]
     )
     raise ConfigError(
-        f"{file.name}:1: the file holds no measured usage that is known: "
-        f"{', '.join(descriptions[:-1])} or "
+        f"{file.name}:1: unknown usage format; expected {', '.join(descriptions[:-1])} or "
         f"{descriptions[-1]}.{next(filter(None, suggestions), '')}"
     )
 

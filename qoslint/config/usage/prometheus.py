@@ -29,10 +29,12 @@ _METRICS = {
 """Supported metrics of cAdvisor, the kubelet and the kubernetes-mixin recording rules."""
 
 _UNSUITABLE_METRICS = {
-    "container_memory_usage_bytes": "it counts page cache that is not in use, and the kubelet "
-    "ranks by container_memory_working_set_bytes",
-    "container_memory_rss": "it leaves out the active page cache, and the kubelet ranks by "
-    "container_memory_working_set_bytes",
+    "container_memory_usage_bytes": (
+        "it includes inactive page cache; the kubelet ranks by container_memory_working_set_bytes"
+    ),
+    "container_memory_rss": (
+        "it excludes active page cache; the kubelet ranks by container_memory_working_set_bytes"
+    ),
     "container_cpu_usage_seconds_total": "it is a counter: query its rate",
     "pod_cpu_usage_seconds_total": "it is a counter: query its rate",
 }
@@ -65,13 +67,12 @@ def parse_response(
         yield MeasuredUsage(namespace, POD_KIND, labels["pod"], container, resource, lo, hi, ref)
     if without_pod:
         yield MeasurementNotice(
-            f"{len(without_pod)} of {len(series)} series have no label `pod` and are not used: "
-            "they are of other processes of a node, or of many pods together.",
+            f"Ignoring {len(without_pod)} of {len(series)} series without a `pod` label.",
             FieldRef(ObjectId(file.name, 0, ()), without_pod[0]),
         )
     if not series:
         yield MeasurementNotice(
-            "Prometheus found no series, so that no usage is known.",
+            "The Prometheus response has no series, so usage is unknown.",
             FieldRef(ObjectId(file.name, 0, ()), ("data", "result")),
         )
 
@@ -79,10 +80,10 @@ def parse_response(
 def _extract_series(file: ConfigFile) -> list[Json]:
     if file.data.get("status") == "error":
         error = str(file.data.get("error"))[:500]
-        raise file.error(("error",), f"Prometheus answered with an error: {error}")
+        raise file.error(("error",), f"Prometheus returned an error: {error}")
     data = file.data.get("data")
     if not isinstance(data, dict):
-        raise file.field_error(("data",), "must be a mapping, as Prometheus writes it")
+        raise file.field_error(("data",), "must be a mapping")
     result_type = data.get("resultType")
     if result_type not in _RESULT_TYPES:
         message = f"must be {' or '.join(map(repr, _RESULT_TYPES))}, not {str(result_type)[:60]!r}"
@@ -104,18 +105,19 @@ def _identify_resource(
         return _METRICS[metric]
     if metric is not None:
         reason = _UNSUITABLE_METRICS.get(
-            metric, f"known are {', '.join(_METRICS)}{format_suggestion(metric, _METRICS)}"
+            metric,
+            f"supported metrics are {', '.join(_METRICS)}{format_suggestion(metric, _METRICS)}",
         )
         raise file.field_error(
-            (*path, "metric"), f"is of {metric[:200]!r}, which is not used: {reason}"
+            (*path, "metric"), f"has unsupported metric {metric[:200]!r}: {reason}"
         )
     if labels.get("resource") in {*UsageResource}:
         return UsageResource(labels["resource"])
     if default_resource is None:
         raise file.field_error(
             (*path, "metric"),
-            "names no metric, as functions of PromQL leave it out: name what was measured by a "
-            f'label, label_replace(…, "resource", "memory", "", ""), which is {_RESOURCES}',
+            f"has no metric name (PromQL functions drop it); add a `resource` label "
+            f'of {_RESOURCES} with label_replace(…, "resource", "memory", "", "")',
         )
     return default_resource
 
@@ -140,7 +142,7 @@ def _compute_range(file: ConfigFile, path: FieldPath, resource: UsageResource) -
         ]
         return min(amounts), max(amounts)
     if "value" not in series:
-        raise file.field_error(path, "has no samples: native histograms are not read")
+        raise file.field_error(path, "has no samples; native histograms are not supported")
     amount = _parse_point(file, (*path, "value"), series["value"], resource)
     return amount, amount
 

@@ -23,7 +23,7 @@ def validate_pod_resize(old: Pod, new: Pod, features: Features) -> Iterator[str]
     `pkg/apis/core/validation/validation.go ValidatePodResize`, since v1.32.
     """
     if not features.is_enabled("InPlacePodVerticalScaling"):
-        yield f"Kubernetes {features.version} resizes no pods without InPlacePodVerticalScaling"
+        yield f"Kubernetes {features.version} cannot resize pods without InPlacePodVerticalScaling"
         return
     if old.static or old.mirror:
         yield "static pods cannot be resized"
@@ -53,7 +53,7 @@ def _validate_container_resize(old: Pod, new: Pod, features: Features) -> Iterat
         if before.type is ContainerType.INIT and not features.is_enabled(
             "InPlacePodVerticalScalingInitContainers"
         ):
-            yield f"Kubernetes {features.version} resizes no init containers"
+            yield f"Kubernetes {features.version} does not resize init containers"
         yield from _validate_resource_resize(before.resources, after.resources)
         restarts = _get_resize_policy(before, MEMORY) == _RESTART_CONTAINER
         forbids_decrease = features.version < _MEMORY_DECREASE_SINCE and not restarts

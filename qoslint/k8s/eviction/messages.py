@@ -195,11 +195,10 @@ def parse_eviction_message(text: str) -> EvictionMessage:
     ] or messages
     if not complete:
         raise EvictionMessageError(
-            'none of its sentences is one that a kubelet evicts with, such as "The node was low on '
-            'resource: memory."'
+            'expected a kubelet eviction message such as "The node was low on resource: memory."'
         )
     if len(complete) > 1:
-        raise EvictionMessageError(f"it holds {len(complete)} different messages: give one of them")
+        raise EvictionMessageError(f"it contains {len(complete)} different messages; pass only one")
     return complete[0]
 
 
@@ -225,7 +224,9 @@ def _find_messages(text: str) -> Iterator[EvictionMessage]:
 def _parse_node_low(resource: str, rest: str) -> NodeLowMessage:
     known = [str(member) for member in StarvedResource]
     if resource not in known:
-        raise EvictionMessageError(f"no kubelet since v1.31 runs low on {resource!r}")
+        raise EvictionMessageError(
+            f"{resource!r} is not an eviction resource in Kubernetes 1.31 or later"
+        )
     threshold = available = None
     end = 0
     if met := _THRESHOLD_MET.match(rest):
@@ -250,4 +251,4 @@ def _parse_reported_quantity(text: str) -> Quantity:
     try:
         return parse_quantity(text)
     except QuantityError as error:
-        raise EvictionMessageError(f"{text!r} in it is no quantity: {error}") from error
+        raise EvictionMessageError(f"{text!r} is not a valid quantity: {error}") from error

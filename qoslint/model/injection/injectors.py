@@ -191,7 +191,7 @@ def _parse_container(entry: Mapping[str, Json], path: FieldPath) -> InjectedCont
     init = entry["in"] == "initContainers"
     sidecar = entry.get("restartPolicy") == "Always"
     if sidecar and not init:
-        raise InjectorError((*path, "restartPolicy"), "makes a sidecar only of an init container")
+        raise InjectorError((*path, "restartPolicy"), "is only valid for an init container")
     init_type = ContainerType.SIDECAR if sidecar else ContainerType.INIT
     resources_path = (*path, "resources")
     resources = entry.get("resources", {})
@@ -222,7 +222,7 @@ def _parse_quantities(
         try:
             yield name, quantity_from_json(value)
         except QuantityError as error:
-            raise InjectorError((*path, name), f"is no quantity: {error}") from error
+            raise InjectorError((*path, name), f"is not a valid quantity: {error}") from error
 
 
 def _parse_annotations(entries: Mapping[str, str]) -> Iterator[tuple[str, ResourceField]]:

@@ -136,7 +136,10 @@ def _read_kyverno_policy(obj: KubeObject) -> Iterator[MutatingPolicy]:
         any_of, all_of = _read_kyverno_filters(as_mapping(rule.get("match")))
         yield MutatingPolicy(
             name=f"{obj.kind} {obj.name}",
-            description=f"its rule {as_str(rule.get('name'))!r} sets what decides about pods",
+            description=(
+                f"its rule {as_str(rule.get('name'))!r} mutates pod resources, containers or "
+                "priority"
+            ),
             ref=obj.field_ref(path),
             unrestricted=True,
             selects=_build_kyverno_matcher(obj, any_of, all_of),
@@ -267,14 +270,14 @@ def _read_webhook_configuration(
         name = as_str(webhook.get("name"))
         if name.endswith(injector_webhooks) or not matches_pod_creation(webhook.get("rules")):
             continue
-        description = f"its webhook {name} is called for every new pod that it selects"
+        description = f"its webhook {name} may mutate matching pods"
         yield _build_selector_policy(obj, description, obj.field_ref(("webhooks", index)), webhook)
 
 
 def _read_admission_policy(obj: KubeObject) -> Iterator[MutatingPolicy]:
     constraints = as_mapping(get_at_path(obj.data, ("spec", "matchConstraints")))
     if matches_pod_creation(constraints.get("resourceRules")):
-        description = "it changes new pods that it selects"
+        description = "it mutates matching pods"
         yield _build_selector_policy(obj, description, obj.field_ref(("spec",)), constraints)
 
 
@@ -307,7 +310,7 @@ def _read_pod_default(obj: KubeObject) -> Iterator[MutatingPolicy]:
             same_namespace = obj.namespace in (None, request.namespace)
             return same_namespace and may_select(selector, request.labels)
 
-        description = "it adds containers to pods of its selector"
+        description = "it adds containers to matching pods"
         yield MutatingPolicy(
             f"PodDefault {obj.name}", description, obj.field_ref(("spec",)), False, selects
         )
@@ -327,7 +330,7 @@ def _read_sidecar_set(obj: KubeObject) -> Iterator[MutatingPolicy]:
 
         yield MutatingPolicy(
             name=f"SidecarSet {obj.name}",
-            description="it adds containers to pods of its selector",
+            description="it adds containers to matching pods",
             ref=obj.field_ref(("spec",)),
             unrestricted=False,
             selects=selects,

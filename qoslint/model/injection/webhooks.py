@@ -89,7 +89,7 @@ def _apply_size_annotation(
         sizes[field] = parse_quantity(value)
     except QuantityError as error:
         if next(find_placeholders(value), None) is not None or not injector.ignores_invalid:
-            raise UnknownSizeError(f"annotation {key} is no quantity") from error
+            raise UnknownSizeError(f"annotation {key} is not a valid quantity") from error
 
 
 def _apply_size_source(
@@ -97,11 +97,13 @@ def _apply_size_source(
 ) -> dict[ResourceField, Quantity]:
     objects = list(_find_size_objects(source, sizing))
     if not objects and source.required:
-        raise UnknownSizeError(f"its size stands in {_add_article(source.kind)} that is not known")
+        raise UnknownSizeError(
+            f"its resources come from {_add_article(source.kind)} that is not in the repository"
+        )
     results = [_override_sizes(sizes, source, obj) for obj in objects]
     if any(result != results[0] for result in results):
         names = " and ".join(obj.name for obj in objects[:2])
-        raise UnknownSizeError(f"{source.kind} {names} give it different sizes")
+        raise UnknownSizeError(f"{source.kind} {names} specify different resources")
     return results[0] if results else sizes
 
 
@@ -115,7 +117,9 @@ def _find_size_objects(source: SizeSource, sizing: SizingContext) -> Iterator[Ku
     namespace, _, name = reference.rpartition("/")
     candidates = sizing.objects.get(source, ())
     if len(candidates) > MAX_SIZE_OBJECTS:
-        raise UnknownSizeError(f"more than {MAX_SIZE_OBJECTS} {source.kind}s may hold its size")
+        raise UnknownSizeError(
+            f"more than {MAX_SIZE_OBJECTS} {source.kind}s may specify its resources"
+        )
     for obj in candidates:
         target_namespace = (namespace or sizing.namespace) if by_name else sizing.namespace
         if source.same_namespace and obj.namespace not in (None, target_namespace):
@@ -147,7 +151,7 @@ def _parse_size(value: object, obj: KubeObject) -> Quantity:
     try:
         return quantity_from_json(value)
     except QuantityError as error:
-        message = f"{obj.kind} {obj.name} gives it a size that is no quantity"
+        message = f"{obj.kind} {obj.name} specifies an invalid quantity"
         raise UnknownSizeError(message) from error
 
 
@@ -276,7 +280,9 @@ class Webhooks:
             and not self.complete
             and _can_namespace_enable(injector, pod)
         ):
-            reason = f"Namespace {pod.namespace} decides, which is not in the repository"
+            reason = (
+                f"injection depends on Namespace {pod.namespace}, which is not in the repository"
+            )
             return InjectionPlan(
                 unknown=(UnknownMutation(injector.product, reason, InjectionTrigger()),)
             )
@@ -321,7 +327,7 @@ def _find_undeclared_injectors(pod: _TargetPod, declared: set[str]) -> Iterator[
         rule = target.find_rule(injector)
         if rule is not None and rule.inject:
             products.add(injector.product)
-            reason = "no injector of the settings says what it adds"
+            reason = "no configured injector describes the added containers"
             yield UnknownMutation(injector.product, reason, target.find_trigger(rule.condition))
 
 

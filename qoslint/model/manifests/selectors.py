@@ -110,7 +110,7 @@ def parse_label_requirement(expression: str) -> LabelRequirement:
     if expression.startswith("!"):
         return LabelRequirement(expression[1:], LabelOperator.DOES_NOT_EXIST)
     match = _REQUIREMENT.fullmatch(expression)
-    assert match is not None, "the schema lets no other test pass"
+    assert match is not None, "the schema allows no other requirement"
     if match["sign"]:
         operator = LabelOperator.IN if match["sign"] == "=" else LabelOperator.NOT_IN
         return LabelRequirement(match["key"], operator, (match["value"],))

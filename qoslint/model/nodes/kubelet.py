@@ -170,7 +170,7 @@ def _build_startup_error(
     suffix = f" (and {len(messages) - 1} more)" if len(messages) > 1 else ""
     return ProfileError(
         ("kubelet", *subpath),
-        f"lets no kubelet of Kubernetes {node.version} start: {messages[0]}{suffix}",
+        f"is rejected by the Kubernetes {node.version} kubelet: {messages[0]}{suffix}",
     )
 
 
@@ -221,7 +221,7 @@ def find_configured_threshold(threshold: Threshold, kubelet: Kubelet) -> Configu
             parsed.value == threshold.value for parsed in parse_threshold_config({signal: text})
         ):
             return ConfiguredThreshold(text, field, signal)
-    raise AssertionError("every threshold was read from a text")
+    raise AssertionError("every threshold has source text")
 
 
 def get_source_signal(signal: Signal, filesystems: FilesystemLayout) -> Signal:

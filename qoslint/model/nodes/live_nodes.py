@@ -92,11 +92,11 @@ def import_node_profiles(documents: Iterable[Json]) -> ImportedProfiles:
     nodes = [_parse_node(node) for document in mappings for node in _iter_nodes(document)]
     if len(configs) > 1:
         raise NodeImportError(
-            f"There are {len(configs)} kubelet configurations: give the nodes of each with it."
+            f"Found {len(configs)} kubelet configurations; pass one at a time, with its nodes."
         )
     if not nodes:
-        missing = "A /configz does not say what its node has" if configs else "No node is described"
-        raise NodeImportError(f"{missing}; give the output of `kubectl get nodes -o json`.")
+        missing = "/configz output has no node capacity" if configs else "No nodes found"
+        raise NodeImportError(f"{missing}; pass the output of `kubectl get nodes -o json`.")
     kubelet = {"kubelet": _extract_kubelet_fields(configs[0])} if configs else {}
     by_attributes: dict[str, list[_LiveNode]] = {}
     for node in nodes:
@@ -124,7 +124,7 @@ def format_profiles_yaml(imported: ImportedProfiles) -> str:
             first, *others = format_block(profile, 4, 2)
             lines += [f"  - {first.lstrip()}", *others]
     except UnsafeEditError as error:
-        raise NodeImportError("The nodes have text that cannot be printed.") from error
+        raise NodeImportError("The nodes contain unprintable characters.") from error
     return "\n".join(lines) + "\n"
 
 
@@ -172,7 +172,7 @@ def _parse_capacity(node: str, reported: Mapping[str, object]) -> Iterator[tuple
             quantity = quantity_from_json(value)
         except QuantityError as error:
             raise NodeImportError(
-                f"The node {node!r} has {value!r} as capacity of {name}, which is no quantity."
+                f"Node {node!r} has an invalid {name} capacity: {value!r}."
             ) from error
         if is_standard or quantity.nanos:
             yield name, quantity
@@ -220,7 +220,7 @@ def _build_profile(group: list[_LiveNode]) -> dict[str, Json]:
     profile["capacity"] = capacity
     profile["count"] = len(group)
     if _get_nanos(max_memory) > _get_nanos(minimums[MEMORY]):
-        source = f"the capacities of {len(group)} nodes, from {group[0].name} on"
+        source = f"capacity of {len(group)} nodes, including {group[0].name}"
         profile["approximate"] = {"source": source, MEMORY: str(max_memory)}
     return profile
 
@@ -233,8 +233,8 @@ def _build_notes(names: Iterable[str], groups: Iterable[list[_LiveNode]]) -> Ite
     for name, group in zip(names, groups, strict=True):
         if any(node.has_custom_reservation for node in group):
             yield (
-                f"The kubelet of {name} withholds more or less than Kubernetes' defaults: add its "
-                f"settings, from `kubectl get --raw /api/v1/nodes/{group[0].name}/proxy/configz`."
+                f"The kubelet of {name} has non-default reservations; add its configuration from "
+                f"`kubectl get --raw /api/v1/nodes/{group[0].name}/proxy/configz`."
             )
 
 

@@ -25,7 +25,7 @@ def explain_node_mismatch(node: NodeProfile, pod: Pod, kind: str) -> str | None:
     match. A pod with `nodeName` bypasses the scheduler, so taints are not checked for it.
     """
     if pod.os not in (None, node.os):
-        return f"it is for {pod.os}"
+        return f"it requires {pod.os}"
     labels = {OS_LABEL: node.os, **node.labels}
     selected = pod._replace(
         node_selector=tuple(
@@ -37,9 +37,9 @@ def explain_node_mismatch(node: NodeProfile, pod: Pod, kind: str) -> str | None:
     if missing := find_unmatched_node_selector(selected, labels):
         key, value = missing
         actual = f"has {labels[key]!r}" if key in labels else "has no such label"
-        return f"its nodeSelector asks for {key}: {value}, and the node {actual}"
+        return f"its nodeSelector requires {key}: {value}, but the node {actual}"
     if not _matches_affinity(pod, labels, node.name):
-        return "no term of its required node affinity matches the labels of the node"
+        return "its required node affinity does not match the node's labels"
     if pod.node_name:
         return None
     implicit_tolerations = DAEMON_SET_TOLERATIONS if kind == DAEMON_SET else ()

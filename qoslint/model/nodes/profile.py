@@ -198,13 +198,13 @@ def parse_node_profile(
         {name: declared[name] for name in declared if name not in DISK_RESOURCES}
     )
     if capacity[MEMORY].nanos == 0:
-        raise ProfileError(("capacity", MEMORY), "must be more than zero")
+        raise ProfileError(("capacity", MEMORY), "must be greater than zero")
     daemons = ResourceList(_parse_quantities(data.get("daemons", {}), "daemons"))
     filesystems = FilesystemLayout(data.get("filesystems", FilesystemLayout.NODEFS))
     _check_imagefs(filesystems, {"capacity": declared, "daemons": daemons})
     for name, quantity in daemons.items():
         if name in declared and quantity.nanos > declared[name].nanos:
-            upper_bound = f"{data['capacity'][name]!r} that the node has"
+            upper_bound = f"node's capacity of {data['capacity'][name]!r}"
             raise ProfileError(("daemons", name), f"must be at most the {upper_bound}")
     _check_kubelet_fields(data.get("kubelet", {}))
     profile_fields = build_kubelet_fields(ref, data.get("kubelet", {}), "kubelet")
@@ -237,8 +237,8 @@ def _check_imagefs(
             if name in IMAGEFS_RESOURCES:
                 raise ProfileError(
                     (part, name),
-                    "needs `filesystems: imagefs` or `filesystems: split`: else images lie beside "
-                    "the files of the kubelet, whose sizes are ephemeral-storage and inodes",
+                    "requires `filesystems: imagefs` or `filesystems: split`; with a single "
+                    "filesystem, set ephemeral-storage and inodes",
                 )
 
 
@@ -249,7 +249,7 @@ def _check_kubelet_fields(kubelet: Mapping[str, Json]) -> None:
     for name in kubelet:
         if name not in KUBELET_FIELDS:
             hint = format_suggestion(name, KUBELET_FIELDS)
-            raise ProfileError(("kubelet", name), f"is no field of a KubeletConfiguration{hint}")
+            raise ProfileError(("kubelet", name), f"is not a KubeletConfiguration field{hint}")
 
 
 def _parse_version(text: str) -> KubernetesVersion:
@@ -263,7 +263,7 @@ def _parse_approximation(data: Mapping[str, Json], capacity: ResourceList) -> Me
     declared = data["approximate"]
     memory = dict(_parse_quantities({MEMORY: declared[MEMORY]}, "approximate"))[MEMORY]
     if memory.nanos < capacity[MEMORY].nanos:
-        lower_bound = f"the least memory, {data['capacity'][MEMORY]!r} in capacity"
+        lower_bound = f"capacity.memory ({data['capacity'][MEMORY]!r})"
         raise ProfileError(("approximate", MEMORY), f"must be at least {lower_bound}")
     return MemoryApproximation(declared["source"], memory)
 
@@ -274,7 +274,7 @@ def _parse_quantities(data: Mapping[str, object], field: str) -> Iterator[tuple[
         try:
             quantity = quantity_from_json(value)
         except QuantityError as error:
-            raise ProfileError(path, f"is no quantity: {error}") from error
+            raise ProfileError(path, f"is not a valid quantity: {error}") from error
         if quantity.nanos < 0:
             raise ProfileError(path, f"must not be negative, not {value!r}")
         if name == MEMORY and quantity.nanos >= _MEMORY_BOUND_NANOS:

@@ -55,7 +55,7 @@ def apply_rewrite(tree: WorkTree, rewrite: FileRewrite) -> None:
 
 
 def _build_conflict_error(path: str) -> UsageError:
-    return UsageError(f"'{path}' was changed while it was checked, so it is not fixed")
+    return UsageError(f"'{path}' changed during the check and was not fixed")
 
 
 def _replace_file(directory_fd: int, name: str, content: bytes) -> None:

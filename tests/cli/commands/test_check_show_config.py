@@ -40,7 +40,7 @@ expect:
   - {pods: {namespace: payments}, qos: Guaranteed}
 """
 EXPECTED_OUTPUT = """\
-# Settings of ROOT, to which paths are relative. Their file: deploy/.qoslint.yaml.
+# Effective configuration. Paths are relative to ROOT. File: deploy/.qoslint.yaml.
 renderer: none # --renderer
 remotes: {"https://git.example/a/b": deploy/vendor} # deploy/.qoslint.yaml:12
 clusters: # deploy/.qoslint.yaml:4
@@ -129,7 +129,7 @@ def test_output_covers_schema():
 
 def test_shows_defaults_without_config(qoslint, tmp_path):
     result = qoslint("check", "--show-settings")
-    assert "none was found" in result.stdout.splitlines()[0]
+    assert "none found" in result.stdout.splitlines()[0]
     assert {line.partition(" # ")[2] for line in result.stdout.splitlines()[1:]} == {"default"}
     assert load_yaml(result.stdout)["kubernetes"] == "1.36"
 

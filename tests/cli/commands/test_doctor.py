@@ -76,7 +76,7 @@ def test_reports_why_each_program_is_unusable(run_doctor, make_program, tmp_path
         {
             "path": inside,
             "version": "",
-            "problem": "lies in what is checked, of which nothing is started",
+            "problem": "is inside the checked repository and is never run",
         },
         {"path": versionless, "version": "", "problem": "does not say its version"},
     ]
@@ -132,7 +132,7 @@ def test_text_output_lists_diagnostics(qoslint, make_program, tmp_path):
     lines = {line[:16].strip(): line[18:] for line in result.stdout.splitlines()}
     assert result.returncode == 2
     assert lines["Charts"].startswith("helm 4.2.3, installed with qoslint: ")
-    assert lines["On the PATH"] == f"{path} lies in what is checked, of which nothing is started"
+    assert lines["On the PATH"] == f"{path} is inside the checked repository and is never run"
     assert lines["Settings"].endswith("unknown key 'rendrer', did you mean 'renderer'?")
     assert lines["Plugin"] == "none"
 

@@ -175,8 +175,8 @@ def test_container_usage_below_pod_request_is_inconclusive(explain_text, reposit
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (["OOMKilled"], "this is no message of an eviction that can be read: none of its"),
-        (["The node was low on resource: \x1b[31mtea."], "none of its sentences"),
+        (["OOMKilled"], "this is no message of an eviction that can be read: expected a kubelet"),
+        (["The node was low on resource: \x1b[31mtea."], "expected a kubelet"),
         ([LOW_MEMORY, "absent"], "there is no workload 'absent'"),
         (["The node had condition: [DiskPressure].", "shop"], "this message names no request"),
         ([LOW_MEMORY, "--node", "n"], "--evicted takes no --what-if and no --node"),

@@ -281,7 +281,7 @@ def test_reports_pod_excluded_from_node(explain_rank, explain_text):
     )
     document = explain_rank("d", pods=other_zone, used={})
     assert document["signals"] == []
-    assert "None of its pods is on the node: its nodeSelector asks for zone: b" in unwrap(
+    assert "None of its pods is on the node: its nodeSelector requires zone: b" in unwrap(
         explain_text("d", pods=other_zone, used={})
     )
 

@@ -238,7 +238,7 @@ def test_from_converts_live_nodes_to_profiles(run_nodes, tmp_path):
         (("absent",), "'absent' does not exist"),
         (("--presets", "--from", "-"), "exclude each other"),
         (("--from", "absent.json"), "absent.json"),
-        (("--from", "n1.yaml"), "No node is described"),
+        (("--from", "n1.yaml"), "No nodes found"),
     ],
 )
 def test_invalid_argument_gives_usage_error(run_nodes, arguments, message):
@@ -252,7 +252,7 @@ def test_control_characters_are_not_printed(run_nodes):
     hostile = {**NODE_OBJECT, "metadata": {"name": "\x1b[31mx"}}
     result = run_nodes("--from", "-", input=json.dumps(hostile))
     assert result.returncode == 2
-    assert "The nodes have text that cannot be printed." in result.stderr
+    assert "The nodes contain unprintable characters." in result.stderr
     printed = run_nodes("--from", "-", "--format", "json", input=json.dumps(hostile))
     assert "\x1b" not in printed.stdout + printed.stderr
 

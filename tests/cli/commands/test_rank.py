@@ -149,8 +149,8 @@ def test_text_lists_assumptions(run_rank):
         "assumed."
     ) in text
     assert (
-        "Together that is 13312Mi, 9728Mi more than the 3584Mi that the node has for pods: "
-        "they cannot all use so much at once."
+        "Together that is 13312Mi, 9728Mi more than the node's capacity of 3584Mi for pods: they "
+        "cannot all use so much at once."
     ) in text
     assert "page cache" in text
 

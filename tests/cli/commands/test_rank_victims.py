@@ -133,7 +133,7 @@ class TestPreemption:
     def test_critical_pod_preempts_by_qos_class(self, run_rank):
         critical = make_pod("a").replace("p0", "system-node-critical")
         out = run_rank(text=make_priority_class(0) + critical + make_pod("b")).stdout
-        assert "For a critical pod (default/Pod/a) that the node has no room for" in out
+        assert "For a critical pod node's capacity of (default/Pod/a) no room for" in out
         assert "BestEffort, then Burstable, then Guaranteed" in out
 
     def test_lists_non_preempting_pods(self, run_rank):

@@ -153,7 +153,8 @@ def test_intentionally_invalid_yaml_is_allowed(qoslint, tmp_path):
     assert (result.returncode, result.stderr) == (0, "")
 
 
-def test_custom_check_is_loaded_from_package(run_examples, tmp_path):
+def test_custom_check_is_loaded_from_package(run_examples, tmp_path, monkeypatch):
+    monkeypatch.syspath_prepend(tmp_path)
     (tmp_path / "mychecks").mkdir()
     code = "def check_pod(verdict):\n    yield from {}['missing']\n"
     (tmp_path / "mychecks/bare.py").write_text(code, "utf-8")
@@ -168,7 +169,8 @@ SIDE_EFFECT_CHECK = "open('run', 'w')\n\ndef check_pod(verdict):\n    yield from
 
 
 @pytest.mark.parametrize("arguments", [(), ("--package", "mychecks")])
-def test_untrusted_page_cannot_import_other_modules(run_examples, tmp_path, arguments):
+def test_untrusted_page_cannot_import_other_modules(run_examples, tmp_path, monkeypatch, arguments):
+    monkeypatch.syspath_prepend(tmp_path)
     for package in ("stranger", "mychecksum"):
         (tmp_path / package).mkdir()
         (tmp_path / package / "bare.py").write_text(SIDE_EFFECT_CHECK, "utf-8")

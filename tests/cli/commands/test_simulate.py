@@ -109,7 +109,7 @@ def test_rejects_ramp_of_pod_excluded_from_node(run_simulate):
     other_zone = make_pod("b", extra="nodeSelector: {zone: b}, ")
     result = run_simulate("--ramp", "b=1Gi", pods=make_pod("a") + other_zone)
     assert result.returncode == 2
-    assert "'b' has no pod on the node: its nodeSelector asks for zone: b" in result.stderr
+    assert "'b' has no pod on the node: its nodeSelector requires zone: b" in result.stderr
 
 
 def test_rejects_windows_node(run_simulate):

@@ -20,7 +20,7 @@ from qoslint.core import schema
 from qoslint.source.document import load_yaml
 
 HERE = Path(__file__).parent
-EXAMPLES = HERE.parents[1] / "examples"
+EXAMPLES = HERE.parents[2] / "examples"
 BUILTIN_PLUGINS = load_builtin_plugins()
 
 

@@ -167,19 +167,19 @@ charts:
     [
         (
             "charts:\n- path: charts/wbe\n  environments: {a: {}}\n",
-            "2: charts[0].path names 'charts/wbe', which does not exist",
+            "2: charts[0].path refers to 'charts/wbe', which does not exist",
         ),
         (
             "charts:\n- path: env/prod\n  environments: {a: {}}\n",
-            "2: charts[0].path names 'env/prod', which holds no Chart.yaml",
+            "2: charts[0].path refers to 'env/prod', which contains no Chart.yaml",
         ),
         (
             "charts:\n- path: env/*\n  environments: {a: {}}\n",
-            "2: charts[0].path is 'env/*', which no folder with a Chart.yaml matches",
+            "2: charts[0].path is 'env/*', which matches no directory with a Chart.yaml",
         ),
         (
             "charts:\n- path: ../*\n  environments: {a: {}}\n",
-            "2: charts[0].path names '../*', which is outside of the root",
+            "2: charts[0].path refers to '../*', which is outside the project root",
         ),
         (
             "charts:\n- path: charts/web\n  enviroments: {a: {}}\n",
@@ -195,21 +195,21 @@ charts:
         ),
         (
             "charts:\n- path: charts/web\n  environments:\n    a: {values: [values-prd.yaml]}\n",
-            "4: charts[0].environments.a.values[0] names 'values-prd.yaml', which does not exist "
-            "in the chart 'charts/web', did you mean 'values-prod.yaml'?",
+            "4: charts[0].environments.a.values[0] refers to 'values-prd.yaml', which does not "
+            "exist in the chart 'charts/web', did you mean 'values-prod.yaml'?",
         ),
         (
             "charts:\n- path: charts/web\n  environments:\n    a: {values: [/env/x.yaml]}\n",
-            "4: charts[0].environments.a.values[0] names '/env/x.yaml', which does not exist",
+            "4: charts[0].environments.a.values[0] refers to '/env/x.yaml', which does not exist",
         ),
         (
             "charts:\n- path: charts/web\n  environments:\n    a: {values: [../../../x.yaml]}\n",
-            "4: charts[0].environments.a.values[0] names '../../../x.yaml', which is outside of "
-            "the root",
+            "4: charts[0].environments.a.values[0] refers to '../../../x.yaml', which is outside "
+            "the project root",
         ),
         (
             "charts:\n- path: charts/web\n  environments:\n    a: {values: [..]}\n",
-            "4: charts[0].environments.a.values[0] names '..', which is no file",
+            "4: charts[0].environments.a.values[0] refers to '..', which is not a file",
         ),
         (
             "charts:\n- path: charts/web\n  environments:\n    a: {set: {b: [1]}}\n",
@@ -222,24 +222,24 @@ charts:
         ),
         (
             "charts:\n- path: charts/web\n  valuesPattern: values.yaml\n",
-            "3: charts[0].valuesPattern is 'values.yaml'; it needs one *, which stands for the "
-            "environment",
+            "3: charts[0].valuesPattern is 'values.yaml'; it must contain exactly one *, which "
+            "matches the environment name",
         ),
         (
             "charts:\n- path: charts/web\n  valuesPattern: '*-*.yaml'\n",
-            "3: charts[0].valuesPattern is '*-*.yaml'; it needs one *, which stands for the "
-            "environment",
+            "3: charts[0].valuesPattern is '*-*.yaml'; it must contain exactly one *, which "
+            "matches the environment name",
         ),
         (
             "charts:\n- path: charts/web\n  valuesPattern: vals-*.yaml\n",
-            "3: charts[0].valuesPattern is 'vals-*.yaml', which no file in the chart 'charts/web' "
-            "matches",
+            "3: charts[0].valuesPattern is 'vals-*.yaml', which matches no file in the chart "
+            "'charts/web'",
         ),
         (
             "charts:\n"
             "- {path: charts/*, environments: {a: {}}}\n"
             "- {path: charts/web, environments: {a: {}}}\n",
-            "3: charts[1].environments.a is a second environment 'a' of 'charts/web'",
+            "3: charts[1].environments.a duplicates environment 'a' of 'charts/web'",
         ),
     ],
 )
@@ -254,7 +254,7 @@ def test_rejects_symlinked_values_file(chart_repository, tmp_path_factory):
     assert chart_repository.load_error(
         "charts: [{path: charts/web, environments: {a: {values: [link.yaml]}}}]"
     ) == (
-        ".qoslint.yaml:1: charts[0].environments.a.values[0] names 'link.yaml', but "
+        ".qoslint.yaml:1: charts[0].environments.a.values[0] refers to 'link.yaml', but "
         "'charts/web/link.yaml' is a symbolic link"
     )
 
@@ -263,7 +263,7 @@ def test_limits_number_of_environments(chart_repository, monkeypatch):
     monkeypatch.setattr(charts, "MAX_ENVIRONMENTS", 1)
     assert chart_repository.load_error(
         "charts:\n- path: charts/web\n  valuesPattern: values-*.yaml\n"
-    ) == (".qoslint.yaml:3: charts[0].valuesPattern makes more than 1 environments")
+    ) == (".qoslint.yaml:3: charts[0].valuesPattern expands to more than 1 environments")
 
 
 def test_pyproject_supports_environments(chart_repository):

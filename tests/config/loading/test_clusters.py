@@ -117,9 +117,9 @@ def test_glob_is_relative_to_config_file(repository):
     ("pattern", "message"),
     [
         ("none/*", "is 'none/*', which no folder matches"),
-        ("../*", "names '../*', which is outside of the root"),
+        ("../*", "refers to '../*', which is outside the project root"),
         ("/etc/*", "must be a relative path, not '/etc/*'"),
-        ("**/k8s", "is '**/k8s'; write one * for each level of folders instead of **"),
+        ("**/k8s", "is '**/k8s'; ** is not supported, use one * per directory level"),
     ],
 )
 def test_rejects_invalid_or_unmatched_glob(repository, pattern, message):
@@ -130,14 +130,14 @@ def test_rejects_invalid_or_unmatched_glob(repository, pattern, message):
 @pytest.mark.parametrize(
     ("path", "message"),
     [
-        ("missing", "names 'missing', which does not exist"),
-        ("file/inner", "names 'file/inner', which does not exist"),
-        ("../other", "names '../other', which is outside of the root"),
-        ("a/../../other", "names 'a/../../other', which is outside of the root"),
+        ("missing", "refers to 'missing', which does not exist"),
+        ("file/inner", "refers to 'file/inner', which does not exist"),
+        ("../other", "refers to '../other', which is outside the project root"),
+        ("a/../../other", "refers to 'a/../../other', which is outside the project root"),
         ("/etc", "must be a relative path, not '/etc'"),
-        ("link", "names 'link', but 'link' is a symbolic link"),
-        ("link/inner", "names 'link/inner', but 'link' is a symbolic link"),
-        ("x" * 300, f"names '{'x' * 300}', which cannot be read"),
+        ("link", "refers to 'link', but 'link' is a symbolic link"),
+        ("link/inner", "refers to 'link/inner', but 'link' is a symbolic link"),
+        ("x" * 300, f"refers to '{'x' * 300}', which cannot be read"),
     ],
 )
 def test_rejects_invalid_path(repository, tmp_path_factory, path, message):
@@ -148,7 +148,7 @@ def test_rejects_invalid_path(repository, tmp_path_factory, path, message):
 
 
 def test_rejects_path_with_nul(repository):
-    message = r"clusters[0].paths[0] names 'a\x00', which cannot be read"
+    message = r"clusters[0].paths[0] refers to 'a\x00', which cannot be read"
     text = 'clusters:\n- {name: a, paths: ["a\\0"]}\n'
     assert repository.load_error(text) == f".qoslint.yaml:2: {message}"
 
@@ -156,7 +156,7 @@ def test_rejects_path_with_nul(repository):
 def test_rejects_missing_context_path(repository):
     text = "clusters:\n- name: a\n  paths: [.]\n  context: [exported]\n"
     assert repository.load_error(text) == (
-        ".qoslint.yaml:4: clusters[0].context[0] names 'exported', which does not exist"
+        ".qoslint.yaml:4: clusters[0].context[0] refers to 'exported', which does not exist"
     )
 
 

@@ -44,9 +44,9 @@ def test_protected_false_adds_no_expectation(repository):
     [
         (
             "fits: [n61]",
-            "expect[0].fits[0] names the node profile 'n61', which is unknown, did you",
+            "expect[0].fits[0] refers to unknown node profile 'n61', did you",
         ),
-        ("signals: [disk]", "expect[0].signals has no meaning without outlives"),
+        ("signals: [disk]", "expect[0].signals requires outlives"),
         ("outlive: {name: a}", "expect[0]"),
         (f"priority: '>={'9' * 50}'", "expect[0].priority is"),
     ],

@@ -25,7 +25,7 @@ def test_rejects_duplicate_key(repository):
 
 def test_rejects_second_document(repository):
     assert repository.load_error("kubernetes: '1.36'\n---\nkubernetes: '1.35'\n") == (
-        ".qoslint.yaml:2: a second document starts here"
+        ".qoslint.yaml:2: expected a single YAML document"
     )
 
 

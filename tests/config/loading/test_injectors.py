@@ -62,11 +62,11 @@ def test_injectors_add_no_notice(repository):
                     containers="[{name: a, in: containers, resources: {limits: {cpu: much}}}]"
                 )
             ],
-            "2: injectors[0].containers[0].resources.limits.cpu is no quantity",
+            "2: injectors[0].containers[0].resources.limits.cpu is not a valid quantity",
         ),
         (
             [make_profile(containers="[{name: a, in: containers, restartPolicy: Always}]")],
-            "2: injectors[0].containers[0].restartPolicy makes a sidecar only of an init container",
+            "2: injectors[0].containers[0].restartPolicy is only valid for an init container",
         ),
         (
             [make_profile(selection="[{inject: true, labels: ['a in b']}]")],

@@ -133,7 +133,7 @@ def test_similar_nodes_merge_with_minimum_memory():
     assert profile["count"] == 3
     assert profile["capacity"]["memory"] == "7935340Ki"
     assert profile["approximate"] == {
-        "source": "the capacities of 3 nodes, from a on",
+        "source": "capacity of 3 nodes, including a",
         "memory": "7935348Ki",
     }
 
@@ -161,23 +161,23 @@ def test_output_loads_as_config(repository):
 
 def test_remarks_are_printed_as_comments():
     lines = format_profiles_yaml(import_node_profiles([NODE])).splitlines()
-    assert lines[0].startswith("# The kubelet of workers withholds more or less than Kubernetes' ")
+    assert lines[0].startswith("# The kubelet of workers has non-default reservations")
     assert lines[1:3] == ["nodes:", "  - name: workers"]
 
 
 @pytest.mark.parametrize(
     ("documents", "message"),
     [
-        ([], "No node is described; give the output of `kubectl get nodes -o json`."),
-        ([make_node_list()], "No node is described; give "),
-        ([{"kind": "PodList", "items": [{"status": {}}, 3]}], "No node is described; give "),
-        (["text", None, 3], "No node is described; give "),
-        ([CONFIGZ], "A /configz does not say what its node has; give "),
-        ([NODE, CONFIGZ, CONFIGZ], "There are 2 kubelet configurations: give "),
+        ([], "No nodes found; pass the output of `kubectl get nodes -o json`."),
+        ([make_node_list()], "No nodes found; pass "),
+        ([{"kind": "PodList", "items": [{"status": {}}, 3]}], "No nodes found; pass "),
+        (["text", None, 3], "No nodes found; pass "),
+        ([CONFIGZ], "/configz output has no node capacity; pass "),
+        ([NODE, CONFIGZ, CONFIGZ], "Found 2 kubelet configurations; pass "),
         ([{"status": {"capacity": {"cpu": "1"}}}], "The node '' reports no memory in "),
         (
             [{"status": {"capacity": {"memory": "much"}}}],
-            "The node '' has 'much' as capacity of memory, which is no quantity.",
+            "Node '' has an invalid memory capacity: 'much'.",
         ),
     ],
 )
@@ -191,5 +191,5 @@ def test_rejects_unprintable_text():
     imported = import_node_profiles(
         [json.loads(json.dumps(make_node("a", **{"eks.amazonaws.com/nodegroup": "\x1b"})))]
     )
-    with pytest.raises(NodeImportError, match="cannot be printed"):
+    with pytest.raises(NodeImportError, match="unprintable characters"):
         format_profiles_yaml(imported)

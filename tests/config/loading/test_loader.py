@@ -75,7 +75,7 @@ def test_remotes_are_relative_to_config_file(repository):
 
 def test_rejects_missing_remote_path(repository):
     assert repository.load_error("remotes:\n  https://a.b/c: vendor/charts\n") == (
-        ".qoslint.yaml:2: remotes[https://a.b/c] names 'vendor/charts', which does not exist"
+        ".qoslint.yaml:2: remotes[https://a.b/c] refers to 'vendor/charts', which does not exist"
     )
 
 

@@ -93,7 +93,7 @@ def test_rejects_missing_explicit_config(repository):
 
 def test_rejects_explicit_toml_without_table(repository):
     config_path = repository.write_file("other.toml", "[tool.black]\n")
-    with pytest.raises(UsageError, match=rf"^'{config_path}' has no table \[tool.qoslint\]$"):
+    with pytest.raises(UsageError, match=rf"^'{config_path}' has no \[tool.qoslint\] table$"):
         find_project([str(repository.root)], str(config_path))
 
 
@@ -108,7 +108,7 @@ def test_rejects_symlink_escaping_root(repository, tmp_path_factory):
     (outside / "inner").mkdir()
     (repository.root / "link").symlink_to(outside)
     path = repository.root / "link" / "inner"
-    with pytest.raises(UsageError, match=r"leads out of .* through a symbolic link$"):
+    with pytest.raises(UsageError, match=r"resolves outside .* through a symbolic link$"):
         find_project([str(path)])
 
 

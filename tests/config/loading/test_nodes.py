@@ -94,12 +94,14 @@ nodeRegistration:
 
 
 INVALID_KUBELET_FILES = {
-    "# nothing\n": "1: the file is empty; it needs a KubeletConfiguration, or ",
-    "apiVersion: v1\nkind: ConfigMap\n": "2: the kind 'ConfigMap' configures no kubelet; it needs ",
-    "evictionHard: {}\n": "1: no kubelet is configured here; it needs ",
+    "# nothing\n": "1: the file is empty; expected a KubeletConfiguration, or ",
+    "apiVersion: v1\nkind: ConfigMap\n": (
+        "2: kind 'ConfigMap' has no kubelet configuration; expected "
+    ),
+    "evictionHard: {}\n": "1: no kubelet configuration found; expected ",
     "kind: [\n": "1: while parsing a flow node",
     f"{KUBELET}---\n{KUBELET}": (
-        "6: the file configures kubelets a second time, by KubeletConfiguration after "
+        "6: found a second kubelet configuration, KubeletConfiguration after "
     ),
 }
 
@@ -115,17 +117,17 @@ def test_reports_invalid_kubelet_config_with_line(repository, text, message):
 def test_rejects_kubelet_config_outside_root(repository):
     text = "{name: n1, capacity: {memory: 1Gi}, kubeletConfig: ../kubelet.yaml}"
     assert repository.load_error(f"nodes: [{text}]").endswith(
-        "nodes[0].kubeletConfig names '../kubelet.yaml', which is outside of the root"
+        "nodes[0].kubeletConfig refers to '../kubelet.yaml', which is outside the project root"
     )
 
 
 INVALID_PROFILES = {
-    "capacity:\n  memory: 0\n": "3: capacity.memory must be more than zero",
+    "capacity:\n  memory: 0\n": "3: capacity.memory must be greater than zero",
     "capacity:\n  memory: -1Gi\n": "3: capacity.memory must not be negative, not '-1Gi'",
     "capacity:\n  memory: 10E\n": "3: capacity.memory must be less than 8Ei, not '10E'",
     "capacity:\n  memory: 1Gi\n  cpu: 4 cores\n": (
-        "4: capacity.cpu is no quantity: quantities must match the regular expression"
-        " '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'"
+        "4: capacity.cpu is not a valid quantity: quantities must match the regular expression "
+        "'^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'"
     ),
     "capacity:\n  cpu: 4\n": "2: missing key 'memory' in capacity",
     "capacity: {memory: 1Gi}\nlabel: {}\n": "3: unknown key 'label', did you mean 'labels'?",
@@ -133,14 +135,13 @@ INVALID_PROFILES = {
         "2: version must be Kubernetes 1.31 to 1.37, not '1.30'"
     ),
     "capacity: {memory: 1Gi}\nkubelet:\n  evictionHrad: {}\n": (
-        "4: kubelet.evictionHrad is no field of a KubeletConfiguration,"
-        " did you mean 'evictionHard'?"
+        "4: kubelet.evictionHrad is not a KubeletConfiguration field, did you mean 'evictionHard'?"
     ),
     "capacity: {memory: 1Gi}\napproximate: {memory: 2Gi}\n": (
         "3: missing key 'source' in approximate"
     ),
     "kubeletConfig: k.yaml\ncapacity: {memory: 1Gi}\n": (
-        "2: kubeletConfig names 'k.yaml', which does not exist"
+        "2: kubeletConfig refers to 'k.yaml', which does not exist"
     ),
 }
 
@@ -154,26 +155,26 @@ def test_reports_invalid_profile_with_line(repository, text, message):
 def test_inline_profile_error_points_at_config(repository):
     text = "nodes:\n- name: n1\n  capacity:\n    memory: 0\n"
     assert repository.load_error(text) == (
-        ".qoslint.yaml:4: nodes[0].capacity.memory must be more than zero"
+        ".qoslint.yaml:4: nodes[0].capacity.memory must be greater than zero"
     )
 
 
 def test_rejects_missing_profile_file(repository):
     assert repository.load_error("nodes:\n- n1.yaml\n") == (
-        ".qoslint.yaml:2: nodes[0] names 'n1.yaml', which does not exist"
+        ".qoslint.yaml:2: nodes[0] refers to 'n1.yaml', which does not exist"
     )
 
 
 def test_rejects_profile_outside_root(repository):
     assert repository.load_error("nodes:\n- ../n1.yaml\n") == (
-        ".qoslint.yaml:2: nodes[0] names '../n1.yaml', which is outside of the root"
+        ".qoslint.yaml:2: nodes[0] refers to '../n1.yaml', which is outside the project root"
     )
 
 
 def test_rejects_unknown_profile_name(repository):
     assert repository.load_error("nodes:\n- hetzner/cx22\n") == (
-        ".qoslint.yaml:2: nodes[0] names the node profile 'hetzner/cx22', which is unknown;"
-        " name a YAML file, or write the profile here"
+        ".qoslint.yaml:2: nodes[0] refers to unknown node profile 'hetzner/cx22'; use a YAML "
+        "file or an inline profile"
     )
 
 
@@ -186,20 +187,20 @@ def test_loads_preset_by_name(repository):
     (notice,) = config.notices
     assert notice.file == ".qoslint.yaml"
     assert notice.message.startswith(
-        "Nodes of the profile eks/m5.large have 7759462Ki to 8Gi of memory, and scores are those "
+        "Node profile eks/m5.large has 7759462Ki to 8Gi of memory; scores use "
     )
 
 
 def test_misspelled_preset_gets_suggestion(repository):
     assert repository.load_error("nodes:\n- eks/m5.larg\n") == (
-        ".qoslint.yaml:2: nodes[0] names the node profile 'eks/m5.larg', which is unknown,"
-        " did you mean 'eks/m5.large'?"
+        ".qoslint.yaml:2: nodes[0] refers to unknown node profile 'eks/m5.larg', did you mean "
+        "'eks/m5.large'?"
     )
 
 
 def test_rejects_duplicate_node_name(repository):
     text = "nodes:\n- {name: n1, capacity: {memory: 1Gi}}\n- {name: n1, capacity: {memory: 2Gi}}\n"
-    assert repository.load_error(text) == ".qoslint.yaml:3: nodes[1] is a second node named 'n1'"
+    assert repository.load_error(text) == ".qoslint.yaml:3: nodes[1] duplicates node profile 'n1'"
 
 
 def test_rejects_symlinked_profile(repository, tmp_path_factory):

@@ -38,13 +38,13 @@ def test_reports_scans_without_data(usage):
     data = make_result(make_scan("?"), make_scan(None, name="web"), make_scan(name="db"))
     assert [row[2] for row in usage.rows(data)] == ["db"]
     (notice,) = usage.notices(data)
-    assert notice.startswith("24: KRR recommends no memory for 2 of its scans, for want of data")
+    assert notice.startswith("24: KRR has no memory data for 2 of its scans; those containers")
 
 
 def test_skips_grouped_jobs(usage):
     data = make_result(make_scan(kind="GroupedJob"))
     assert usage.rows(data) == []
-    assert "it is of several Jobs together." in usage.notices(data)[0]
+    assert "it covers several Jobs together." in usage.notices(data)[0]
 
 
 @pytest.mark.parametrize(
@@ -52,9 +52,9 @@ def test_skips_grouped_jobs(usage):
     [
         (
             make_result(strategy="custom"),
-            "strategy.name is 'custom': only the memory that simple and",
+            "strategy.name is 'custom'; only the strategies simple and",
         ),
-        ({"scans": []}, "the file has `scans`, as those of KRR, and no strategy"),
+        ({"scans": []}, "the file has KRR `scans` but no strategy"),
         ({**make_result(), "scans": {}}, "u:2: scans must be a list"),
         (make_result(7), "u:3: scans[0].object must be a mapping"),
         (make_result(make_scan(name=None)), "u:8: scans[0].object.name must be a name"),
@@ -73,7 +73,7 @@ def test_skips_grouped_jobs(usage):
         (make_result(make_scan(-1.0)), "must not be negative"),
         (
             make_result(make_scan(), make_scan(cluster="test")),
-            "of several clusters, 'prod' and 'test'",
+            "cover several clusters, 'prod' and 'test'",
         ),
     ],
 )

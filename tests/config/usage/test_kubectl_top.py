@@ -54,7 +54,7 @@ def test_ignores_swap_column(usage):
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        (TABLE + "a b 1m\n", "u:4: the line has 3 columns, and the first has 4"),
+        (TABLE + "a b 1m\n", "u:4: the line has 3 columns, but the header has 4"),
         (
             "NAME CPU(cores) CPU(%) MEMORY(bytes) MEMORY(%)\nn1 5m 1% 3Mi 2%\n",
             "u:1: the columns must be those of `kubectl top pod --containers`, "
@@ -68,7 +68,7 @@ def test_reports_invalid_line(usage, text, message):
 
 
 def test_reports_missing_value(usage):
-    assert usage.error(TABLE + "a b <unknown> 2Mi\n").startswith("u:4: CPU(cores) is no quantity")
+    assert usage.error(TABLE + "a b <unknown> 2Mi\n").startswith("u:4: CPU(cores) is not a valid")
 
 
 def test_measurement_records_its_line(usage):
@@ -79,5 +79,5 @@ def test_measurement_records_its_line(usage):
 @pytest.mark.slow
 def test_rejects_too_many_lines(usage):
     assert usage.error("a b 1m 2Mi\n" * 100_002) == (
-        "u: the table has more than 100,000 lines; print it by namespace"
+        "u: the table has more than 100,000 lines; split it by namespace"
     )

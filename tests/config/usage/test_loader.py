@@ -6,9 +6,8 @@ from qoslint.config.usage.loader import read_usage
 from qoslint.core.errors import ConfigError
 
 UNKNOWN_FORMAT_ERROR = (
-    "u:1: the file holds no measured usage that is known: a usage file of qoslint (YAML with "
-    "`usage`), an answer of Prometheus' query API, KRR's JSON (krr simple -f json) or what "
-    "`kubectl top pod --containers` prints."
+    "u:1: unknown usage format; expected a qoslint usage file (YAML with `usage`), a Prometheus "
+    "query response, KRR JSON (krr simple -f json) or `kubectl top pod --containers` output."
 )
 
 
@@ -27,7 +26,7 @@ def test_reports_syntax_error_with_line(usage, text):
 
 
 def test_rejects_second_document(usage):
-    assert usage.error("usage: {}\n---\nusage: {}\n") == "u:2: a second document starts here"
+    assert usage.error("usage: {}\n---\nusage: {}\n") == "u:2: expected a single YAML document"
 
 
 def test_rejects_oversized_file(tmp_path):

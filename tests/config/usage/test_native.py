@@ -48,16 +48,18 @@ INVALID_ENTRIES = {
     "memory: {mim: 1}": (
         "3: unknown key 'mim' in usage[shop/Deployment/api].memory, did you mean 'min'?"
     ),
-    "memory: 1 GB": "3: usage[shop/Deployment/api].memory is no quantity: quantities must match"
-    " the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'",
-    "memory: -1Gi": "3: usage[shop/Deployment/api].memory must not be negative, not '-1Gi'",
-    "memory: 1e30": (
-        "3: usage[shop/Deployment/api].memory is 1e+30, more than the kubelet can count"
+    "memory: 1 GB": (
+        "3: usage[shop/Deployment/api].memory is not a valid quantity: quantities must match the "
+        "regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'"
     ),
+    "memory: -1Gi": "3: usage[shop/Deployment/api].memory must not be negative, not '-1Gi'",
+    "memory: 1e30": ("3: usage[shop/Deployment/api].memory is 1e+30, which is out of range"),
     "memory: {min: 2Gi, max: 1Gi}": "3: usage[shop/Deployment/api].memory has a min of '2Gi', "
     "which is above its max of '1Gi'",
-    "memory: 1e99999": "3: usage[shop/Deployment/api].memory is no quantity: quantities of more "
-    "than 1000 digits, or with an exponent beyond 1000, are not evaluated",
+    "memory: 1e99999": (
+        "3: usage[shop/Deployment/api].memory is not a valid quantity: quantities of more than "
+        "1000 digits, or with an exponent beyond 1000, are not evaluated"
+    ),
 }
 
 

@@ -67,7 +67,7 @@ def test_rejects_non_finite_or_malformed_number(usage, text):
     [
         ("1e2147483650", "an exponent beyond 1000"),
         ("1" * 3000, "more than 1000 digits"),
-        ("1e19", "more than the kubelet can count"),
+        ("1e19", "out of range"),
         ("-1", "must not be negative"),
     ],
 )
@@ -97,21 +97,18 @@ def test_reports_series_without_pod(usage):
         {"metric": make_labels(), "value": [1, "5"]},
     )
     assert len(usage.rows(data)) == 1
-    assert usage.notices(data) == [
-        "6: 1 of 2 series have no label `pod` and are not used: they are of other processes of a "
-        "node, or of many pods together."
-    ]
+    assert usage.notices(data) == ["6: Ignoring 1 of 2 series without a `pod` label."]
 
 
 def test_reports_empty_response(usage):
     assert usage.notices(make_response()) == [
-        "5: Prometheus found no series, so that no usage is known."
+        "5: The Prometheus response has no series, so usage is unknown."
     ]
 
 
 def test_series_without_metric_name_needs_resource(usage):
     data = make_vector("1", __name__=None)
-    assert usage.error(data).startswith("u:7: data.result[0].metric names no metric")
+    assert usage.error(data).startswith("u:7: data.result[0].metric has no metric name")
     assert usage.rows(data, UsageResource.PROCESSES)[0][4] == "processes"
     assert usage.rows(make_vector("0.25", __name__=None, resource="cpu"))[0][4:] == (
         "cpu",
@@ -123,7 +120,7 @@ def test_series_without_metric_name_needs_resource(usage):
 @pytest.mark.parametrize(
     ("metric", "expected"),
     [
-        ("container_memory_usage_bytes", "counts page cache that is not in use"),
+        ("container_memory_usage_bytes", "includes inactive page cache"),
         ("container_cpu_usage_seconds_total", "it is a counter: query its rate"),
         ("container_proceses", "did you mean 'container_processes'?"),
     ],
@@ -137,9 +134,9 @@ def test_rejects_unsupported_metric(usage, metric, expected):
     [
         (
             {"status": "error", "errorType": "bad_data", "error": "parse error"},
-            "u:4: Prometheus answered with an error: parse error",
+            "u:4: Prometheus returned an error: parse error",
         ),
-        ({"status": "success"}, "u:2: data must be a mapping, as Prometheus writes it"),
+        ({"status": "success"}, "u:2: data must be a mapping"),
         (
             {"status": "success", "data": {"resultType": "scalar", "result": [1, "1"]}},
             "u:4: data.resultType must be 'vector' or 'matrix', not 'scalar': select series by pod",
@@ -147,7 +144,7 @@ def test_rejects_unsupported_metric(usage, metric, expected):
         (make_response(5), "u:6: data.result[0].metric must be a mapping of labels"),
         (
             make_response({"metric": make_labels(), "histograms": []}),
-            "u:6: data.result[0] has no samples: native histograms are not read",
+            "u:6: data.result[0] has no samples; native histograms are not supported",
         ),
         (
             make_response({"metric": make_labels(), "values": []}),

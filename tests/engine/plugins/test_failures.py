@@ -59,7 +59,7 @@ INVALID_PLUGINS = {
     ),
     "@hookimpl\ndef qoslint_node_profiles():"
     " return [{'name': 'a', 'capacity': {'memory': '1 GB'}}]": (
-        ": qoslint_node_profiles: item 0: capacity.memory is no quantity: "
+        ": qoslint_node_profiles: item 0: capacity.memory is not a valid quantity: "
     ),
     "@hookimpl\ndef qoslint_node_profiles():"
     " return [{'name': 'a', 'capacity': {'memory': 1}, 'kubeletConfig': 'a.yaml'}]": (

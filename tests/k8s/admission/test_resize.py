@@ -65,7 +65,7 @@ def test_only_cpu_and_memory_can_be_resized():
 @pytest.mark.parametrize(
     ("version", "expected"),
     [
-        ("1.32", ["Kubernetes 1.32 resizes no pods without InPlacePodVerticalScaling"]),
+        ("1.32", ["Kubernetes 1.32 cannot resize pods without InPlacePodVerticalScaling"]),
         ("1.33", ["memory limits cannot be decreased unless resizePolicy is RestartContainer"]),
         ("1.34", []),
     ],
@@ -82,7 +82,9 @@ def test_a_lower_memory_limit_is_accepted_since_1_34(version, expected):
 def test_init_containers_are_resized_since_1_36():
     more = with_amounts(GUARANTEED, cpu="2")
     old, new = make_pod(GUARANTEED, GUARANTEED), make_pod(GUARANTEED, more)
-    assert get_resize_errors(old, new, "1.35") == ["Kubernetes 1.35 resizes no init containers"]
+    assert get_resize_errors(old, new, "1.35") == [
+        "Kubernetes 1.35 does not resize init containers"
+    ]
     assert get_resize_errors(old, new, "1.36") == []
 
 

@@ -160,11 +160,11 @@ def test_parses_storage_limit_and_node_condition_messages(text, parsed):
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("", "none of its sentences"),
-        ("OOMKilled", "none of its sentences"),
-        ("The node was low on resource: memory", "none of its sentences"),
-        ("The node was low on resource: patience.", "runs low on 'patience'"),
-        (FULL_MESSAGE.replace("668Mi", "668Mx"), "'668Mx' in it is no quantity"),
+        ("", "expected a kubelet eviction message"),
+        ("OOMKilled", "expected a kubelet eviction message"),
+        ("The node was low on resource: memory", "expected a kubelet eviction message"),
+        ("The node was low on resource: patience.", "'patience' is not an eviction resource"),
+        (FULL_MESSAGE.replace("668Mi", "668Mx"), "'668Mx' is not a valid quantity"),
         (FULL_MESSAGE + FULL_MESSAGE.replace("668", "669"), "2 different messages"),
         ("x" * 100_001, "longer than 100000 characters"),
     ],

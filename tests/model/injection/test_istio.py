@@ -147,7 +147,7 @@ class TestIstio:
     def test_invalid_size_annotation_makes_injection_unknown(self, write_pod, evaluate):
         write_pod(**enable_injector("istio", "sidecar.istio.io/proxyCPU: much"))
         (mutation,) = evaluate("istio").effective.injection.unknown
-        assert mutation.reason == "annotation sidecar.istio.io/proxyCPU is no quantity"
+        assert mutation.reason == "annotation sidecar.istio.io/proxyCPU is not a valid quantity"
 
     def test_native_profile_counts_as_declaring_istio(self, write_pod, evaluate):
         write_pod(**enable_injector("istio"))
@@ -217,7 +217,7 @@ class TestMeshValues:
             "other.yaml", OPERATOR.replace("name: mesh", "name: b").replace("300m", "1")
         )
         (mutation,) = evaluate("istio").effective.injection.unknown
-        assert mutation.reason == "IstioOperator mesh and b give it different sizes"
+        assert mutation.reason == "IstioOperator mesh and b specify different resources"
 
     def test_release_of_other_chart_is_ignored(self, write_pod, repository, evaluate):
         write_pod(**enable_injector("istio"))

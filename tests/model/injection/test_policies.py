@@ -73,7 +73,7 @@ def test_resource_mutation_makes_class_and_admission_unknown(evaluate_with_polic
     assert evaluated.admitted is None
     assert evaluated.unknowns == ("mutation by ClusterPolicy p",)
     (mutation,) = evaluated.effective.injection.unknown
-    assert mutation.reason == "its rule 'r' sets what decides about pods"
+    assert mutation.reason == "its rule 'r' mutates pod resources, containers or priority"
     assert mutation.trigger.cause.path == ("spec", "rules", 0, "mutate")
 
 

@@ -69,7 +69,9 @@ def test_kubelet_feature_gates_apply():
     ],
 )
 def test_invalid_configuration_is_rejected_at_its_field(fields, path, message):
-    with pytest.raises(ProfileError, match=r"lets no kubelet of Kubernetes 1\.36 start") as caught:
+    with pytest.raises(
+        ProfileError, match=r"is rejected by the Kubernetes 1\.36 kubelet"
+    ) as caught:
         make_kubelet(kubelet=fields)
     assert caught.value.path == (("kubelet", path) if path else ("kubelet",))
     assert message in caught.value.message

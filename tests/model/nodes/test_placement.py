@@ -31,18 +31,18 @@ def test_unconstrained_pod_matches_any_node():
 @pytest.mark.parametrize(
     ("pod", "reason"),
     [
-        (Pod((), os="windows"), "it is for windows"),
+        (Pod((), os="windows"), "it requires windows"),
         (
             Pod((), node_selector=(("disk", "ssd"),)),
-            "its nodeSelector asks for disk: ssd, and the node has no such label",
+            "its nodeSelector requires disk: ssd, but the node has no such label",
         ),
         (
             Pod((), node_selector=(("zone", "b"),)),
-            "its nodeSelector asks for zone: b, and the node has 'a'",
+            "its nodeSelector requires zone: b, but the node has 'a'",
         ),
         (
             make_affinity_pod(("zone", "In", ("b",))),
-            "no term of its required node affinity matches the labels of the node",
+            "its required node affinity does not match the node's labels",
         ),
     ],
 )

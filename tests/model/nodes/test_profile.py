@@ -124,19 +124,19 @@ def test_approximate_profile_has_memory_range():
         (
             {"approximate": {"source": "a page", "memory": "3Gi"}},
             ("approximate", "memory"),
-            "must be at least the least memory, '4Gi' in capacity",
+            "must be at least capacity.memory ('4Gi')",
         ),
         ({"daemons": {"memory": "-1"}}, ("daemons", "memory"), "must not be negative, not '-1'"),
         (
             {"daemons": {"memory": "5Gi"}},
             ("daemons", "memory"),
-            "must be at most the '4Gi' that the node has",
+            "must be at most the node's capacity of '4Gi'",
         ),
         (
             {"daemons": {"imagefs": "1Gi"}},
             ("daemons", "imagefs"),
-            "needs `filesystems: imagefs` or `filesystems: split`: else images lie beside the "
-            "files of the kubelet, whose sizes are ephemeral-storage and inodes",
+            "requires `filesystems: imagefs` or `filesystems: split`; with a single filesystem, "
+            "set ephemeral-storage and inodes",
         ),
     ],
 )
@@ -149,7 +149,7 @@ def test_rejects_invalid_daemons_and_memory_range(changes, path, message):
 def test_rejects_disk_usage_above_capacity():
     with pytest.raises(ProfileError) as raised:
         make_profile({"memory": "4Gi", "inodes": 10}, daemons={"inodes": 11})
-    assert raised.value.message == "must be at most the 10 that the node has"
+    assert raised.value.message == "must be at most the node's capacity of 10"
 
 
 def test_profile_is_immutable():
@@ -174,11 +174,11 @@ def test_equality_ignores_ref():
 @pytest.mark.parametrize(
     ("capacity", "path", "message"),
     [
-        ({"memory": "0"}, "memory", "must be more than zero"),
+        ({"memory": "0"}, "memory", "must be greater than zero"),
         ({"memory": "-1"}, "memory", "must not be negative, not '-1'"),
         ({"memory": "1Gi", "cpu": -0.5}, "cpu", "must not be negative, not -0.5"),
         ({"memory": "10E"}, "memory", "must be less than 8Ei, not '10E'"),
-        ({"memory": "1mK"}, "memory", "is no quantity: unable to parse quantity's suffix"),
+        ({"memory": "1mK"}, "memory", "is not a valid quantity: unable to parse quantity's suffix"),
     ],
 )
 def test_rejects_invalid_capacity(capacity, path, message):

@@ -27,7 +27,7 @@ from qoslint.output.formats.github import MAX_ANNOTATIONS
 from qoslint.output.formats.registry import FORMATS, render_report
 
 HERE = Path(__file__).parent
-EXAMPLE_PLUGIN = HERE.parents[1] / "examples" / "plugin"
+EXAMPLE_PLUGIN = HERE.parents[2] / "examples" / "plugin"
 SCHEMAS = {
     name: json.loads((HERE / "consumers" / f"{name}.schema.json").read_text("utf-8"))
     for name in ("gitlab", "rdjson", "sonar")

@@ -110,12 +110,14 @@ def test_corpus_log_is_valid(corpus_log):
 
 
 @needs_multitool
+@pytest.mark.slow
 def test_multitool_accepts_full_log(report, texts, tmp_path):
     assert run_multitool(render_report("sarif", report, texts).encode(), tmp_path) <= IGNORED_RULES
 
 
 @needs_multitool
 @pytest.mark.parametrize("name", EXAMPLES)
+@pytest.mark.slow
 def test_multitool_accepts_example_log(name, example_log, tmp_path):
     assert run_multitool(example_log(name), tmp_path) <= IGNORED_RULES
 
@@ -128,6 +130,7 @@ def test_multitool_accepts_corpus_log(corpus_log, tmp_path):
 
 
 @needs_multitool
+@pytest.mark.slow
 def test_multitool_detects_invalid_log(report, texts, tmp_path):
     log = json.loads(render_report("sarif", report, texts))
     del log["runs"][0]["results"][0]["locations"]

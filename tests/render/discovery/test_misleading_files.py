@@ -152,7 +152,7 @@ def test_deeply_nested_files_are_counted_but_not_read(repository):
     repository.write("a/" * 129 + "a.txt", "")
     discovery = repository.discover()
     assert discovery.read == ("a/" * 128 + "a.yaml",)
-    assert len(discovery.not_understood["below more than 128 folders"]) == 2
+    assert len(discovery.not_understood["nested more than 128 directories deep"]) == 2
     assert discovery.file_count == 4
     assert repository.discover("a/" * 129 + "a.yaml").file_count == 1
 

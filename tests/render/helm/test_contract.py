@@ -21,15 +21,15 @@ from qoslint.source.document import Document, Source, load_yaml, parse_documents
 from qoslint.source.stream import split_documents
 from tests.render.conftest import BINARIES_VARIABLE, find_helm_binaries, write_files
 
+pytestmark = pytest.mark.slow
+
 CORPUS = next(
     filter(Path.is_dir, (item / "shared/corpus/repos" for item in Path(__file__).parents)), None
 )
 RANDOM_KEYS = {"random", "checksum/config"}
 HELM_BINARIES = [
     pytest.param(item, id=f"helm-{item.version}") for item in find_helm_binaries()
-] or [
-    pytest.param(None, marks=pytest.mark.skip(reason=f"{BINARIES_VARIABLE} names no genuine Helm"))
-]
+] or [pytest.param(None, marks=pytest.mark.skip(reason=f"{BINARIES_VARIABLE} has no Helm"))]
 
 
 def mask_random_values(value):
@@ -152,7 +152,7 @@ def test_corpus_charts_match_binary(corpus, binary):
     charts, ours = corpus
     theirs = render_charts(CORPUS, charts, binary)
     for chart, our, their in zip(charts, ours, theirs, strict=True):
-        if Path(chart.folder).name in CHARTS_WITH_NULL_DEFAULTS and binary.version < "4.2":
+        if Path(chart.directory).name in CHARTS_WITH_NULL_DEFAULTS and binary.version < "4.2":
             continue
         if isinstance(their, RenderedChart):
             assert normalize_output(our) == normalize_output(their), chart

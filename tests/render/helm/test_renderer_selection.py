@@ -72,7 +72,7 @@ def test_unsupported_version_is_rejected(version, tmp_path):
 def test_binary_inside_repository_is_not_run(tmp_path):
     root, outside = tmp_path / "root", tmp_path / "outside"
     inner = write_fake_helm(root / "bin", "4.0.0")
-    reason = "lies in what is checked, of which nothing is started"
+    reason = "is inside the checked repository and is never run"
     assert (
         find_helm_renderer("path", root, f"{root}/bin:bin::.")
         == f"no Helm engine: {inner} {reason}"

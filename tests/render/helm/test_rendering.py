@@ -230,7 +230,7 @@ def test_chart_over_resource_limit_fails_alone(hostile, tmp_path, embedded_helm)
     assert [item.text for item in after.templates] == ["a: b\n"]
     assert isinstance(guilty, RenderError)
     assert re.fullmatch(
-        "guilty cannot be rendered: Helm (took more time|used more memory|wrote more) than it may",
+        "guilty cannot be rendered: Helm exceeded the (time|memory|output) limit",
         guilty.message,
     )
     assert guilty.file == "guilty/Chart.yaml"
@@ -246,7 +246,7 @@ def test_hanging_helm_times_out(tmp_path):
     error = render_expecting_error(
         tmp_path, HelmRenderer("path", "4.0.0", (str(program),)), seconds=1
     )
-    assert error.message == "web cannot be rendered: Helm took more time than it may"
+    assert error.message == "web cannot be rendered: Helm exceeded the time limit"
 
 
 # The SDK follows symbolic links out of the chart.

@@ -20,7 +20,9 @@ from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES, is_kus
 from qoslint.render.kustomize.renderers import KustomizeRenderer, find_kustomize_renderer
 from qoslint.render.records import Overlay
 
-BINARIES_VARIABLE = "QOSLINT_GENUINE"
+pytestmark = pytest.mark.slow
+
+BINARIES_VARIABLE = "QOSLINT_TEST_RENDERERS"
 """The environment variable that names a directory of official binaries."""
 
 OVERLAYS = Path(__file__).parent / "overlays"
@@ -31,11 +33,7 @@ BINARIES_DIRECTORY = os.environ.get(BINARIES_VARIABLE)
 PROGRAMS = [
     pytest.param(path, id=path.name)
     for path in sorted(Path(BINARIES_DIRECTORY).glob("kubectl-*") if BINARIES_DIRECTORY else ())
-] or [
-    pytest.param(
-        None, marks=pytest.mark.skip(reason=f"{BINARIES_VARIABLE} names no genuine kubectl")
-    )
-]
+] or [pytest.param(None, marks=pytest.mark.skip(reason=f"{BINARIES_VARIABLE} has no kubectl"))]
 KUBECTL_ENVIRONMENT = {"KUBERC": "off", "KUBECONFIG": os.devnull}
 
 

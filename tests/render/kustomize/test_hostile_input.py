@@ -258,9 +258,11 @@ def test_memory_and_output_are_limited(repository, kubectl):
         {"prod/kustomization.yaml": f"configMapGenerator: [{{name: all, files: [{files}]}}]"}
     )
     limits = DEFAULT_LIMITS._replace(output=2 * MIB)
-    assert "it wrote more than it may" in build_expecting_error(repository, kubectl, limits=limits)
+    assert "it exceeded the output limit" in build_expecting_error(
+        repository, kubectl, limits=limits
+    )
     limits = DEFAULT_LIMITS._replace(memory=48 * MIB)
-    assert "it used more memory than it may" in build_expecting_error(
+    assert "it exceeded the memory limit" in build_expecting_error(
         repository, kubectl, limits=limits
     )
 
@@ -273,9 +275,7 @@ def test_slow_build_times_out(repository, tmp_path):
         "path", "kubectl", "1.36.0", (sys.executable, "-c", "while True: pass")
     )
     limits = DEFAULT_LIMITS._replace(seconds=1)
-    assert "it took more time than it may" in build_expecting_error(
-        repository, endless, limits=limits
-    )
+    assert "it exceeded the time limit" in build_expecting_error(repository, endless, limits=limits)
 
 
 def test_missing_renderer_is_reported(repository):

@@ -168,7 +168,7 @@ def test_path_renderer_is_selected_by_version(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", f"{root}/bin:{bin_}:relative:{other}")
     reason = find_kustomize_renderer("path", root)
     assert isinstance(reason, str)
-    assert f"{inside} lies in what is checked, of which nothing is started" in reason
+    assert f"{inside} is inside the checked repository and is never run" in reason
     assert f"{old} is kustomize 4.5.7, and 5.0 or later is needed" in reason
     kubectl = write_fake_program(
         other, "kubectl", '{"clientVersion": {"gitVersion": "v1.27.0-eks"}}'

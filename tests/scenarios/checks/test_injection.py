@@ -120,9 +120,9 @@ def test_reports_mutating_policy_at_its_definition(repository):
     (finding,) = [finding for finding in repository.check().findings if finding.rule == "QOS152"]
     assert (finding.location.file, finding.location.span.start.line) == ("p.yaml", 8)
     assert finding.message == (
-        "ClusterPolicy add may change Pod default/app, and its rule 'r' sets what decides about "
-        "pods: the class is BestEffort or Burstable or Guaranteed, and whether the pods are "
-        "admitted is unknown."
+        "ClusterPolicy add may change Pod default/app, and its rule 'r' mutates pod resources, "
+        "containers or priority: the class is BestEffort or Burstable or Guaranteed, and whether "
+        "the pods are admitted is unknown."
     )
 
 

@@ -69,20 +69,20 @@ def get_diff_error(history, *arguments):
 def test_unknown_revision_suggests_remedy(history):
     history.commit({"api.yaml": API})
     assert get_diff_error(history, "mian") == (
-        "there is no revision 'mian' here: fetch it, as with `git fetch origin mian`"
+        "unknown revision 'mian': run `git fetch origin mian`"
     )
     history.git("update-ref", "refs/remotes/origin/release", "HEAD")
     assert get_diff_error(history, "release") == (
-        "there is no revision 'release' here; did you mean 'origin/release'?"
+        "unknown revision 'release'; did you mean 'origin/release'?"
     )
     assert get_diff_error(history, "--", "--upload-pack=x") == (
-        "'--upload-pack=x' is no name of a revision"
+        "'--upload-pack=x' is not a valid revision name"
     )
 
 
 def test_repository_without_commits_is_an_error(history):
     assert get_diff_error(history, "HEAD") == (
-        "there is no revision 'HEAD' here: the repository has no commit yet"
+        "unknown revision 'HEAD': the repository has no commit yet"
     )
 
 
@@ -98,12 +98,12 @@ def test_shallow_clone_suggests_unshallow(history, tmp_path_factory, monkeypatch
     )
     monkeypatch.chdir(clone)
     assert get_diff_error(history, "main~1") == (
-        "there is no revision 'main~1' here: this clone is shallow, and may lack it; fetch the "
-        "rest with `git fetch --unshallow`, or set `fetch-depth: 0` for actions/checkout"
+        "unknown revision 'main~1': this clone is shallow; run `git fetch --unshallow`, or set "
+        "`fetch-depth: 0` for actions/checkout"
     )
     assert get_diff_error(history, "origin/feature") == (
-        "this clone is shallow, and does not reach back to where HEAD left origin/feature: fetch "
-        "the rest with `git fetch --unshallow`, or set `fetch-depth: 0` for actions/checkout"
+        "the merge base of HEAD and origin/feature is not in this shallow clone; run `git fetch "
+        "--unshallow`, or set `fetch-depth: 0` for actions/checkout"
     )
 
 
@@ -123,8 +123,7 @@ def test_unrelated_histories_require_exact(history):
 def test_directory_outside_repository_is_an_error(history, tmp_path_factory):
     directory = tmp_path_factory.mktemp("plain")
     assert get_diff_error(history, "main", "--path", str(directory)) == (
-        f"'{directory}' is in no Git repository, so that there is no other revision of it to "
-        "compare with: run qoslint inside a clone"
+        f"'{directory}' is not in a Git repository; run qoslint inside a clone to compare revisions"
     )
 
 
@@ -132,8 +131,7 @@ def test_missing_git_is_an_error(history, monkeypatch):
     history.commit({"api.yaml": API})
     monkeypatch.setenv("PATH", os.devnull)
     assert get_diff_error(history, "main") == (
-        "no git is on the PATH, and only git can read another revision: install it, or add its "
-        "folder to the PATH"
+        "git was not found on PATH; it is required to compare revisions"
     )
 
 
@@ -143,8 +141,9 @@ def test_honors_safe_directory(history, monkeypatch):
         "qoslint.git.process._ENVIRONMENT", {"GIT_TEST_ASSUME_DIFFERENT_OWNER": "1"}
     )
     assert get_diff_error(history, "main") == (
-        f"git does not read '{history.root}', for it belongs to another user; if you trust it: "
-        f"git config --global --add safe.directory '{history.root}'"
+        f"git cannot read '{history.root}'"
+        " because another user owns it; if you trust it, run: git config --global --add "
+        f"safe.directory '{history.root}'"
     )
     git_config = history.root.parent / "gitconfig"
     git_config.write_text(f"[safe]\n\tdirectory = {history.root}\n")

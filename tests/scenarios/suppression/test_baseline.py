@@ -259,7 +259,7 @@ def test_baseline_can_cover_unused_suppression(run_check, read_baseline):
             '{"schemaVersion": 1,\n "accepted": [\n'
             '{"rule": "QOS103", "object": "Pod a/b", "field": ""},\n'
             '{"rule": "QOS103", "object": "Pod a/b", "field": ""}]}',
-            f"{BASELINE}:4: an entry before is the same",
+            f"{BASELINE}:4: duplicate entry",
         ),
     ],
 )
@@ -274,7 +274,7 @@ def test_invalid_baseline_error_names_line(run_check, text, message):
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (["--baseline", "none.json"], "the baseline 'none.json' does not exist"),
+        (["--baseline", "none.json"], "baseline 'none.json' does not exist"),
         (["--require-current-baseline"], "give both"),
         (["--fix", "--dry-run", "--write-baseline", BASELINE], "--dry-run writes nothing"),
     ],

@@ -28,7 +28,7 @@ def test_replaces_file_content(tree):
 
 def test_concurrently_modified_file_is_not_overwritten(tree):
     (tree.root / "sub/a.yaml").write_bytes(b"a: 3\n")
-    with pytest.raises(UsageError, match=r"'sub/a\.yaml' was changed while it was checked"):
+    with pytest.raises(UsageError, match=r"'sub/a\.yaml' changed during the check"):
         apply_rewrite(tree, CHANGE)
     assert tree.read("sub/a.yaml") == b"a: 3\n"
     with pytest.raises(UsageError, match="was changed"):

@@ -1,0 +1,125 @@
+"""CI steps. `nox -l` lists them and `nox -s NAME` runs one, in the active environment."""
+
+import platform
+import shutil
+import sys
+import tempfile
+from pathlib import Path
+
+import nox
+
+nox.options.default_venv_backend = "none"
+
+TOOLS = Path(".nox/tools").resolve()
+RENDERERS = {
+    "helm-3": "kubernetes-helm ==3.19.0",
+    "helm-4": "kubernetes-helm ==4.2.0",
+    "kubectl-1.32": "kubernetes-client ==1.32.3",
+    "kubectl-1.34": "kubernetes-client ==1.34.3",
+}
+
+
+@nox.session
+def lint(session: nox.Session) -> None:
+    """Check style and formatting."""
+    session.run("ruff", "check")
+    session.run("ruff", "format", "--check")
+
+
+@nox.session
+def types(session: nox.Session) -> None:
+    """Check types."""
+    session.run("mypy")
+
+
+@nox.session
+def layers(session: nox.Session) -> None:
+    """Check that imports follow the layers in pyproject.toml."""
+    session.run("lint-imports", "--no-cache", silent=True)
+
+
+@nox.session
+def workflows(session: nox.Session) -> None:
+    """Validate and audit the hooks, the Action and the workflows."""
+    files = [*Path(".github/workflows").glob("*.yml"), *Path("docs/workflows").glob("*.yml")]
+    session.run("pre-commit", "validate-manifest", ".pre-commit-hooks.yaml")
+    session.run(
+        "zizmor",
+        "--quiet",
+        "--offline",
+        "--persona=pedantic",
+        "--config=.github/zizmor.yml",
+        "action.yml",
+        *files,
+    )
+    for schema, paths in {
+        "github-actions": ["action.yml"],
+        "github-workflows": files,
+        "dependabot": [".github/dependabot.yml"],
+    }.items():
+        session.run("check-jsonschema", "--builtin-schema", f"vendor.{schema}", *paths)
+
+
+@nox.session
+def docs(session: nox.Session) -> None:
+    """Build the documentation site into site/."""
+    session.run("mkdocs", "build", "--strict")
+
+
+@nox.session
+def package(session: nox.Session) -> None:
+    """Build the wheel, install it into a new environment and check the examples with it."""
+    with tempfile.TemporaryDirectory() as directory:
+        root = Path(directory)
+        session.run("python", "-m", "build", "--outdir", root, silent=True)
+        session.run("python", "-m", "venv", root / "venv")
+        session.run(root / "venv/bin/pip", "install", *root.glob("*.whl"), silent=True)
+        for name, rule in {"gitops": "QOS801", "shop": "QOS701"}.items():
+            example = shutil.copytree(Path("examples", name), root / name)
+            output = session.run(
+                root / "venv/bin/qoslint", "check", example, success_codes=[1], silent=True
+            )
+            if rule not in output:
+                session.error(f"examples/{name} does not report {rule}:\n{output}")
+
+
+@nox.session
+def slow(session: nox.Session) -> None:
+    """Run the slow tests, with real renderers, hooks and servers."""
+    session.run(
+        "pytest", "-q", "-m", "slow and not corpus", *session.posargs, env=_install_tools(session)
+    )
+
+
+@nox.session(default=False)
+def corpus(session: nox.Session) -> None:
+    """Run the tests on real repositories, which QOSLINT_CORPUS must point to."""
+    session.run("pytest", "-q", "-m", "corpus", *session.posargs, env=_install_tools(session))
+
+
+def _install_tools(session: nox.Session) -> dict[str, str]:
+    """Install the programs that slow tests use, and return the variables that locate them."""
+    renderers = TOOLS / "renderers"
+    renderers.mkdir(parents=True, exist_ok=True)
+    for name, spec in RENDERERS.items():
+        if not (renderers / name).exists():
+            (renderers / name).symlink_to(_install_conda(session, name, spec) / name.split("-")[0])
+    env = {
+        "QOSLINT_TEST_RENDERERS": str(renderers),
+        "QOSLINT_TOOLS": str(Path(sys.executable).parent),
+    }
+    if shutil.which("npm") and (platform.system(), platform.machine()) == ("Linux", "x86_64"):
+        name = "@microsoft/sarif-multitool-linux"
+        session.run("npm", "install", "--silent", "--no-save", "--prefix", TOOLS, f"{name}@5")
+        multitool = TOOLS / "node_modules" / name / "Sarif.Multitool"
+        multitool.chmod(0o755)
+        env["QOSLINT_SARIF_MULTITOOL"] = str(multitool)
+    return env
+
+
+def _install_conda(session: nox.Session, name: str, *specs: str) -> Path:
+    """Install conda-forge packages once, and return their bin directory."""
+    programs = TOOLS / name / "bin"
+    if not programs.exists():
+        session.run("python", ".ci/conda_install.py", programs.parent, *specs)
+    return programs

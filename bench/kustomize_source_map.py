@@ -185,8 +185,6 @@ def main() -> None:
     parser.add_argument("--verbose", action="store_true")
     arguments = parser.parse_args()
     kubectl = find_kustomize_renderer("auto", arguments.folder)
-    if isinstance(kubectl, str):
-        sys.exit(kubectl)
     total: Counter[str] = Counter()
     chosen = (path for path in arguments.folder.iterdir() if arguments.only in path.name)
     for root in sorted(path for path in chosen if path.is_dir()):

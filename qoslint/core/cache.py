@@ -1,7 +1,8 @@
 """On-disk cache of JSON values.
 
-An entry that is corrupt, too large or owned by another user is a cache miss. An unusable cache
-directory never fails a run.
+Each file holds a SHA-256 checksum on its first line, followed by the value. An entry that fails
+its checksum, is too large or belongs to another user is a cache miss. An unusable cache directory
+never fails a run.
 """
 
 from __future__ import annotations
@@ -15,7 +16,10 @@ import tempfile
 import time
 from collections.abc import Iterator
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple, TypeAlias
+
+CachedJson: TypeAlias = Any
+"""A JSON value. Its checksum ensures that it has the shape in which it was stored."""
 
 MAX_BYTES = 256 * 1024 * 1024
 MAX_FILE_BYTES = 32 * 1024 * 1024
@@ -41,15 +45,16 @@ class Cache:
         self._directory = directory
         self._is_ready = False
 
-    def get(self, key: str) -> object:
+    def get(self, key: str) -> CachedJson:
         """Return the cached value, or None if it is missing or unreadable."""
         if self._directory is None:
             return None
         try:
-            value: object = json.loads(_read_entry(self._entry_path(self._directory, key)))
+            entry = _read_entry(self._entry_path(self._directory, key))
+            checksum, _, content = entry.partition(b"\n")
+            return json.loads(content) if checksum == _compute_checksum(key, content) else None
         except (OSError, ValueError, RecursionError):
             return None
-        return value
 
     def put(self, key: str, value: object) -> None:
         """Store a JSON value atomically; skip it if it is too large or cannot be written."""
@@ -58,6 +63,7 @@ class Cache:
         content = json.dumps(value, ensure_ascii=False, separators=(",", ":")).encode(
             "utf-8", "surrogatepass"
         )
+        content = _compute_checksum(key, content) + b"\n" + content
         if len(content) > MAX_FILE_BYTES:
             return
         with contextlib.suppress(OSError):
@@ -86,15 +92,20 @@ class Cache:
 NO_CACHE = Cache()
 
 
+def _compute_checksum(key: str, content: bytes) -> bytes:
+    # Including the key also detects an intact entry under the wrong name.
+    return hashlib.sha256(key.encode() + b"\0" + content).hexdigest().encode()
+
+
 def _read_entry(path: Path) -> bytes:
     """Read a regular file owned by the current user, or raise OSError."""
     descriptor = os.open(path, _OPEN_FLAGS)
     with open(descriptor, "rb", buffering=0) as stream:  # noqa: PTH123 - a descriptor has no Path
         status = os.fstat(descriptor)
         if not stat.S_ISREG(status.st_mode) or status.st_uid != os.geteuid():
-            raise PermissionError(f"'{path}' is not a file of this user")
+            raise PermissionError(f"'{path}' is not a regular file owned by this user")
         if status.st_size > MAX_FILE_BYTES:
-            raise PermissionError(f"'{path}' is larger than anything that is kept")
+            raise PermissionError(f"'{path}' exceeds the maximum entry size")
         if abs(time.time() - status.st_mtime) > _HOUR:
             os.utime(descriptor)
         return stream.read(status.st_size)

@@ -14,6 +14,10 @@ class FileLine(NamedTuple):
     line: int
 
 
+class RendererUnavailableError(Exception):
+    """No usable Helm or Kustomize is installed. The message gives the reason."""
+
+
 class RenderError(Exception):
     """A render failure and its location. The message has no final period."""
 

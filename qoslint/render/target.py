@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from enum import StrEnum
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
@@ -72,6 +72,10 @@ class RenderTarget(NamedTuple):
         cluster = (self.variant, self.destination) if self.deployer else ()
         return ", ".join((self.name, f"{self.file}:{self.line}", *filter(None, cluster)))
 
+    def get_source_id(self, name: str) -> str:
+        """Return the `Source.id` of the rendered text with this name."""
+        return f"{self.id}: {name}" if name else self.id
+
     @property
     def output_caveat(self) -> str:
         """A reason why the rendered objects may not be deployed, or ""."""
@@ -125,18 +129,27 @@ class UnresolvedTarget(NamedTuple):
 
 
 class RenderedText(NamedTuple):
-    """A rendered text. `id` is unique in a run."""
+    """A rendered text. `name` is its template or file, or "" if it is the whole output."""
 
-    id: str
+    name: str
     text: str
 
 
-class StubbedFiles(NamedTuple):
-    """Missing input files of Kustomize generators, which were replaced by empty ones."""
+class RenderOutput(NamedTuple):
+    """The unparsed output of a renderer. Targets with the same inputs can share it."""
 
-    file_count: int
-    documents: frozenset[int]
-    """The numbers of the rendered documents that lack their data as a result."""
+    inputs: tuple[str, ...] = ()
+    texts: tuple[RenderedText, ...] = ()
+    """The texts before Flux variable substitution."""
+    assumptions: tuple[Notice, ...] = ()
+    omitted: tuple[RenderError, ...] = ()
+    """The remote dependencies that were left out, which make the output partial."""
+    stubbed_documents: frozenset[int] = frozenset()
+    """The numbers of the documents that were generated from missing files."""
+    redacted: frozenset[tuple[str, str]] = frozenset()
+    """The (kind, name) of the ConfigMaps and Secrets whose data was removed."""
+    errors: tuple[RenderError, ...] = ()
+    """The errors of a failed render, which has no texts."""
 
 
 class RenderResult(NamedTuple):
@@ -149,28 +162,23 @@ class RenderResult(NamedTuple):
     failures: tuple[InvalidDocument, ...] = ()
     sources: tuple[Source, ...] = ()
     """The rendered texts, which are also searched for GitOps objects."""
-    errors: tuple[RenderError, ...] = ()
-    """The errors behind `failures`, independent of the requesting target."""
-    stubbed: StubbedFiles | None = None
+    output: RenderOutput = RenderOutput()
     unread: Mapping[str, StrEnum] = MappingProxyType({})
     """For a directory target, the reason for each file that was not fully read."""
-    texts: tuple[RenderedText, ...] = ()
-    """The texts of `sources` before Flux variable substitution."""
     source_map: SourceMap | None = None
     """The source map of a fresh render; None for a reused one."""
-    redacted: frozenset[tuple[str, str]] = frozenset()
-    """The (kind, name) of the ConfigMaps and Secrets whose data the cache omitted."""
 
     @property
-    def notices(self) -> Iterator[Notice]:
-        """Notices about assumptions."""
-        if self.stubbed is not None:
-            count = self.stubbed.file_count
-            files = "A file" if count == 1 else f"{count} files"
-            are, ones = ("is", "an empty one was") if count == 1 else ("are", "empty ones were")
-            yield Notice(
-                f"{files} that generators of {self.target.name} name {are} not in the repository; "
-                f"{ones} taken: the data of a ConfigMap or Secret decides nothing about pods.",
-                self.target.file,
-                self.target.line,
-            )
+    def errors(self) -> tuple[RenderError, ...]:
+        """The errors that prevented rendering. A partial result has `failures` but no errors."""
+        return self.output.errors
+
+    @property
+    def redacted(self) -> frozenset[tuple[str, str]]:
+        """The (kind, name) of the ConfigMaps and Secrets whose data was removed."""
+        return self.output.redacted
+
+    @property
+    def notices(self) -> tuple[Notice, ...]:
+        """The assumptions that the render made."""
+        return self.output.assumptions

@@ -72,4 +72,4 @@ def test_missing_program_is_reported_at_render_target(qoslint, repository, tmp_p
         entry for entry in json.loads(result.stdout)["findings"] if entry["rule"] == "QOS901"
     ]
     assert finding["at"]["file"] == "prod/kustomization.yaml"
-    assert "no engine builds kustomizations here" in finding["message"]
+    assert "Kustomize is not available" in finding["message"]

@@ -73,7 +73,7 @@ def test_full_cache_is_pruned_to_half(tmp_path, monkeypatch):
         os.utime(file, (number, number))
     assert len(list(tmp_path.iterdir())) == 20
     Cache(tmp_path).put("new", 1)
-    assert sum(file.stat().st_size for file in tmp_path.iterdir()) <= 501
+    assert sum(file.stat().st_size for file in tmp_path.iterdir()) <= 566
     assert Cache(tmp_path).get("new") == 1
 
 
@@ -93,3 +93,20 @@ def test_oversized_value_is_not_cached(tmp_path, monkeypatch):
     monkeypatch.setattr(cache, "MAX_FILE_BYTES", 10)
     Cache(tmp_path).put("a", "x" * 10)
     assert list(tmp_path.iterdir()) == []
+
+
+def test_altered_entry_is_a_miss(tmp_path):
+    Cache(tmp_path).put("a", "9Gi")
+    [file] = tmp_path.iterdir()
+    file.write_bytes(file.read_bytes().replace(b"9Gi", b"1Gi"))
+    assert Cache(tmp_path).get("a") is None
+
+
+def test_entry_of_another_key_is_a_miss(tmp_path):
+    store = Cache(tmp_path)
+    store.put("a", 1)
+    [first] = tmp_path.iterdir()
+    store.put("b", 2)
+    [second] = set(tmp_path.iterdir()) - {first}
+    first.replace(second)
+    assert store.get("b") is None

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from qoslint.render.errors import RendererUnavailableError
 from qoslint.render.helm import renderers
 from qoslint.render.helm.renderers import find_helm_renderer
 from qoslint.render.records import HelmRenderer
@@ -65,3 +66,10 @@ def find_helm_binaries():
         )
         for path in paths
     ]
+
+
+def get_unavailable_reason(find_renderer, *arguments):
+    """Return the reason why `find_renderer` finds no renderer."""
+    with pytest.raises(RendererUnavailableError) as error:
+        find_renderer(*arguments)
+    return str(error.value)

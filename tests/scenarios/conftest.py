@@ -8,8 +8,10 @@ import subprocess
 import pytest
 from click.testing import CliRunner
 
+from qoslint.api import state
 from qoslint.cli.main import cli
 from qoslint.core.schema import validate_json
+from qoslint.render.pipeline.runner import SharedRenders
 from tests.scenarios.suppression_helpers import CONFIG
 
 _MARK = re.compile(r"#\s*~\s*(QOS\d{3}(?:,\s*QOS\d{3})*)$")
@@ -23,6 +25,33 @@ clusters:
 """
 _SCHEMAS = {"rank": "ranking", "simulate": "simulation", "nodes": "node-list"}
 _CASE_MARK = re.compile(r"\s*# ~ (QOS\d{3} \d+-\d+(, QOS\d{3} \d+-\d+)*)$")
+
+
+@pytest.fixture(autouse=True)
+def compare_cold_and_warm_cache(monkeypatch, tmp_path_factory):
+    """Repeat each discovery that renders something from the cache, and require the same result."""
+    discover = state.discover_documents
+
+    def discover_twice(tree, paths, kind_filter, options, shared, *args, **kwargs):
+        paths = list(paths)
+        options = options._replace(cache=options.cache or tmp_path_factory.mktemp("cache"))
+        cold = discover(tree, paths, kind_filter, options, shared, *args, **kwargs)
+        if shared.entries:
+            warm = discover(tree, paths, kind_filter, options, SharedRenders(), *args, **kwargs)
+            assert _describe_discovery(warm) == _describe_discovery(cold)
+        return cold
+
+    monkeypatch.setattr(state, "discover_documents", discover_twice)
+
+
+def _describe_discovery(discovery):
+    return (
+        [(item.source.id, item.number, item.line, item.text) for item in discovery.documents],
+        [(item.source.id, item.span, item.message, item.remote) for item in discovery.invalid],
+        [(item.source.id, item.number, item.kind) for item in discovery.unparsed],
+        discovery.read,
+        discovery.notices,
+    )
 
 
 @pytest.fixture

@@ -186,7 +186,7 @@ class WorkList:
             unresolved,
             tuple(map(self._runner.context.report_unresolved, unresolved)),
             (
-                *(notice for result in results for notice in result.notices),
+                *dict.fromkeys(notice for result in results for notice in result.notices),
                 *(resolution for resolution in resolutions if isinstance(resolution, Notice)),
             ),
             tuple(build_values_documents(unresolved)),

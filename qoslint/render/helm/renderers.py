@@ -13,13 +13,15 @@ from functools import partial
 from importlib.util import find_spec
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Literal, NamedTuple, TypeAlias
+from typing import NamedTuple, TypeAlias
 
 from qoslint.core import process
 from qoslint.core.process import ProcessLimits, ProcessResult
 from qoslint.core.programs import RejectedProgram, find_on_path, fingerprint_programs
+from qoslint.render.errors import RendererUnavailableError
 from qoslint.render.helm.preparation import PreparedChart
 from qoslint.render.helm.values import HelmValues
+from qoslint.render.options import RendererMode
 from qoslint.render.records import HelmRenderer
 
 
@@ -215,8 +217,6 @@ def split_by_template(output: str) -> dict[str, str]:
     return templates
 
 
-RendererMode: TypeAlias = Literal["auto", "embedded", "path"]
-
 MIN_VERSION = (3, 14)
 FIRST_UNSUPPORTED_VERSION = (5,)
 _EMBEDDED_VERSION_PREFIX = "4."
@@ -224,23 +224,23 @@ _EMBEDDED_VERSION_PREFIX = "4."
 
 def find_helm_renderer(
     mode: RendererMode, root: Path, search_path: str | None = None
-) -> HelmRenderer | str:
-    """Return the Helm renderer to use, or a message explaining why there is none.
+) -> HelmRenderer:
+    """Return the Helm renderer to use, or raise RendererUnavailableError.
 
     Executables inside `root`, the linted repository, are never used. `search_path` overrides PATH.
     """
     reasons = []
     if mode != "path":
-        candidate = _find_embedded()
-        if isinstance(candidate, HelmRenderer):
-            return candidate
-        reasons.append(candidate)
+        try:
+            return _find_embedded()
+        except RendererUnavailableError as error:
+            reasons.append(str(error))
     if mode != "embedded":
-        candidate = _find_on_path(root, search_path)
-        if isinstance(candidate, HelmRenderer):
-            return candidate
-        reasons.append(candidate)
-    return f"no Helm engine: {' and '.join(reasons)}"
+        try:
+            return _find_on_path(root, search_path)
+        except RendererUnavailableError as error:
+            reasons.append(str(error))
+    raise RendererUnavailableError(f"no Helm engine: {' and '.join(reasons)}")
 
 
 def find_helm_executables(
@@ -265,25 +265,29 @@ def _probe_executable(path: str) -> HelmRenderer | RejectedProgram:
     return HelmRenderer("path", version, (path,))
 
 
-def _find_embedded() -> HelmRenderer | str:
+def _find_embedded() -> HelmRenderer:
     command = find_embedded_command()
     if not command:
-        return "the package helm-python-sdk is not installed"
+        raise RendererUnavailableError("the package helm-python-sdk is not installed")
     version = query_embedded_version(command, Path("/"))
     if not version:
-        return "the library of helm-python-sdk cannot be loaded on this platform"
+        raise RendererUnavailableError(
+            "the library of helm-python-sdk cannot be loaded on this platform"
+        )
     if not version.startswith(_EMBEDDED_VERSION_PREFIX):
-        return f"helm-python-sdk holds Helm {version}, which is not known to qoslint"
+        raise RendererUnavailableError(
+            f"helm-python-sdk holds Helm {version}, which is not known to qoslint"
+        )
     return HelmRenderer("embedded", version, command)
 
 
-def _find_on_path(root: Path, search_path: str | None) -> HelmRenderer | str:
+def _find_on_path(root: Path, search_path: str | None) -> HelmRenderer:
     reasons = []
     for candidate in find_helm_executables(root, search_path):
         if isinstance(candidate, HelmRenderer):
             return candidate
         reasons.append(str(candidate))
-    return " and ".join(reasons) or "there is no helm on the PATH"
+    raise RendererUnavailableError(" and ".join(reasons) or "there is no helm on the PATH")
 
 
 def fingerprint_helm(mode: str, root: Path) -> str:

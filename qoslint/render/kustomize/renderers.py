@@ -13,8 +13,8 @@ from typing import Literal, NamedTuple, TypeAlias
 
 from qoslint.core.process import ProcessLimits, ProcessResult, run_process
 from qoslint.core.programs import RejectedProgram, find_on_path, fingerprint_programs
-
-RendererMode: TypeAlias = Literal["auto", "embedded", "path"]
+from qoslint.render.errors import RendererUnavailableError
+from qoslint.render.options import RendererMode
 
 KustomizeProgram: TypeAlias = Literal["kubectl", "kustomize"]
 
@@ -46,8 +46,8 @@ class KustomizeRenderer(NamedTuple):
     command: tuple[str, ...]
 
 
-def find_kustomize_renderer(mode: RendererMode, root: Path) -> KustomizeRenderer | str:
-    """Return the Kustomize renderer to use, or a message explaining why there is none.
+def find_kustomize_renderer(mode: RendererMode, root: Path) -> KustomizeRenderer:
+    """Return the Kustomize renderer to use, or raise RendererUnavailableError.
 
     The embedded one is preferred if `mode` allows it. Executables inside `root` are never used,
     because the linted repository is untrusted.
@@ -56,7 +56,7 @@ def find_kustomize_renderer(mode: RendererMode, root: Path) -> KustomizeRenderer
     if embedded is not None:
         return embedded
     if mode == "embedded":
-        return (
+        raise RendererUnavailableError(
             "there is no embedded kubectl for this platform; "
             "use --renderer auto with kustomize 5.0 or kubectl 1.27 or later on the PATH"
         )
@@ -66,9 +66,8 @@ def find_kustomize_renderer(mode: RendererMode, root: Path) -> KustomizeRenderer
             return candidate
         reasons.append(str(candidate))
     details = f" ({', '.join(reasons)})" if reasons else ""
-    return (
-        "no engine builds kustomizations here: "
-        f"install kustomize 5.0 or kubectl 1.27 or later{details}"
+    raise RendererUnavailableError(
+        f"Kustomize is not available: install kustomize 5.0 or kubectl 1.27 or later{details}"
     )
 
 

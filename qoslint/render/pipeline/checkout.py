@@ -33,6 +33,13 @@ _CHART_PATHS = (
 class CopyLimitError(Exception):
     """The render inputs exceed `MAX_BYTES`, `MAX_FILES` or the free disk space."""
 
+    def __init__(self) -> None:
+        """State the limits in the message."""
+        super().__init__(
+            f"render inputs exceed {MAX_FILES:,} files, {MAX_BYTES >> 20} MiB "
+            "or the free disk space"
+        )
+
 
 class Checkout:
     """A temporary mirror of selected files, deleted on garbage collection."""

@@ -12,7 +12,7 @@ from qoslint.render.parsing import KindFilter, UnreadReason
 from qoslint.render.pipeline.checkout import Checkout
 from qoslint.render.pipeline.renderers import Renderers
 from qoslint.render.pipeline.source_maps import FileSourceMap
-from qoslint.render.target import RenderResult, RenderTarget, UnresolvedTarget
+from qoslint.render.target import RenderOutput, RenderResult, RenderTarget, UnresolvedTarget
 from qoslint.source.document import InvalidDocument, RenderInfo, Source, SourceMap
 from qoslint.source.loader import AliasBudget
 from qoslint.source.worktree import WorkTree
@@ -31,18 +31,17 @@ class RenderContext(NamedTuple):
 
     def fail(self, target: RenderTarget, *errors: RenderError) -> RenderResult:
         """Return the result of a target that failed with `errors`."""
-        return RenderResult(
-            target, failures=tuple(self._iter_failures(target, errors)), errors=errors
-        )
+        failures = tuple(self._iter_failures(target, errors))
+        return RenderResult(target, failures=failures, output=RenderOutput(errors=errors))
 
-    def fail_without_renderer(self, target: RenderTarget, reason: str) -> RenderResult:
-        """Return the result of a target for which no renderer is available."""
-        return self.fail(target, RenderError(reason, target.file, target.line))
+    def fail_at_declaration(self, target: RenderTarget, error: Exception) -> RenderResult:
+        """Return the result of a target that failed with an error that has no location."""
+        return self.fail(target, RenderError(str(error), target.file, target.line))
 
-    def fail_over_copy_limit(self, target: RenderTarget) -> RenderResult:
-        """Return the result of a target whose input files exceed the copy limit."""
-        reason = "its files are more than may be copied"
-        return self.fail(target, RenderError(reason, target.file, target.line))
+    def report_omitted(self, target: RenderTarget, error: RenderError) -> InvalidDocument:
+        """Represent a dependency that a partial render left out as an invalid document."""
+        [invalid] = self._iter_failures(target, [error])
+        return invalid._replace(message=f"{OBJECT} is only partly rendered: {error.message}")
 
     def report_unresolved(self, unresolved: UnresolvedTarget) -> InvalidDocument:
         """Represent an unresolved target as an invalid document, for rules to report."""

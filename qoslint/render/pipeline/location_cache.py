@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import json
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from itertools import chain
 from typing import Literal, NamedTuple, TypeAlias
 
-from qoslint.core.cache import Cache
+from qoslint.core.cache import Cache, CachedJson
 from qoslint.core.findings import Location
 from qoslint.core.span import FILE_START, Position, Span
 from qoslint.render.parsing import get_kind
+from qoslint.render.pipeline.render_cache import RenderKey
 from qoslint.render.target import RenderResult, RenderTarget
 from qoslint.source.document import (
     Document,
@@ -20,17 +22,16 @@ from qoslint.source.document import (
     parse_documents,
 )
 
-UNCACHEABLE_PREFIX = "once: "
-"""The key prefix of renders that are never cached."""
-
 _Precision: TypeAlias = Literal["exact", "likely"]
-_RenderInFull: TypeAlias = Callable[[Mapping[str, RenderTarget]], Mapping[str, RenderResult]]
+_RenderInFull: TypeAlias = Callable[
+    [Mapping[RenderKey, RenderTarget]], Mapping[RenderKey, RenderResult]
+]
 
 
 class RenderedTextRef(NamedTuple):
     """A rendered text, identified by its render's cache key and its name in that render."""
 
-    key: str
+    key: RenderKey
     target: RenderTarget
     name: str
 
@@ -39,7 +40,10 @@ class CachedSourceMap:
     """The source map for all renders of a run. Cache misses are located in batches."""
 
     def __init__(
-        self, render_in_full: _RenderInFull, cache: Cache, locations: dict[str, dict[str, Location]]
+        self,
+        render_in_full: _RenderInFull,
+        cache: Cache,
+        locations: dict[RenderKey, dict[str, Location]],
     ) -> None:
         """Start from the known `locations`, indexed by cache key and then by field.
 
@@ -49,13 +53,12 @@ class CachedSourceMap:
         self._cache = cache
         self._text_refs: dict[str, RenderedTextRef] = {}
         self._locations = locations
-        self._dirty_keys: set[str] = set()
+        self._dirty_keys: set[RenderKey] = set()
 
-    def register(self, key: str, result: RenderResult) -> None:
+    def register(self, key: RenderKey, result: RenderResult) -> None:
         """Associate the texts of a result with its cache key."""
-        start = len(result.target.id)
-        for source in result.sources:
-            self._text_refs[source.id] = RenderedTextRef(key, result.target, source.id[start:])
+        for source, text in zip(result.sources, result.output.texts, strict=True):
+            self._text_refs[source.id] = RenderedTextRef(key, result.target, text.name)
 
     def get_text_ref(self, document: Document | InvalidDocument) -> RenderedTextRef:
         """Return the rendered text that contains the document."""
@@ -79,7 +82,7 @@ class CachedSourceMap:
                 field: _encode_location(location)
                 for field, location in self._locations[key].items()
             }
-            self._cache.put(f"{key} places", encoded)
+            self._cache.put(f"{key.id} locations", encoded)
         self._dirty_keys.clear()
 
     def _look_up(self, queries: Sequence[LocationQuery], precision: _Precision) -> list[Location]:
@@ -98,10 +101,10 @@ class CachedSourceMap:
     def _load_locations(self, query: LocationQuery) -> dict[str, Location]:
         key = self.get_text_ref(query.document).key
         if key not in self._locations:
-            cached = (
-                None if key.startswith(UNCACHEABLE_PREFIX) else self._cache.get(f"{key} places")
-            )
-            self._locations[key] = dict(_decode_locations(cached))
+            cached = self._cache.get(f"{key.id} locations") if key.is_cacheable else None
+            self._locations[key] = {
+                field: _decode_location(data) for field, data in (cached or {}).items()
+            }
         return self._locations[key]
 
     def _build_field_key(self, query: LocationQuery, precision: _Precision) -> str:
@@ -123,7 +126,7 @@ class CachedSourceMap:
                 self._load_locations(query)[self._build_field_key(query, precision)] = location
             else:
                 by_source_map[result.source_map].append((query, translated))
-            if not key.startswith(UNCACHEABLE_PREFIX):
+            if key.is_cacheable:
                 self._dirty_keys.add(key)
         for source_map, pairs in by_source_map.items():
             queries = [item for _, item in pairs]
@@ -140,12 +143,13 @@ def _translate_query(query: LocationQuery, name: str, result: RenderResult) -> L
     """Return the query for the same field in the unredacted result, or None if absent."""
     document = query.document
     for source, parsed_file in zip(result.sources, result.parsed_files, strict=True):
-        if source.id != f"{result.target.id}{name}":
+        if source.id != result.target.get_source_id(name):
             continue
         if (source.id, source.text) == (document.source.id, document.source.text):
             return query
         kind = document.kind if isinstance(document, InvalidDocument) else get_kind(document.data)
-        for item in (*parsed_file.invalid, *parse_documents(source, frozenset({kind or ""}))):
+        reparsed = parse_documents(source, frozenset({kind or ""}))
+        for item in chain(parsed_file.invalid, parsed_file.documents, reparsed):
             if item.number == document.number and isinstance(item, Document | InvalidDocument):
                 return query._replace(document=item)
     return None
@@ -156,12 +160,6 @@ def _encode_location(location: Location) -> object:
     return [location.file, *start, *end, location.exact]
 
 
-def _decode_locations(cached: object) -> Iterator[tuple[str, Location]]:
-    """Yield (field key, location) pairs, skipping malformed entries."""
-    for field, location in cached.items() if isinstance(cached, dict) else ():
-        match location:
-            case [str(file), int(line), int(column), int(end_line), int(end), bool(exact)] if (
-                line > 0
-            ):
-                span = Span(Position(line, column), Position(end_line, end))
-                yield field, Location(file, span, exact)
+def _decode_location(data: CachedJson) -> Location:
+    file, line, column, end_line, end_column, exact = data
+    return Location(file, Span(Position(line, column), Position(end_line, end_column)), exact)

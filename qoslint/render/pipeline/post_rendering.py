@@ -10,7 +10,7 @@ from pathlib import Path
 
 from qoslint.core.findings import Location
 from qoslint.core.span import get_at_path
-from qoslint.render.errors import RenderError
+from qoslint.render.errors import RenderError, RendererUnavailableError
 from qoslint.render.gitops.flux.substitution import (
     SubstitutionError,
     is_substitution_disabled,
@@ -23,7 +23,13 @@ from qoslint.render.kustomize.renderers import KustomizeRenderer
 from qoslint.render.parsing import parse_source
 from qoslint.render.pipeline.context import RenderContext, get_line_span
 from qoslint.render.records import BuiltOverlay, Overlay
-from qoslint.render.target import PostRenderer, RenderedText, RenderResult, RenderTarget
+from qoslint.render.target import (
+    PostRenderer,
+    RenderedText,
+    RenderOutput,
+    RenderResult,
+    RenderTarget,
+)
 from qoslint.source.document import (
     Document,
     InvalidDocument,
@@ -36,36 +42,32 @@ from qoslint.source.document import (
 from qoslint.source.loader import YamlError
 
 
-def parse_rendered_texts(
-    target: RenderTarget,
-    inputs: tuple[str, ...],
-    texts: Sequence[RenderedText],
-    context: RenderContext,
-    stubbed_documents: frozenset[int] = frozenset(),
+def parse_output(
+    target: RenderTarget, output: RenderOutput, context: RenderContext
 ) -> RenderResult:
-    """Substitute Flux variables in the texts and parse them.
-
-    `stubbed_documents` holds the numbers of the documents generated from missing files.
-    """
+    """Substitute Flux variables in a renderer's output and parse it."""
+    if output.errors:
+        return context.fail(target, *output.errors)
     try:
         substituted = [
-            RenderedText(key, _substitute_in_stream(text, target)) for key, text in texts
+            RenderedText(key, _substitute_in_stream(text, target)) for key, text in output.texts
         ]
     except SubstitutionError as error:
-        return context.fail(target, RenderError(str(error), target.file, target.line))
+        return context.fail_at_declaration(target, error)
+    inputs, stubbed_documents = output.inputs, output.stubbed_documents
     render_info = RenderInfo(
         target.name, context.source_map, inputs, target.namespace, target.variant, stubbed_documents
     )
-    render_info = render_info._replace(
-        uncertainty=target.output_caveat,
-        destination=target.destination,
-        server_side_apply=target.server_side_apply,
+    render_info = render_info._replace(uncertainty=target.output_caveat)
+    sources = tuple(
+        Source(target.get_source_id(name), target.file, text, render_info)
+        for name, text in substituted
     )
-    sources = tuple(Source(key, target.file, text, render_info) for key, text in substituted)
     parsed_files = (
         parse_source(source, context.kind_filter, context.alias_budget) for source in sources
     )
-    return RenderResult(target, inputs, tuple(parsed_files), sources=sources, texts=tuple(texts))
+    failures = tuple(context.report_omitted(target, error) for error in output.omitted)
+    return RenderResult(target, inputs, tuple(parsed_files), failures, sources, output)
 
 
 def _substitute_in_stream(text: str, target: RenderTarget) -> str:
@@ -94,14 +96,10 @@ _STREAM_FILE = "stream.yaml"
 
 
 def post_render_and_parse(
-    target: RenderTarget,
-    inputs: tuple[str, ...],
-    texts: Sequence[RenderedText],
-    source_map: SourceMap,
-    context: RenderContext,
-    stubbed_documents: frozenset[int] = frozenset(),
+    target: RenderTarget, output: RenderOutput, source_map: SourceMap, context: RenderContext
 ) -> RenderResult:
-    """Apply the target's post renderers, then call `parse_rendered_texts`."""
+    """Apply the target's post renderers, then call `parse_output`."""
+    texts: Sequence[RenderedText] = output.texts
     try:
         for kustomization in target.post_renderers:
             texts, source_map = _apply_post_renderer(
@@ -109,9 +107,10 @@ def post_render_and_parse(
             )
     except RenderError as error:
         return context.fail(target, error)
-    return parse_rendered_texts(target, inputs, texts, context, stubbed_documents)._replace(
-        source_map=source_map
-    )
+    except RendererUnavailableError as error:
+        return context.fail_at_declaration(target, error)
+    result = parse_output(target, output._replace(texts=tuple(texts)), context)
+    return result._replace(source_map=source_map)
 
 
 def _apply_post_renderer(
@@ -122,9 +121,11 @@ def _apply_post_renderer(
     context: RenderContext,
 ) -> tuple[Sequence[RenderedText], SourceMap]:
     renderer = context.renderers.kustomize
-    if isinstance(renderer, str):
-        raise RenderError(renderer, target.file, target.line)
-    stream = [document for key, text in texts for document in parse_valid_documents(key, text)]
+    stream = [
+        document
+        for name, text in texts
+        for document in parse_valid_documents(target.get_source_id(name), text)
+    ]
     try:
         output = _kustomize_documents(stream, kustomization, renderer)
     except RenderError as error:
@@ -132,7 +133,7 @@ def _apply_post_renderer(
         raise RenderError(message, target.file, target.line) from error
     line = get_line_span(context.checkout.read_text(target.file) or "", target.line)
     target_location = Location(target.file, line)
-    return [RenderedText(target.id, output.text)], PostRenderSourceMap(
+    return [RenderedText("", output.text)], PostRenderSourceMap(
         stream, source_map, output, target_location
     )
 

@@ -1,19 +1,21 @@
 """Keys and entries of the render cache.
 
 Entries contain only what the rules read. The data of ConfigMaps, Secrets and irrelevant objects is
-never stored.
+never stored. Fresh renders are redacted in the same way, so a cache hit cannot change a result.
 """
 
 from __future__ import annotations
 
 import hashlib
 import json
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import cache, lru_cache
 from pathlib import Path
 from typing import NamedTuple
 
+from qoslint.core.cache import CachedJson
 from qoslint.core.fields import Fields, as_string_map, get_field, get_str, list_items
+from qoslint.core.findings import Notice
 from qoslint.render.errors import RenderError
 from qoslint.render.gitops.objects import DATA_KINDS, GITOPS_KINDS
 from qoslint.render.parsing import KindFilter, ParsedFile, UnreadReason, get_kind
@@ -21,14 +23,22 @@ from qoslint.render.pipeline.checkout import CopyLimitError
 from qoslint.render.pipeline.context import RenderContext
 from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.render.secrets import iter_scalars, iter_secret_fragments
-from qoslint.render.target import RenderedText, RenderResult, RenderTarget, StubbedFiles
-from qoslint.source.document import Document, SkippedDocument, load_yaml
+from qoslint.render.target import RenderedText, RenderOutput, RenderResult, RenderTarget
+from qoslint.source.document import Document, RemoteDependency, SkippedDocument, load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.stream import split_documents
 
 _PACKAGE_ROOT = Path(__file__).parents[2]
 _HASHED_PACKAGES = ("core", "k8s", "render", "source")
 """All qoslint code that rendering imports."""
+
+
+class RenderKey(NamedTuple):
+    """The identity of a render: a digest of its inputs, or a serial number if it has none."""
+
+    id: str
+    is_cacheable: bool
+
 
 IdentifyDocument = Callable[[Document], str]
 """A function that identifies a rendered document across runs."""
@@ -129,38 +139,16 @@ def _hash_own_code() -> str:
 
 
 _IDENTITY_FIELDS = frozenset({"apiVersion", "kind", "name", "namespace"})
+_DATA_FIELDS = ("data", "stringData", "binaryData")
+_SECRET_TYPE = "argocd.argoproj.io/secret-type"
 _CACHEABLE_REASONS: frozenset[object] = frozenset({None, UnreadReason.EMPTY, UnreadReason.NO_KIND})
-
-
-class CachedError(NamedTuple):
-    """A reproducible render error."""
-
-    message: str
-    file: str
-    line: int
-
-    def to_error(self) -> RenderError:
-        """Recreate the original error."""
-        return RenderError(*self, cacheable=True)
-
-
-class CachedRender(NamedTuple):
-    """A cache entry: the redacted texts of a render, with ids relative to the target."""
-
-    inputs: tuple[str, ...]
-    texts: tuple[RenderedText, ...]
-    redacted: frozenset[tuple[str, str]] = frozenset()
-    """The (kind, name) of the objects whose data was removed."""
-    stubbed: StubbedFiles | None = None
-    errors: tuple[CachedError, ...] = ()
-    """The errors of a failed render, which has no texts."""
 
 
 class _UncacheableError(Exception):
     """A text cannot be redacted safely."""
 
 
-def build_cache_entry(result: RenderResult) -> CachedRender | None:
+def build_cache_entry(result: RenderResult) -> RenderOutput | None:
     """Return the redacted cache entry for a result, or None if it must not be cached.
 
     A result is not cached if it uses `valuesFrom`, was not fully parsed, repeats the value of a
@@ -171,13 +159,13 @@ def build_cache_entry(result: RenderResult) -> CachedRender | None:
     ):
         return None
     if result.errors:
-        return _build_failure_entry(result.errors)
+        return result.output if all(error.cacheable for error in result.errors) else None
     redacted: list[Fields] = []
     try:
         texts = tuple(
             RenderedText(name, _redact_text(content, parsed_file, redacted))
             for (name, content), parsed_file in zip(
-                strip_target_id(result), result.parsed_files, strict=True
+                result.output.texts, result.parsed_files, strict=True
             )
         )
     except (_UncacheableError, YamlError):
@@ -188,64 +176,42 @@ def build_cache_entry(result: RenderResult) -> CachedRender | None:
     ):
         return None
     names = frozenset((get_str(obj, "kind"), get_str(obj, "metadata", "name")) for obj in redacted)
-    return CachedRender(result.inputs, texts, names, result.stubbed)
+    return result.output._replace(texts=texts, redacted=names)
 
 
-def _build_failure_entry(errors: Sequence[RenderError]) -> CachedRender | None:
-    if not all(error.cacheable for error in errors):
-        return None
-    return CachedRender(
-        (), (), errors=tuple(CachedError(error.message, error.file, error.line) for error in errors)
+def encode_cache_entry(entry: RenderOutput) -> object:
+    """Convert a cache entry to JSON-compatible data."""
+    return {
+        **entry._asdict(),
+        "omitted": [_encode_error(error) for error in entry.omitted],
+        "stubbed_documents": sorted(entry.stubbed_documents),
+        "redacted": sorted(entry.redacted),
+        "errors": [_encode_error(error) for error in entry.errors],
+    }
+
+
+def decode_cache_entry(data: CachedJson) -> RenderOutput:
+    """Invert `encode_cache_entry`. The checksum and the code hash in the key ensure the shape."""
+    return RenderOutput(
+        tuple(data["inputs"]),
+        tuple(RenderedText(*text) for text in data["texts"]),
+        tuple(Notice(*notice) for notice in data["assumptions"]),
+        tuple(map(_decode_error, data["omitted"])),
+        frozenset(data["stubbed_documents"]),
+        frozenset((kind, name) for kind, name in data["redacted"]),
+        tuple(map(_decode_error, data["errors"])),
     )
 
 
-def strip_target_id(result: RenderResult) -> tuple[RenderedText, ...]:
-    """Return the texts of a result with ids relative to its target."""
-    start = len(result.target.id)
-    return tuple(RenderedText(key[start:], content) for key, content in result.texts)
+def _encode_error(error: RenderError) -> object:
+    return [error.message, error.file, error.line, error.remote]
 
 
-def encode_cache_entry(entry: CachedRender) -> object:
-    """Convert a cache entry to JSON-compatible data."""
-    stubbed = entry.stubbed and [entry.stubbed.file_count, sorted(entry.stubbed.documents)]
-    return [entry.inputs, entry.texts, sorted(entry.redacted), stubbed, entry.errors]
-
-
-def decode_cache_entry(value: object) -> CachedRender | None:
-    """Invert `encode_cache_entry`. Return None for malformed data."""
-    try:
-        inputs, raw_texts, names, stubbed, errors = list_items(value)
-        texts = [RenderedText(*_decode_strings(item)) for item in list_items(raw_texts)]
-        redacted = [(kind, name) for kind, name in map(_decode_strings, list_items(names))]
-        return CachedRender(
-            _decode_strings(inputs),
-            tuple(texts),
-            frozenset(redacted),
-            None if stubbed is None else _decode_stubbed_files(stubbed),
-            tuple(map(_decode_error, list_items(errors))),
-        )
-    except (ValueError, TypeError):
-        return None
-
-
-def _decode_stubbed_files(value: object) -> StubbedFiles:
-    match value:
-        case [int(files), list(documents)] if all(isinstance(item, int) for item in documents):
-            return StubbedFiles(files, frozenset(documents))
-    raise TypeError
-
-
-def _decode_error(value: object) -> CachedError:
-    match value:
-        case [str(message), str(file), int(line)] if line > 0:
-            return CachedError(message, file, line)
-    raise TypeError
-
-
-def _decode_strings(value: object) -> tuple[str, ...]:
-    if not isinstance(value, list) or not all(isinstance(item, str) for item in value):
-        raise TypeError
-    return tuple(value)
+def _decode_error(data: CachedJson) -> RenderError:
+    message, file, line, remote = data
+    return RenderError(
+        message, file, line, remote=remote and RemoteDependency(*remote), cacheable=True
+    )
 
 
 def _iter_unread_reasons(result: RenderResult) -> Iterator[object]:
@@ -278,6 +244,9 @@ def _redact_document(
     data_objects = list(_iter_data_objects(data))
     if not data_objects:
         return content
+    # Argo CD finds cluster Secrets by label, so no reference would cause them to be restored.
+    if any(get_str(obj, "metadata", "labels", _SECRET_TYPE) == "cluster" for obj in data_objects):
+        raise _UncacheableError
     redacted += data_objects
     if isinstance(item, SkippedDocument):
         if item.kind not in DATA_KINDS:
@@ -291,7 +260,8 @@ def _redact_document(
 
 
 def _is_data_object(value: object) -> bool:
-    return get_kind(value) in DATA_KINDS
+    """Return whether a value is a ConfigMap or Secret, as opposed to a reference to one."""
+    return get_kind(value) in DATA_KINDS and any(get_field(value, key) for key in _DATA_FIELDS)
 
 
 def _iter_data_objects(value: object) -> Iterator[Fields]:
@@ -305,12 +275,14 @@ def _iter_data_objects(value: object) -> Iterator[Fields]:
 
 
 def _strip_data(value: object) -> object:
-    if isinstance(value, list):
-        return [_strip_data(item) for item in value]
-    if not isinstance(value, dict):
+    """Remove the data of a ConfigMap or Secret, or of those in a List."""
+    if not isinstance(value, dict) or not any(_iter_data_objects(value)):
         return value
+    if get_kind(value).endswith("List") and not any(_iter_data_objects({**value, "items": None})):
+        return {**value, "items": [_strip_data(item) for item in list_items(value.get("items"))]}
     if not _is_data_object(value):
-        return {key: _strip_data(item) for key, item in value.items()}
+        # The data is part of another object, such as the values of a HelmRelease.
+        raise _UncacheableError
     metadata = {
         key: item
         for key, item in as_string_map(value.get("metadata")).items()

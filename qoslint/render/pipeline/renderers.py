@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from qoslint.core.programs import RejectedProgram
+from qoslint.render.errors import RendererUnavailableError
 from qoslint.render.helm import renderers as helm_renderers
 from qoslint.render.helm.renderers import find_helm_renderer
 from qoslint.render.kustomize import renderers as kustomize_renderers
@@ -28,21 +29,18 @@ class Renderers:
         `kubernetes` is the version passed to the charts that Kustomize inflates.
         """
         self.kubernetes = kubernetes
-        # No renderer is ever requested in mode "none".
-        self._mode: kustomize_renderers.RendererMode = "auto" if mode == "none" else mode
+        self._mode = mode
         self._root = root
 
     @cached_property
-    def helm(self) -> HelmRenderer | str:
-        """The Helm renderer, or a message that explains why there is none."""
+    def helm(self) -> HelmRenderer:
+        """The Helm renderer. Raises RendererUnavailableError."""
 
         return find_helm_renderer(self._mode, self._root)
 
     @cached_property
-    def helm_command(self) -> Path | str:
-        """The `--helm-command` for Kustomize, or a message that explains why there is none."""
-        if isinstance(self.helm, str):
-            return self.helm
+    def helm_command(self) -> Path:
+        """The `--helm-command` for Kustomize. Raises RendererUnavailableError."""
         directory = Path(tempfile.mkdtemp(prefix="qoslint-helm-"))
         weakref.finalize(self, shutil.rmtree, directory, ignore_errors=True)
         return write_helm_command(directory, self.helm, self.kubernetes)
@@ -58,8 +56,8 @@ class Renderers:
         return kustomize_renderers.fingerprint_kustomize(self._mode, self._root)
 
     @cached_property
-    def kustomize(self) -> kustomize_renderers.KustomizeRenderer | str:
-        """The Kustomize renderer, or a message that explains why there is none."""
+    def kustomize(self) -> kustomize_renderers.KustomizeRenderer:
+        """The Kustomize renderer. Raises RendererUnavailableError."""
         return kustomize_renderers.find_kustomize_renderer(self._mode, self._root)
 
 
@@ -95,14 +93,17 @@ def describe_renderers(mode: RendererMode, root: Path, kubernetes: str) -> Itera
         )
         return
     renderers = Renderers(mode, root, kubernetes)
-    helm, kustomize = renderers.helm, renderers.kustomize
-    if isinstance(helm, str):
-        yield RendererStatus("charts", problem=helm)
+    try:
+        helm = renderers.helm
+    except RendererUnavailableError as error:
+        yield RendererStatus("charts", problem=str(error))
     else:
         # For embedded Helm, the last argument is the directory of the library.
         yield RendererStatus("charts", helm.name, "helm", helm.version, helm.command[-1])
-    if isinstance(kustomize, str):
-        yield RendererStatus("kustomizations", problem=kustomize)
+    try:
+        kustomize = renderers.kustomize
+    except RendererUnavailableError as error:
+        yield RendererStatus("kustomizations", problem=str(error))
     else:
         path = kustomize.command[0]
         yield RendererStatus(

@@ -6,11 +6,12 @@ from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
-from qoslint.render.errors import RenderError
+from qoslint.core.findings import Notice
+from qoslint.render.errors import RenderError, RendererUnavailableError
 from qoslint.render.gitops.argocd.sources import iter_deployed_files
 from qoslint.render.gitops.repository import LocalRepository
 from qoslint.render.helm.rendering import render_charts
-from qoslint.render.kustomize.build import build_overlay
+from qoslint.render.kustomize.build import build_overlay, find_kustomization_file
 from qoslint.render.kustomize.inputs import BuildInputs
 from qoslint.render.kustomize.kustomization import InputRole
 from qoslint.render.kustomize.missing_files import MissingGeneratorFiles, find_stubbable_files
@@ -29,9 +30,9 @@ from qoslint.render.records import BuiltOverlay, ChartSpec, Overlay, RenderedCha
 from qoslint.render.target import (
     DirectorySpec,
     RenderedText,
+    RenderOutput,
     RenderResult,
     RenderTarget,
-    StubbedFiles,
 )
 
 
@@ -70,16 +71,14 @@ def _prepare_overlay(
 ) -> _PreparedOverlay | RenderResult:
     assert isinstance(target.spec, Overlay)
     inputs = context.checkout.find_inputs(target.spec)
-    helm = context.renderers.helm_command if inputs.charts else None
-    if isinstance(helm, str):
-        return context.fail_without_renderer(target, helm)
     try:
+        helm = context.renderers.helm_command if inputs.charts else None
         files = _copy_overlay_inputs(inputs, context.checkout)
         context.checkout.add(
             source_map.file for source_map in target.spec.addition_origins.values()
         )
-    except CopyLimitError:
-        return context.fail_over_copy_limit(target)
+    except (CopyLimitError, RendererUnavailableError) as error:
+        return context.fail_at_declaration(target, error)
     missing = _find_missing_generator_files(inputs, context)
     stubs = find_stubbable_files(inputs, missing, context.checkout.read_text) if missing else None
     empty = stubs.files if stubs else frozenset()
@@ -117,21 +116,26 @@ def _try_build(
 
 def _parse_overlay_output(
     prepared: _PreparedOverlay,
-    output: BuiltOverlay,
+    built: BuiltOverlay,
     source_map: OverlaySourceMap,
     context: RenderContext,
 ) -> RenderResult:
-    text = RenderedText(prepared.target.id, output.text)
-    source_map.builds[text.id] = prepared.overlay, output
-    if prepared.absent is None:
-        return post_render_and_parse(prepared.target, prepared.inputs, [text], source_map, context)
-    stubbed = StubbedFiles(
-        len(prepared.absent.files), prepared.absent.find_affected_documents(output.text)
-    )
-    result = post_render_and_parse(
-        prepared.target, prepared.inputs, [text], source_map, context, stubbed.documents
-    )
-    return result._replace(stubbed=stubbed)
+    source_map.builds[prepared.target.id] = prepared.overlay, built
+    output = RenderOutput(prepared.inputs, (RenderedText("", built.text),))
+    if prepared.absent is not None:
+        kustomization = find_kustomization_file(
+            context.checkout.directory, prepared.overlay.directory
+        )
+        first, *others = sorted(prepared.absent.files)
+        more = f" and {len(others)} more" if others else ""
+        notice = Notice(
+            f"Missing generator input is assumed to be empty: {first}{more}.", kustomization, 1
+        )
+        output = output._replace(
+            assumptions=(*output.assumptions, notice),
+            stubbed_documents=prepared.absent.find_affected_documents(built.text),
+        )
+    return post_render_and_parse(prepared.target, output, source_map, context)
 
 
 class _PreparedChart(NamedTuple):
@@ -146,9 +150,10 @@ def render_chart_targets(
     targets: Sequence[RenderTarget], context: RenderContext
 ) -> Iterator[RenderResult]:
     """Render the charts in one batch and yield a result for each, in no fixed order."""
-    renderer = context.renderers.helm
-    if isinstance(renderer, str):
-        yield from (context.fail_without_renderer(job, renderer) for job in targets)
+    try:
+        renderer = context.renderers.helm
+    except RendererUnavailableError as error:
+        yield from [context.fail_at_declaration(target, error) for target in targets]
         return
     prepared = []
     for target in targets:
@@ -157,8 +162,8 @@ def render_chart_targets(
             prepared.append(
                 _PreparedChart(target, target.spec, _copy_chart_inputs(target.spec, context))
             )
-        except CopyLimitError:
-            yield context.fail_over_copy_limit(target)
+        except CopyLimitError as error:
+            yield context.fail_at_declaration(target, error)
     source_map = ChartSourceMap(context.checkout, renderer, {})
     outputs = render_charts(context.checkout.directory, [job.chart for job in prepared], renderer)
     for job, output in zip(prepared, outputs, strict=True):
@@ -182,17 +187,14 @@ def _parse_chart_output(
     source_map: ChartSourceMap,
     context: RenderContext,
 ) -> RenderResult:
-    templates = {
-        f"{prepared.target.id}: {template.name}": template for template in rendered.templates
-    }
-    source_map.outputs.update(
-        {
-            key: TemplateOutput(prepared.chart, rendered, template)
-            for key, template in templates.items()
-        }
-    )
-    texts = [RenderedText(key, template.text) for key, template in templates.items()]
-    return post_render_and_parse(prepared.target, prepared.inputs, texts, source_map, context)
+    target = prepared.target
+    for template in rendered.templates:
+        source_map.outputs[target.get_source_id(template.name)] = TemplateOutput(
+            target.id, prepared.chart, rendered, template
+        )
+    texts = tuple(RenderedText(template.name, template.text) for template in rendered.templates)
+    output = RenderOutput(prepared.inputs, texts)
+    return post_render_and_parse(target, output, source_map, context)
 
 
 def render_directory_targets(
@@ -205,10 +207,10 @@ def render_directory_targets(
             (file, repository.read(file)) for file in iter_deployed_files(target.spec, repository)
         )
         contents = {file: text for file, text in candidates if text is not None}
-        files_by_id = {f"{target.id}: {file}": file for file in contents}
-        texts = [RenderedText(key, contents[file]) for key, file in files_by_id.items()]
+        source_map = FileSourceMap({target.get_source_id(file): file for file in contents})
+        texts = tuple(RenderedText(file, text) for file, text in contents.items())
         result = post_render_and_parse(
-            target, tuple(contents), texts, FileSourceMap(files_by_id), context
+            target, RenderOutput(tuple(contents), texts), source_map, context
         )
         reasons = zip(
             contents, (parsed_file.reason for parsed_file in result.parsed_files), strict=True
@@ -222,9 +224,10 @@ def render_overlay_targets(
     targets: Sequence[RenderTarget], context: RenderContext
 ) -> Iterator[RenderResult]:
     """Build the kustomizations and yield a result for each, in no fixed order."""
-    renderer = context.renderers.kustomize
-    if isinstance(renderer, str):
-        yield from (context.fail_without_renderer(target, renderer) for target in targets)
+    try:
+        renderer = context.renderers.kustomize
+    except RendererUnavailableError as error:
+        yield from [context.fail_at_declaration(target, error) for target in targets]
         return
     buildable = []
     for target in targets:

@@ -54,6 +54,7 @@ MAX_PARALLEL_BUILDS = 2
 class TemplateOutput(NamedTuple):
     """The output of one chart template, with the render that produced it."""
 
+    target_id: str
     chart: ChartSpec
     rendered: RenderedChart
     template: RenderedTemplate
@@ -70,12 +71,12 @@ class ChartSourceMap:
 
     def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
         """Return the location to edit for each field. This renders the charts again."""
-        requests: dict[int, helm_locations.ChartQuery] = {}
+        requests: dict[str, helm_locations.ChartQuery] = {}
         for document, path, part in queries:
             if isinstance(document, Document):
-                chart, rendered, template = self.outputs[document.source.id]
+                target_id, chart, rendered, template = self.outputs[document.source.id]
                 request = requests.setdefault(
-                    id(rendered), helm_locations.ChartQuery(chart, rendered, [])
+                    target_id, helm_locations.ChartQuery(chart, rendered, [])
                 )
                 request.fields.append(TemplateField(template.name, document, path, part))
         traced = helm_locations.trace_charts(
@@ -85,9 +86,7 @@ class ChartSourceMap:
         return [
             self.guess_location(item)
             if isinstance(item.document, InvalidDocument)
-            else self._follow_inline_values(
-                item, next(origins[id(self._get_output(item).rendered)])
-            )
+            else self._follow_inline_values(item, next(origins[self._get_output(item).target_id]))
             for item in queries
         ]
 
@@ -111,7 +110,7 @@ class ChartSourceMap:
         for layer in self._get_output(query).chart.layers:
             if layer.document is not None and layer.file == origin.location.file:
                 rendered = layer.document.source.rendered
-                assert rendered is not None, "only of what was rendered it is kept"
+                assert rendered is not None, "a layer has a document only if it was rendered"
                 field = LocationQuery(
                     layer.document, (*layer.path, *(origin.key or ())), FieldPart.ENTRY
                 )

@@ -9,7 +9,7 @@ from qoslint.render.helm import renderers
 from qoslint.render.helm.renderers import find_helm_renderer
 from qoslint.render.helm.rendering import render_charts
 from qoslint.render.records import ChartSpec, HelmRenderer
-from tests.render.conftest import write_files
+from tests.render.conftest import get_unavailable_reason, write_files
 
 NOWHERE = Path("/nowhere")
 
@@ -42,10 +42,10 @@ def test_path_binary_is_used_on_request_or_without_sdk(tmp_path, monkeypatch):
     assert find_helm_renderer("path", NOWHERE, str(tmp_path)) == expected
     monkeypatch.setattr(renderers, "find_spec", lambda name: None)
     assert find_helm_renderer("auto", NOWHERE, str(tmp_path)) == expected
-    assert find_helm_renderer("embedded", NOWHERE, str(tmp_path)) == (
+    assert get_unavailable_reason(find_helm_renderer, "embedded", NOWHERE, str(tmp_path)) == (
         "no Helm engine: the package helm-python-sdk is not installed"
     )
-    assert find_helm_renderer("auto", NOWHERE, "") == (
+    assert get_unavailable_reason(find_helm_renderer, "auto", NOWHERE, "") == (
         "no Helm engine: the package helm-python-sdk is not installed and there is no helm on the"
         " PATH"
     )
@@ -56,7 +56,7 @@ def test_unloadable_library_is_reported(tmp_path, monkeypatch):
     write_files(package, {"__init__.py": "", "_native.py": "raise OSError('no library')\n"})
     command = (*renderers.find_embedded_command()[:-1], str(tmp_path))
     monkeypatch.setattr(renderers, "find_embedded_command", lambda: command)
-    assert find_helm_renderer("embedded", NOWHERE) == (
+    assert get_unavailable_reason(find_helm_renderer, "embedded", NOWHERE) == (
         "no Helm engine: the library of helm-python-sdk cannot be loaded on this platform"
     )
 
@@ -64,7 +64,7 @@ def test_unloadable_library_is_reported(tmp_path, monkeypatch):
 @pytest.mark.parametrize("version", ["3.13.9", "5.0.0", "2.17.0"])
 def test_unsupported_version_is_rejected(version, tmp_path):
     path = write_fake_helm(tmp_path, version)
-    assert find_helm_renderer("path", NOWHERE, str(tmp_path)) == (
+    assert get_unavailable_reason(find_helm_renderer, "path", NOWHERE, str(tmp_path)) == (
         f"no Helm engine: {path} is Helm {version}, and 3.14 or later, below 5, is needed"
     )
 
@@ -74,13 +74,14 @@ def test_binary_inside_repository_is_not_run(tmp_path):
     inner = write_fake_helm(root / "bin", "4.0.0")
     reason = "is inside the checked repository and is never run"
     assert (
-        find_helm_renderer("path", root, f"{root}/bin:bin::.")
+        get_unavailable_reason(find_helm_renderer, "path", root, f"{root}/bin:bin::.")
         == f"no Helm engine: {inner} {reason}"
     )
     outside.mkdir()
     (outside / "helm").symlink_to(inner)
     assert (
-        find_helm_renderer("path", root, str(outside)) == f"no Helm engine: {outside}/helm {reason}"
+        get_unavailable_reason(find_helm_renderer, "path", root, str(outside))
+        == f"no Helm engine: {outside}/helm {reason}"
     )
     (outside / "helm").unlink()
     write_fake_helm(outside, "4.0.0")

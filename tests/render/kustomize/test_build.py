@@ -39,9 +39,7 @@ LIST = """
 
 @pytest.fixture
 def kubectl(tmp_path):
-    renderer = find_kustomize_renderer("auto", tmp_path)
-    assert not isinstance(renderer, str)
-    return renderer
+    return find_kustomize_renderer("auto", tmp_path)
 
 
 def test_each_object_records_its_source_document(repository, kubectl):

@@ -68,9 +68,7 @@ def read_kustomizations(root):
 
 @pytest.fixture(scope="module")
 def kubectl():
-    renderer = find_kustomize_renderer("embedded", OVERLAYS)
-    assert not isinstance(renderer, str)
-    return renderer
+    return find_kustomize_renderer("embedded", OVERLAYS)
 
 
 @pytest.fixture(scope="module")

@@ -22,9 +22,7 @@ LINUX_ONLY = pytest.mark.skipif(sys.platform != "linux", reason="only Linux limi
 
 @pytest.fixture(scope="module")
 def kubectl():
-    renderer = find_kustomize_renderer("embedded", __file__)
-    assert not isinstance(renderer, str)
-    return renderer
+    return find_kustomize_renderer("embedded", __file__)
 
 
 @pytest.fixture

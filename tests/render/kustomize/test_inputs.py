@@ -14,6 +14,7 @@ from qoslint.render.kustomize.inputs import (
 )
 from qoslint.render.kustomize.renderers import KustomizeRenderer, find_kustomize_renderer
 from qoslint.render.records import Overlay
+from tests.render.conftest import get_unavailable_reason
 
 OVERLAYS = Path(__file__).parent / "overlays"
 
@@ -166,8 +167,7 @@ def test_path_renderer_is_selected_by_version(tmp_path, monkeypatch):
     inside = write_fake_program(root / "bin", "kustomize", "v5.8.1")
     old = write_fake_program(bin_, "kustomize", "{Version:kustomize/v4.5.7 GitCommit:x}")
     monkeypatch.setenv("PATH", f"{root}/bin:{bin_}:relative:{other}")
-    reason = find_kustomize_renderer("path", root)
-    assert isinstance(reason, str)
+    reason = get_unavailable_reason(find_kustomize_renderer, "path", root)
     assert f"{inside} is inside the checked repository and is never run" in reason
     assert f"{old} is kustomize 4.5.7, and 5.0 or later is needed" in reason
     kubectl = write_fake_program(
@@ -188,7 +188,7 @@ def test_symlink_to_program_in_repository_is_rejected(tmp_path, monkeypatch):
     bin_.mkdir()
     (bin_ / "kustomize").symlink_to(inside)
     monkeypatch.setenv("PATH", str(bin_))
-    assert isinstance(find_kustomize_renderer("path", root), str)
+    assert "not available" in get_unavailable_reason(find_kustomize_renderer, "path", root)
 
 
 def test_path_is_used_without_embedded_renderer(tmp_path, monkeypatch):
@@ -197,4 +197,6 @@ def test_path_is_used_without_embedded_renderer(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", str(tmp_path / "bin"))
     renderer = find_kustomize_renderer("auto", tmp_path / "repository")
     assert renderer == KustomizeRenderer("path", "kustomize", "5.8.1", (kustomize, "build"))
-    assert "no embedded kubectl" in find_kustomize_renderer("embedded", tmp_path / "repository")
+    assert "no embedded kubectl" in get_unavailable_reason(
+        find_kustomize_renderer, "embedded", tmp_path / "repository"
+    )

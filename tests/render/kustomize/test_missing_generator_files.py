@@ -22,10 +22,7 @@ FILES = {
     "base/kustomization.yaml": BASE,
     "prod/kustomization.yaml": "resources: [../base]\nnamePrefix: p-\n",
 }
-NOTICE = (
-    "3 files that generators of prod name are not in the repository; empty ones were taken: "
-    "the data of a ConfigMap or Secret decides nothing about pods."
-)
+NOTICE = "Missing generator input is assumed to be empty: base/certs/ca.crt and 2 more."
 
 
 def check_pods(repository):
@@ -152,4 +149,4 @@ def test_stubbed_config_map_is_not_used_as_release_values(repository):
     _, report = check_pods(repository)
     assert not get_render_errors(report)
     notices = " ".join(notice.message for notice in report.notices)
-    assert "takes values from 'values.yaml' in the ConfigMap given, which the repository" in notices
+    assert "without key 'values.yaml' of ConfigMap given" in notices

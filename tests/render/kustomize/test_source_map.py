@@ -33,9 +33,7 @@ IDENTITY_PATHS = (("kind",), ("apiVersion",), ("metadata", "name"))
 
 @pytest.fixture(scope="module")
 def kubectl():
-    renderer = find_kustomize_renderer("embedded", ROOT)
-    assert not isinstance(renderer, str)
-    return renderer
+    return find_kustomize_renderer("embedded", ROOT)
 
 
 @pytest.fixture(scope="module")

@@ -74,9 +74,6 @@ def test_stubbed_file_notice_is_cached(repository, run):
     over = {f"over{n}/kustomization.yaml": "resources: [../base]\n" for n in range(2)}
     repository.write({**OVERLAY, **over, "base/kustomization.yaml": absent})
     first = assert_second_run_is_cached(run)
-    reported = [item.message for item in first.report.notices if "generators" in item.message]
-    assert reported == [
-        f"A file that generators of over{n} name is not in the repository; an empty one was taken: "
-        "the data of a ConfigMap or Secret decides nothing about pods."
-        for n in range(2)
-    ]
+    message = "Missing generator input is assumed to be empty: base/absent.txt."
+    reported = [item.file for item in first.report.notices if item.message == message]
+    assert reported == ["over0/kustomization.yaml", "over1/kustomization.yaml"]

@@ -4,15 +4,16 @@ import importlib
 import importlib.resources
 import inspect
 import re
+from collections.abc import Iterator
 
 import pytest
 
 from qoslint.api.plugin_loader import load_builtin_plugins
 from qoslint.api.rule_examples import fix_example, run_example
+from qoslint.core.findings import Problem
 from qoslint.core.package_data import find_data_dir
 from qoslint.core.schema import validate_json
-from qoslint.engine.protocols import CHECK_PROTOCOLS
-from qoslint.engine.registry import extract_first_sentence, load_pages
+from qoslint.engine.registry import CHECK_SUBJECTS, extract_first_sentence, load_pages
 from qoslint.engine.rule_pages import RulePage, list_builtin_checks
 from qoslint.source.document import load_yaml
 
@@ -66,18 +67,15 @@ class TestPage:
         assert advice.endswith(".")
         assert "\n" not in advice
 
-    def test_its_check_satisfies_exactly_one_protocol(self, page: RulePage):
+    def test_its_check_has_exactly_one_subject(self, page: RulePage):
         module = importlib.import_module(page.check)
-        (name,) = [
-            name for name, protocol in CHECK_PROTOCOLS.items() if isinstance(module, protocol)
-        ]
+        (name,) = [name for name in CHECK_SUBJECTS if hasattr(module, name)]
         check = getattr(module, name)
         assert inspect.isgeneratorfunction(check)
-        expected = inspect.get_annotations(getattr(CHECK_PROTOCOLS[name], name), eval_str=True)
         (_, subject), *more = inspect.get_annotations(check, eval_str=True).items()
-        assert subject == next(iter(expected.values()))
+        assert subject == CHECK_SUBJECTS[name]
         assert [name for name, _ in more] == [*["options"][: len(page.options)], "return"]
-        assert dict(more)["return"] == expected["return"]
+        assert dict(more)["return"] == Iterator[Problem]
 
 
 def test_pages_and_check_modules_match_one_to_one():

@@ -1,39 +1,41 @@
-"""The built-in rules, workload kinds and output formats, exposed as a plugin.
-
-This plugin bypasses pluggy and validation to keep startup fast; the tests validate it.
-"""
+"""The built-in rules, workload kinds and output formats, exposed as a plugin."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
 from qoslint.core.package_data import find_data_dir
-from qoslint.engine.plugins.registry import PluginContribution
+from qoslint.engine.plugins.hooks import hookimpl
 from qoslint.engine.rule_pages import BUILT_IN_CHECKS, RulePack
 from qoslint.model.manifests.kinds import KindTable, load_builtin_kinds
 from qoslint.output.formats.registry import FORMATS
 
+# SARIF embeds each rule's page, so the link goes to the Kubernetes concept behind its family.
+_DOCS = "https://kubernetes.io/docs"
+_HELP_URLS = {
+    "QOS1": f"{_DOCS}/concepts/workloads/pods/pod-qos/",
+    "QOS2": f"{_DOCS}/concepts/configuration/manage-resources-containers/",
+    "QOS3": f"{_DOCS}/concepts/scheduling-eviction/pod-priority-preemption/",
+    "QOS4": f"{_DOCS}/concepts/scheduling-eviction/node-pressure-eviction/",
+    "QOS5": f"{_DOCS}/concepts/scheduling-eviction/node-pressure-eviction/",
+    "QOS6": f"{_DOCS}/tasks/administer-cluster/reserve-compute-resources/",
+    "QOS7": f"{_DOCS}/concepts/configuration/manage-resources-containers/",
+}
 
+
+@hookimpl
 def qoslint_rule_packs() -> Iterable[RulePack]:
     """Return the built-in rule pack."""
-    return (RulePack("qoslint", find_data_dir("rules"), BUILT_IN_CHECKS),)
+    return (RulePack("qoslint", find_data_dir("rules"), BUILT_IN_CHECKS, help_urls=_HELP_URLS),)
 
 
+@hookimpl
 def qoslint_workload_kinds() -> Iterable[KindTable]:
     """Return the workload kinds of Kubernetes and of well-known operators."""
     return load_builtin_kinds()
 
 
+@hookimpl
 def qoslint_reporters() -> Mapping[str, str]:
     """Return the built-in output formats."""
     return FORMATS
-
-
-def build_contribution() -> PluginContribution:
-    """Return the results of the built-in hooks."""
-    return PluginContribution(
-        "qoslint",
-        rule_packs=tuple(qoslint_rule_packs()),
-        workload_kinds=tuple(qoslint_workload_kinds()),
-        reporters=qoslint_reporters(),
-    )

@@ -25,14 +25,12 @@ from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.findings import Coverage, Finding, Notice, Report
 from qoslint.engine.deduplication import build_findings, group_violations
 from qoslint.engine.fixes import apply_fixes
-from qoslint.engine.locations import annotate_stdin_findings, locate_violations
+from qoslint.engine.locations import annotate_stdin_findings
 from qoslint.engine.plugins.registry import PluginRegistry
 from qoslint.engine.registry import Rule, load_pages, select_rules
 from qoslint.engine.rule_pages import RulePack, RulePage
 from qoslint.engine.runner import (
     ChangeSubjects,
-    CheckFailure,
-    Violation,
     collect_subjects,
     filter_runnable,
     run_checks,
@@ -159,7 +157,7 @@ def run_rules(
         **changes,
     }
     rules = filter_runnable(select_rules(selection, config.plugins.rule_packs), subjects)
-    results = tuple(run_checks(rules, subjects))
+    run = run_checks(rules, subjects, partial(locate_refs, documents=documents))
     coverage = state.coverage
     scanned = compute_scan_coverage(
         documents,
@@ -169,11 +167,8 @@ def run_rules(
         paths,
         state.read_text,
     )
-    violations = locate_violations(
-        (item for item in results if isinstance(item, Violation)), documents
-    )
     filtered = apply_suppressions(
-        violations,
+        run.violations,
         tuple(
             collect_suppressions(
                 scanned, selection.exceptions, config.file.name if config.file else ""
@@ -186,9 +181,8 @@ def run_rules(
     baseline_match = match_baseline(
         group_violations(filtered.remaining), selection.baseline, selection.strict, documents
     )
-    failures = (item for item in (*results, *filtered.failures) if isinstance(item, CheckFailure))
     return RuleRun(
-        rules, scanned, filtered, baseline_match, coverage, tuple(item.message for item in failures)
+        rules, scanned, filtered, baseline_match, coverage, run.failures + filtered.failures
     )
 
 

@@ -162,7 +162,7 @@ def check_since(base: RevisionInput, head: RevisionInput) -> ChangeCheckResult:
     )
     report = result.report._replace(findings=findings, notices=notices)
     full_report = _drop_change_rules(
-        result.report, (item for item in head_run.rules if item.check[0] in changes)
+        result.report, (item for item in head_run.rules if item.check.name in changes)
     )
     audit = audit_suppressions(audit_head, audit_base, candidates, base_run)
     return ChangeCheckResult(

@@ -21,7 +21,7 @@ from qoslint.engine.plugins.validation import call_hooks, validate_contribution
 
 def load_builtin_plugins() -> PluginRegistry:
     """Return a registry with only the built-in plugin."""
-    return merge_contributions([builtin_plugin.build_contribution()])
+    return merge_contributions([call_hooks(builtin_plugin, "qoslint")])
 
 
 def load_plugins() -> PluginRegistry:
@@ -35,7 +35,7 @@ def load_plugins() -> PluginRegistry:
         for distribution in find_plugin_distributions()
         for contribution in _load_distribution(distribution)
     )
-    return merge_contributions([builtin_plugin.build_contribution(), *installed])
+    return merge_contributions([call_hooks(builtin_plugin, "qoslint"), *installed])
 
 
 def diagnose_plugins() -> Iterator[tuple[str, str]]:

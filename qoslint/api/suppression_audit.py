@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import NamedTuple
 
 from qoslint.api.commands import RuleRun, run_rules
@@ -15,14 +16,11 @@ from qoslint.core.span import FILE_START
 from qoslint.core.text import join_truncated
 from qoslint.engine.changes import SpanChangedPredicate
 from qoslint.engine.deduplication import ViolationGroups, build_findings, group_violations
-from qoslint.engine.locations import LocatedViolation
 from qoslint.engine.registry import Rule, RuleSelection, select_rules
 from qoslint.engine.runner import (
     AffectedObject,
     ChangeSubjects,
-    CheckFailure,
     CheckSubject,
-    Violation,
     run_checks,
 )
 from qoslint.engine.suppression.baseline import match_baseline
@@ -46,6 +44,7 @@ from qoslint.engine.suppression.collection import (
 )
 from qoslint.engine.suppression.matching import ExceptionIndex, ScopedSuppression
 from qoslint.model.manifests.suppressions import NewSuppression, SuppressionForm
+from qoslint.source.locations import locate_refs
 
 _CHECK_NAME = "check_new_suppression"
 _FORM_PHRASES: Mapping[SuppressionForm, str] = {
@@ -86,7 +85,7 @@ class AuditCandidates(NamedTuple):
     def codes(self) -> frozenset[str]:
         """The codes of the rules that must also run at the base revision."""
         items = (*(item for item, _ in self.new), *(group[0] for group in self.newly_baselined))
-        return frozenset(item.violation.rule.page.code for item in items)
+        return frozenset(item.rule.page.code for item in items)
 
 
 class AuditResult(NamedTuple):
@@ -142,24 +141,19 @@ def audit_suppressions(
     """
     base_rules = _select_base_rules(head, base)
     rules = (*base_rules.rules, *head.rule_run.rules)
-    audit_rule = next((rule for rule in rules if rule.check[0] == _CHECK_NAME), None)
+    audit_rule = next((rule for rule in rules if rule.check.name == _CHECK_NAME), None)
     if audit_rule is None:
         return AuditResult()
     subjects = [
         *_describe_new_suppressions(head, base, candidates, _build_ledger(head, base, base_run)),
         *_describe_relaxations(head, base_rules, base),
     ]
-    items: list[LocatedViolation] = []
-    failed: list[str] = []
-    for suppression, owner, location in subjects:
-        subject = CheckSubject(suppression, (AffectedObject(owner, ""),))
-        for result in run_checks((audit_rule,), {_CHECK_NAME: (subject,)}):
-            if isinstance(result, Violation):
-                items.append(LocatedViolation(result, location))
-            elif isinstance(result, CheckFailure):
-                failed.append(result.message)
-    findings = build_findings(group_violations(items), head.state.documents)
-    return AuditResult(findings, audit_rule, tuple(failed))
+    documents = head.state.documents
+    run = run_checks(
+        (audit_rule,), {_CHECK_NAME: subjects}, partial(locate_refs, documents=documents)
+    )
+    findings = build_findings(group_violations(run.violations), documents)
+    return AuditResult(findings, audit_rule, run.failures)
 
 
 def _select_base_rules(head: AuditHead, base: AuditBase) -> SelectedRules:
@@ -188,8 +182,8 @@ def _build_ledger(head: AuditHead, base: AuditBase, rule_run: RuleRun | None) ->
 
 def _describe_new_suppressions(
     head: AuditHead, base: AuditBase, candidates: AuditCandidates, ledger: SuppressionLedger
-) -> Iterator[tuple[NewSuppression, str, Location]]:
-    """Yield (suppression, owner, location) for new suppressions and baseline entries."""
+) -> Iterator[CheckSubject]:
+    """Yield a subject for new suppressions and baseline entries."""
     documents = head.state.documents
     for (origin, *_), pairs in find_newly_suppressed(
         candidates.old, candidates.new, ledger, documents
@@ -200,9 +194,9 @@ def _describe_new_suppressions(
         )
         description = _FORM_PHRASES[first.form]
         suppression = NewSuppression(description, findings, base.name, first.suppression)
-        yield (
+        yield CheckSubject(
             suppression,
-            first.owner,
+            (AffectedObject(first.owner, ""),),
             origin if isinstance(origin, Location) else candidates.locations[origin],
         )
     items = tuple(
@@ -212,13 +206,13 @@ def _describe_new_suppressions(
         file = head.config.selection.baseline_file
         findings = _sort_by_severity(build_findings(group_violations(items), documents))
         suppression = NewSuppression("the baseline accepts", findings, base.name)
-        yield suppression, file, Location(file, FILE_START)
+        yield CheckSubject(suppression, (AffectedObject(file, ""),), Location(file, FILE_START))
 
 
 def _describe_relaxations(
     head: AuditHead, base_rules: SelectedRules, base: AuditBase
-) -> Iterator[tuple[NewSuppression, str, Location]]:
-    """Yield (suppression, file, location) for each config field that now hides findings."""
+) -> Iterator[CheckSubject]:
+    """Yield a subject for each config field that now hides findings."""
     config = head.config
     relaxations = find_relaxations(base_rules, SelectedRules(config.selection, head.rule_run.rules))
     if not relaxations:
@@ -238,7 +232,7 @@ def _describe_relaxations(
         description = f"the settings {relaxation.clause} {names} and so {relaxation.effect}"
         location = config.file.locate(relaxation.path) if config.file else findings[0].location
         suppression = NewSuppression(description, _sort_by_severity(findings), base.name)
-        yield suppression, location.file, location
+        yield CheckSubject(suppression, (AffectedObject(location.file, ""),), location)
 
 
 def _build_run_findings(head: AuditHead, rule_run: RuleRun) -> tuple[Finding, ...]:

@@ -159,6 +159,8 @@ class Finding:
     """(key, cluster name) pairs; the name is empty outside any cluster."""
     help: str = ""
     """A fix specific to this finding; if empty, `RuleInfo.help` applies."""
+    fingerprint: str = ""
+    """The finding's identity across runs; assigned when a report is formatted."""
 
     @property
     def stable_keys(self) -> tuple[FindingKey, ...]:
@@ -202,6 +204,8 @@ class RuleInfo(NamedTuple):
     tags: tuple[str, ...] = ()
     guide: str = ""
     """The rule page as Markdown, without the examples."""
+    help_url: str = ""
+    """A web page with further reading, if there is one."""
 
 
 class Coverage(NamedTuple):

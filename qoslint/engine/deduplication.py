@@ -14,7 +14,6 @@ from typing import TypeAlias
 from qoslint.core.findings import Finding, FindingKey, Location, RelatedLocation, Replacement
 from qoslint.core.span import FieldPath, Span, format_field_path, get_at_path
 from qoslint.engine.fixes import compute_fixes
-from qoslint.engine.locations import LocatedViolation
 from qoslint.engine.runner import Violation
 from qoslint.source.document import Document
 from qoslint.source.locations import DocumentIndex
@@ -40,41 +39,38 @@ def _format_stable_path(data: object, path: FieldPath) -> str:
     return text
 
 
-ViolationGroups: TypeAlias = Sequence[Sequence[LocatedViolation]]
+ViolationGroups: TypeAlias = Sequence[Sequence[Violation]]
 """Groups of violations, each reported as one finding."""
 
 
-def group_violations(items: Iterable[LocatedViolation]) -> ViolationGroups:
+def group_violations(items: Iterable[Violation]) -> ViolationGroups:
     """Group equivalent violations, sorted by location."""
-    groups: dict[tuple[object, ...], list[LocatedViolation]] = {}
+    groups: dict[tuple[object, ...], list[Violation]] = {}
     for item in items:
-        violation = item.violation
-        identity = (
-            (violation.group_key,) if violation.group_key else (item.location, violation.template)
-        )
-        groups.setdefault((violation.rule.page.code, *identity), []).append(item)
+        identity = (item.group_key,) if item.group_key else (item.location, item.template)
+        groups.setdefault((item.rule.page.code, *identity), []).append(item)
     return sorted(_merge_across_clusters(groups.values()), key=_group_sort_key)
 
 
 def build_findings(groups: ViolationGroups, documents: DocumentIndex) -> tuple[Finding, ...]:
     """Return one finding for each group."""
-    fixes = _compute_group_fixes(groups, documents)
+    fixes = compute_fixes(groups, documents)
     return tuple(
         _build_finding(items, fix, documents) for items, fix in zip(groups, fixes, strict=True)
     )
 
 
 def _merge_across_clusters(
-    groups: Iterable[Sequence[LocatedViolation]],
-) -> list[list[LocatedViolation]]:
+    groups: Iterable[Sequence[Violation]],
+) -> list[list[Violation]]:
     """Merge groups with the same rule and field in different clusters, pairing in order."""
-    merged: dict[tuple[object, ...], list[LocatedViolation]] = {}
+    merged: dict[tuple[object, ...], list[Violation]] = {}
     counts: Counter[tuple[object, ...]] = Counter()
     for group in groups:
         first = group[0]
-        path = format_field_path(first.violation.ref.path)
-        field = (first.violation.rule.page.code, first.location, path)
-        clusters = {item.violation.affected.cluster for item in group}
+        path = format_field_path(first.ref.path)
+        field = (first.rule.page.code, first.location, path)
+        clusters = {item.affected.cluster for item in group}
         ordinal = max(counts[*field, cluster] for cluster in clusters)
         for cluster in clusters:
             counts[*field, cluster] = ordinal + 1
@@ -82,62 +78,49 @@ def _merge_across_clusters(
     return list(merged.values())
 
 
-def _compute_group_fixes(
-    groups: ViolationGroups, documents: DocumentIndex
-) -> Sequence[tuple[Replacement, ...]]:
-    if not any(item.violation.edits for items in groups for item in items):
-        return [()] * len(groups)
-    # Imported lazily: most runs have nothing to fix.
-
-    return compute_fixes([[item.violation for item in items] for items in groups], documents)
-
-
 def _build_finding(
-    items: Sequence[LocatedViolation], fix: tuple[Replacement, ...], documents: DocumentIndex
+    items: Sequence[Violation], fix: tuple[Replacement, ...], documents: DocumentIndex
 ) -> Finding:
     first = _pick_primary(items)
-    affected_objects = [item.violation.affected for item in items]
+    affected_objects = [item.affected for item in items]
     others = (
-        RelatedLocation(item.location, f"the same of {item.violation.affected.label}")
+        RelatedLocation(item.location, f"the same of {item.affected.label}")
         for item in items
-        if item.violation.group_key and item.location != first.location
+        if item.group_key and item.location != first.location
     )
     related = (*others, *(related for item in items for related in item.related))
     return Finding(
-        rule=first.violation.rule.page.code,
-        severity=first.violation.severity,
-        message=first.violation.message,
+        rule=first.rule.page.code,
+        severity=first.severity,
+        message=first.message,
         location=first.location,
         objects=tuple(dict.fromkeys(affected.label for affected in affected_objects)),
         clusters=tuple(
             dict.fromkeys(affected.cluster for affected in affected_objects if affected.cluster)
         ),
-        field=format_field_path(first.violation.ref.path),
+        field=format_field_path(first.ref.path),
         related=tuple(dict.fromkeys(related)),
         fixes=fix,
-        group_key=first.violation.group_key,
-        help=first.violation.help,
+        group_key=first.group_key,
+        help=first.help,
         occurrences=tuple(
             dict.fromkeys(
-                (build_finding_key(item.violation, documents), item.violation.affected.cluster)
-                for item in items
+                (build_finding_key(item, documents), item.affected.cluster) for item in items
             )
         ),
     )
 
 
-def _pick_primary(items: Sequence[LocatedViolation]) -> LocatedViolation:
-    return min(
-        items, key=lambda item: (-item.violation.severity, *_location_sort_key(item.location))
-    )
+def _pick_primary(items: Sequence[Violation]) -> Violation:
+    return min(items, key=lambda item: (-item.severity, *_location_sort_key(item.location)))
 
 
-def _group_sort_key(items: Sequence[LocatedViolation]) -> tuple[object, ...]:
+def _group_sort_key(items: Sequence[Violation]) -> tuple[object, ...]:
     first = _pick_primary(items)
     return (
         *_location_sort_key(first.location),
-        first.violation.rule.page.code,
-        first.violation.message,
+        first.rule.page.code,
+        first.message,
     )
 
 

@@ -6,7 +6,7 @@ import bisect
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.findings import FieldPart, FieldRef, Finding, Location, RelatedLocation
@@ -20,46 +20,12 @@ from qoslint.source.worktree import STDIN
 _CONTAINER_FIELDS = ("containers", "initContainers", "ephemeralContainers")
 
 
-@dataclass(frozen=True, slots=True, eq=False)
-class LocatedViolation:
-    """A violation with its primary and related source locations."""
-
-    violation: Violation
-    location: Location
-    related: tuple[RelatedLocation, ...] = ()
-
-
-CommentAnchors: TypeAlias = Mapping[LocatedViolation, Sequence[tuple[str, int]]]
+CommentAnchors: TypeAlias = Mapping[Violation, Sequence[tuple[str, int]]]
 """For each violation, the (file or source id, line) pairs where a comment suppresses it."""
 
 
-def locate_violations(
-    violations: Iterable[Violation], documents: DocumentIndex
-) -> tuple[LocatedViolation, ...]:
-    """Resolve the fields of all violations to source locations in one batch."""
-    pending = tuple(violations)
-    locations = locate_refs(_collect_refs(pending), documents)
-    return tuple(
-        LocatedViolation(
-            violation,
-            locations[violation.ref],
-            tuple(
-                RelatedLocation(locations[related.ref], related.message)
-                for related in violation.related
-            ),
-        )
-        for violation in pending
-    )
-
-
-def _collect_refs(violations: Iterable[Violation]) -> Iterator[FieldRef]:
-    for violation in violations:
-        yield violation.ref
-        yield from (related.ref for related in violation.related)
-
-
 def find_comment_anchors(
-    items: Iterable[LocatedViolation], documents: DocumentIndex, commented: Collection[str]
+    items: Iterable[Violation], documents: DocumentIndex, commented: Collection[str]
 ) -> CommentAnchors:
     """Return the lines of the `commented` texts where a comment suppresses each violation.
 
@@ -69,12 +35,12 @@ def find_comment_anchors(
     """
     if not commented:
         return {}
-    anchors: dict[LocatedViolation, list[tuple[str, int]]] = defaultdict(list)
-    rendered: dict[Document, list[LocatedViolation]] = defaultdict(list)
+    anchors: dict[Violation, list[tuple[str, int]]] = defaultdict(list)
+    rendered: dict[Document, list[Violation]] = defaultdict(list)
     for item in items:
         if item.location.file in commented:
             anchors[item].append((item.location.file, item.location.span.start.line))
-        owner = item.violation.ref.object
+        owner = item.ref.object
         document = documents[owner.source, owner.document]
         if isinstance(document, Document) and document.source.rendered is not None:
             rendered[document].append(item)
@@ -88,19 +54,19 @@ def find_comment_anchors(
 
 
 def _locate_in_rendered_text(
-    document: Document, items: Sequence[LocatedViolation]
-) -> Iterator[tuple[LocatedViolation, tuple[str, int]]]:
-    refs = [item.violation.ref for item in items]
+    document: Document, items: Sequence[Violation]
+) -> Iterator[tuple[Violation, tuple[str, int]]]:
+    refs = [item.ref for item in items]
     queries = [((*ref.object.root, *ref.path), ref.part) for ref in refs]
     for item, (span, _) in zip(items, locate_fields(document, queries), strict=True):
         yield item, (document.source.id, span.start.line)
 
 
 def _locate_declarations(
-    rendered: Mapping[Document, Sequence[LocatedViolation]],
+    rendered: Mapping[Document, Sequence[Violation]],
     documents: DocumentIndex,
     commented: Collection[str],
-) -> Iterator[tuple[LocatedViolation, Location]]:
+) -> Iterator[tuple[Violation, Location]]:
     """Locate the object and container declarations, which needs no further render."""
     queries = [
         (item, ref)
@@ -108,7 +74,7 @@ def _locate_declarations(
         if document.source.rendered
         if any(file in commented for file in document.source.rendered.inputs)
         for item in items
-        for ref in _build_declaration_refs(item.violation.ref)
+        for ref in _build_declaration_refs(item.ref)
     ]
     if queries:
         locations = locate_refs((ref for _, ref in queries), documents)

@@ -8,14 +8,21 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property, partial
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple
 
-from qoslint.analysis.declared_objects import RuleOptions
+from qoslint.analysis.declared_objects import DeclaredObject, RuleOptions
+from qoslint.analysis.diff.impact import ChangeSet
+from qoslint.analysis.diff.records import WorkloadChange
 from qoslint.core.errors import PluginError, UsageError, format_suggestion
 from qoslint.core.findings import FindingKey, Problem, RuleInfo, Severity
 from qoslint.core.span import FieldPath
-from qoslint.engine.protocols import CHECK_PROTOCOLS
 from qoslint.engine.rule_pages import RulePack, RulePage, resolve_options, validate_options
+from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, EvaluatedNamespace
+from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.model.admission.pod_evaluation import PodEvaluation
+from qoslint.model.manifests.suppressions import EvaluatedSuppression, NewSuppression
+from qoslint.model.nodes.configuration import NodeConfiguration
+from qoslint.source.document import InvalidDocument
 
 if TYPE_CHECKING:
     import datetime
@@ -65,10 +72,31 @@ class RuleSelection(NamedTuple):
 
 
 _SENTENCE_END = re.compile(r"[.!?] (?=[A-Z])")
-CheckFunction: TypeAlias = Callable[[Any], Iterable[Problem]]
-"""A check function; its name determines the type of its argument."""
+
+CHECK_SUBJECTS: Mapping[str, object] = {
+    "check_document": InvalidDocument,
+    "check_object": DeclaredObject,
+    "check_workload": EvaluatedWorkload,
+    "check_pod": PodEvaluation,
+    "check_namespace": EvaluatedNamespace,
+    "check_cluster": EvaluatedCluster,
+    "check_node": NodeConfiguration,
+    "check_repository": tuple[EvaluatedCluster, ...],
+    "check_suppression": EvaluatedSuppression,
+    "check_new_suppression": NewSuppression,
+    "check_change": WorkloadChange,
+    "check_changes": ChangeSet,
+}
+"""The argument type of each check function. A check module defines exactly one of them."""
 
 _PRESET_LEVELS = {"default": 1, "pedantic": 2, "strict": 3, "opt-in": 4}
+
+
+class Check(NamedTuple):
+    """A check function and its name, a key of `CHECK_SUBJECTS`."""
+
+    name: str
+    function: Callable[..., Iterable[Problem]]
 
 
 @dataclass(frozen=True)
@@ -80,10 +108,10 @@ class Rule:
     options: RuleOptions
 
     @cached_property
-    def check(self) -> tuple[str, CheckFunction]:
-        """The check's function name and callable (options bound), imported on first use."""
-        check_name, check = import_check(self.page)
-        return check_name, partial(check, options=self.options) if self.options else check
+    def check(self) -> Check:
+        """The check with the options bound, imported on first use."""
+        name, function = import_check(self.page)
+        return Check(name, partial(function, options=self.options) if self.options else function)
 
     def describe(self) -> RuleInfo:
         """Return the rule's metadata for reports."""
@@ -96,6 +124,7 @@ class Rule:
             help=extract_first_sentence(sections.get("What to do", "")),
             severity=self.severity,
             confidence=page.confidence,
+            help_url=page.help_url,
             tags=("kubernetes", "reliability"),
             guide="\n\n".join(
                 f"## {title}\n\n{text}" for title, text in sections.items() if title != "Examples"
@@ -103,8 +132,8 @@ class Rule:
         )
 
 
-def import_check(page: RulePage) -> tuple[str, Callable[..., Iterable[Problem]]]:
-    """Import the page's check module and return its function's name and the function.
+def import_check(page: RulePage) -> Check:
+    """Import the page's check.
 
     Raises:
         PluginError: The import fails, or the module does not define exactly one check.
@@ -118,13 +147,13 @@ def import_check(page: RulePage) -> tuple[str, Callable[..., Iterable[Problem]]]
             f"{page.file}: its check {page.check} cannot be imported: "
             f"{type(error).__name__}: {error}"
         ) from error
-    check_names = [name for name in CHECK_PROTOCOLS if hasattr(module, name)]
+    check_names = [name for name in CHECK_SUBJECTS if hasattr(module, name)]
     if len(check_names) != 1:
         raise PluginError(
-            f"{page.file}: its check {page.check} must define one of {', '.join(CHECK_PROTOCOLS)}, "
+            f"{page.file}: its check {page.check} must define one of {', '.join(CHECK_SUBJECTS)}, "
             f"and defines {' and '.join(check_names) or 'none'}"
         )
-    return check_names[0], getattr(module, check_names[0])
+    return Check(check_names[0], getattr(module, check_names[0]))
 
 
 def load_pages(packs: Iterable[RulePack]) -> Iterator[RulePage]:

@@ -224,6 +224,7 @@ class RulePage(NamedTuple):
     line: int
     """The line of the file on which the text starts."""
     options: Mapping[str, RuleOption] = MappingProxyType({})
+    help_url: str = ""
 
     @property
     def file(self) -> str:
@@ -269,6 +270,8 @@ class RulePack(NamedTuple):
 
     Importing runs code, so other packs are limited to `package` and the built-in checks.
     """
+    help_urls: Mapping[str, str] = MappingProxyType({})
+    """Web pages for SARIF's `helpUri`, by rule code or prefix. The longest prefix wins."""
 
     def list_files(self) -> Iterator[Traversable]:
         """Yield the page files sorted by name; raise PluginError if they cannot be listed."""
@@ -283,7 +286,9 @@ class RulePack(NamedTuple):
     def read_pages(self) -> Iterator[RulePage]:
         """Yield the pages sorted by file name; raise PluginError for an invalid one."""
         for file in self.list_files():
-            yield read_page(file, self.package)
+            page = read_page(file, self.package)
+            prefix = max(filter(page.code.startswith, self.help_urls), key=len, default="")
+            yield page._replace(help_url=self.help_urls.get(prefix, ""))
 
 
 def _split_at_headings(

@@ -2,14 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import product
 from typing import Any, NamedTuple, TypeAlias
 
 from qoslint.analysis.declared_objects import DeclaredObject, build_declared_object
-from qoslint.core.findings import HERE, OBJECT, Edit, FieldRef, Problem, RelatedField, Severity
+from qoslint.core.findings import (
+    HERE,
+    OBJECT,
+    Edit,
+    FieldRef,
+    Location,
+    Problem,
+    RelatedLocation,
+    Severity,
+)
+from qoslint.core.progress import stage
 from qoslint.core.span import FieldPath
-from qoslint.engine.registry import CheckFunction, Rule
+from qoslint.engine.registry import Rule
 from qoslint.k8s.admission.scope import ScopeObjectError
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, iter_namespaces
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
@@ -33,6 +44,8 @@ class CheckSubject(NamedTuple):
 
     value: Any
     affected_objects: tuple[AffectedObject, ...]
+    origin: FieldRef | Location | None = None
+    """The location to report problems at, for subjects such as comments that are not objects."""
 
 
 ChangeSubjects: TypeAlias = Mapping[str, tuple[CheckSubject, ...]]
@@ -137,16 +150,17 @@ def _collect_object_subjects(clusters: Iterable[EvaluatedCluster]) -> Iterator[C
         )
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, eq=False)
 class Violation:
-    """A problem bound to a rule and one affected object."""
+    """A problem bound to a rule, one affected object and a source location."""
 
     rule: Rule
     severity: Severity
     ref: FieldRef
     template: str
     """The message with the `OBJECT` placeholder intact, used for deduplication."""
-    related: tuple[RelatedField, ...]
+    location: Location
+    related: tuple[RelatedLocation, ...]
     affected: AffectedObject
     edits: tuple[Edit, ...] = ()
     group_key: str = ""
@@ -158,69 +172,93 @@ class Violation:
         return self.template.replace(OBJECT, self.affected.label)
 
 
-@dataclass(frozen=True, slots=True)
-class CheckFailure:
-    """An exception from a check, as one line with the rule, subject and error."""
+class CheckRun(NamedTuple):
+    """The violations, and one message for each check call that raised an exception."""
 
-    message: str
+    violations: tuple[Violation, ...]
+    failures: tuple[str, ...]
+
+
+RefLocator: TypeAlias = Callable[[Iterable[FieldRef]], Mapping[FieldRef, Location]]
 
 
 def filter_runnable(rules: Iterable[Rule], subjects: Collection[str]) -> tuple[Rule, ...]:
     """Return the rules whose check name is in `subjects`; change rules need two revisions."""
-    return tuple(rule for rule in rules if rule.check[0] in subjects)
+    return tuple(rule for rule in rules if rule.check.name in subjects)
 
 
+@stage("running rules")
 def run_checks(
-    rules: Iterable[Rule], subjects: Mapping[str, Iterable[CheckSubject]]
-) -> Iterator[Violation | CheckFailure]:
+    rules: Sequence[Rule], subjects: Mapping[str, Iterable[CheckSubject]], locate: RefLocator
+) -> CheckRun:
     """Run each rule on its subjects, which are keyed by check function name.
 
-    An exception in a check yields a `CheckFailure` for that subject, and the run continues.
+    An exception in a check is recorded, and the run continues. `locate` is called once for all
+    fields, because it may render again.
     """
-    by_name: dict[str, list[tuple[Rule, CheckFunction]]] = {}
-    for rule in rules:
-        name, check = rule.check
-        by_name.setdefault(name, []).append((rule, check))
-    # Run all rules on one subject before the next, so they share derived data. Most calls find
-    # nothing, so keep that path free of extra calls.
-    for name, checks in by_name.items():
-        for subject in subjects[name]:
-            for rule, check in checks:
-                try:
-                    problems = [*check(subject.value)]
-                except Exception as error:
-                    yield _build_failure(rule, subject, error)
-                    continue
-                if problems:
-                    yield from _expand_problems(rule, problems, subject)
-
-
-def _build_failure(rule: Rule, subject: CheckSubject, error: Exception) -> CheckFailure:
-    label = subject.affected_objects[0].label
-    return CheckFailure(f"{rule.page.code} on {label}: {type(error).__name__}: {error}")
-
-
-def _expand_problems(
-    rule: Rule, problems: Iterable[Problem], subject: CheckSubject
-) -> Iterator[Violation]:
-    for problem in problems:
+    pending: list[tuple[Rule, Problem, AffectedObject, FieldRef | Location]] = []
+    failures: list[str] = []
+    for rule, subject, problem in _call_checks(rules, subjects, failures.append):
         for affected in subject.affected_objects:
-            yield _build_violation(rule, problem, affected)
+            bound = _bind_problem(problem, affected)
+            pending.append((rule, bound, affected, subject.origin or bound.ref))
+    locations = locate(
+        ref
+        for _, problem, _, origin in pending
+        for ref in (origin, *(related.ref for related in problem.related))
+        if isinstance(ref, FieldRef)
+    )
+    return CheckRun(tuple(_build_violation(*args, locations) for args in pending), tuple(failures))
 
 
-def _build_violation(rule: Rule, problem: Problem, affected: AffectedObject) -> Violation:
+def _call_checks(
+    rules: Sequence[Rule],
+    subjects: Mapping[str, Iterable[CheckSubject]],
+    on_failure: Callable[[str], None],
+) -> Iterator[tuple[Rule, CheckSubject, Problem]]:
+    for name in dict.fromkeys(rule.check.name for rule in rules):
+        checks = [(rule, rule.check.function) for rule in rules if rule.check.name == name]
+        # Run all rules on one subject before the next, so they share derived data.
+        for subject, (rule, check) in product(subjects[name], checks):
+            try:
+                problems = [*check(subject.value)]
+            except Exception as error:
+                label = subject.affected_objects[0].label
+                on_failure(f"{rule.page.code} on {label}: {type(error).__name__}: {error}")
+                continue
+            for problem in problems:
+                yield rule, subject, problem
+
+
+def _bind_problem(problem: Problem, affected: AffectedObject) -> Problem:
+    """Resolve `HERE` in all references of a problem."""
+    return problem._replace(
+        ref=_rebase_ref(problem.ref, affected),
+        related=tuple(
+            related._replace(ref=_rebase_ref(related.ref, affected)) for related in problem.related
+        ),
+        edits=tuple(edit._replace(ref=_rebase_ref(edit.ref, affected)) for edit in problem.edits),
+    )
+
+
+def _build_violation(
+    rule: Rule,
+    problem: Problem,
+    affected: AffectedObject,
+    origin: FieldRef | Location,
+    locations: Mapping[FieldRef, Location],
+) -> Violation:
     if problem.object_label:
         affected = affected._replace(label=problem.object_label)
     return Violation(
         rule=rule,
         severity=_resolve_severity(rule, problem),
-        ref=_rebase_ref(problem.ref, affected),
+        ref=problem.ref,
         template=problem.message,
-        related=tuple(
-            related._replace(ref=_rebase_ref(related.ref, affected)) for related in problem.related
-        ),
+        location=locations[origin] if isinstance(origin, FieldRef) else origin,
+        related=tuple(RelatedLocation(locations[ref], message) for ref, message in problem.related),
         affected=affected,
-        edits=tuple(edit._replace(ref=_rebase_ref(edit.ref, affected)) for edit in problem.edits),
+        edits=problem.edits,
         group_key=problem.group_key,
         help=problem.help.replace(OBJECT, affected.label),
     )

@@ -8,6 +8,7 @@ from functools import lru_cache
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.findings import FieldPart, FieldRef, Location
+from qoslint.core.progress import stage
 from qoslint.core.span import FieldPath, LineIndex, Position, Span
 from qoslint.source.document import Document, InvalidDocument, LocationQuery, SourceMap
 from qoslint.source.json_text import mask_surrogates
@@ -143,6 +144,7 @@ DocumentIndex: TypeAlias = Mapping[tuple[str, int], Document | InvalidDocument]
 """Documents by (source ID, document number)."""
 
 
+@stage("mapping results to source lines")
 def locate_refs(refs: Iterable[FieldRef], documents: DocumentIndex) -> dict[FieldRef, Location]:
     """Return the location of each reference, using one call per document or source map.
 

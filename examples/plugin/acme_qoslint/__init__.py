@@ -1,1 +1,1 @@
-"""What Acme adds to qoslint."""
+"""An example qoslint plugin."""

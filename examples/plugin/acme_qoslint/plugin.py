@@ -1,13 +1,8 @@
-"""What qoslint is given."""
-
-
-
-
+"""One example of each plugin hook."""
 
 from importlib.resources import files
 
-from qoslint.engine.rule_pages import RulePack
-from qoslint.engine.plugins.hooks import hookimpl
+from qoslint.plugin import RulePack, hookimpl
 
 
 @hookimpl

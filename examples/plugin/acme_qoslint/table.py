@@ -1,17 +1,13 @@
-"""The format `csv`: a line for each finding."""
-
-
-
-
+"""The `csv` format: one row per finding."""
 
 import csv
 import io
 
-from qoslint.output.escaping import escape_hidden
+from qoslint.plugin import Report, SourceTextLookup, Style, escape_hidden
 
 
-def render(report, texts, style):
-    """File, line, severity, rule and message, behind a line of headings."""
+def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
+    """Render the findings as CSV with a header row."""
     text = io.StringIO()
     table = csv.writer(text, lineterminator="\n")
     table.writerow(["file", "line", "severity", "rule", "message"])

@@ -19,6 +19,7 @@ from qoslint.analysis.eviction.node_ranking import (
 )
 from qoslint.analysis.eviction.population import NodePod, Population, build_population
 from qoslint.core.errors import UsageError, format_suggestion
+from qoslint.core.progress import stage
 from qoslint.core.text import join_truncated
 from qoslint.k8s.api.pod import MEMORY
 from qoslint.k8s.api.quantity import ZERO, QuantityError, parse_quantity
@@ -316,6 +317,7 @@ def select_node(
     return matches[0]
 
 
+@stage("simulating the node")
 def run_simulation(
     cluster: EvaluatedCluster, kubelet: Kubelet, plan: SimulationPlan, measured: ClusterMeasurements
 ) -> Simulation:

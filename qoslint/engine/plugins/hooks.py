@@ -13,8 +13,6 @@ import pluggy
 
 from qoslint.engine.rule_pages import RulePack
 
-__all__ = ["RulePack", "hookimpl"]
-
 hookimpl = pluggy.HookimplMarker("qoslint")
 # pluggy reads only the name and signature of a hookspec; its body never runs.
 hookspec = pluggy.HookspecMarker("qoslint")

@@ -67,7 +67,7 @@ def _call_hook(manager: pluggy.PluginManager, hook: str) -> Json:
     results: list[Json] = getattr(manager.hook, hook)()
     if hook == f"{ENTRY_POINT_GROUP}_reporters":
         return results[0] if results else {}
-    if results and isinstance(results[0], Mapping | str | hooks.RulePack):
+    if results and isinstance(results[0], Mapping | str | RulePack):
         raise PluginError(f"{hook} must return several, not {type(results[0]).__name__}")
     return tuple(results[0]) if results else ()
 
@@ -100,7 +100,7 @@ def validate_pack(pack: RulePack) -> None:
         _check_front_matter(file.name, split_page(file)["front"])
         page = read_page(file, pack.package)
         _check_import_allowed(page, pack)
-        _check_options(page, import_check(page)[1])
+        _check_options(page, import_check(page).function)
 
 
 def _check_front_matter(name: str, front_matter: str) -> None:

@@ -12,7 +12,7 @@ from typing import NamedTuple
 from qoslint.core.findings import Finding, FindingKey, Notice
 from qoslint.core.text import format_count
 from qoslint.engine.deduplication import ViolationGroups, build_finding_key
-from qoslint.engine.locations import LocatedViolation
+from qoslint.engine.runner import Violation
 from qoslint.engine.suppression.coverage import ScanCoverage
 from qoslint.source.locations import DocumentIndex
 
@@ -39,13 +39,13 @@ def match_baseline(
     if not baseline:
         return BaselineMatch(groups, (), {})
     remaining = Counter(baseline)
-    new: list[list[LocatedViolation]] = []
-    baselined: list[list[LocatedViolation]] = []
+    new: list[list[Violation]] = []
+    baselined: list[list[Violation]] = []
     for group in groups:
-        by_key: dict[FindingKey, list[LocatedViolation]] = {}
+        by_key: dict[FindingKey, list[Violation]] = {}
         for item in group:
-            by_key.setdefault(build_finding_key(item.violation, documents), []).append(item)
-        parts: tuple[list[LocatedViolation], list[LocatedViolation]] = ([], [])
+            by_key.setdefault(build_finding_key(item, documents), []).append(item)
+        parts: tuple[list[Violation], list[Violation]] = ([], [])
         for key, items in by_key.items():
             is_baselined = remaining[key] > 0 and not key.rule.startswith(strict)
             remaining[key] -= is_baselined

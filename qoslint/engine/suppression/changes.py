@@ -17,8 +17,8 @@ from qoslint.core.findings import FieldRef, Finding, FindingKey, Location, Sever
 from qoslint.core.span import FieldPath, Position, Span
 from qoslint.engine.changes import SpanChangedPredicate
 from qoslint.engine.deduplication import ViolationGroups, build_finding_key
-from qoslint.engine.locations import LocatedViolation
 from qoslint.engine.registry import Rule, RuleSelection
+from qoslint.engine.runner import Violation
 from qoslint.engine.suppression.matching import (
     ExceptionIndex,
     LineScope,
@@ -30,9 +30,7 @@ from qoslint.source.locations import DocumentIndex
 
 ClusterObjectKey: TypeAlias = tuple[str, str]
 """A cluster name and an object label."""
-SuppressedViolations: TypeAlias = (
-    "tuple[tuple[LocatedViolation, tuple[ScopedSuppression, ...]], ...]"
-)
+SuppressedViolations: TypeAlias = "tuple[tuple[Violation, tuple[ScopedSuppression, ...]], ...]"
 _Occurrence: TypeAlias = tuple[FindingKey, str]
 _NO_EXPIRY = datetime.date.max
 
@@ -83,7 +81,7 @@ class BaseSuppressions(NamedTuple):
     def has_unchanged(
         self,
         scoped: ScopedSuppression,
-        item: LocatedViolation,
+        item: Violation,
         touches: SpanChangedPredicate,
         locations: Mapping[FieldRef, Location],
     ) -> bool:
@@ -93,7 +91,7 @@ class BaseSuppressions(NamedTuple):
         )
         is_touched = location.exact and touches(location.file, location.span)
         if scoped.form is SuppressionForm.ANNOTATION:
-            owner = self.renames.resolve_cluster(item.violation.affected.cluster), scoped.owner
+            owner = self.renames.resolve_cluster(item.affected.cluster), scoped.owner
             base_annotations = self.annotations.get(owner, ())
             return not is_touched and any(subsumes(old, scoped) for old in base_annotations)
         assert isinstance(scoped.scope, LineScope)
@@ -111,8 +109,8 @@ def partition_by_base(
     locations: Mapping[FieldRef, Location],
 ) -> tuple[SuppressedViolations, SuppressedViolations]:
     """Split violations into those with a suppression from the base, and the rest."""
-    old: list[tuple[LocatedViolation, tuple[ScopedSuppression, ...]]] = []
-    new: list[tuple[LocatedViolation, tuple[ScopedSuppression, ...]]] = []
+    old: list[tuple[Violation, tuple[ScopedSuppression, ...]]] = []
+    new: list[tuple[Violation, tuple[ScopedSuppression, ...]]] = []
     # Evaluate each exception once: it may match thousands of violations.
     exceptions = {
         scoped: base.exceptions.covers(scoped)
@@ -151,18 +149,16 @@ class SuppressionLedger:
             *((item, _NO_EXPIRY) for group in baselined for item in group),
         ):
             key, cluster = (
-                build_finding_key(item.violation, documents),
-                item.violation.affected.cluster,
+                build_finding_key(item, documents),
+                item.affected.cluster,
             )
             for head_cluster, label in renames.translate_object(cluster, key.object):
                 self._remaining[key._replace(object=label), head_cluster].append(expiry)
 
-    def consume(
-        self, item: LocatedViolation, expiry: datetime.date, documents: DocumentIndex
-    ) -> bool:
+    def consume(self, item: Violation, expiry: datetime.date, documents: DocumentIndex) -> bool:
         """Use up an entry for `item` that lasts until `expiry`; return whether one existed."""
-        cluster = self._renames.resolve_cluster(item.violation.affected.cluster)
-        expiries = self._remaining.get((build_finding_key(item.violation, documents), cluster), [])
+        cluster = self._renames.resolve_cluster(item.affected.cluster)
+        expiries = self._remaining.get((build_finding_key(item, documents), cluster), [])
         sufficient = sorted(base_expiry for base_expiry in expiries if base_expiry >= expiry)
         if sufficient:
             expiries.remove(sufficient[0])
@@ -174,14 +170,12 @@ def find_newly_suppressed(
     new: SuppressedViolations,
     ledger: SuppressionLedger,
     documents: DocumentIndex,
-) -> Mapping[
-    tuple[Location | FieldRef, str, str], list[tuple[ScopedSuppression, LocatedViolation]]
-]:
+) -> Mapping[tuple[Location | FieldRef, str, str], list[tuple[ScopedSuppression, Violation]]]:
     """Group newly suppressed violations by the suppression's origin, reason and expiry."""
     for item, matching in old:
         ledger.consume(item, _find_latest_expiry(matching), documents)
     by_origin: dict[
-        tuple[Location | FieldRef, str, str], list[tuple[ScopedSuppression, LocatedViolation]]
+        tuple[Location | FieldRef, str, str], list[tuple[ScopedSuppression, Violation]]
     ] = {}
     for item, matching in new:
         if not ledger.consume(item, _find_latest_expiry(matching), documents):
@@ -193,7 +187,7 @@ def find_newly_suppressed(
 
 def find_newly_baselined(
     old: ViolationGroups, new: ViolationGroups, ledger: SuppressionLedger, documents: DocumentIndex
-) -> Iterator[LocatedViolation]:
+) -> Iterator[Violation]:
     """Yield the baselined violations that were not suppressed at the base revision."""
     for group in old:
         for item in group:

@@ -3,22 +3,27 @@
 from __future__ import annotations
 
 import datetime
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from typing import NamedTuple, TypeAlias
+from collections.abc import Iterable, Iterator, Sequence
+from typing import NamedTuple
 
 from qoslint.core.errors import format_suggestion
 from qoslint.core.findings import FieldRef, Location, SuppressedFinding
 from qoslint.engine.deduplication import ViolationGroups, build_findings, group_violations
-from qoslint.engine.locations import LocatedViolation, find_comment_anchors
+from qoslint.engine.locations import find_comment_anchors
 from qoslint.engine.registry import Rule, import_check, load_pages
 from qoslint.engine.rule_pages import RulePack, RulePage
-from qoslint.engine.runner import AffectedObject, CheckFailure, CheckSubject, Violation, run_checks
+from qoslint.engine.runner import (
+    AffectedObject,
+    CheckSubject,
+    RefLocator,
+    Violation,
+    run_checks,
+)
 from qoslint.engine.suppression.coverage import ScanCoverage
 from qoslint.engine.suppression.matching import ScopedSuppression, match_suppressions
 from qoslint.model.manifests.suppressions import EvaluatedSuppression
 from qoslint.source.locations import DocumentIndex
 
-RefLocator: TypeAlias = Callable[[Iterable[FieldRef]], Mapping[FieldRef, Location]]
 _CHECK_NAME = "check_suppression"
 _UNSUPPRESSIBLE_CHECKS = (_CHECK_NAME, "check_new_suppression")
 """Checks whose findings cannot be suppressed, or a bad suppression could hide itself."""
@@ -36,13 +41,13 @@ class RuleContext(NamedTuple):
 class SuppressionResult(NamedTuple):
     """The remaining violations, the suppressed ones and any failed checks."""
 
-    remaining: tuple[LocatedViolation, ...]
-    suppressed: tuple[tuple[LocatedViolation, tuple[ScopedSuppression, ...]], ...] = ()
-    failures: tuple[CheckFailure, ...] = ()
+    remaining: tuple[Violation, ...]
+    suppressed: tuple[tuple[Violation, tuple[ScopedSuppression, ...]], ...] = ()
+    failures: tuple[str, ...] = ()
 
 
 def apply_suppressions(
-    items: Sequence[LocatedViolation],
+    items: Sequence[Violation],
     suppressions: Sequence[ScopedSuppression],
     scanned: ScanCoverage,
     rules: RuleContext,
@@ -57,32 +62,19 @@ def apply_suppressions(
         items, anchors, suppressions, rules.strict, scanned.documents, today
     )
     suppression_rules = list(filter_suppression_rules(rules.active))
-    results = [
-        (scoped, item)
+    subjects = (
+        CheckSubject(suppression, (AffectedObject(scoped.owner, ""),), scoped.origin)
         for scoped, suppression in _evaluate_suppressions(suppressions, matches.used, rules, today)
-        for item in run_checks(
-            suppression_rules,
-            {_CHECK_NAME: (CheckSubject(suppression, (AffectedObject(scoped.owner, ""),)),)},
-        )
-    ]
-    refs = [scoped.origin for scoped, _ in results if isinstance(scoped.origin, FieldRef)]
-    locations = locate(refs) if refs else {}
-    suppression_violations = tuple(
-        LocatedViolation(
-            item, locations[scoped.origin] if isinstance(scoped.origin, FieldRef) else scoped.origin
-        )
-        for scoped, item in results
-        if isinstance(item, Violation)
     )
-    failures = tuple(item for _, item in results if isinstance(item, CheckFailure))
+    run = run_checks(suppression_rules, {_CHECK_NAME: subjects}, locate)
     return SuppressionResult(
-        (*matches.remaining, *suppression_violations), matches.suppressed, failures
+        (*matches.remaining, *run.violations), matches.suppressed, run.failures
     )
 
 
 def filter_suppression_rules(rules: Iterable[Rule]) -> Iterator[Rule]:
     """Yield the rules that check suppressions and thus depend on all other rules."""
-    return (rule for rule in rules if rule.check[0] == _CHECK_NAME)
+    return (rule for rule in rules if rule.check.name == _CHECK_NAME)
 
 
 def _evaluate_suppressions(
@@ -121,7 +113,7 @@ def _evaluate_suppressions(
             unknown_code_hint=hint,
             strict=bool(code) and code.startswith(rules.strict),
             unsuppressible=bool(matching)
-            and all(import_check(item)[0] in _UNSUPPRESSIBLE_CHECKS for item in matching),
+            and all(import_check(item).name in _UNSUPPRESSIBLE_CHECKS for item in matching),
             expired=not declared.is_active_on(today),
             used=is_used if is_known else None,
         )
@@ -129,12 +121,12 @@ def _evaluate_suppressions(
 
 
 def build_suppressed_findings(
-    suppressed: Iterable[tuple[LocatedViolation, Sequence[ScopedSuppression]]],
+    suppressed: Iterable[tuple[Violation, Sequence[ScopedSuppression]]],
     baselined: ViolationGroups,
     documents: DocumentIndex,
 ) -> Iterator[SuppressedFinding]:
     """Yield findings for the suppressed and baselined violations."""
-    by_reason: dict[tuple[str, str], list[LocatedViolation]] = {}
+    by_reason: dict[tuple[str, str], list[Violation]] = {}
     for item, (innermost, *_) in suppressed:
         key = str(innermost.form), innermost.suppression.reason
         by_reason.setdefault(key, []).append(item)

@@ -13,7 +13,8 @@ from typing import NamedTuple, TypeAlias
 
 from qoslint.core.findings import FieldRef, Location, ObjectId
 from qoslint.core.span import get_at_path
-from qoslint.engine.locations import CommentAnchors, LocatedViolation, find_container_path
+from qoslint.engine.locations import CommentAnchors, find_container_path
+from qoslint.engine.runner import Violation
 from qoslint.model.manifests.selectors import matches_wildcard
 from qoslint.model.manifests.suppressions import Suppression, SuppressionForm
 from qoslint.source.document import Document
@@ -60,14 +61,14 @@ class ScopedSuppression(NamedTuple):
 class SuppressionMatches(NamedTuple):
     """The remaining and suppressed violations, and the suppressions that matched."""
 
-    remaining: tuple[LocatedViolation, ...]
-    suppressed: tuple[tuple[LocatedViolation, tuple[ScopedSuppression, ...]], ...]
+    remaining: tuple[Violation, ...]
+    suppressed: tuple[tuple[Violation, tuple[ScopedSuppression, ...]], ...]
     """Each violation with all of its matching suppressions, most specific first."""
     used: frozenset[ScopedSuppression]
 
 
 def match_suppressions(
-    items: Iterable[LocatedViolation],
+    items: Iterable[Violation],
     anchors: CommentAnchors,
     suppressions: Iterable[ScopedSuppression],
     strict: tuple[str, ...],
@@ -81,12 +82,12 @@ def match_suppressions(
     index = _SuppressionIndex(
         scoped for scoped in suppressions if scoped.suppression.is_active_on(today)
     )
-    remaining: list[LocatedViolation] = []
-    suppressed: list[tuple[LocatedViolation, tuple[ScopedSuppression, ...]]] = []
+    remaining: list[Violation] = []
+    suppressed: list[tuple[Violation, tuple[ScopedSuppression, ...]]] = []
     used: set[ScopedSuppression] = set()
     for item in items:
         matching: tuple[ScopedSuppression, ...] = ()
-        if not item.violation.rule.page.code.startswith(strict):
+        if not item.rule.page.code.startswith(strict):
             matching = tuple(index.find_matches(item, anchors.get(item, ()), documents))
         if matching:
             suppressed.append((item, matching))
@@ -152,10 +153,10 @@ class _SuppressionIndex:
         }
 
     def find_matches(
-        self, item: LocatedViolation, anchors: Sequence[tuple[str, int]], documents: DocumentIndex
+        self, item: Violation, anchors: Sequence[tuple[str, int]], documents: DocumentIndex
     ) -> Iterator[ScopedSuppression]:
         """Yield the suppressions that match a violation."""
-        code = item.violation.rule.page.code
+        code = item.rule.page.code
         containers = self._list_container_keys(item, documents)
         for prefix in (code[:length] for length in range(len(code), 0, -1)):
             for source, line in anchors:
@@ -163,19 +164,19 @@ class _SuppressionIndex:
             for owner in _list_owner_ids(item):
                 for container in containers:
                     yield from self._objects.get((owner, prefix, container), ())
-        by_container = self._match_exceptions(qualify_label(item.violation.affected.label))
+        by_container = self._match_exceptions(qualify_label(item.affected.label))
         for container in containers:
             for scoped in by_container.get(container, ()):
                 if code.startswith(scoped.suppression.code):
                     yield scoped
 
     def _list_container_keys(
-        self, item: LocatedViolation, documents: DocumentIndex
+        self, item: Violation, documents: DocumentIndex
     ) -> Sequence[str | None]:
         """Return the container names to look up; None means the whole object."""
         if not (self._objects or self._exceptions):
             return ()
-        container = _find_container_name(item.violation.ref, documents)
+        container = _find_container_name(item.ref, documents)
         return (container, None) if isinstance(container, str) else (None,)
 
     def _match_exceptions(self, name: str) -> Mapping[str | None, Sequence[ScopedSuppression]]:
@@ -216,11 +217,11 @@ def _find_enclosing(tree: _LineScopeTree | None, line: int) -> Iterator[ScopedSu
         index = parents[index]
 
 
-def _list_owner_ids(item: LocatedViolation) -> Iterable[ObjectId]:
+def _list_owner_ids(item: Violation) -> Iterable[ObjectId]:
     """Return the ids of the object that has the field and of the affected workload."""
-    owners = [item.violation.ref.object]
-    if item.violation.affected.evaluated is not None:
-        owners.append(item.violation.affected.evaluated.workload.object.id)
+    owners = [item.ref.object]
+    if item.affected.evaluated is not None:
+        owners.append(item.affected.evaluated.workload.object.id)
     return dict.fromkeys(owners)
 
 

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from qoslint.core.errors import UsageError, find_closest_match
+from qoslint.core.progress import stage
 from qoslint.k8s.api.features import Features, resolve_features
 from qoslint.model.admission.effective_pod import EffectivePod, EvaluatedWorkload
 from qoslint.model.admission.pipeline import admit_workloads
@@ -28,6 +29,7 @@ class EvaluatedCluster:
     """Each pod evaluation with the workloads that share it. Omits rejected and unknown pods."""
 
 
+@stage("evaluating pods")
 def evaluate_cluster(cluster: Cluster) -> EvaluatedCluster:
     """Admit and evaluate all workloads. Identical pods of a namespace are evaluated once."""
     kubelets = tuple(

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from qoslint.core.findings import Report, Severity
+from qoslint.core.findings import Finding, Report, Severity
 from qoslint.output.escaping import escape_hidden, sanitize_text
 from qoslint.output.formats.findings import (
-    ReportedFinding,
     format_message_with_related,
     prepare_findings_by_severity,
 )
@@ -24,12 +23,11 @@ _PROPERTY_ESCAPES = (*_DATA_ESCAPES, (";", "%3B"), ("]", "%5D"))
 def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     """Render one command per finding, most severe first."""
     return "".join(
-        f"{_format_command(result)}\n" for result in prepare_findings_by_severity(report)
+        f"{_format_command(finding)}\n" for finding in prepare_findings_by_severity(report)
     )
 
 
-def _format_command(result: ReportedFinding) -> str:
-    finding = result.finding
+def _format_command(finding: Finding) -> str:
     line, column = finding.location.span.start
     properties = {
         "type": _ISSUE_TYPES[finding.severity],
@@ -41,7 +39,7 @@ def _format_command(result: ReportedFinding) -> str:
     encoded = "".join(
         f"{key}={_escape(str(value), _PROPERTY_ESCAPES)};" for key, value in properties.items()
     )
-    message = _escape(format_message_with_related(finding, result.clusters), _DATA_ESCAPES)
+    message = _escape(format_message_with_related(finding), _DATA_ESCAPES)
     return f"##vso[task.logissue {encoded}]{message}"
 
 

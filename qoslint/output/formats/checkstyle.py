@@ -5,10 +5,9 @@ from __future__ import annotations
 from itertools import groupby
 from xml.etree import ElementTree as ET
 
-from qoslint.core.findings import Report, Severity
+from qoslint.core.findings import Finding, Report, Severity
 from qoslint.output.escaping import escape_hidden, sanitize_text, serialize_xml
 from qoslint.output.formats.findings import (
-    ReportedFinding,
     format_message_with_related,
     prepare_findings,
 )
@@ -23,22 +22,19 @@ _SEVERITIES = {Severity.ERROR: "error", Severity.WARNING: "warning", Severity.NO
 def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     """Render the findings grouped by file."""
     root = ET.Element("checkstyle", version=_VERSION)
-    for name, group in groupby(
-        prepare_findings(report), key=lambda result: result.finding.location.file
-    ):
+    for name, group in groupby(prepare_findings(report), key=lambda finding: finding.location.file):
         file = ET.SubElement(root, "file", name=escape_hidden(name))
         file.extend(map(_build_error, group))
     return serialize_xml(root)
 
 
-def _build_error(result: ReportedFinding) -> ET.Element:
-    finding = result.finding
+def _build_error(finding: Finding) -> ET.Element:
     line, column = finding.location.span.start
     return ET.Element(
         "error",
         line=str(line),
         column=str(column),
         severity=_SEVERITIES[finding.severity],
-        message=format_message_with_related(finding, result.clusters),
+        message=format_message_with_related(finding),
         source=f"qoslint.{sanitize_text(finding.rule)}",
     )

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from qoslint.core.findings import Report
+from qoslint.core.findings import Finding, Report
 from qoslint.output.escaping import escape_ci_commands, sanitize_text
 from qoslint.output.formats.findings import (
-    ReportedFinding,
     format_location,
     format_message,
     prepare_findings,
@@ -17,13 +16,12 @@ from qoslint.output.style import Style
 def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     """Render lines such as `apps/api.yaml:12:5: warning: QOS103 Pod shop/api runs as ...`."""
     return escape_ci_commands(
-        "".join(f"{format_concise_line(result)}\n" for result in prepare_findings(report))
+        "".join(f"{format_concise_line(finding)}\n" for finding in prepare_findings(report))
     )
 
 
-def format_concise_line(result: ReportedFinding) -> str:
+def format_concise_line(finding: Finding) -> str:
     """Format a finding as one line, without a trailing newline."""
-    finding = result.finding
     rule = sanitize_text(finding.rule)
-    message = f"{rule} {format_message(finding, result.clusters)}"
+    message = f"{rule} {format_message(finding)}"
     return f"{format_location(finding.location)}: {finding.severity}: {message}"

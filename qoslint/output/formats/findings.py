@@ -7,8 +7,9 @@ import json
 import struct
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import cache
-from typing import NamedTuple, TypeAlias
+from typing import TypeAlias
 
 from qoslint.core.findings import Finding, Location, Report
 from qoslint.core.span import LineIndex, Position, Span
@@ -136,27 +137,20 @@ def _get_line_prefix(position: Position, lines: LineIndex) -> str | None:
     return line[: position.column - 1] if position.column <= len(line) + 1 else None
 
 
-class ReportedFinding(NamedTuple):
-    """A finding with the fingerprint that identifies it across runs."""
-
-    finding: Finding
-    fingerprint: str
-    clusters: tuple[str, ...]
-    """The clusters to mention; empty if the report has only one cluster."""
-
-
-def prepare_findings(report: Report) -> tuple[ReportedFinding, ...]:
-    """Return the sorted findings with their fingerprints."""
-    findings, show_clusters = sort_findings(report), has_multiple_clusters(report)
+def prepare_findings(report: Report, *, keep_clusters: bool = False) -> tuple[Finding, ...]:
+    """Return the sorted findings with fingerprints; a report's only cluster is omitted."""
+    findings, show_clusters = sort_findings(report), keep_clusters or has_multiple_clusters(report)
     return tuple(
-        ReportedFinding(finding, fingerprint, finding.clusters if show_clusters else ())
+        replace(
+            finding, fingerprint=fingerprint, clusters=finding.clusters if show_clusters else ()
+        )
         for finding, fingerprint in zip(findings, compute_fingerprints(findings), strict=True)
     )
 
 
-def prepare_findings_by_severity(report: Report) -> tuple[ReportedFinding, ...]:
+def prepare_findings_by_severity(report: Report) -> tuple[Finding, ...]:
     """Return the fingerprinted findings, most severe first, for formats that truncate."""
-    return tuple(sorted(prepare_findings(report), key=lambda result: -result.finding.severity))
+    return tuple(sorted(prepare_findings(report), key=lambda finding: -finding.severity))
 
 
 def sort_findings(report: Report) -> tuple[Finding, ...]:
@@ -208,22 +202,22 @@ def format_message_with_help(finding: Finding) -> str:
     return f"{message}{separator}Help: {sanitize_text(finding.help)}"
 
 
-def format_message(finding: Finding, clusters: Sequence[str]) -> str:
+def format_message(finding: Finding) -> str:
     """Return the finding's message followed by its own help, objects and clusters."""
     objects = [*map(sanitize_text, finding.objects)]
     return " ".join(
         [
             format_message_with_help(finding),
-            *describe_affected(objects, [*map(sanitize_text, clusters)]),
+            *describe_affected(objects, [*map(sanitize_text, finding.clusters)]),
         ]
     )
 
 
-def format_message_with_related(finding: Finding, clusters: Sequence[str]) -> str:
+def format_message_with_related(finding: Finding) -> str:
     """Return the result of `format_message` followed by the related locations."""
     related = [
         f"{sanitize_text(note.message)} ({format_location(note.location)})"
         for note in finding.related
     ]
     suffix = [f"Related: {join_truncated(related, '; ')}."] if related else []
-    return " ".join([format_message(finding, clusters), *suffix])
+    return " ".join([format_message(finding), *suffix])

@@ -5,13 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import groupby
 
-from qoslint.core.findings import Report, RuleInfo, Severity
+from qoslint.core.findings import Finding, Report, RuleInfo, Severity
 from qoslint.core.text import format_count
 from qoslint.output.escaping import escape_ci_commands, escape_hidden, sanitize_text
 from qoslint.output.formats.concise import format_concise_line
 from qoslint.output.formats.findings import (
     LineLookup,
-    ReportedFinding,
     clip_to_first_line,
     format_message_with_related,
     make_line_lookup,
@@ -31,19 +30,18 @@ def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     lines, rules = make_line_lookup(texts), {rule.code: rule for rule in report.rules}
     commands, overflow = [], []
     for _, group in groupby(
-        prepare_findings_by_severity(report), key=lambda result: result.finding.severity
+        prepare_findings_by_severity(report), key=lambda finding: finding.severity
     ):
         same_severity = list(group)
         commands += [
-            _format_command(result, lines, rules.get(result.finding.rule))
-            for result in same_severity[:MAX_ANNOTATIONS]
+            _format_command(finding, lines, rules.get(finding.rule))
+            for finding in same_severity[:MAX_ANNOTATIONS]
         ]
         overflow += same_severity[MAX_ANNOTATIONS:]
     return "".join(f"{line}\n" for line in (*commands, *_format_overflow_group(overflow)))
 
 
-def _format_command(result: ReportedFinding, lines: LineLookup, rule: RuleInfo | None) -> str:
-    finding = result.finding
+def _format_command(finding: Finding, lines: LineLookup, rule: RuleInfo | None) -> str:
     start, end = clip_to_first_line(finding.location, lines)
     # GitHub accepts columns only for single-line annotations.
     columns = {"col": start.column, "endColumn": end.column} if start.line == end.line else {}
@@ -55,16 +53,16 @@ def _format_command(result: ReportedFinding, lines: LineLookup, rule: RuleInfo |
         "title": sanitize_text(f"{finding.rule} {rule.name}" if rule else finding.rule),
     }
     encoded = ",".join(f"{key}={_escape_property(str(value))}" for key, value in properties.items())
-    message = format_message_with_related(finding, result.clusters)
+    message = format_message_with_related(finding)
     if rule and rule.help and not finding.help:
         message += f"\n{sanitize_text(rule.help)}"
     return f"::{_COMMANDS[finding.severity]} {encoded}::{_escape_data(message)}"
 
 
-def _format_overflow_group(results: list[ReportedFinding]) -> Iterator[str]:
-    if results:
-        yield f"::group::{format_count(len(results), 'more finding')}"
-        yield from (escape_ci_commands(format_concise_line(result)) for result in results)
+def _format_overflow_group(findings: list[Finding]) -> Iterator[str]:
+    if findings:
+        yield f"::group::{format_count(len(findings), 'more finding')}"
+        yield from (escape_ci_commands(format_concise_line(finding)) for finding in findings)
         yield "::endgroup::"
 
 

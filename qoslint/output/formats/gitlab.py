@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import json
 
-from qoslint.core.findings import Report, Severity
+from qoslint.core.findings import Finding, Report, Severity
 from qoslint.output.escaping import escape_hidden, sanitize_text
 from qoslint.output.formats.findings import (
-    ReportedFinding,
     format_message_with_related,
     prepare_findings,
 )
@@ -23,18 +22,17 @@ def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     Fingerprints are stable when lines move, and unique because GitLab drops duplicates.
     """
     return (
-        json.dumps([_build_issue(result) for result in prepare_findings(report)], indent=2) + "\n"
+        json.dumps([_build_issue(finding) for finding in prepare_findings(report)], indent=2) + "\n"
     )
 
 
-def _build_issue(result: ReportedFinding) -> dict[str, object]:
-    finding = result.finding
+def _build_issue(finding: Finding) -> dict[str, object]:
     rule = sanitize_text(finding.rule)
     return {
         # GitLab does not display `check_name`.
-        "description": f"{rule}: {format_message_with_related(finding, result.clusters)}",
+        "description": f"{rule}: {format_message_with_related(finding)}",
         "check_name": rule,
-        "fingerprint": result.fingerprint,
+        "fingerprint": finding.fingerprint,
         "severity": _SEVERITIES[finding.severity],
         "location": {
             "path": escape_hidden(finding.location.file),

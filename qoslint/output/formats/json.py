@@ -12,6 +12,7 @@ from typing import TypeAlias
 
 from qoslint.core.findings import (
     Coverage,
+    Finding,
     Location,
     Notice,
     PodSummary,
@@ -21,7 +22,7 @@ from qoslint.core.findings import (
     RuleInfo,
 )
 from qoslint.output.escaping import escape_hidden
-from qoslint.output.formats.findings import ReportedFinding, prepare_findings
+from qoslint.output.formats.findings import prepare_findings
 from qoslint.output.formats.registry import SourceTextLookup
 from qoslint.output.style import Style
 
@@ -41,7 +42,10 @@ def build_report_document(report: Report) -> _JsonObject:
     raw = {
         "schemaVersion": SCHEMA_VERSION,
         "kubernetes": list(report.kubernetes),
-        "findings": [_serialize_finding(result, names) for result in prepare_findings(report)],
+        "findings": [
+            _serialize_finding(finding, names)
+            for finding in prepare_findings(report, keep_clusters=True)
+        ],
         "pods": [_serialize_pod(pod) for pod in sorted(report.pods, key=_pod_sort_key)],
         "coverage": _serialize_coverage(report.coverage),
         "notices": [_serialize_notice(notice) for notice in report.notices],
@@ -61,8 +65,7 @@ def _escape_strings(value: object) -> object:
     return value
 
 
-def _serialize_finding(result: ReportedFinding, names: Mapping[str, str]) -> _JsonObject:
-    finding = result.finding
+def _serialize_finding(finding: Finding, names: Mapping[str, str]) -> _JsonObject:
     return {
         "rule": finding.rule,
         "name": names.get(finding.rule, ""),
@@ -75,7 +78,7 @@ def _serialize_finding(result: ReportedFinding, names: Mapping[str, str]) -> _Js
         "field": finding.field,
         "related": [_serialize_related(related) for related in finding.related],
         "fixes": [_serialize_fix(replacement) for replacement in finding.fixes],
-        "fingerprint": result.fingerprint,
+        "fingerprint": finding.fingerprint,
     }
 
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from itertools import groupby
 from xml.etree import ElementTree as ET
 
-from qoslint.core.findings import Report
+from qoslint.core.findings import Finding, Report
 from qoslint.output.escaping import escape_hidden, sanitize_text, serialize_xml
 from qoslint.output.formats.concise import format_concise_line
-from qoslint.output.formats.findings import ReportedFinding, format_message, prepare_findings
+from qoslint.output.formats.findings import format_message, prepare_findings
 from qoslint.output.formats.registry import SourceTextLookup
 from qoslint.output.style import Style
 
@@ -21,13 +21,10 @@ def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     suites = [
         _build_suite(
             file,
-            [
-                _build_failure_case(result, help_by_rule.get(result.finding.rule, ""))
-                for result in group
-            ],
+            [_build_failure_case(finding, help_by_rule.get(finding.rule, "")) for finding in group],
         )
         for file, group in groupby(
-            prepare_findings(report), key=lambda entry: entry.finding.location.file
+            prepare_findings(report), key=lambda finding: finding.location.file
         )
     ]
     if report.failed_checks or not suites:
@@ -51,17 +48,16 @@ def _extend_with_totals(parent: ET.Element, children: list[ET.Element]) -> ET.El
     return parent
 
 
-def _build_failure_case(result: ReportedFinding, help_text: str) -> ET.Element:
-    finding = result.finding
+def _build_failure_case(finding: Finding, help_text: str) -> ET.Element:
     case = _build_case(finding.rule, finding.location.file)
     failure = ET.SubElement(
         case,
         "failure",
-        message=format_message(finding, result.clusters),
+        message=format_message(finding),
         type=str(finding.severity),
     )
     help_text = "" if finding.help else help_text
-    failure.text = "\n".join([format_concise_line(result), sanitize_text(help_text)]).rstrip()
+    failure.text = "\n".join([format_concise_line(finding), sanitize_text(help_text)]).rstrip()
     return case
 
 

@@ -6,7 +6,7 @@ import html
 from collections.abc import Iterator, Mapping
 from itertools import islice
 
-from qoslint.core.findings import Report
+from qoslint.core.findings import Finding, Report
 from qoslint.core.text import format_count
 from qoslint.output.escaping import (
     MAX_MARKDOWN_ROWS,
@@ -15,7 +15,6 @@ from qoslint.output.escaping import (
     take_fitting_lines,
 )
 from qoslint.output.formats.findings import (
-    ReportedFinding,
     format_message,
     prepare_findings_by_severity,
 )
@@ -65,7 +64,7 @@ def _format_table(report: Report) -> Iterator[str]:
     rows = [
         *take_fitting_lines(
             _MAX_TABLE_LENGTH,
-            (_format_row(result, names) for result in islice(findings, MAX_MARKDOWN_ROWS)),
+            (_format_row(finding, names) for finding in islice(findings, MAX_MARKDOWN_ROWS)),
         )
     ]
     yield from rows
@@ -75,10 +74,9 @@ def _format_table(report: Report) -> Iterator[str]:
         yield ""
 
 
-def _format_row(result: ReportedFinding, names: Mapping[str, str]) -> str:
-    finding = result.finding
+def _format_row(finding: Finding, names: Mapping[str, str]) -> str:
     location = f"{finding.location.file}:{finding.location.span.start.line}"
     rule = f"{finding.rule} {names.get(finding.rule, '')}".rstrip()
-    cells = (location, rule, format_message(finding, result.clusters))
+    cells = (location, rule, format_message(finding))
     escaped = (escape_markdown(sanitize_text(cell)) for cell in cells)
     return f"| {' | '.join([str(finding.severity), *escaped])} |"

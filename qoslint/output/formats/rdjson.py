@@ -10,7 +10,6 @@ from qoslint.core.span import Position, Span
 from qoslint.output.escaping import escape_hidden, sanitize_text
 from qoslint.output.formats.findings import (
     LineLookup,
-    ReportedFinding,
     clip_to_first_line,
     format_message_with_related,
     make_line_lookup,
@@ -29,20 +28,19 @@ def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     document = {
         "source": {"name": "qoslint"},
         "diagnostics": [
-            _build_diagnostic(result, texts, lines) for result in prepare_findings(report)
+            _build_diagnostic(finding, texts, lines) for finding in prepare_findings(report)
         ],
     }
     return json.dumps(document, indent=2) + "\n"
 
 
 def _build_diagnostic(
-    result: ReportedFinding, texts: SourceTextLookup, lines: LineLookup
+    finding: Finding, texts: SourceTextLookup, lines: LineLookup
 ) -> dict[str, object]:
-    finding = result.finding
     location = finding.location
     span = clip_to_first_line(location, lines)
     return {
-        "message": format_message_with_related(finding, result.clusters),
+        "message": format_message_with_related(finding),
         "location": {
             "path": escape_hidden(location.file),
             "range": _build_range(location._replace(span=span), lines),

@@ -10,8 +10,7 @@ import json
 import re
 import zlib
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from itertools import islice
-from typing import NamedTuple
+from itertools import islice, starmap
 from urllib.parse import quote
 
 import attrs
@@ -22,7 +21,6 @@ from qoslint.core.findings import Finding, RelatedLocation, Replacement, Report,
 from qoslint.core.span import Span
 from qoslint.output.escaping import escape_hidden, escape_hidden_multiline, sanitize_text
 from qoslint.output.formats.findings import (
-    ReportedFinding,
     clip_to_first_line,
     compute_line_hashes,
     describe_affected,
@@ -38,41 +36,52 @@ MAX_RELATED_LOCATIONS = 100
 """The number of locations that GitHub shows per result."""
 
 
-class Alert(NamedTuple):
-    """The findings of one rule and region, merged into one SARIF result.
+def _build_results(report: Report, texts: SourceTextLookup) -> list[om.Result]:
+    """Return one result per rule, file and region, sorted by location.
 
-    GitHub would otherwise create duplicate alerts that must be dismissed separately. The region is
-    clipped to its first line, because a pull request shows an alert only if its whole region is in
-    the diff.
+    GitHub would otherwise create duplicate alerts that must be dismissed separately. A region is
+    clipped to its first line, as a pull request shows only alerts that are entirely in the diff.
     """
-
-    rule: str
-    severity: Severity
-    message: str
-    uri: str
-    region: Span
-    objects: tuple[str, ...]
-    """Object or field names, such as `shop/Deployment/api#spec.template.spec`."""
-    related: tuple[RelatedLocation, ...]
-    fixes: tuple[Replacement, ...]
-    """Empty if the merged findings have different fixes."""
-    fingerprint: str
-    line_hash: str | None
-    """None if the file's text is unavailable; GitHub's upload action then computes it."""
-
-
-def _build_alerts(report: Report, texts: SourceTextLookup) -> tuple[Alert, ...]:
-    """Return one alert per rule, file and region, sorted by location."""
     lines = make_line_lookup(texts)
-    groups: dict[tuple[str, str, Span], list[ReportedFinding]] = {}
-    for result in prepare_findings(report):
-        location = result.finding.location
-        region = clip_to_first_line(location, lines)
-        groups.setdefault((result.finding.rule, location.file, region), []).append(result)
+    groups: dict[tuple[str, str, Span], list[Finding]] = {}
+    for finding in prepare_findings(report):
+        region = clip_to_first_line(finding.location, lines)
+        groups.setdefault((finding.rule, finding.location.file, region), []).append(finding)
     hashes = _hash_lines_by_file(((file, region.start.line) for _, file, region in groups), texts)
-    return tuple(
-        _merge_findings(group, region, hashes[file].get(region.start.line))
-        for (_, file, region), group in groups.items()
+    indexes = {rule.code: index for index, rule in enumerate(report.rules)}
+    return [
+        _build_result(group, region, hashes[file].get(region.start.line), indexes.get(rule, -1))
+        for (rule, file, region), group in groups.items()
+    ]
+
+
+def _build_result(
+    group: Sequence[Finding], region: Span, line_hash: str | None, rule_index: int
+) -> om.Result:
+    # The most severe message is the alert's title.
+    findings = sorted(group, key=lambda finding: -finding.severity)
+    first = findings[0]
+    related = [*dict.fromkeys(note for finding in findings for note in finding.related)]
+    related = related[:MAX_RELATED_LOCATIONS]
+    clusters = [*dict.fromkeys(sanitize_text(name) for item in group for name in item.clusters)]
+    objects = [*dict.fromkeys(name for item in findings for name in _qualify_object_names(item))]
+    has_common_fix = first.fixes and all(finding.fixes == first.fixes for finding in findings)
+    fingerprints = {"qoslint/v1": group[0].fingerprint}
+    if line_hash is not None:  # otherwise GitHub's upload action computes it
+        fingerprints["primaryLocationLineHash"] = line_hash
+    location = om.Location(
+        physical_location=_build_physical_location(_encode_uri(first.location.file), region),
+        logical_locations=_build_logical_locations(objects),
+    )
+    return om.Result(
+        rule_id=first.rule,
+        rule_index=rule_index,
+        level=str(first.severity),
+        message=om.Message(text=_format_alert_message(findings, related, clusters)),
+        locations=[location],
+        related_locations=[*starmap(_build_related_location, enumerate(related, 1))] or None,
+        fixes=[_build_fix(first.fixes)] if has_common_fix else None,
+        partial_fingerprints=fingerprints,
     )
 
 
@@ -91,29 +100,6 @@ def _hash_lines_by_file(
 def _encode_uri(file: str) -> str:
     """Encode a path as a relative URI reference, preserving non-UTF-8 bytes."""
     return quote(file, safe="/", errors="surrogateescape")
-
-
-def _merge_findings(group: Sequence[ReportedFinding], region: Span, line_hash: str | None) -> Alert:
-    # The most severe message is the alert's title.
-    findings = sorted((result.finding for result in group), key=lambda finding: -finding.severity)
-    related = tuple(dict.fromkeys(related for finding in findings for related in finding.related))
-    clusters = dict.fromkeys(name for result in group for name in result.clusters)
-    return Alert(
-        rule=findings[0].rule,
-        severity=findings[0].severity,
-        message=_format_alert_message(
-            findings, related[:MAX_RELATED_LOCATIONS], [*map(sanitize_text, clusters)]
-        ),
-        uri=_encode_uri(findings[0].location.file),
-        region=region,
-        objects=tuple(
-            dict.fromkeys(name for finding in findings for name in _qualify_object_names(finding))
-        ),
-        related=related[:MAX_RELATED_LOCATIONS],
-        fixes=findings[0].fixes if len({finding.fixes for finding in findings}) == 1 else (),
-        fingerprint=group[0].fingerprint,
-        line_hash=line_hash,
-    )
 
 
 def _qualify_object_names(finding: Finding) -> Iterable[str]:
@@ -177,6 +163,7 @@ def _build_rule_descriptor(rule: RuleInfo) -> om.ReportingDescriptor:
         short_description=summary,
         full_description=summary,
         help=_build_help(rule),
+        help_uri=rule.help_url or None,
         default_configuration=om.ReportingConfiguration(level=str(rule.severity)),
         properties={
             "tags": tags[:_MAX_TAGS],
@@ -228,14 +215,16 @@ _COMPACT_ABOVE = 1000
 
 def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     """Render a log with one run, dropping the least severe results to fit GitHub's limits."""
-    alerts = _build_alerts(report, texts)
+    alerts = _build_results(report, texts)
     included = _select_most_severe(alerts, MAX_RESULTS)
     while (text := _serialize_log(report, alerts, included)) and included and _is_too_large(text):
         included = _select_most_severe(included, len(included) * 3 // 4)
     return text
 
 
-def _serialize_log(report: Report, alerts: Sequence[Alert], included: Sequence[Alert]) -> str:
+def _serialize_log(
+    report: Report, alerts: Sequence[om.Result], included: Sequence[om.Result]
+) -> str:
     run = _build_run(report, included, len(alerts) - len(included))
     log = om.SarifLog(schema_uri=_SCHEMA_URI, version="2.1.0", runs=[run])
     indent = 2 if len(included) <= _COMPACT_ABOVE else None
@@ -269,15 +258,14 @@ def _to_json(value: object) -> object:
     return value
 
 
-def _select_most_severe(alerts: Sequence[Alert], limit: int) -> Sequence[Alert]:
+def _select_most_severe(alerts: Sequence[om.Result], limit: int) -> Sequence[om.Result]:
     if len(alerts) <= limit:
         return alerts
-    ranked = sorted(range(len(alerts)), key=lambda index: -alerts[index].severity)
+    ranked = sorted(range(len(alerts)), key=lambda index: -Severity[alerts[index].level.upper()])
     return [alerts[index] for index in sorted(ranked[:limit])]
 
 
-def _build_run(report: Report, alerts: Sequence[Alert], dropped: int) -> object:
-    indexes = {rule.code: index for index, rule in enumerate(report.rules)}
+def _build_run(report: Report, alerts: Sequence[om.Result], dropped: int) -> object:
     driver = om.ToolComponent(
         name="qoslint",
         version=__version__,
@@ -292,7 +280,7 @@ def _build_run(report: Report, alerts: Sequence[Alert], dropped: int) -> object:
     root = om.ArtifactLocation(description=om.Message(text="The root of the repository."))
     return om.Run(
         tool=om.Tool(driver=driver),
-        results=[_build_result(alert, indexes) for alert in alerts],
+        results=list(alerts),
         column_kind="unicodeCodePoints",
         newline_sequences=["\r\n", "\n", "\r"],
         original_uri_base_ids={_URI_BASE_ID: root},
@@ -305,31 +293,6 @@ def _build_automation_details(name: str) -> object:
     """GitHub reads the ID up to its last slash as the category."""
     category = escape_hidden(name).rstrip("/")
     return om.RunAutomationDetails(id=f"{category}/") if category else None
-
-
-def _build_result(alert: Alert, indexes: Mapping[str, int]) -> object:
-    fingerprints = {"qoslint/v1": alert.fingerprint}
-    if alert.line_hash is not None:
-        fingerprints["primaryLocationLineHash"] = alert.line_hash
-    return om.Result(
-        rule_id=alert.rule,
-        rule_index=indexes.get(alert.rule, -1),
-        level=str(alert.severity),
-        message=om.Message(text=alert.message),
-        locations=[
-            om.Location(
-                physical_location=_build_physical_location(alert.uri, alert.region),
-                logical_locations=_build_logical_locations(alert.objects),
-            )
-        ],
-        related_locations=[
-            _build_related_location(number, related)
-            for number, related in enumerate(alert.related, start=1)
-        ]
-        or None,
-        fixes=[_build_fix(alert.fixes)] if alert.fixes else None,
-        partial_fingerprints=fingerprints,
-    )
 
 
 def _build_physical_location(file_uri: str, region: Span) -> object:

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import json
 
-from qoslint.core.findings import Location, Report, RuleInfo, Severity
+from qoslint.core.findings import Finding, Location, Report, RuleInfo, Severity
 from qoslint.output.escaping import escape_hidden, sanitize_text
 from qoslint.output.formats.findings import (
     LineLookup,
-    ReportedFinding,
     clip_to_first_line,
     format_message,
     make_line_lookup,
@@ -26,7 +25,7 @@ def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     lines = make_line_lookup(texts)
     document = {
         "rules": [_build_rule(rule) for rule in report.rules],
-        "issues": [_build_issue(result, lines) for result in prepare_findings(report)],
+        "issues": [_build_issue(finding, lines) for finding in prepare_findings(report)],
     }
     return json.dumps(document, indent=2) + "\n"
 
@@ -43,13 +42,10 @@ def _build_rule(rule: RuleInfo) -> dict[str, object]:
     }
 
 
-def _build_issue(result: ReportedFinding, lines: LineLookup) -> dict[str, object]:
-    finding = result.finding
+def _build_issue(finding: Finding, lines: LineLookup) -> dict[str, object]:
     return {
         "ruleId": sanitize_text(finding.rule),
-        "primaryLocation": _build_location(
-            format_message(finding, result.clusters), finding.location, lines
-        ),
+        "primaryLocation": _build_location(format_message(finding), finding.location, lines),
         "secondaryLocations": [
             _build_location(sanitize_text(related.message), related.location, lines)
             for related in finding.related

@@ -5,6 +5,7 @@ from __future__ import annotations
 import posixpath
 from collections.abc import Container, Iterable, Mapping
 
+from qoslint.core.progress import stage
 from qoslint.render.discovery.layout import (
     CHART_FILE,
     RepositoryLayout,
@@ -48,6 +49,7 @@ from qoslint.source.worktree import (
 _NEVER_PARSED = (UnreadReason.PATCH, UnreadReason.CHART_TEMPLATE, UnreadReason.TEST_INPUT)
 
 
+@stage("reading and rendering manifests")
 def discover_documents(
     tree: WorkTree,
     paths: Iterable[str],

@@ -11,9 +11,7 @@ from qoslint.core.errors import PluginError
 
 _MODULE_IDS = count()
 
-PLUGIN_IMPORTS = (
-    "from qoslint.engine.plugins.hooks import RulePack, hookimpl\nfrom pathlib import Path\n"
-)
+PLUGIN_IMPORTS = "from qoslint.plugin import RulePack, hookimpl\nfrom pathlib import Path\n"
 
 
 class Installation:

@@ -21,17 +21,10 @@ def test_hooks_match_contribution_fields():
 
 
 def test_builtin_plugin_passes_validation():
-    """The built-in plugin bypasses pluggy and validation at run time."""
-    implementations = {
-        name: hooks.hookimpl(function)
-        for name, function in vars(builtin_plugin).items()
-        if name.startswith("qoslint_")
-    }
-    assert len(implementations) > 2
-    plugin = type("Plugin", (), {name: staticmethod(f) for name, f in implementations.items()})
-    assert (
-        validate_contribution(call_hooks(plugin, "qoslint")) == builtin_plugin.build_contribution()
-    )
+    """Validating the built-in data is left to this test, to keep startup fast."""
+    contribution = call_hooks(builtin_plugin, "qoslint")
+    assert all((contribution.rule_packs, contribution.workload_kinds, contribution.reporters))
+    assert validate_contribution(contribution) == contribution
 
 
 def test_hooks_are_documented_and_take_no_arguments():

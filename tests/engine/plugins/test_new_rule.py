@@ -52,7 +52,7 @@ def test_new_rule_is_discovered_and_valid(plugins):
 def test_new_rule_is_selected(plugins):
     assert NEW in {rule.page.code for rule in select_rules(RuleSelection(), plugins.rule_packs)}
     (rule,) = select_rules(RuleSelection(select=(NEW,)), plugins.rule_packs)
-    assert rule.check[1].__module__ == "copied_checks.added_rule"
+    assert rule.check.function.__module__ == "copied_checks.added_rule"
 
 
 @pytest.mark.slow

@@ -18,10 +18,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 from markdown_it import MarkdownIt
 
-from qoslint.api.builtin_plugin import build_contribution
+from qoslint.api import builtin_plugin
 from qoslint.core.findings import Finding, Location, Notice, RelatedLocation, Severity
 from qoslint.core.span import Position, Span
 from qoslint.engine.plugins.registry import PluginContribution, merge_contributions
+from qoslint.engine.plugins.validation import call_hooks
 from qoslint.output.escaping import escape_hidden
 from qoslint.output.formats.github import MAX_ANNOTATIONS
 from qoslint.output.formats.registry import FORMATS, render_report
@@ -277,7 +278,7 @@ def formats(monkeypatch):
     """Return the built-in formats and that of the example plugin."""
     monkeypatch.syspath_prepend(str(EXAMPLE_PLUGIN))
     plugin = PluginContribution("acme", reporters={"csv": "acme_qoslint.table.render"})
-    return merge_contributions([build_contribution(), plugin]).formats
+    return merge_contributions([call_hooks(builtin_plugin, "qoslint"), plugin]).formats
 
 
 def test_built_in_and_plugin_formats_include_every_finding(report, texts, formats):

@@ -1,1 +1,1 @@
-"""The checks of the rules, one module each."""
+"""One check module per rule."""

@@ -1,26 +1,16 @@
-"""ACME101: a workload that is marked critical, and not Guaranteed."""
-
-
-
-
+"""ACME101: a workload labeled critical is not Guaranteed."""
 
 from collections.abc import Iterator
 
-from qoslint.core.findings import OBJECT
-from qoslint.core.findings import FieldPart
-from qoslint.core.findings import Problem
-from qoslint.k8s.api.qos import QOSClass
-from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.plugin import OBJECT, EvaluatedWorkload, FieldPart, Problem, QOSClass
 
 
-def check_workload(admitted: EvaluatedWorkload) -> Iterator[Problem]:
-    """One problem for a workload whose pods are labelled critical and cannot be Guaranteed."""
-    workload, effective = admitted.workload, admitted.effective
-    if workload.pod_labels.get("acme.example/tier") != "critical" or effective is None:
+def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
+    workload, pod = evaluated.workload, evaluated.effective
+    if workload.pod_labels.get("acme.example/tier") != "critical" or pod is None:
         return
-    if effective.possible_classes and QOSClass.GUARANTEED not in effective.possible_classes:
+    if pod.possible_classes and QOSClass.GUARANTEED not in pod.possible_classes:
         yield Problem(
             workload.field_ref(("containers", 0, "resources"), FieldPart.KEY),
-            f"{OBJECT} is labelled critical and runs as {' or '.join(effective.possible_classes)}: "
-            "in a node that runs out of memory it is no better off than what it serves.",
+            f"{OBJECT} is labeled critical but is {' or '.join(pod.possible_classes)}",
         )

@@ -1,0 +1,29 @@
+"""Named pipeline stages, for progress displays."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+
+_ACTIVE_STAGES: ContextVar[list[str]] = ContextVar("active_stages")
+
+
+@contextmanager
+def stage(name: str) -> Iterator[None]:
+    """Mark a block, or a function that is not a generator, as the stage `name`."""
+    stages = _ACTIVE_STAGES.get([])
+    stages.append(name)
+    try:
+        yield
+    finally:
+        stages.pop()
+
+
+@contextmanager
+def track_stages() -> Iterator[list[str]]:
+    """Yield a live, nonempty list of this thread's active stages, innermost last."""
+    stages = ["working"]
+    token = _ACTIVE_STAGES.set(stages)
+    try:
+        yield stages
+    finally:
+        _ACTIVE_STAGES.reset(token)

@@ -56,9 +56,13 @@ from qoslint.model.admission.summary import summarize_pods
 from qoslint.model.admission.what_if import parse_what_if
 from qoslint.model.nodes.presets import load_node_profiles
 from qoslint.results.common import iter_document_refs, resolve_document_refs
-from qoslint.results.eviction_message import build_evicted_document, parse_eviction_argument
-from qoslint.results.explain import NodeRankQuery, build_explain_document
-from qoslint.results.facts import JsonObject, build_facts_document, iter_facts_refs
+from qoslint.results.eviction_message import (
+    EvictedDocument,
+    build_evicted_document,
+    parse_eviction_argument,
+)
+from qoslint.results.explain import ExplainDocument, NodeRankQuery, build_explain_document
+from qoslint.results.facts import FactsDocument, build_facts_document
 from qoslint.results.nodes import build_nodes_document, build_presets_document
 from qoslint.results.ranking import build_rank_document
 from qoslint.results.simulation import build_simulation_document
@@ -259,13 +263,16 @@ def fix(paths: Sequence[str], config: Config) -> FixResult:
     )
 
 
-def facts(paths: Sequence[str], config: Config) -> tuple[JsonObject, Coverage, tuple[Notice, ...]]:
+def facts(
+    paths: Sequence[str], config: Config
+) -> tuple[FactsDocument, Coverage, tuple[Notice, ...]]:
     """Return the `facts` document (every effective pod), the coverage and the notices."""
 
     state = load_state(paths, config)
-    locations = locate_refs(iter_facts_refs(state.clusters), state.documents)
+    document = build_facts_document(state.clusters)
+    locations = locate_refs(iter_document_refs(document), state.documents)
     coverage = state.coverage
-    return build_facts_document(state.clusters, locations), coverage, state.notices
+    return resolve_document_refs(document, locations), coverage, state.notices
 
 
 def explain(
@@ -274,7 +281,7 @@ def explain(
     config: Config,
     what_if: Sequence[str] = (),
     options: RankOptions | None = None,
-) -> tuple[object, Coverage, tuple[Notice, ...]]:
+) -> tuple[ExplainDocument, Coverage, tuple[Notice, ...]]:
     """Return the `explain` document of a workload, the coverage and the notices.
 
     `what_if` holds assignments that override pod template values. `options`, which must name
@@ -296,7 +303,7 @@ def explain(
     return document, state.coverage, notices
 
 
-def explain_eviction(message: str) -> object:
+def explain_eviction(message: str) -> EvictedDocument:
     """Parse the status message of an evicted pod into a result document."""
 
     return build_evicted_document(parse_eviction_argument(message))
@@ -304,7 +311,7 @@ def explain_eviction(message: str) -> object:
 
 def explain_workload_eviction(
     message: str, name: str, paths: Sequence[str], config: Config
-) -> tuple[object, Coverage, tuple[Notice, ...]]:
+) -> tuple[EvictedDocument, Coverage, tuple[Notice, ...]]:
     """Compare an eviction message with the manifests of the workload `name`."""
 
     eviction = parse_eviction_argument(message)

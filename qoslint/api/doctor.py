@@ -11,10 +11,10 @@ from qoslint.api.plugin_loader import diagnose_plugins, load_plugins
 from qoslint.config.loader import Config, load_config
 from qoslint.config.lookup import find_project
 from qoslint.core.errors import ConfigError, PluginError
-from qoslint.core.schema import Json
 from qoslint.k8s.api.features import DEFAULT_VERSION, SUPPORTED_VERSIONS, VERIFIED_VERSIONS
 from qoslint.render.options import RendererMode
 from qoslint.render.pipeline.renderers import describe_path_programs, describe_renderers
+from qoslint.results.doctor import ConfigFileJson, DoctorDocument, RendererJson
 
 SCHEMA_VERSION = 1
 
@@ -24,7 +24,7 @@ def diagnose(
     config_path: str | None,
     renderer: RendererMode | None,
     resolve_cache_dir: Callable[[Path], Path | None],
-) -> Json:
+) -> DoctorDocument:
     """Build the `doctor` document, described by `schemas/doctor.schema.json`.
 
     `resolve_cache_dir` maps a project root to its cache directory. Config and plugin errors are
@@ -39,32 +39,38 @@ def diagnose(
         root, kubernetes = config.root, config.rendering.kubernetes(".")
         mode = renderer or config.rendering.renderer
     cache_dir = resolve_cache_dir(root)
-    renderers = [status._asdict() for status in describe_renderers(mode, root, kubernetes)]
+    renderers = [
+        RendererJson(
+            target=status.what,
+            source=status.engine,
+            program=status.program,
+            version=status.version,
+            path=status.at,
+            problem=status.problem,
+        )
+        for status in describe_renderers(mode, root, kubernetes)
+    ]
     return {
         "schemaVersion": SCHEMA_VERSION,
         "version": __version__,
         "python": f"{platform.python_implementation()} {platform.python_version()}",
         "platform": platform.platform(),
         "renderer": mode,
-        "engines": renderers,
+        "renderers": renderers,
         "cache": None if cache_dir is None else str(cache_dir),
-        "programs": [program._asdict() for program in describe_path_programs(root)],
+        "programs": [
+            {"path": program.path, "version": program.version, "problem": program.problem}
+            for program in describe_path_programs(root)
+        ],
         "kubernetes": {
             "supported": list(map(str, SUPPORTED_VERSIONS)),
-            "checked": list(map(str, VERIFIED_VERSIONS)),
+            "verified": list(map(str, VERIFIED_VERSIONS)),
             "default": str(DEFAULT_VERSION),
         },
         "root": str(root),
-        "settings": _describe_config_file(config),
+        "config": _describe_config_file(config),
         "plugins": [{"name": name, "problem": problem} for name, problem in diagnose_plugins()],
     }
-
-
-def is_healthy(document: Json) -> bool:
-    """Return whether at least one renderer works and the config and all plugins load."""
-    return any(not status["problem"] for status in document["engines"]) and not any(
-        component["problem"] for component in (document["settings"], *document["plugins"])
-    )
 
 
 def _try_load_config(
@@ -76,7 +82,7 @@ def _try_load_config(
         return error
 
 
-def _describe_config_file(config: Config | ConfigError | PluginError) -> Json:
+def _describe_config_file(config: Config | ConfigError | PluginError) -> ConfigFileJson:
     if isinstance(config, Config):
         return {"file": config.file.name if config.file else None, "problem": ""}
     return {"file": None, "problem": str(config)}

@@ -1,13 +1,11 @@
 """The result of `qoslint explain` (`schemas/explain.schema.json`).
 
-Documents contain `FieldRef` values until `resolve_document_refs` replaces them with locations.
+Locations are deferred until `resolve_document_refs` fills them in.
 """
-
-from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
-from typing import NamedTuple, TypeAlias
+from typing import Literal, NamedTuple, TypedDict
 
 from qoslint.analysis.eviction.node_ranking import RankingQuery
 from qoslint.analysis.eviction.workload_rank import substitute_workload
@@ -38,22 +36,317 @@ from qoslint.model.admission.what_if import (
     WhatIfAssignment,
     admit_with_edits,
     resolve_what_if_edits,
-    template_edit_to_json,
 )
 from qoslint.model.clusters.cluster import list_priority_class_names
 from qoslint.model.manifests.workloads import Workload
 from qoslint.model.nodes.kubelet import Kubelet
-from qoslint.results.common import serialize_quantities
-from qoslint.results.facts import serialize_evaluation, serialize_outcome, split_container_path
-from qoslint.results.guaranteed import multiply_quantity, serialize_guaranteed_edits
-from qoslint.results.workload_rank import serialize_workload_rank
+from qoslint.results.common import (
+    LocationJson,
+    QuantitiesJson,
+    RejectionJson,
+    defer_location,
+    serialize_quantities,
+)
+from qoslint.results.facts import (
+    EvaluationJson,
+    OutcomeJson,
+    get_created_pod,
+    serialize_evaluation,
+    serialize_outcome,
+    split_container_path,
+)
+from qoslint.results.guaranteed import (
+    EditJson,
+    GuaranteedJson,
+    multiply_quantity,
+    serialize_edit,
+    serialize_guaranteed_edits,
+)
+from qoslint.results.workload_rank import WorkloadRankJson, serialize_workload_rank
 
 NODE_CRITICAL = "node-critical"
 
 
+SCHEMA_VERSION = 1
+"""Incremented on incompatible changes."""
+
+_RESOURCE_LISTS = ("requests", "limits")
+
+_LIMIT_RANGE = "LimitRange"
+
+_QUOTA = "ResourceQuota"
+
+
+class FieldJson(TypedDict):
+    """A field as written in the manifest."""
+
+    field: str
+    value: str
+    at: LocationJson
+
+
+class AuthoredContainerJson(TypedDict):
+    """A container's requests and limits as written in the manifest."""
+
+    name: str
+    type: str
+    at: LocationJson
+    fields: list[FieldJson]
+
+
+class AuthoredJson(TypedDict):
+    """The pod template before admission."""
+
+    containers: list[AuthoredContainerJson]
+    fields: list[FieldJson]
+    podResourcesIgnored: bool
+
+
+class PolicyJson(TypedDict):
+    """A ResourceQuota or LimitRange of the pod's namespace."""
+
+    name: str
+    at: LocationJson
+
+
+class LimitRangeJson(PolicyJson):
+    """A LimitRange, and whether it has a minimum, maximum or ratio."""
+
+    bounds: bool
+
+
+class StageChangeJson(TypedDict):
+    """A field that admission changed, and the location of the cause."""
+
+    container: str | None
+    field: str
+    before: str | None
+    after: str | None
+    at: LocationJson | None
+    limitRangeKey: str | None
+
+
+class StageJson(TypedDict):
+    """The changes that one object causes in one admission stage."""
+
+    stage: str
+    by: str
+    changes: list[StageChangeJson]
+
+
+class DefaultJson(FieldJson):
+    """A value that another object supplied."""
+
+    by: str
+
+
+class LocatedRejectionJson(RejectionJson):
+    """A rejection with the field, object and defaults that cause it."""
+
+    field: str
+    at: LocationJson
+    cause: str | None
+    causeAt: LocationJson | None
+    reason: str
+    defaults: list[DefaultJson]
+    suggestion: str | None
+
+
+class AdmissionJson(TypedDict):
+    """The result of admission. `evaluation` is None for a rejected or unknown pod."""
+
+    admitted: bool | None
+    rejections: list[LocatedRejectionJson]
+    unknowns: list[str]
+    warnings: list[str]
+    qosClass: str | None
+    qosClasses: list[str]
+    outcomes: list[OutcomeJson]
+    evaluation: EvaluationJson | None
+
+
+class QosResourceJson(TypedDict):
+    """A request and limit, and whether they meet the criteria for Guaranteed."""
+
+    container: str | None
+    resource: str
+    request: str | None
+    limit: str | None
+    equal: bool
+
+
+class QosJson(TypedDict):
+    """The resources that determine the QoS class."""
+
+    decidedBy: Literal["containers", "pod"]
+    resources: list[QosResourceJson]
+
+
+class MemoryScoreJson(TypedDict):
+    """The unclamped score for `memory` bytes. `product` is 1000 * memory, wrapped to int64."""
+
+    memory: int
+    product: int
+    score: int
+
+
+class PodLevelShareJson(TypedDict):
+    """A container's share of the unassigned pod-level memory, in bytes."""
+
+    request: int
+    assigned: int
+    containers: int
+    share: int
+
+
+class DerivationJson(TypedDict):
+    """The terms of a Burstable container's oom_score_adj."""
+
+    request: int
+    podLevel: PodLevelShareJson | None
+    base: MemoryScoreJson
+    sidecarCap: MemoryScoreJson | None
+
+
+class ScoreJson(TypedDict):
+    """A container's oom_score_adj on the smallest and largest node of a profile."""
+
+    container: str
+    type: str
+    oomScoreAdj: int
+    oomScoreAdjOfLargest: int
+    reason: str
+    derivation: DerivationJson | None
+
+
+class NodeScoresJson(TypedDict):
+    """A node profile, with memory in bytes, and the pod's scores on it."""
+
+    name: str
+    version: str
+    os: str
+    cgroup: str
+    cpuCFSQuotaPeriod: int | None
+    memory: int
+    maxMemory: int
+    capacity: QuantitiesJson
+    evictionRequests: QuantitiesJson
+    tooSmallFor: list[str]
+    scores: list[ScoreJson]
+
+
+class WhatIfJson(TypedDict):
+    """The result after the `--what-if` edits. `cgroups` has each node's cgroup version."""
+
+    changes: list[EditJson]
+    result: AdmissionJson
+    cgroups: dict[str, str]
+    rank: WorkloadRankJson | None
+
+
+class PodExplanation(TypedDict):
+    """One pod template in one cluster."""
+
+    cluster: str
+    kubernetes: str
+    complete: bool
+    namespace: str
+    kind: str
+    name: str
+    builtIn: bool
+    field: str
+    replicas: int | None
+    tags: list[str]
+    partial: str | None
+    at: LocationJson
+    authored: AuthoredJson | None
+    limitRanges: list[LimitRangeJson]
+    quotas: list[PolicyJson]
+    stages: list[StageJson]
+    result: AdmissionJson
+    totalRequests: QuantitiesJson | None
+    qos: QosJson | None
+    nodes: list[NodeScoresJson]
+    guaranteed: GuaranteedJson | None
+    rank: WorkloadRankJson | None
+    whatIf: WhatIfJson | None
+
+
+class ExplainDocument(TypedDict):
+    """The result of `qoslint explain WORKLOAD`."""
+
+    schemaVersion: int
+    pods: list[PodExplanation]
+
+
+class NodeRankQuery(NamedTuple):
+    """A node profile name and the parameters for ranking its pods."""
+
+    name: str
+    query: RankingQuery
+
+
+def build_explain_document(
+    matches: Sequence[tuple[EvaluatedWorkload, EvaluatedCluster]],
+    assignments: Sequence[WhatIfAssignment],
+    node: NodeRankQuery | None = None,
+) -> ExplainDocument:
+    """Build the derivation of each matching pod template.
+
+    `assignments` add a what-if result, and `node` adds eviction ranks.
+
+    Raises:
+        UsageError: An assignment does not apply to the manifest.
+    """
+    pods = [_serialize_pod(evaluated, cluster, assignments, node) for evaluated, cluster in matches]
+    return {"schemaVersion": SCHEMA_VERSION, "pods": pods}
+
+
+def _serialize_pod(
+    evaluated: EvaluatedWorkload,
+    cluster: EvaluatedCluster,
+    assignments: Sequence[WhatIfAssignment],
+    node: NodeRankQuery | None,
+) -> PodExplanation:
+    workload, effective, created = (
+        evaluated.workload,
+        evaluated.effective,
+        get_created_pod(evaluated),
+    )
+    return {
+        "cluster": cluster.cluster.name,
+        "kubernetes": str(cluster.cluster.features.version),
+        "complete": cluster.cluster.complete,
+        "namespace": evaluated.namespace,
+        "kind": workload.object.kind,
+        "name": workload.object.name,
+        "builtIn": not workload.is_custom,
+        "field": format_field_path(workload.spec_path),
+        "replicas": workload.replicas,
+        "tags": list(workload.tags),
+        "partial": workload.operator_changes or None,
+        "at": defer_location(workload.object.field_ref(("metadata", "name"))),
+        "authored": _serialize_authored(workload, effective) if effective else None,
+        "limitRanges": list(_serialize_limit_ranges(effective)) if effective else [],
+        "quotas": list(_serialize_quotas(effective)) if effective else [],
+        "stages": list(_serialize_stages(effective)) if effective else [],
+        "result": _serialize_result(evaluated, cluster),
+        "totalRequests": _serialize_total_requests(workload, created) if created else None,
+        "qos": _serialize_qos(effective) if effective else None,
+        "nodes": list(_serialize_nodes(created, cluster.kubelets)) if created else [],
+        "guaranteed": serialize_guaranteed_edits(evaluated, created, cluster.cluster)
+        if created
+        else None,
+        "rank": serialize_workload_rank(evaluated, cluster, *node) if node else None,
+        "whatIf": _serialize_what_if(evaluated, cluster, assignments, node)
+        if assignments
+        else None,
+    }
+
+
 def _serialize_nodes(
     effective: EffectivePod, kubelets: Iterable[Kubelet]
-) -> Iterator[dict[str, object]]:
+) -> Iterator[NodeScoresJson]:
     pod, qos = effective.pod, effective.primary_outcome.qos
     for kubelet in kubelets:
         node = kubelet.node
@@ -65,7 +358,7 @@ def _serialize_nodes(
             "cgroup": node.cgroup,
             "cpuCFSQuotaPeriod": kubelet.cfs_period,
             "memory": node.memory_bytes,
-            "mostMemory": node.max_memory_bytes,
+            "maxMemory": node.max_memory_bytes,
             "capacity": serialize_quantities(node.capacity),
             "evictionRequests": serialize_quantities(
                 compute_eviction_requests(pod, kubelet.features)
@@ -87,7 +380,7 @@ def _serialize_nodes(
 
 def _serialize_oom_score(
     pod: Pod, container: Container, qos: QOSClass, kubelet: Kubelet
-) -> dict[str, object]:
+) -> ScoreJson:
     capacity = kubelet.node.memory_bytes
     fixed = is_node_critical_pod(pod) or qos is not QOSClass.BURSTABLE
     return {
@@ -99,49 +392,54 @@ def _serialize_oom_score(
         "oomScoreAdjOfLargest": get_container_oom_score_adjust(
             pod, container, qos, kubelet.node.max_memory_bytes, kubelet.features
         ),
-        "because": NODE_CRITICAL if is_node_critical_pod(pod) else str(qos),
+        "reason": NODE_CRITICAL if is_node_critical_pod(pod) else str(qos),
         "derivation": None if fixed else _serialize_score_derivation(pod, container, kubelet),
     }
 
 
-def _serialize_score_derivation(
-    pod: Pod, container: Container, kubelet: Kubelet
-) -> dict[str, object]:
+def _serialize_score_derivation(pod: Pod, container: Container, kubelet: Kubelet) -> DerivationJson:
     steps = compute_burstable_score(pod, container, kubelet.node.memory_bytes, kubelet.features)
     share = steps.share
     return {
         "request": steps.request,
-        "podLevel": None if share is None else {**share._asdict(), "share": share.memory},
-        "own": _serialize_memory_score(steps.base),
-        "least": None if steps.sidecar_cap is None else _serialize_memory_score(steps.sidecar_cap),
+        "podLevel": None
+        if share is None
+        else {
+            "request": share.request,
+            "assigned": share.assigned,
+            "containers": share.containers,
+            "share": share.memory,
+        },
+        "base": _serialize_memory_score(steps.base),
+        "sidecarCap": None
+        if steps.sidecar_cap is None
+        else _serialize_memory_score(steps.sidecar_cap),
     }
 
 
-def _serialize_memory_score(score: MemoryScore) -> dict[str, object]:
+def _serialize_memory_score(score: MemoryScore) -> MemoryScoreJson:
     return {"memory": score.memory, "product": score.product, "score": score.score}
 
 
-_RESOURCE_LISTS = ("requests", "limits")
-
-
-def _serialize_rejections(evaluated: EvaluatedWorkload) -> Iterator[dict[str, object]]:
+def _serialize_rejections(evaluated: EvaluatedWorkload) -> Iterator[LocatedRejectionJson]:
     for rejection in evaluated.rejections:
         yield {
             "by": str(rejection.stage),
             "message": rejection.message,
             "field": format_field_path(rejection.path),
-            "at": evaluated.workload.object.field_ref(rejection.path),
+            "at": defer_location(evaluated.workload.object.field_ref(rejection.path)),
             "cause": rejection.cause_name or None,
-            "causeAt": rejection.cause,
+            "causeAt": rejection.cause and defer_location(rejection.cause),
             "reason": str(rejection.reason),
-            "filledIn": [
+            "defaults": [
                 {
                     "field": format_field_path(default.path[-2:]),
                     "value": default.after,
                     "by": default.actor,
-                    "at": default.cause,
+                    "at": defer_location(default.cause),
                 }
                 for default in _iter_rejected_defaults(rejection, evaluated)
+                if default.cause and default.after is not None
             ],
             "suggestion": _suggest_class_name(rejection, evaluated.effective),
         }
@@ -163,7 +461,7 @@ def _iter_rejected_defaults(
             for change in outcome.changes
         }
         for changed_path, change in last.items():
-            if changed_path in relevant_paths and change.cause is not None:
+            if changed_path in relevant_paths:
                 yield build_admission_step(change, effective.namespace_scope, effective.namespace)
 
 
@@ -197,16 +495,11 @@ def _suggest_class_name(rejection: WorkloadRejection, effective: EffectivePod | 
     return None
 
 
-_LIMIT_RANGE = "LimitRange"
-_QUOTA = "ResourceQuota"
-
-
-def _serialize_stages(effective: EffectivePod) -> Iterator[dict[str, object]]:
+def _serialize_stages(effective: EffectivePod) -> Iterator[StageJson]:
     """Serialize the admission changes in order, grouped by the object that caused them."""
     owners = {path: container.name for path, container in effective.pod.containers_with_paths()}
     order = {
-        str(item["name"]): position
-        for position, item in enumerate(_serialize_limit_ranges(effective))
+        item["name"]: position for position, item in enumerate(_serialize_limit_ranges(effective))
     }
     for stage, run in groupby(effective.steps, key=lambda step: step.stage):
         by_source: dict[str, list[AdmissionStep]] = {}
@@ -215,7 +508,7 @@ def _serialize_stages(effective: EffectivePod) -> Iterator[dict[str, object]]:
         # Admission defaults container by container; grouping by LimitRange is equivalent and easier
         # to read.
         for name in sorted(by_source, key=lambda name: order.get(name, 0)):
-            changes = []
+            changes: list[StageChangeJson] = []
             for step in by_source[name]:
                 container, field = split_container_path(step.path, owners)
                 changes.append(
@@ -224,8 +517,8 @@ def _serialize_stages(effective: EffectivePod) -> Iterator[dict[str, object]]:
                         "field": format_field_path(field),
                         "before": step.before,
                         "after": step.after,
-                        "at": step.cause,
-                        "from": _get_limit_range_key(step),
+                        "at": step.cause and defer_location(step.cause),
+                        "limitRangeKey": _get_limit_range_key(step),
                     }
                 )
             yield {"stage": str(stage), "by": name, "changes": changes}
@@ -238,7 +531,7 @@ def _get_limit_range_key(step: AdmissionStep) -> str | None:
     return str(step.cause.path[-2])
 
 
-def _serialize_limit_ranges(effective: EffectivePod) -> Iterator[dict[str, object]]:
+def _serialize_limit_ranges(effective: EffectivePod) -> Iterator[LimitRangeJson]:
     """Serialize the namespace's LimitRanges in the order in which they apply."""
     namespace_scope = effective.namespace_scope
     for index in effective.primary_outcome.limit_range_order:
@@ -246,99 +539,21 @@ def _serialize_limit_ranges(effective: EffectivePod) -> Iterator[dict[str, objec
         cause = AdmissionCause(index, _LIMIT_RANGE, ("metadata", "name"))
         yield {
             "name": format_cause(cause, namespace_scope, effective.namespace),
-            "at": locate_cause(cause, namespace_scope),
+            "at": defer_location(locate_cause(cause, namespace_scope)),
             "bounds": any(item.min or item.max or item.max_limit_request_ratio for item in items),
         }
 
 
-def _serialize_quotas(effective: EffectivePod) -> Iterator[dict[str, object]]:
+def _serialize_quotas(effective: EffectivePod) -> Iterator[PolicyJson]:
     for index in range(len(effective.namespace_scope.quotas)):
         cause = AdmissionCause(index, _QUOTA, ("metadata", "name"))
         yield {
             "name": format_cause(cause, effective.namespace_scope, effective.namespace),
-            "at": locate_cause(cause, effective.namespace_scope),
+            "at": defer_location(locate_cause(cause, effective.namespace_scope)),
         }
 
 
-JsonObject: TypeAlias = dict[str, object]
-
-SCHEMA_VERSION = 1
-"""Incremented on incompatible changes."""
-
-
-class NodeRankQuery(NamedTuple):
-    """A node profile name and the parameters for ranking its pods."""
-
-    name: str
-    query: RankingQuery
-
-
-def build_explain_document(
-    matches: Sequence[tuple[EvaluatedWorkload, EvaluatedCluster]],
-    assignments: Sequence[WhatIfAssignment],
-    node: NodeRankQuery | None = None,
-) -> JsonObject:
-    """Build the derivation of each matching pod template.
-
-    `assignments` add a what-if result, and `node` adds eviction ranks.
-
-    Raises:
-        UsageError: An assignment does not apply to the manifest.
-    """
-    pods = [_serialize_pod(evaluated, cluster, assignments, node) for evaluated, cluster in matches]
-    return {"schemaVersion": SCHEMA_VERSION, "pods": pods}
-
-
-def _serialize_pod(
-    evaluated: EvaluatedWorkload,
-    cluster: EvaluatedCluster,
-    assignments: Sequence[WhatIfAssignment],
-    node: NodeRankQuery | None,
-) -> JsonObject:
-    workload, effective, created = (
-        evaluated.workload,
-        evaluated.effective,
-        _get_created_pod(evaluated),
-    )
-    return {
-        "cluster": cluster.cluster.name,
-        "kubernetes": str(cluster.cluster.features.version),
-        "complete": cluster.cluster.complete,
-        "namespace": evaluated.namespace,
-        "kind": workload.object.kind,
-        "name": workload.object.name,
-        "builtIn": not workload.is_custom,
-        "field": format_field_path(workload.spec_path),
-        "replicas": workload.replicas,
-        "tags": list(workload.tags),
-        "partial": workload.operator_changes or None,
-        "at": workload.object.field_ref(("metadata", "name")),
-        "authored": _serialize_authored(workload, effective) if effective else None,
-        "limitRanges": list(_serialize_limit_ranges(effective)) if effective else [],
-        "quotas": list(_serialize_quotas(effective)) if effective else [],
-        "stages": list(_serialize_stages(effective)) if effective else [],
-        "result": _serialize_result(evaluated, cluster),
-        "requestsByReplicas": _serialize_total_requests(workload, created) if created else None,
-        "refusals": list(_serialize_rejections(evaluated)),
-        "qos": _serialize_qos(effective) if effective else None,
-        "nodes": list(_serialize_nodes(created, cluster.kubelets)) if created else [],
-        "guaranteed": serialize_guaranteed_edits(evaluated, created, cluster.cluster)
-        if created
-        else None,
-        "standing": serialize_workload_rank(evaluated, cluster, *node) if node else None,
-        "whatIf": _serialize_what_if(evaluated, cluster, assignments, node)
-        if assignments
-        else None,
-    }
-
-
-def _get_created_pod(evaluated: EvaluatedWorkload) -> EffectivePod | None:
-    """Return the effective pod unless it is unknown or certain to be rejected."""
-    effective = evaluated.effective
-    return effective if effective and effective.admitted is not False else None
-
-
-def _serialize_authored(workload: Workload, effective: EffectivePod) -> JsonObject:
+def _serialize_authored(workload: Workload, effective: EffectivePod) -> AuthoredJson:
     pod, features = effective.authored, effective.namespace_scope.scope.features
     class_names = {
         "priorityClassName": pod.priority_class_name or None,
@@ -349,7 +564,7 @@ def _serialize_authored(workload: Workload, effective: EffectivePod) -> JsonObje
             {
                 "name": container.name,
                 "type": str(container.type),
-                "at": workload.field_ref(path, FieldPart.KEY),
+                "at": defer_location(workload.field_ref(path, FieldPart.KEY)),
                 "fields": list(
                     _serialize_resources(container.resources, (*path, "resources"), workload)
                 ),
@@ -367,7 +582,7 @@ def _serialize_authored(workload: Workload, effective: EffectivePod) -> JsonObje
     }
 
 
-def _serialize_pod_resources(pod: Pod, workload: Workload) -> Iterator[JsonObject]:
+def _serialize_pod_resources(pod: Pod, workload: Workload) -> Iterator[FieldJson]:
     if pod.resources is None:
         return
     if not (pod.resources.requests or pod.resources.limits):
@@ -378,26 +593,31 @@ def _serialize_pod_resources(pod: Pod, workload: Workload) -> Iterator[JsonObjec
 
 def _serialize_resources(
     resources: Resources, path: FieldPath, workload: Workload
-) -> Iterator[JsonObject]:
+) -> Iterator[FieldJson]:
     for key, amounts in (("requests", resources.requests), ("limits", resources.limits)):
         for name, quantity in amounts.items():
             ref = workload.field_ref((*path, key, name))
-            yield {"field": format_field_path((key, name)), "value": str(quantity), "at": ref}
+            yield {
+                "field": format_field_path((key, name)),
+                "value": str(quantity),
+                "at": defer_location(ref),
+            }
 
 
-def _serialize_field(path: FieldPath, value: str, workload: Workload) -> JsonObject:
-    return {"field": format_field_path(path), "value": value, "at": workload.field_ref(path)}
+def _serialize_field(path: FieldPath, value: str, workload: Workload) -> FieldJson:
+    return {
+        "field": format_field_path(path),
+        "value": value,
+        "at": defer_location(workload.field_ref(path)),
+    }
 
 
-def _serialize_result(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -> JsonObject:
-    effective, created = evaluated.effective, _get_created_pod(evaluated)
+def _serialize_result(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -> AdmissionJson:
+    effective, created = evaluated.effective, get_created_pod(evaluated)
     classes = [str(qos) for qos in created.possible_classes] if created else []
     return {
         "admitted": evaluated.admitted,
-        "rejections": [
-            {"by": str(rejection.stage), "message": rejection.message}
-            for rejection in evaluated.rejections
-        ],
+        "rejections": list(_serialize_rejections(evaluated)),
         "unknowns": list(evaluated.unknowns),
         "warnings": list(_iter_warning_messages(created)) if created else [],
         "qosClass": classes[0] if len(classes) == 1 else None,
@@ -405,7 +625,7 @@ def _serialize_result(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -
         "outcomes": [serialize_outcome(outcome, effective) for outcome in effective.outcomes]
         if effective and len(effective.outcomes) > 1
         else [],
-        "verdict": serialize_evaluation(created, cluster) if created else None,
+        "evaluation": serialize_evaluation(created, cluster) if created else None,
     }
 
 
@@ -424,7 +644,7 @@ def _serialize_total_requests(workload: Workload, effective: EffectivePod) -> di
     }
 
 
-def _serialize_qos(effective: EffectivePod) -> JsonObject:
+def _serialize_qos(effective: EffectivePod) -> QosJson:
     """Serialize the requests and limits that determine the QoS class."""
     pod, features = effective.pod, effective.namespace_scope.scope.features
     blocks = tuple(iter_qos_blocks(pod, features))
@@ -454,16 +674,15 @@ def _serialize_what_if(
     cluster: EvaluatedCluster,
     assignments: Sequence[WhatIfAssignment],
     node: NodeRankQuery | None,
-) -> JsonObject:
+) -> WhatIfJson:
     """Serialize the result of admission with `assignments` applied to the template."""
     edits = tuple(resolve_what_if_edits(assignments, evaluated))
     after = admit_with_edits(evaluated.workload, edits, cluster.cluster)
     return {
-        "changes": [template_edit_to_json(edit, evaluated.workload) for edit in edits],
+        "changes": [serialize_edit(edit, evaluated.workload) for edit in edits],
         "result": _serialize_result(after, cluster),
-        "refusals": list(_serialize_rejections(after)),
         "cgroups": {kubelet.node.name: kubelet.node.cgroup for kubelet in cluster.kubelets},
-        "standing": _serialize_edited_rank(evaluated, after, cluster, node) if node else None,
+        "rank": _serialize_edited_rank(evaluated, after, cluster, node) if node else None,
     }
 
 
@@ -472,6 +691,6 @@ def _serialize_edited_rank(
     after: EvaluatedWorkload,
     cluster: EvaluatedCluster,
     node: NodeRankQuery,
-) -> JsonObject:
+) -> WorkloadRankJson:
     changed, query = substitute_workload(evaluated, after, cluster, node.query)
     return serialize_workload_rank(after, changed, node.name, query)

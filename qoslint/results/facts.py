@@ -1,11 +1,8 @@
 """The result of `qoslint facts` (`schemas/facts.schema.json`): every effective pod."""
 
-from __future__ import annotations
+from collections.abc import Iterable, Mapping
+from typing import NotRequired, TypedDict
 
-from collections.abc import Iterable, Iterator, Mapping
-from typing import TypeAlias
-
-from qoslint.core.findings import FieldRef, Location
 from qoslint.core.span import format_field_path
 from qoslint.k8s.api.admission_outcome import AdmissionOutcome
 from qoslint.k8s.api.features import Features
@@ -21,44 +18,172 @@ from qoslint.k8s.api.pod import (
 from qoslint.k8s.api.pod_resources import compute_eviction_requests, pod_limits, pod_requests
 from qoslint.k8s.kubelet.cgroups import (
     ContainerCgroup,
+    MemoryQoS,
     PodCgroup,
     compute_container_cgroup,
+    compute_container_memory_qos,
     compute_pod_cgroup,
+    compute_pod_memory_qos,
 )
 from qoslint.k8s.kubelet.oom import get_container_oom_score_adjust
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import EffectivePod, EvaluatedWorkload
 from qoslint.model.admission.steps import AdmissionStep, describe_admission_order
 from qoslint.model.nodes.kubelet import Kubelet, find_configured_threshold
-from qoslint.results.common import serialize_quantities
+from qoslint.results.common import (
+    LocationJson,
+    QuantitiesJson,
+    RejectionJson,
+    defer_location,
+    serialize_quantities,
+    serialize_rejections,
+)
 
-JsonObject: TypeAlias = dict[str, object]
+CgroupJson = TypedDict(
+    "CgroupJson",
+    {
+        "cpu.shares": int,
+        "cpu.weight": int,
+        "cpu.quota": int,
+        "memory.max": int,
+        "memory.high": NotRequired[int],
+        "memory.min": NotRequired[int],
+        "memory.low": NotRequired[int],
+    },
+)
+"""Cgroup values, with the quota in microseconds and memory in bytes. A limit of 0 is unset."""
 
-_Locations: TypeAlias = Mapping[FieldRef, Location]
+
+class ContainerJson(TypedDict):
+    """A container after admission. Scores and cgroups are keyed by node profile."""
+
+    name: str
+    type: str
+    requests: QuantitiesJson
+    limits: QuantitiesJson
+    oomScoreAdj: dict[str, int]
+    oomScoreAdjOfLargest: NotRequired[dict[str, int]]
+    cgroup: dict[str, CgroupJson]
 
 
-def iter_facts_refs(clusters: Iterable[EvaluatedCluster]) -> Iterator[FieldRef]:
-    """Yield the references that `build_facts_document` needs locations for."""
-    for cluster in clusters:
-        for evaluated in cluster.workloads:
-            yield evaluated.workload.object.field_ref(("metadata", "name"))
-            if evaluated.effective:
-                yield from (step.cause for step in evaluated.effective.steps if step.cause)
+class ResourcesJson(TypedDict):
+    """Requests and limits."""
+
+    requests: QuantitiesJson
+    limits: QuantitiesJson
 
 
-def build_facts_document(clusters: Iterable[EvaluatedCluster], locations: _Locations) -> JsonObject:
-    """Build the document, with clusters by name and pods by namespace, kind and name."""
+class EvaluationJson(TypedDict):
+    """The priority, resources and cgroups of a pod that is not rejected."""
+
+    priority: int | None
+    priorityClassName: str | None
+    preemptionPolicy: str | None
+    critical: bool
+    overhead: QuantitiesJson
+    podResources: ResourcesJson
+    requests: QuantitiesJson
+    limits: QuantitiesJson
+    evictionRequests: QuantitiesJson | None
+    evictionRequestsByNode: NotRequired[dict[str, QuantitiesJson]]
+    cgroup: dict[str, CgroupJson]
+    containers: list[ContainerJson]
+
+
+class OutcomeJson(TypedDict):
+    """The result of one admission order, where Kubernetes leaves the order undefined."""
+
+    admitted: bool | None
+    qosClass: str | None
+    when: str
+
+
+class StepJson(TypedDict):
+    """A field that admission changed. `container` is None for a field of the pod."""
+
+    by: str
+    container: str | None
+    field: str
+    before: str | None
+    after: str | None
+    at: LocationJson | None
+
+
+class PodFacts(TypedDict):
+    """A pod template and its admission result."""
+
+    namespace: str
+    kind: str
+    name: str
+    replicas: int | None
+    labels: dict[str, str]
+    annotations: dict[str, str]
+    target: str
+    tags: list[str]
+    partial: bool
+    at: LocationJson
+    admitted: bool | None
+    rejections: list[RejectionJson]
+    unknowns: list[str]
+    qosClass: str | None
+    qosClasses: list[str]
+    outcomes: NotRequired[list[OutcomeJson]]
+    trace: list[StepJson]
+
+
+class EvaluatedPodFacts(PodFacts, EvaluationJson):
+    """The facts of a pod whose spec is known and not rejected."""
+
+
+class ThresholdFacts(TypedDict):
+    """An eviction threshold as configured."""
+
+    signal: str
+    value: str
+    kind: str
+
+
+class NodeFacts(TypedDict):
+    """A node profile."""
+
+    name: str
+    version: str
+    capacity: QuantitiesJson
+    allocatable: QuantitiesJson
+    thresholds: list[ThresholdFacts]
+    cpuCFSQuotaPeriod: int | None
+
+
+class ClusterFacts(TypedDict):
+    """A cluster with its node profiles and pods."""
+
+    name: str
+    kubernetes: str
+    complete: bool
+    nodes: list[NodeFacts]
+    pods: list[PodFacts | EvaluatedPodFacts]
+
+
+class FactsDocument(TypedDict):
+    """The result of `qoslint facts`."""
+
+    schemaVersion: int
+    clusters: list[ClusterFacts]
+
+
+def build_facts_document(clusters: Iterable[EvaluatedCluster]) -> FactsDocument:
+    """Build the document with deferred locations. Pods are sorted by namespace, kind and name."""
     return {
         "schemaVersion": 1,
         "clusters": [
-            _serialize_cluster(cluster, locations)
+            _serialize_cluster(cluster)
             for cluster in sorted(clusters, key=lambda evaluated: evaluated.cluster.name)
         ],
     }
 
 
-def _serialize_cluster(cluster: EvaluatedCluster, locations: _Locations) -> JsonObject:
-    pods = [_serialize_pod(evaluated, cluster, locations) for evaluated in cluster.workloads]
+def _serialize_cluster(cluster: EvaluatedCluster) -> ClusterFacts:
+    pods = [_serialize_pod(evaluated, cluster) for evaluated in cluster.workloads]
     return {
         "name": cluster.cluster.name,
         "kubernetes": str(cluster.cluster.features.version),
@@ -68,7 +193,7 @@ def _serialize_cluster(cluster: EvaluatedCluster, locations: _Locations) -> Json
     }
 
 
-def _serialize_node(kubelet: Kubelet) -> JsonObject:
+def _serialize_node(kubelet: Kubelet) -> NodeFacts:
     node, allocatable = kubelet.node, kubelet.resources.allocatable
     return {
         "name": node.name,
@@ -87,45 +212,44 @@ def _serialize_node(kubelet: Kubelet) -> JsonObject:
     }
 
 
-def _serialize_pod(
-    evaluated: EvaluatedWorkload, cluster: EvaluatedCluster, locations: _Locations
-) -> JsonObject:
-    workload = evaluated.workload
-    effective = evaluated.effective
-    facts: JsonObject = {
+def _serialize_pod(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -> PodFacts:
+    workload, effective = evaluated.workload, evaluated.effective
+    created = get_created_pod(evaluated)
+    classes = [str(qos) for qos in created.possible_classes] if created else []
+    facts: PodFacts = {
         "namespace": evaluated.namespace,
         "kind": workload.object.kind,
         "name": workload.object.name,
         "replicas": workload.replicas,
-        "labels": workload.pod_labels,
-        "annotations": workload.pod_annotations,
+        "labels": dict(workload.pod_labels),
+        "annotations": dict(workload.pod_annotations),
         "target": workload.object.file,
         "tags": list(workload.tags),
         "partial": bool(workload.operator_changes),
-        "at": _serialize_location(workload.object.field_ref(("metadata", "name")), locations),
+        "at": defer_location(workload.object.field_ref(("metadata", "name"))),
         "admitted": evaluated.admitted,
-        "rejections": [
-            {"by": str(rejection.stage), "message": rejection.message}
-            for rejection in evaluated.rejections
-        ],
+        "rejections": serialize_rejections(evaluated.rejections),
         "unknowns": list(evaluated.unknowns),
-        "qosClass": None,
-        "qosClasses": [],
+        "qosClass": classes[0] if len(classes) == 1 else None,
+        "qosClasses": classes,
+        "trace": _serialize_trace(effective) if effective else [],
     }
-    if effective and effective.admitted is not False:
-        classes = [str(qos) for qos in effective.possible_classes]
-        facts["qosClasses"] = classes
-        facts["qosClass"] = classes[0] if len(classes) == 1 else None
-        facts |= serialize_evaluation(effective, cluster)
     if effective and len(effective.outcomes) > 1:
         facts["outcomes"] = [
             serialize_outcome(outcome, effective) for outcome in effective.outcomes
         ]
-    facts["trace"] = list(_serialize_trace(effective, locations)) if effective else []
-    return facts
+    return (
+        EvaluatedPodFacts(**facts, **serialize_evaluation(created, cluster)) if created else facts
+    )
 
 
-def serialize_outcome(outcome: AdmissionOutcome, effective: EffectivePod) -> JsonObject:
+def get_created_pod(evaluated: EvaluatedWorkload) -> EffectivePod | None:
+    """Return the effective pod unless it is unknown or certain to be rejected."""
+    effective = evaluated.effective
+    return effective if effective and effective.admitted is not False else None
+
+
+def serialize_outcome(outcome: AdmissionOutcome, effective: EffectivePod) -> OutcomeJson:
     """Serialize one possible admission outcome and the order that produces it."""
     return {
         "admitted": outcome.admitted,
@@ -134,13 +258,21 @@ def serialize_outcome(outcome: AdmissionOutcome, effective: EffectivePod) -> Jso
     }
 
 
-def serialize_evaluation(effective: EffectivePod, cluster: EvaluatedCluster) -> JsonObject:
+def serialize_evaluation(effective: EffectivePod, cluster: EvaluatedCluster) -> EvaluationJson:
     """Serialize an admitted pod's priority, resources, cgroup values and OOM scores."""
     pod = effective.pod
     features = cluster.cluster.features
     pod_level = pod.resources or Resources()
     qos = effective.primary_outcome.qos
-    return {
+    # Kubelets of different versions can rank by different requests.
+    by_node = {
+        kubelet.node.name: _serialize_eviction_requests(pod, kubelet.features)
+        for kubelet in cluster.kubelets
+    }
+    eviction_requests = next(iter(by_node.values()), None) or _serialize_eviction_requests(
+        pod, features
+    )
+    evaluation: EvaluationJson = {
         "priority": pod.priority,
         "priorityClassName": pod.priority_class_name or None,
         "preemptionPolicy": pod.preemption_policy,
@@ -152,10 +284,13 @@ def serialize_evaluation(effective: EffectivePod, cluster: EvaluatedCluster) -> 
         },
         "requests": serialize_quantities(pod_requests(pod, features)),
         "limits": serialize_quantities(pod_limits(pod, features)),
-        **dict(_iter_eviction_request_fields(pod, cluster)),
+        "evictionRequests": eviction_requests,
         "cgroup": {
             kubelet.node.name: _serialize_cgroup(
-                compute_pod_cgroup(pod, qos, kubelet.features, kubelet.cfs_period)
+                compute_pod_cgroup(pod, qos, kubelet.features, kubelet.cfs_period),
+                compute_pod_memory_qos(pod, qos, config, kubelet.features)
+                if (config := kubelet.memory_qos)
+                else MemoryQoS(),
             )
             for kubelet in cluster.kubelets
             if qos and kubelet.has_pod_cgroups(pod)
@@ -165,24 +300,10 @@ def serialize_evaluation(effective: EffectivePod, cluster: EvaluatedCluster) -> 
             for _, container in pod.containers_with_paths()
         ],
     }
-
-
-def _iter_eviction_request_fields(
-    pod: Pod, cluster: EvaluatedCluster
-) -> Iterator[tuple[str, object]]:
-    """Yield the requests that kubelets rank by, per node if their versions disagree.
-
-    Without nodes, the cluster's version applies.
-    """
-    versions = {kubelet.node.name: kubelet.features for kubelet in cluster.kubelets}
-    by_node = {name: _serialize_eviction_requests(pod, value) for name, value in versions.items()}
-    distinct = list(by_node.values()) or [
-        _serialize_eviction_requests(pod, cluster.cluster.features)
-    ]
-    agreed = all(value == distinct[0] for value in distinct)
-    yield "evictionRequests", distinct[0] if agreed else None
-    if not agreed:
-        yield "evictionRequestsByNode", by_node
+    if any(requests != eviction_requests for requests in by_node.values()):
+        evaluation["evictionRequests"] = None
+        evaluation["evictionRequestsByNode"] = by_node
+    return evaluation
 
 
 def _serialize_eviction_requests(pod: Pod, features: Features) -> dict[str, str]:
@@ -192,7 +313,7 @@ def _serialize_eviction_requests(pod: Pod, features: Features) -> dict[str, str]
 
 def _serialize_container(
     container: Container, effective: EffectivePod, kubelets: tuple[Kubelet, ...]
-) -> JsonObject:
+) -> ContainerJson:
     pod = effective.pod
     qos = effective.primary_outcome.qos
     linux = [kubelet for kubelet in kubelets if qos and kubelet.has_cgroups(pod)]
@@ -203,7 +324,7 @@ def _serialize_container(
         for kubelet in linux
         if qos and kubelet.node.approximate
     }
-    return {
+    result: ContainerJson = {
         "name": container.name,
         "type": str(container.type),
         "requests": serialize_quantities(container.resources.requests),
@@ -215,34 +336,43 @@ def _serialize_container(
             for kubelet in linux
             if qos
         },
-        **({"oomScoreAdjOfLargest": largest} if largest else {}),
         "cgroup": {
             kubelet.node.name: _serialize_cgroup(
-                compute_container_cgroup(pod, container, kubelet.features, kubelet.cfs_period)
+                compute_container_cgroup(pod, container, kubelet.features, kubelet.cfs_period),
+                compute_container_memory_qos(pod, container, qos, config, kubelet.features)
+                if qos and (config := kubelet.memory_qos)
+                else MemoryQoS(),
             )
             for kubelet in linux
         },
     }
+    if largest:
+        result["oomScoreAdjOfLargest"] = largest
+    return result
 
 
-def _serialize_cgroup(values: ContainerCgroup | PodCgroup) -> JsonObject:
-    return {
+def _serialize_cgroup(values: ContainerCgroup | PodCgroup, memory_qos: MemoryQoS) -> CgroupJson:
+    cgroup: CgroupJson = {
         "cpu.shares": values.cpu_shares,
         "cpu.weight": values.cpu_weight,
         "cpu.quota": values.cpu_quota,
         "memory.max": values.memory_max,
     }
+    if memory_qos.high:
+        cgroup["memory.high"] = memory_qos.high
+    if memory_qos.min:
+        cgroup["memory.min"] = memory_qos.min
+    if memory_qos.low:
+        cgroup["memory.low"] = memory_qos.low
+    return cgroup
 
 
-def _serialize_trace(effective: EffectivePod, locations: _Locations) -> Iterator[JsonObject]:
+def _serialize_trace(effective: EffectivePod) -> list[StepJson]:
     owners = {path: container.name for path, container in effective.pod.containers_with_paths()}
-    for step in effective.steps:
-        yield _serialize_step(step, owners, locations)
+    return [_serialize_step(step, owners) for step in effective.steps]
 
 
-def _serialize_step(
-    step: AdmissionStep, owners: Mapping[FieldPath, str], locations: _Locations
-) -> JsonObject:
+def _serialize_step(step: AdmissionStep, owners: Mapping[FieldPath, str]) -> StepJson:
     container, field = split_container_path(step.path, owners)
     return {
         "by": step.actor,
@@ -250,7 +380,7 @@ def _serialize_step(
         "field": format_field_path(field),
         "before": step.before,
         "after": step.after,
-        "at": _serialize_location(step.cause, locations) if step.cause else None,
+        "at": defer_location(step.cause) if step.cause else None,
     }
 
 
@@ -262,9 +392,3 @@ def split_container_path(
         return None, path
     rest = path[2:]
     return owners[path[:2]], rest[1:] if rest[:1] == ("resources",) else rest
-
-
-def _serialize_location(ref: FieldRef, locations: _Locations) -> JsonObject:
-    location = locations[ref]
-    start = location.span.start
-    return {"file": location.file, "line": start.line, "column": start.column}

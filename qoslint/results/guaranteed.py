@@ -1,12 +1,12 @@
 """Edits that make a pod Guaranteed, verified by admitting the edited pod."""
 
-from __future__ import annotations
-
+import json
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from itertools import islice
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple, TypedDict
 
+from qoslint.core.span import format_field_path, get_at_path
 from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.pod import CPU, MEMORY, FieldPath, Pod, ResourceList, Resources
 from qoslint.k8s.api.pod_resources import (
@@ -18,12 +18,18 @@ from qoslint.k8s.api.qos import GuaranteedObstacle, QOSClass, find_guaranteed_ob
 from qoslint.k8s.api.quantity import ZERO, Quantity, parse_quantity
 from qoslint.k8s.kubelet.oom import GUARANTEED_OOM_SCORE_ADJ
 from qoslint.model.admission.effective_pod import EffectivePod, EvaluatedWorkload
-from qoslint.model.admission.what_if import TemplateEdit, admit_with_edits, template_edit_to_json
+from qoslint.model.admission.what_if import TemplateEdit, admit_with_edits
 from qoslint.model.clusters.cluster import Cluster
+from qoslint.model.manifests.objects import CONTAINER_LISTS
 from qoslint.model.manifests.workloads import Workload
-from qoslint.results.common import serialize_quantities
-
-JsonObject: TypeAlias = dict[str, object]
+from qoslint.results.common import (
+    LocationJson,
+    QuantitiesJson,
+    RejectionJson,
+    defer_location,
+    serialize_quantities,
+    serialize_rejections,
+)
 
 _EXAMPLE_AMOUNTS = {CPU: "100m", MEMORY: "128Mi"}
 """Trial values for amounts that the user must choose."""
@@ -33,6 +39,64 @@ _MAX_LISTED = 5
 
 _MIN_MEMORY_LIMIT = 1024
 """Bytes; a smaller limit is a mistyped suffix."""
+
+
+class EditJson(TypedDict):
+    """An edit of a pod template. `container` is None for a field of the pod."""
+
+    container: str | None
+    field: str
+    before: str | None
+    after: str | None
+    at: LocationJson
+
+
+class ProposedEditJson(EditJson):
+    """If the user must choose the value, `after` is None and `example` is the one tested."""
+
+    example: str | None
+
+
+class ObstacleJson(TypedDict):
+    """A resource that prevents the Guaranteed class."""
+
+    container: str | None
+    resource: str
+
+
+class RequestChangeJson(TypedDict):
+    """A pod's requests before and after an edit."""
+
+    before: QuantitiesJson
+    after: QuantitiesJson
+
+
+class CostJson(TypedDict):
+    """The additional requests per pod, and for all replicas if their number is known."""
+
+    requests: RequestChangeJson
+    added: QuantitiesJson
+    totalAdded: QuantitiesJson | None
+
+
+class ProposalJson(TypedDict):
+    """A set of edits and the result of admitting the edited pod."""
+
+    changes: list[ProposedEditJson]
+    works: bool
+    admitted: bool | None
+    rejections: list[RejectionJson]
+    remaining: list[ObstacleJson]
+    cost: CostJson | None
+
+
+class GuaranteedJson(TypedDict):
+    """Proposals, the preferred one first, and injected containers that they cannot change."""
+
+    already: bool
+    oomScoreAdj: int
+    injected: list[str]
+    edits: list[ProposalJson]
 
 
 class GuaranteedProposal(NamedTuple):
@@ -56,12 +120,12 @@ class GuaranteedProposal(NamedTuple):
 
 def serialize_guaranteed_edits(
     evaluated: EvaluatedWorkload, effective: EffectivePod, cluster: Cluster
-) -> JsonObject:
+) -> GuaranteedJson:
     """Serialize the edits that make an admitted pod Guaranteed, with their cost."""
     return {
         "already": effective.possible_classes == (QOSClass.GUARANTEED,),
         "oomScoreAdj": GUARANTEED_OOM_SCORE_ADJ,
-        "foreign": list(_iter_injected_blockers(effective)),
+        "injected": list(_iter_injected_blockers(effective)),
         "edits": [
             _serialize_proposal(proposal, evaluated, effective)
             for proposal in propose_guaranteed_edits(evaluated.workload, effective, cluster)
@@ -187,16 +251,32 @@ def _iter_injected_blockers(effective: EffectivePod) -> Iterator[str]:
             yield obstacle.container.name
 
 
+def serialize_edit(edit: TemplateEdit, workload: Workload) -> EditJson:
+    """Serialize an edit of the pod template, with the value that it replaces."""
+    container, field = None, edit.path
+    if edit.path[0] in CONTAINER_LISTS:
+        container = get_at_path(workload.pod_spec, (*edit.path[:2], "name"))
+        field = edit.path[3:] if edit.path[2] == "resources" else edit.path[2:]
+    before = get_at_path(workload.pod_spec, edit.path)
+    return {
+        "container": container if isinstance(container, str) else None,
+        "field": format_field_path(field),
+        "before": before if before is None or isinstance(before, str) else json.dumps(before),
+        "after": edit.value,
+        "at": defer_location(workload.field_ref(edit.path)),
+    }
+
+
 def _serialize_proposal(
     proposal: GuaranteedProposal, evaluated: EvaluatedWorkload, before: EffectivePod
-) -> JsonObject:
+) -> ProposalJson:
     after, workload = proposal.after.effective, evaluated.workload
     features = before.namespace_scope.scope.features
     remaining = () if after is None else find_guaranteed_obstacles(after.pod, features)
     return {
         "changes": [
             {
-                **template_edit_to_json(edit, workload),
+                **serialize_edit(edit, workload),
                 "after": None if edit.path in proposal.placeholders else edit.value,
                 "example": edit.value if edit.path in proposal.placeholders else None,
             }
@@ -204,10 +284,7 @@ def _serialize_proposal(
         ],
         "works": proposal.works,
         "admitted": proposal.after.admitted,
-        "rejections": [
-            {"by": str(rejection.stage), "message": rejection.message}
-            for rejection in proposal.after.rejections[:_MAX_LISTED]
-        ],
+        "rejections": serialize_rejections(proposal.after.rejections[:_MAX_LISTED]),
         "remaining": [
             {
                 "container": None if obstacle.container is None else obstacle.container.name,
@@ -221,9 +298,7 @@ def _serialize_proposal(
     }
 
 
-def _serialize_cost(
-    before: Pod, after: Pod, replicas: int | None, features: Features
-) -> JsonObject:
+def _serialize_cost(before: Pod, after: Pod, replicas: int | None, features: Features) -> CostJson:
     """Serialize the scheduler's reservation before and after the edits."""
     old, new = pod_requests(before, features), pod_requests(after, features)
     added = {
@@ -234,7 +309,7 @@ def _serialize_cost(
     return {
         "requests": {"before": serialize_quantities(old), "after": serialize_quantities(new)},
         "added": serialize_quantities(ResourceList(added)),
-        "addedByReplicas": None
+        "totalAdded": None
         if replicas is None
         else {
             name: multiply_quantity(quantity, replicas).canonical()

@@ -1,8 +1,6 @@
 """The eviction rank section of the `qoslint explain` result."""
 
-from __future__ import annotations
-
-from typing import TypeAlias
+from typing import TypedDict
 
 from qoslint.analysis.eviction.node_ranking import RankingQuery, format_pod_name
 from qoslint.analysis.eviction.population import (
@@ -35,13 +33,15 @@ from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.results.ranking import (
     MAX_LISTED_PODS,
+    PodListJson,
+    PopulationJson,
+    RankingRowJson,
+    SignalPressureJson,
     serialize_population,
     serialize_pressure_range,
     serialize_row,
     serialize_thresholds,
 )
-
-JsonObject: TypeAlias = dict[str, object]
 
 _REQUEST_NAMES = {
     StarvedResource.MEMORY: MEMORY,
@@ -52,15 +52,74 @@ AVAILABLE_PLACEHOLDER = "<less than that>"
 """Replaces the available amount, which is only known to be below the threshold."""
 
 
+class PositionJson(TypedDict):
+    """A rank. Position 1 is evicted first."""
+
+    position: int
+    tie: bool
+
+
+class PriorityImprovementJson(PositionJson):
+    """The lowest priority that gives this rank."""
+
+    value: int
+
+
+class RequestImprovementJson(PositionJson):
+    """The smallest request that gives this rank."""
+
+    value: str
+    aboveLimit: bool
+
+
+class ImprovementsJson(TypedDict):
+    """Changes that delay eviction. Each list has the next rank and the last reachable one."""
+
+    request: list[RequestImprovementJson] | None
+    maxRequestWithOthers: str | None
+    maxRequestAlone: str | None
+    priority: list[PriorityImprovementJson] | None
+
+
+class NeighborJson(TypedDict):
+    """An adjacent pod, and the sort key that separates it from the workload."""
+
+    decidedBy: str | None
+    row: RankingRowJson
+
+
+class SignalRankJson(SignalPressureJson):
+    """The rank of a workload's first replica for one eviction signal."""
+
+    count: int
+    row: RankingRowJson
+    replicaPositions: list[int]
+    previous: NeighborJson | None
+    next: NeighborJson | None
+    tiesWith: PodListJson
+    improvements: ImprovementsJson | None
+    message: str | None
+
+
+class WorkloadRankJson(TypedDict):
+    """A workload's ranks on a node, the selected signal first."""
+
+    node: str
+    scenario: str
+    absenceReason: str | None
+    population: PopulationJson
+    signals: list[SignalRankJson]
+
+
 def serialize_workload_rank(
     evaluated: EvaluatedWorkload, cluster: EvaluatedCluster, node: str, query: RankingQuery
-) -> JsonObject:
+) -> WorkloadRankJson:
     """Serialize a workload's ranks on `node`; raise UsageError if leaking pods are absent."""
     kubelet = get_kubelet(node, cluster)
     return {
         "node": node,
         "scenario": query.scenario,
-        "notThere": explain_absence(evaluated, cluster, kubelet),
+        "absenceReason": explain_absence(evaluated, cluster, kubelet),
         "population": serialize_population(build_population(cluster, kubelet)),
         "signals": [
             _serialize_signal(workload_rank)
@@ -69,7 +128,7 @@ def serialize_workload_rank(
     }
 
 
-def _serialize_signal(workload_rank: WorkloadRank) -> JsonObject:
+def _serialize_signal(workload_rank: WorkloadRank) -> SignalRankJson:
     node_ranking = workload_rank.node_ranking
     total = sum(row.usage for row in node_ranking.ranking.rows)
     return {
@@ -81,19 +140,19 @@ def _serialize_signal(workload_rank: WorkloadRank) -> JsonObject:
         "count": len(node_ranking.ranking.rows),
         "measured": len(node_ranking.measured),
         "row": serialize_row(workload_rank.first, node_ranking),
-        "further": [row.position for row in workload_rank.rows[1:]],
-        "ahead": _serialize_neighbor(workload_rank.preceding, workload_rank),
-        "behind": _serialize_neighbor(workload_rank.following, workload_rank),
+        "replicaPositions": [row.position for row in workload_rank.rows[1:]],
+        "previous": _serialize_neighbor(workload_rank.preceding, workload_rank),
+        "next": _serialize_neighbor(workload_rank.following, workload_rank),
         "tiesWith": {
             "count": len(workload_rank.ties),
             "pods": [node_ranking.names[row.pod] for row in workload_rank.ties[:MAX_LISTED_PODS]],
         },
-        "later": _serialize_improvements(workload_rank),
+        "improvements": _serialize_improvements(workload_rank),
         "message": _predict_eviction_message(workload_rank),
     }
 
 
-def _serialize_neighbor(row: RankingRow | None, workload_rank: WorkloadRank) -> JsonObject | None:
+def _serialize_neighbor(row: RankingRow | None, workload_rank: WorkloadRank) -> NeighborJson | None:
     if row is None:
         return None
     return {
@@ -104,7 +163,7 @@ def _serialize_neighbor(row: RankingRow | None, workload_rank: WorkloadRank) -> 
     }
 
 
-def _serialize_improvements(workload_rank: WorkloadRank) -> JsonObject | None:
+def _serialize_improvements(workload_rank: WorkloadRank) -> ImprovementsJson | None:
     """Serialize the changes that give a later rank; None for a critical pod."""
     ranking = workload_rank.node_ranking.ranking
     if ranking.candidates[workload_rank.first.pod].critical:
@@ -115,14 +174,19 @@ def _serialize_improvements(workload_rank: WorkloadRank) -> JsonObject | None:
     by_request = find_request_improvements(ranking, indexes, min(known) if known else None)
     by_priority = find_priority_improvements(ranking, indexes)
     return {
-        "request": by_request
-        and [
+        "request": None
+        if by_request is None
+        else [
             _serialize_request_improvement(improvement, workload_rank) for improvement in by_request
         ],
-        "fitsBesideOthers": None if with_others is None else _format_bytes(max(0, with_others)),
-        "fitsAlone": None if alone is None else _format_bytes(alone),
-        "priority": by_priority
-        and [_serialize_improvement(improvement.value, improvement) for improvement in by_priority],
+        "maxRequestWithOthers": None if with_others is None else _format_bytes(max(0, with_others)),
+        "maxRequestAlone": None if alone is None else _format_bytes(alone),
+        "priority": None
+        if by_priority is None
+        else [
+            {"value": improvement.value, "position": improvement.position, "tie": improvement.tie}
+            for improvement in by_priority
+        ],
     }
 
 
@@ -145,16 +209,16 @@ def _compute_max_requests(workload_rank: WorkloadRank) -> tuple[int | None, int 
 
 def _serialize_request_improvement(
     improvement: RankImprovement, workload_rank: WorkloadRank
-) -> JsonObject:
+) -> RequestImprovementJson:
     node_ranking = workload_rank.node_ranking
     pod = node_ranking.population.members[workload_rank.first.pod].evaluation.effective.pod
     signal, limit = node_ranking.ranking.signal, None
     if signal_to_resource(signal) is StarvedResource.MEMORY:
         limit = _get_memory_limit(pod, node_ranking.kubelet.features)
     return {
-        **_serialize_improvement(
-            usage_to_quantity(signal, improvement.value).canonical(), improvement
-        ),
+        "value": usage_to_quantity(signal, improvement.value).canonical(),
+        "position": improvement.position,
+        "tie": improvement.tie,
         "aboveLimit": limit is not None and improvement.value > limit,
     }
 
@@ -172,10 +236,6 @@ def _get_memory_limit(pod: Pod, features: Features) -> int | None:
     if not all(limit.nanos for limit in limits):
         return None
     return pod_limits(pod, features)[MEMORY].value()
-
-
-def _serialize_improvement(value: object, improvement: RankImprovement) -> JsonObject:
-    return {"value": value, "position": improvement.position, "tie": improvement.tie}
 
 
 def _predict_eviction_message(workload_rank: WorkloadRank) -> str | None:

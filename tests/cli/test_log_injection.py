@@ -57,7 +57,9 @@ def test_output_contains_no_ci_commands(run_hostile, arguments):
 
 @pytest.mark.parametrize("command", ["rank", "nodes", "explain", "simulate"])
 def test_escaped_name_remains_readable(run_hostile, command):
-    arguments = {"explain": ["default/api"], "simulate": ["--node", HOSTILE_NAME]}.get(command, [])
+    arguments = {"explain": ["default/api", "-v"], "simulate": ["--node", HOSTILE_NAME]}.get(
+        command, []
+    )
     result = run_hostile(command, *arguments, ".")
     assert escape_ci_commands(HOSTILE_NAME)[:12] in result.stdout
 

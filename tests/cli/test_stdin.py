@@ -188,7 +188,7 @@ def test_chart_at_root_is_not_rendered(qoslint, repository):
     ("arguments", "expected"),
     [
         (["facts", "-"], '"file": "<stdin>"'),
-        (["explain", "web", "-"], "<stdin>:19"),
+        (["explain", "-v", "web", "-"], "<stdin>:19"),
         (["rank", "-"], "no node"),
     ],
 )

@@ -42,7 +42,7 @@ def get_cluster_facts(repository):
 
 
 def run_explain(repository, output_format):
-    arguments = ["explain", "p", str(repository.root), "--format", output_format]
+    arguments = ["explain", "-v", "p", str(repository.root), "--format", output_format]
     output = CliRunner().invoke(cli, arguments, catch_exceptions=False).stdout
     return " ".join(output.split())
 
@@ -109,8 +109,8 @@ def test_cpu_quota_uses_kubelet_period(get_cluster_facts, repository):
     quotas = {name: values["cpu.quota"] for name, values in app["cgroup"].items()}
     assert quotas == {"plain": 50_000, "off": 0, "short": 5_000}
     text = run_explain(repository, "text")
-    assert "0.5 CPU (5000 of each 10000 µs)" in text
-    assert "no CPU limit (cpuCFSQuota is off)" in text
+    assert "5000 / 10000 µs" in text
+    assert "CPU limits are not enforced" in text
 
 
 def test_without_cgroups_per_qos_only_containers_have_cgroups(get_cluster_facts, repository):
@@ -118,7 +118,7 @@ def test_without_cgroups_per_qos_only_containers_have_cgroups(get_cluster_facts,
     (pod,) = get_cluster_facts(n={"kubelet": flat})["pods"]
     assert pod["cgroup"] == {}
     assert all(list(container["cgroup"]) == ["n"] for container in pod["containers"])
-    assert "The pod as a whole has no cgroup" in run_explain(repository, "text")
+    assert "The pod has no cgroup" in run_explain(repository, "text")
 
 
 def test_approximate_node_gives_oom_score_range(get_cluster_facts, repository):
@@ -129,4 +129,4 @@ def test_approximate_node_gives_oom_score_range(get_cluster_facts, repository):
     assert app["oomScoreAdjOfLargest"] == {"varying": 938}
     assert list(validate_json(json.loads(run_explain(repository, "json")), "explain")) == []
     text = run_explain(repository, "text")
-    assert text.count("oom_score_adj 875, and 938 on a node with 32Gi of memory") == 2
+    assert text.count("oom_score_adj 875 (938 on a node with 32Gi)") == 2

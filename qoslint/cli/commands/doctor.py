@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from qoslint.api.doctor import diagnose, is_healthy
+from qoslint.api.doctor import diagnose
 from qoslint.cli.options import (
     Output,
     output_options,
@@ -14,6 +14,7 @@ from qoslint.cli.options import (
 )
 from qoslint.output.commands.doctor import render_doctor
 from qoslint.render.options import RendererMode
+from qoslint.results.doctor import is_healthy
 
 
 @click.command("doctor")

@@ -131,6 +131,10 @@ class EvictionMessageError(ValueError):
     """Text without exactly one valid eviction message; `str()` is a lowercase clause."""
 
 
+class NoEvictionMessageError(EvictionMessageError):
+    """Text that contains no eviction message at all."""
+
+
 class ReportedUsage(NamedTuple):
     """The usage and request that a message reports for a container or the whole pod."""
 
@@ -194,7 +198,7 @@ def parse_eviction_message(text: str) -> EvictionMessage:
         if not (isinstance(message, NodeLowMessage) and message.truncated)
     ] or messages
     if not complete:
-        raise EvictionMessageError(
+        raise NoEvictionMessageError(
             'expected a kubelet eviction message such as "The node was low on resource: memory."'
         )
     if len(complete) > 1:

@@ -40,6 +40,19 @@ def get_container_oom_score_adjust(
     return compute_burstable_score(pod, container, memory_capacity, features).score
 
 
+def infer_qos_class(oom_score_adj: int) -> QOSClass | None:
+    """Return the class whose containers get this score, or None if there is none.
+
+    A node-critical pod of any class has the score of Guaranteed.
+    """
+    if _MIN_BURSTABLE_SCORE <= oom_score_adj <= _MAX_BURSTABLE_SCORE:
+        return QOSClass.BURSTABLE
+    return {
+        GUARANTEED_OOM_SCORE_ADJ: QOSClass.GUARANTEED,
+        BEST_EFFORT_OOM_SCORE_ADJ: QOSClass.BEST_EFFORT,
+    }.get(oom_score_adj)
+
+
 class MemoryScore(NamedTuple):
     """The unclamped score `1000 - product / capacity` for `memory` bytes.
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import NamedTuple
@@ -15,7 +14,6 @@ from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.admission.pipeline import admit_workloads
 from qoslint.model.clusters.cluster import Cluster
 from qoslint.model.manifests.objects import (
-    CONTAINER_LISTS,
     as_mapping,
     as_str,
     iter_authored_containers,
@@ -70,7 +68,7 @@ def _copy_with_value(data: object, path: FieldPath, depth: int, value: str | Non
         return items
     if data is not None and not (isinstance(data, dict) and isinstance(step, str)):
         raise UsageError(
-            f"{format_field_path(path[:depth])} is no mapping, so no field can be set in it"
+            f"{format_field_path(path[:depth])} is not a mapping, so its fields cannot be set"
         )
     fields: dict[str | int, object] = {} if data is None else dict(data)
     if value is None and (step not in fields or depth + 1 == len(path)):
@@ -78,22 +76,6 @@ def _copy_with_value(data: object, path: FieldPath, depth: int, value: str | Non
         return data if data is None else fields
     fields[step] = _copy_with_value(fields.get(step), path, depth + 1, value)
     return fields
-
-
-def template_edit_to_json(edit: TemplateEdit, workload: Workload) -> dict[str, object]:
-    """Return the container, field, old value, new value and FieldRef of an edit."""
-    container, field = None, edit.path
-    if edit.path[0] in CONTAINER_LISTS:
-        container = get_at_path(workload.pod_spec, (*edit.path[:2], "name"))
-        field = edit.path[3:] if edit.path[2] == "resources" else edit.path[2:]
-    before = get_at_path(workload.pod_spec, edit.path)
-    return {
-        "container": container if isinstance(container, str) else None,
-        "field": format_field_path(field),
-        "before": before if before is None or isinstance(before, str) else json.dumps(before),
-        "after": edit.value,
-        "at": workload.field_ref(edit.path),
-    }
 
 
 ALL_CONTAINERS = "*"
@@ -139,7 +121,7 @@ def parse_what_if(argument: str) -> WhatIfAssignment:
         container = ALL_CONTAINERS
     path = _parse_field_path(name, _CONTAINER_FIELDS if container else _POD_FIELDS)
     if path == (_RESOURCES_KEY,) and value:
-        raise UsageError("--what-if can only take 'resources' out as a whole: 'resources='")
+        raise UsageError("--what-if cannot set 'resources'; use 'resources=' to remove it")
     if len(path) > 1 and value:
         _check_quantity(name, value)
     return WhatIfAssignment(container or None, path, value or None)
@@ -180,7 +162,7 @@ def _parse_field_path(name: str, other_fields: tuple[str, ...]) -> FieldPath:
         return (name,)
     known = [f"{key}.{resource}" for key in _RESOURCE_LISTS for resource in _RESOURCES]
     hint = format_suggestion(name, [*known, *other_fields])
-    raise UsageError(f"--what-if knows no field {name[:_MAX_QUOTED_LENGTH]!r}{hint}")
+    raise UsageError(f"unknown --what-if field {name[:_MAX_QUOTED_LENGTH]!r}{hint}")
 
 
 def _is_resource(name: str) -> bool:
@@ -193,7 +175,7 @@ def _check_quantity(name: str, value: str) -> None:
         parse_quantity(value)
     except QuantityError as error:
         truncated = value[:_MAX_QUOTED_LENGTH]
-        raise UsageError(f"--what-if {name}={truncated!r} is no quantity: {error}") from error
+        raise UsageError(f"--what-if {name}={truncated!r} is not a quantity: {error}") from error
 
 
 def _list_containers(evaluated: EvaluatedWorkload) -> list[tuple[str, FieldPath]]:

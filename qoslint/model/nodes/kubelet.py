@@ -14,6 +14,7 @@ from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, MEMORY, NO_RESOURCES, Po
 from qoslint.k8s.api.quantity import ZERO, QuantityFormat, new_quantity
 from qoslint.k8s.gocompat.duration import MILLISECOND
 from qoslint.k8s.kubelet.allocatable import NodeCapacity, NodeResources, compute_node_resources
+from qoslint.k8s.kubelet.cgroups import MemoryQoSConfig
 from qoslint.k8s.kubelet.config import (
     KubeletConfiguration,
     KubeletConfigurationError,
@@ -91,6 +92,18 @@ class Kubelet:
         extra_bytes = self.node.max_memory_bytes - self.node.memory_bytes
         reserve = allocatable.eviction_reserve.get(MEMORY, ZERO).value()
         return max(0, kubepods.memory_max + extra_bytes - reserve)
+
+    @property
+    def memory_qos(self) -> MemoryQoSConfig | None:
+        """The Memory QoS parameters. None on cgroup v1, where the feature has no effect."""
+        allocatable = self.resources.allocatable
+        if self.node.cgroup != "v2" or allocatable is None:
+            return None
+        return MemoryQoSConfig(
+            allocatable.enforceable[MEMORY].value(),
+            self.configuration.memory_throttling_factor,
+            self.configuration.memory_reservation_policy,
+        )
 
     @property
     def cfs_period(self) -> int | None:

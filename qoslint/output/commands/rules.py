@@ -1,32 +1,53 @@
 """Output of `qoslint rules` and `qoslint explain RULE`."""
 
-from __future__ import annotations
-
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable
+from typing import NotRequired, TypedDict
 
-from qoslint.core.findings import Severity
-from qoslint.core.schema import Json
+from rich.markdown import Markdown
+
 from qoslint.engine.rule_pages import RulePage
-from qoslint.output.escaping import display_width, escape_hidden
-from qoslint.output.prose import sanitize_document, wrap_lines
+from qoslint.output.console import Block, Cell, Column, Role, Table, join, render, styled
+from qoslint.output.escaping import escape_hidden_multiline
 from qoslint.output.style import Style
 
 SCHEMA_VERSION = 1
 """Incremented on incompatible changes."""
 
-_COLUMNS = ("code", "name", "severity", "preset", "confidence", "summary")
-_COLUMN_GAP = "  "
 _EXAMPLES_HEADING = "\n## Examples\n\n"
-_LIST_ITEM = re.compile(r"(?:[-*]|[0-9]{1,2}[.])[ ]")
+_TITLE = re.compile(r"\A\s*# .*")
+_HEADING = re.compile(r"(?m)^#+ (.*)")
+_CODE_BLOCK = re.compile(r"(?ms)^```(.*?)^```$")
+_MIN_WIDTH_FOR_SUMMARY = 110
+_SEVERITY_ROLES: dict[str, Role] = {"error": "error", "warning": "warning", "note": "note"}
 
 
-def build_rules_document(pages: Iterable[RulePage]) -> Json:
+class RuleJson(TypedDict):
+    """A rule's metadata. `text` is its page in Markdown."""
+
+    code: str
+    name: str
+    severity: str
+    preset: str
+    confidence: str
+    summary: str
+    cites: list[str]
+    text: NotRequired[str]
+
+
+class RulesDocument(TypedDict):
+    """The result of `qoslint rules` and `qoslint explain RULE`."""
+
+    schemaVersion: int
+    rules: list[RuleJson]
+
+
+def build_rules_document(pages: Iterable[RulePage]) -> RulesDocument:
     """Build the rule list described by `schemas/rules.schema.json`."""
     return {"schemaVersion": SCHEMA_VERSION, "rules": [_serialize_rule(page) for page in pages]}
 
 
-def build_rule_page_document(page: RulePage) -> Json:
+def build_rule_page_document(page: RulePage) -> RulesDocument:
     """Build a rule list with a single rule, including the text of its page."""
     return {
         "schemaVersion": SCHEMA_VERSION,
@@ -34,7 +55,7 @@ def build_rule_page_document(page: RulePage) -> Json:
     }
 
 
-def _serialize_rule(page: RulePage) -> Json:
+def _serialize_rule(page: RulePage) -> RuleJson:
     return {
         "code": page.code,
         "name": page.name,
@@ -46,82 +67,67 @@ def _serialize_rule(page: RulePage) -> Json:
     }
 
 
-def render_rule_table(document: Json, style: Style) -> str:
-    """Render the rules as a table, followed by a note on presets."""
-    return "\n".join(_format_table(sanitize_document(document)["rules"], style)) + "\n"
-
-
-def _format_table(rules: Sequence[Json], style: Style) -> Iterator[str]:
-    palette = style.palette
-    rows = [_COLUMNS, *(tuple(rule[column] for column in _COLUMNS) for rule in rules)]
-    widths = [max(map(display_width, column)) for column in zip(*rows, strict=True)]
-    for number, row in enumerate(rows):
-        cells = [
-            cell + " " * (size - display_width(cell))
-            for cell, size in zip(row, widths, strict=True)
-        ]
-        if number == 0:
-            yield palette.paint(palette.strong, _COLUMN_GAP.join(cells).rstrip())
-            continue
-        cells[2] = palette.paint(palette.get_severity_color(Severity[row[2].upper()]), cells[2])
-        cells[3] = palette.paint(palette.good if row[3] == "default" else palette.faint, cells[3])
-        yield _COLUMN_GAP.join(cells).rstrip()
-    yield ""
-    yield (
-        "A run checks the rules of preset default; --preset pedantic and --preset strict add "
-        "more, opt-in rules"
+def render_rule_table(document: RulesDocument, style: Style) -> str:
+    """Render one row per rule. A narrow terminal gets the summaries only if verbose."""
+    rules = document["rules"]
+    if style.verbosity > 0:
+        return render(
+            (line for rule in rules for line in (_format_heading(rule), f"  {rule['summary']}")),
+            style,
+        )
+    has_room = not style.is_terminal or style.width >= _MIN_WIDTH_FOR_SUMMARY
+    columns: list[Column | str] = [
+        "CODE",
+        "NAME",
+        "SEVERITY",
+        "PRESET",
+        Column("SUMMARY" if has_room else "", shrink=1),
+    ]
+    rows = [
+        (
+            rule["code"],
+            rule["name"],
+            _format_severity(rule),
+            rule["preset"],
+            rule["summary"] if has_room else "",
+        )
+        for rule in rules
+    ]
+    footer = (
+        "",
+        "Enable more rules with --preset pedantic, --preset strict or --select CODE.",
+        "Full summaries: -v. Documentation: qoslint explain CODE",
     )
-    yield "run when they are selected. `qoslint explain CODE` prints a rule's page."
+    return render([Table(columns, rows), *(footer if style.verbosity == 0 else ())], style)
 
 
-def render_rule_page(document: Json, style: Style) -> str:
-    """Render the page of the document's only rule for a terminal."""
+def render_rule_page(document: RulesDocument, style: Style) -> str:
+    """Render the page of the document's only rule."""
     (rule,) = document["rules"]
-    return "\n".join(_format_page(rule, style)) + "\n"
-
-
-def _format_page(rule: Json, style: Style) -> Iterator[str]:
-    palette = style.palette
-    severity = Severity[rule["severity"].upper()]
-    name = palette.paint(palette.strong, escape_hidden(f"{rule['code']} {rule['name']}"))
-    yield (
-        f"{name}: {palette.paint(palette.get_severity_color(severity), rule['severity'])}, "
-        f"preset {escape_hidden(rule['preset'])}, confidence {escape_hidden(rule['confidence'])}"
-    )
-    yield ""
-    yield from _format_markdown(_insert_marker_legend(rule["text"], rule["code"]), style)
+    blocks: list[Block] = [_format_heading(rule), rule["summary"]]
+    legend = f"{_EXAMPLES_HEADING}`# ~ {rule['code']}` marks the reported line.\n\n"
+    text = _TITLE.sub("", rule["text"]).replace(_EXAMPLES_HEADING, legend, 1)
+    # Code bypasses Markdown, which would wrap it and drop the file names.
+    for index, part in enumerate(_CODE_BLOCK.split(escape_hidden_multiline(text))):
+        if index % 2:
+            info, *lines = part.splitlines()
+            titles = [f"# {title}" for title in re.findall('title="([^"]*)"', info)]
+            blocks += ["", *(join(f"    {line}", wrap=False) for line in (*titles, *lines))]
+        elif part.strip():
+            blocks += ["", Markdown(_HEADING.sub(r"**\1**\n", part), hyperlinks=False)]
     if rule["cites"]:
-        yield ""
-        yield palette.paint(palette.strong, "Kubernetes source")
-        yield ""
-        yield from (f"  {escape_hidden(citation)}" for citation in rule["cites"])
+        blocks += ["", styled("Sources", "strong"), *(f"  - {cite}" for cite in rule["cites"])]
+    return render(blocks, style)
 
 
-def _insert_marker_legend(text: str, code: str) -> str:
-    legend = f"`# ~ {code}` marks the line where the finding stands."
-    return text.replace(_EXAMPLES_HEADING, f"{_EXAMPLES_HEADING}{legend}\n\n", 1)
+def _format_heading(rule: RuleJson) -> Cell:
+    return join(
+        styled(f"{rule['code']} {rule['name']}", "strong"),
+        ": ",
+        _format_severity(rule),
+        f", preset {rule['preset']}, confidence {rule['confidence']}",
+    )
 
 
-def _format_markdown(text: str, style: Style) -> Iterator[str]:
-    """Convert Markdown headings, paragraphs, lists and code blocks to terminal lines."""
-    palette = style.palette
-    paragraph: list[str] = []
-    in_fence = False
-    for line in [*map(escape_hidden, text.strip().splitlines()), ""]:
-        is_fence = line.startswith("```")
-        if not in_fence and (not line or is_fence or line[0] in "#|" or _LIST_ITEM.match(line)):
-            yield from wrap_lines([" ".join(paragraph)] if paragraph else [], style.width)
-            paragraph = []
-        if is_fence:
-            in_fence = not in_fence
-            title = re.search('title="([^"]*)"', line)
-            if in_fence and title:
-                yield palette.paint(palette.faint, f"    # {title[1]}")
-        elif in_fence:
-            yield palette.paint(palette.faint, f"    {line}".rstrip())
-        elif line.startswith("#"):
-            yield palette.paint(palette.strong, line.lstrip("# "))
-        elif not line or line.startswith("|"):
-            yield line
-        else:
-            paragraph.append(line.strip())
+def _format_severity(rule: RuleJson) -> Cell:
+    return styled(rule["severity"], _SEVERITY_ROLES[rule["severity"]])

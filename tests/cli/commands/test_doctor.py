@@ -49,8 +49,8 @@ def test_prefers_embedded_renderers(run_doctor, make_program):
     helm = make_program("helm", "v3.19.0")
     document = run_doctor()
     assert [
-        (renderer["what"], renderer["engine"], renderer["program"])
-        for renderer in document["engines"]
+        (renderer["target"], renderer["source"], renderer["program"])
+        for renderer in document["renderers"]
     ] == [
         ("charts", "embedded", "helm"),
         ("kustomizations", "embedded", "kubectl"),
@@ -58,7 +58,7 @@ def test_prefers_embedded_renderers(run_doctor, make_program):
     assert document["programs"] == [{"path": helm, "version": "3.19.0", "problem": ""}]
     assert (document["version"], document["renderer"]) == (__version__, "auto")
     assert document["kubernetes"]["default"] == "1.36"
-    assert document["settings"] == {"file": None, "problem": ""}
+    assert document["config"] == {"file": None, "problem": ""}
 
 
 def test_reports_why_each_program_is_unusable(run_doctor, make_program, tmp_path):
@@ -80,8 +80,8 @@ def test_reports_why_each_program_is_unusable(run_doctor, make_program, tmp_path
         },
         {"path": versionless, "version": "", "problem": "does not say its version"},
     ]
-    assert [renderer["program"] for renderer in document["engines"]] == ["", ""]
-    assert document["engines"][0]["problem"] == (
+    assert [renderer["program"] for renderer in document["renderers"]] == ["", ""]
+    assert document["renderers"][0]["problem"] == (
         f"no Helm engine: {old} is Helm 2.17.0, and 3.14 or later, below 5, is needed"
     )
 
@@ -95,14 +95,14 @@ def test_reports_cache_directory(run_doctor, tmp_path):
 def test_one_working_renderer_is_enough(run_doctor, make_program):
     path = make_program("kustomize", "v5.8.1")
     document = run_doctor("--renderer", "path")
-    charts, kustomizations = document["engines"]
+    charts, kustomizations = document["renderers"]
     assert charts["problem"] == "no Helm engine: there is no helm on the PATH"
     assert kustomizations == {
-        "what": "kustomizations",
-        "engine": "path",
+        "target": "kustomizations",
+        "source": "path",
         "program": "kustomize",
         "version": "5.8.1",
-        "at": path,
+        "path": path,
         "problem": "",
     }
 
@@ -110,18 +110,18 @@ def test_one_working_renderer_is_enough(run_doctor, make_program):
 def test_renderer_option_overrides_config(run_doctor, tmp_path):
     (tmp_path / "root/.qoslint.yaml").write_text("renderer: none")
     document = run_doctor(status=2)
-    assert (document["renderer"], document["settings"]["file"]) == ("none", ".qoslint.yaml")
+    assert (document["renderer"], document["config"]["file"]) == ("none", ".qoslint.yaml")
     assert run_doctor("--renderer", "auto")["renderer"] == "auto"
 
 
 def test_invalid_config_does_not_hide_other_diagnostics(run_doctor, tmp_path):
     (tmp_path / "root/.qoslint.yaml").write_text("rendrer: none")
     document = run_doctor(status=2)
-    assert document["settings"] == {
+    assert document["config"] == {
         "file": None,
         "problem": ".qoslint.yaml:1: unknown key 'rendrer', did you mean 'renderer'?",
     }
-    assert document["engines"][0]["engine"] == "embedded"
+    assert document["renderers"][0]["source"] == "embedded"
 
 
 def test_text_output_lists_diagnostics(qoslint, make_program, tmp_path):
@@ -129,12 +129,12 @@ def test_text_output_lists_diagnostics(qoslint, make_program, tmp_path):
     path = make_program("helm", "v2.17.0", "elsewhere")
     environment = {**os.environ, "PATH": f"{tmp_path.parent}:{Path(path).parent}"}
     result = qoslint("doctor", env=environment)
-    lines = {line[:16].strip(): line[18:] for line in result.stdout.splitlines()}
+    lines = dict(line.lstrip(" -").split(": ", 1) for line in result.stdout.splitlines())
     assert result.returncode == 2
-    assert lines["Charts"].startswith("helm 4.2.3, installed with qoslint: ")
+    assert lines["Charts"].startswith("helm 4.2.3 (embedded)")
     assert lines["On the PATH"] == f"{path} is inside the checked repository and is never run"
-    assert lines["Settings"].endswith("unknown key 'rendrer', did you mean 'renderer'?")
-    assert lines["Plugin"] == "none"
+    assert lines["Configuration"].endswith("unknown key 'rendrer', did you mean 'renderer'?")
+    assert lines[f"qoslint {__version__}"] == "1 problem"
 
 
 def test_missing_path_is_an_error(qoslint):

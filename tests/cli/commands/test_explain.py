@@ -1,6 +1,8 @@
 """Tests for `qoslint explain` and `qoslint rules`."""
 
 import json
+import re
+from collections import Counter
 
 import pytest
 
@@ -46,13 +48,11 @@ def test_accepts_every_workload_name_form(shop, name):
 
 
 def test_shows_oom_score_formula(qoslint, shop):
-    result = qoslint("explain", "web")
-    assert result.returncode == 0
-    assert result.stdout.startswith("Pod shop/web (app.yaml:17)\n")
-    assert (
-        "1000 - 1000 * memory request 64Mi (67108864) / node memory 8Gi (8589934592) = 1000 - 7 = "
-        "993 (7.812… is cut to 7)" in " ".join(result.stdout.split())
-    )
+    formula = "1000 - trunc(1000 * request 64Mi / capacity 8Gi) = 993"
+    summary = qoslint("explain", "web").stdout
+    assert summary.startswith("shop/web: Burstable, priority 0\n")
+    assert formula not in summary
+    assert formula in qoslint("explain", "web", "-v").stdout
 
 
 def test_accepts_name_from_check_table(qoslint, shop):
@@ -77,11 +77,11 @@ def test_accepts_name_from_check_table(qoslint, shop):
         (["web", "missing.yaml"], "'missing.yaml' does not exist"),
         (["web", "--what-if", "limits.cpu"], "'limits.cpu' is not [CONTAINER:]FIELD=VALUE"),
         (["web", "--what-if", ":limits.cpu=1"], "':limits.cpu=1' is not [CONTAINER:]FIELD=VALUE"),
-        (["web", "--what-if", "limits.cup=1"], "no field 'limits.cup', did you mean 'limits.cpu'?"),
+        (["web", "--what-if", "limits.cup=1"], "field 'limits.cup', did you mean 'limits.cpu'?"),
         (["web", "--what-if", "priorityClasName=x"], "did you mean 'priorityClassName'?"),
-        (["web", "--what-if", "app:priorityClassName=x"], "knows no field 'priorityClassName'"),
-        (["web", "--what-if", "limits.cpu=1x"], "--what-if limits.cpu='1x' is no quantity: "),
-        (["web", "--what-if", "resources={}"], "can only take 'resources' out as a whole"),
+        (["web", "--what-if", "app:priorityClassName=x"], 'unknown --what-if field'),
+        (["web", "--what-if", "limits.cpu=1x"], "limits.cpu='1x' is not a quantity: "),
+        (["web", "--what-if", "resources={}"], "use 'resources=' to remove it"),
         (["web", "--what-if", "ap:limits.cpu=1"], "has no container 'ap', did you mean 'app'?"),
     ],
 )  # fmt: skip
@@ -100,12 +100,10 @@ def test_what_if_shows_values_before_and_after(qoslint, shop):
     )  # fmt: skip
     lines = [line.split() for line in result.stdout.splitlines()]
     for row in (
-        "admission accepted, as before",
-        "class Burstable, as before",
-        "priority 0 -> 2000000000",
-        "memory reserved for each pod 64Mi -> 1Gi",
-        "cpu reserved for each pod 0 -> 1",
-        "oom_score_adj of container 'app' on big 993 -> 875",
+        "shop/web: Burstable, priority 0 -> 2000000000",
+        "memory request per pod 64Mi 1Gi",
+        "cpu request per pod - 1",
+        "oom_score_adj of app 993 875",
     ):
         assert row.split() in lines
 
@@ -134,13 +132,13 @@ def test_what_if_supports_init_containers_and_pod_resources(qoslint, repository)
         "explain", "p", "--what-if", "limits.cpu=1", "--what-if", "limits.memory=1Gi"
     )
     assert "BestEffort -> Guaranteed" in all_result.stdout
-    assert "container 'setup': limits.cpu: not stated -> 1 (app.yaml:5)" in all_result.stdout
+    assert "setup (init): limits.cpu unset -> 1 (app.yaml:5)" in all_result.stdout
     pod_level = qoslint("explain", "p", "--what-if", "resources.limits.cpu=1")
-    assert "  - resources.limits.cpu: not stated -> 1 (app.yaml:4)" in pod_level.stdout
+    assert "(pod): resources.limits.cpu unset -> 1 (app.yaml:4)" in pod_level.stdout
     assert "BestEffort -> Burstable" in pod_level.stdout
     sidecar = qoslint("explain", "p", "--what-if", "setup:restartPolicy=Always")
-    assert "container 'setup': restartPolicy: not stated -> Always" in sidecar.stdout
-    assert "BestEffort, as before" in sidecar.stdout
+    assert "setup (init): restartPolicy unset -> Always" in sidecar.stdout
+    assert ": BestEffort, priority 0" in sidecar.stdout
 
 
 def test_what_if_rejects_non_mapping_parent(qoslint, repository):
@@ -151,7 +149,7 @@ def test_what_if_rejects_non_mapping_parent(qoslint, repository):
     result = qoslint("explain", "p", "--what-if", "limits.cpu=1")
     assert result.returncode == 2
     assert result.stderr.splitlines()[-1] == (
-        "qoslint: spec.containers[0].resources is no mapping, so no field can be set in it"
+        "qoslint: spec.containers[0].resources is not a mapping, so its fields cannot be set"
     )
 
 
@@ -173,15 +171,16 @@ def test_explains_workload_in_each_cluster(qoslint, repository):
             """,
         }
     )
-    result = qoslint("explain", "p")
-    assert "cluster one, Kubernetes 1.35" in result.stdout
-    assert "cluster two, Kubernetes 1.36" in result.stdout
+    assert qoslint("explain", "p").stdout.startswith("ns/p (one, two): Burstable")
+    one, two = qoslint("explain", "p", "-v").stdout.split("ns/p (two)")
+    assert "Kubernetes 1.35" in one
+    assert "Kubernetes 1.36" in two
 
 
 def test_kind_prefix_selects_workload_named_like_rule(qoslint, repository):
     repository.write({"app.yaml": POD.format(kind="Pod", name="qos103", namespace="ns")})
     assert qoslint("explain", "qos103").stdout.startswith("QOS103 best-effort-pod: ")
-    assert qoslint("explain", "Pod/qos103").stdout.startswith("Pod ns/qos103 ")
+    assert qoslint("explain", "Pod/qos103").stdout.startswith("ns/qos103: ")
 
 
 @pytest.mark.parametrize("name", ["QOS103", "qos103", "best-effort-pod"])
@@ -191,7 +190,7 @@ def test_a_rule_page_is_readable_text(qoslint, tmp_path, name):
     assert result.stdout.startswith("QOS103 best-effort-pod: warning, preset default")
     assert "\nWhat it finds\n" in result.stdout
     assert "\n    apiVersion: v1\n" in result.stdout
-    legend = "\nExamples\n\n`# ~ QOS103` marks the line where the finding stands.\n\n"
+    legend = "\nExamples\n\n# ~ QOS103 marks the reported line.\n\n"
     assert result.stdout.count(legend) == 1
     assert "```" not in result.stdout
     assert "\x1b[" not in result.stdout
@@ -204,17 +203,16 @@ def test_a_rule_page_is_readable_text(qoslint, tmp_path, name):
 )
 def test_rule_page_is_printed_in_full(page):
 
-    printed = " ".join(render_rule_page(build_rule_page_document(page), PLAIN_STYLE).split())
-    for line in page.text.splitlines():
-        if not line.startswith("```"):
-            assert " ".join(line.lstrip("# ").split()) in printed
+    printed = render_rule_page(build_rule_page_document(page), PLAIN_STYLE)
+    body = re.sub(r"\A# .*|```.*", "", page.text)
+    assert not Counter(re.findall("[A-Za-z]+", body)) - Counter(re.findall("[A-Za-z]+", printed))
 
 
 def test_rules_table_lists_all_rules(qoslint, tmp_path):
     result = qoslint("rules")
     assert (result.returncode, result.stderr) == (0, "")
     header, *rows = result.stdout.split("\n\n")[0].splitlines()
-    assert header.split() == ["code", "name", "severity", "preset", "confidence", "summary"]
+    assert header.split() == ["CODE", "NAME", "SEVERITY", "PRESET", "SUMMARY"]
     assert [row.split()[:3] for row in rows] == [
         [page.code, page.name, str(page.severity)]
         for page in load_pages(load_builtin_plugins().rule_packs)

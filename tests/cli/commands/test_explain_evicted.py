@@ -55,59 +55,59 @@ def test_shows_threshold_usage_and_sort_keys(qoslint):
     result = qoslint("explain", "--evicted", f'Message: "{LOW_MEMORY}\n  {CONTAINER_USAGE}"')
     assert (result.returncode, result.stderr) == (0, "")
     text = " ".join(result.stdout.split())
-    assert "Available was 98424Ki, the threshold 100Mi: 3976Ki too little." in text
-    assert "container 'app' used 668Mi, with a request of 256Mi: 412Mi above" in text
-    assert "1. Usage above request: yes, by 412Mi for container 'app'" in text
-    assert "2. Priority: not told." in text
-    assert "3. Overage (usage - request): 412Mi for container 'app'." in text
-    assert "which signal it was: memory.available or allocatableMemory.available" in text
+    assert text.startswith("Evicted: the node was low on memory")
+    assert "98424Ki was available, 3976Ki below the threshold of 100Mi." in text
+    assert "app 668Mi 256Mi 412Mi" in text
+    assert "it was over its request, unless its other containers" in text
+    verbose = qoslint("explain", "-v", "--evicted", LOW_MEMORY).stdout
+    assert "memory.available or allocatableMemory.available" in verbose
 
 
 def test_json_contains_threshold_and_usage(explain_json):
     document = explain_json("--evicted", LOW_MEMORY + CONTAINER_USAGE)
-    assert (document["kind"], document["resource"], document["missing"]) == (
+    assert (document["kind"], document["resource"], document["shortfall"]) == (
         "nodeLow",
         "memory",
         "3976Ki",
     )
     assert document["usages"] == [
-        {"ofPod": False, "name": "app", "usage": "668Mi", "request": "256Mi", "overage": "412Mi"}
+        {"podLevel": False, "name": "app", "usage": "668Mi", "request": "256Mi", "overage": "412Mi"}
     ]
-    assert (document["cut"], document["workloads"]) == (False, [])
+    assert (document["truncated"], document["workloads"]) == (False, [])
 
 
 def test_message_without_containers_indicates_bystander(explain_text):
     output = explain_text("--evicted", LOW_MEMORY)
-    assert "no container is named, so none that was measured used more than its own" in output
-    assert "innocent victim" in output
+    assert "it was within its request, not counting memory outside its containers" in output
+    assert "once no evictable pod is over its request" in output
 
 
 def test_reports_pod_level_usage(explain_text):
     output = explain_text("--evicted", LOW_MEMORY + POD_USAGE)
-    assert "the pod shop-1 used 200Mi, with a request of 1Gi: 824Mi below" in output
-    assert "1. Usage above request: no, of the pod as a whole." in output
+    assert "(pod shop-1) 200Mi 1024Mi -824Mi" in output
+    assert "it was within its request." in output
     above = explain_text("--evicted", LOW_MEMORY + POD_USAGE.replace("200Mi", "2Gi"))
-    assert "1. Usage above request: yes, by 1Gi, of the pod as a whole." in above
+    assert "it was over its request." in above
 
 
 def test_detects_truncated_message(explain_text):
     output = explain_text("--evicted", LOW_MEMORY + CONTAINER_USAGE[:30])
-    assert "The message is cut off: more containers may have been named." in output
-    assert "innocent" not in output
+    assert "The message is truncated" in output
+    assert "within its request" not in output
 
 
 def test_explains_minimum_reclaim(explain_text):
     output = explain_text("--evicted", LOW_MEMORY.replace("98424Ki", "101Mi"))
-    assert "not too little any more" in output
+    assert "meets the threshold" in output
     assert "evictionMinimumReclaim" in output
 
 
 @pytest.mark.parametrize(
     ("resource", "sentence"),
     [
-        ("pids", "1. Priority: not told."),
-        ("inodes", "1. Uses any inode"),
-        ("ephemeral-storage", "unless by what its volumes hold"),
+        ("pids", "lowest priority goes first, then the most processes"),
+        ("inodes", "then the most inodes"),
+        ("ephemeral-storage", "not counting its volumes"),
     ],
 )
 def test_sort_keys_depend_on_resource(explain_text, resource, sentence):
@@ -119,21 +119,21 @@ def test_sort_keys_depend_on_resource(explain_text, resource, sentence):
     [
         (
             'Usage of EmptyDir volume "cache" exceeds the limit "1Gi". ',
-            "The emptyDir volume 'cache' held more than its sizeLimit, 1Gi.",
+            "emptyDir volume cache exceeded its sizeLimit of 1Gi",
         ),
         (
             "Pod ephemeral local storage usage exceeds the total limit of containers 2Gi. ",
-            "The pod used more local storage than the limits of its containers allow, 2Gi.",
+            "the pod exceeded its total ephemeral-storage limit of 2Gi",
         ),
-        ('Container a exceeded its local ephemeral storage limit "1Gi". ', "container 'a' used"),
-        ("The node had condition: [MemoryPressure]. ", "BestEffort pods are refused"),
+        ('Container a exceeded its local ephemeral storage limit "1Gi". ', "container a exceeded"),
+        ("The node had condition: [MemoryPressure]. ", "BestEffort pods are rejected"),
         ("The node had condition: [DiskPressure]. ", "Only critical pods are admitted"),
     ],
 )
 def test_unranked_eviction_has_no_sort_keys(explain_text, explain_json, message, sentence):
     output = explain_text("--evicted", message)
     assert sentence in output
-    assert "Which key decided" not in output
+    assert "Why this pod" not in output
     assert explain_json("--evicted", message)["kind"] in ("aboveLimit", "notAdmitted")
 
 
@@ -144,11 +144,11 @@ def test_compares_message_with_declared_requests(
     message = LOW_MEMORY + CONTAINER_USAGE + CONTAINER_USAGE.replace("app", "cache")
     output = explain_text("--evicted", message, "shop")
     assert "Compared with Pod default/shop (shop.yaml:8)" in output
-    assert "container 'app' requests memory 512Mi; when it was evicted, 256Mi." in output
-    assert "It has no container 'cache': the message is of another workload" in output
+    assert "app now requests 512Mi; it requested 256Mi when evicted." in output
+    assert "There is no container cache" in output
     assert "Its priority is 1000." in output
     (workload,) = explain_json("--evicted", message, "shop")["workloads"]
-    assert (workload["pod"]["request"], workload["pod"]["above"]) == ("768Mi", None)
+    assert (workload["pod"]["request"], workload["pod"]["overage"]) == ("768Mi", None)
 
 
 def test_container_usage_can_prove_pod_exceeded_request(
@@ -157,10 +157,8 @@ def test_container_usage_can_prove_pod_exceeded_request(
     monkeypatch.chdir(repository.write({"shop.yaml": SHOP}).root)
     message = LOW_MEMORY + CONTAINER_USAGE.replace("668Mi", "1Gi")
     (workload,) = explain_json("--evicted", message, "shop")["workloads"]
-    assert workload["pod"]["above"] == "256Mi"
-    assert "what the message tells is above it, by 256Mi" in explain_text(
-        "--evicted", message, "shop"
-    )
+    assert workload["pod"]["overage"] == "256Mi"
+    assert "exceeds that by 256Mi" in explain_text("--evicted", message, "shop")
 
 
 def test_container_usage_below_pod_request_is_inconclusive(explain_text, repository, monkeypatch):
@@ -168,17 +166,17 @@ def test_container_usage_below_pod_request_is_inconclusive(explain_text, reposit
     output = explain_text(
         "--evicted", LOW_MEMORY + CONTAINER_USAGE.replace("256Mi", "512Mi"), "shop"
     )
-    assert "container 'app' requests memory 512Mi, as in the message." in output
-    assert "requests memory 768Mi, which alone does not show whether the pod was above" in output
+    assert "app requests 512Mi, as in the message." in output
+    assert "requests 768Mi. The reported usage alone does not exceed that" in output
 
 
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (["OOMKilled"], "this is no message of an eviction that can be read: expected a kubelet"),
+        (["CrashLoopBackOff"], "cannot parse --evicted: "),
         (["The node was low on resource: \x1b[31mtea."], "expected a kubelet"),
         ([LOW_MEMORY, "absent"], "there is no workload 'absent'"),
-        (["The node had condition: [DiskPressure].", "shop"], "this message names no request"),
+        (["The node had condition: [DiskPressure].", "shop"], "this message has no usage"),
         ([LOW_MEMORY, "--node", "n"], "--evicted takes no --what-if and no --node"),
     ],
 )
@@ -188,3 +186,39 @@ def test_invalid_input_gives_one_line_error(qoslint, repository, arguments, mess
     assert (result.returncode, result.stdout) == (2, "")
     assert message in result.stderr
     assert result.stderr.count("\n") == 1
+
+
+KILLED = (
+    "Killed process 4242 (app) total-vm:900000kB, anon-rss:261120kB, file-rss:1024kB,\n"
+    " shmem-rss:0kB, UID:0 pgtables:700kB oom_score_adj:"
+)
+
+
+@pytest.mark.parametrize(
+    ("message", "cause", "detail"),
+    [
+        (f"[12.3] Memory cgroup out of memory: {KILLED}986", "its memory limit", "a Burstable pod"),
+        (f"kernel: Out of memory: {KILLED}1000", "eviction: the node ran out", "a BestEffort pod"),
+        (f"Out of memory: {KILLED}-997", "used 256Mi", "a Guaranteed or node-critical pod"),
+        (f"Out of memory: {KILLED}0", "app (PID 4242)", "matches no QoS class"),
+        ("Out of memory: Kill process 7 ((sd-pam)) score 9", "the node", "(sd-pam) (PID 7) help"),
+        ("Reason: OOMKilled", "limit was reached, or the node", "dmesg"),
+        ("Preempted in order to admit critical pod", "Preempted by the kubelet", "BestEffort"),
+        ('"pods ranked for eviction" pods=["a/x","b/y"]', "Node pressure", "1. a/x 2. b/y"),
+        ('"pods ranked for eviction" pods=[a/x b/y]', "Node pressure", "1. a/x 2. b/y"),
+        (f"{LOW_MEMORY}Reason: OOMKilled", "Evicted: ", "low on memory"),
+    ],
+)
+def test_explains_node_logs(explain_text, explain_json, message, cause, detail):
+    output = explain_text("--evicted", message)
+    assert cause in output
+    assert detail in output
+    explain_json("--evicted", message)
+
+
+def test_compares_group_oom_kill_with_workload(explain_text, explain_json, repository, monkeypatch):
+    monkeypatch.chdir(repository.write({"shop.yaml": SHOP}).root)
+    line = f"Memory cgroup out of memory: {KILLED}986\n"
+    arguments = ("--evicted", line + line + line.replace("4242", "4243"), "shop")
+    assert [process["pid"] for process in explain_json(*arguments)["processes"]] == [4242, 4243]
+    assert "app 512Mi - - proxy 256Mi - -" in explain_text(*arguments)

@@ -46,7 +46,7 @@ def explain_text(write_project, capsys):
 
     def run(*arguments, **kwargs):
         write_project(**kwargs)
-        options = ["--node", "worker", "--usage", "usage.yaml", "--color", "never"]
+        options = ["--node", "worker", "--usage", "usage.yaml", "-v"]
         cli.main(["explain", *arguments, *options], standalone_mode=False)
         return capsys.readouterr().out
 
@@ -67,16 +67,18 @@ def explain_json(explain_text):
 
 @pytest.fixture
 def explain_rank(explain_json):
-    return lambda *arguments, **kwargs: explain_json(*arguments, **kwargs)["standing"]
+    return lambda *arguments, **kwargs: explain_json(*arguments, **kwargs)["rank"]
 
 
 def unwrap(text):
     return " ".join(text.split())
 
 
-def get_eviction_order(standing, pods=FOUR_PODS):
+def get_eviction_order(explain_rank, pods=FOUR_PODS):
     order = ["a", "b", "c", "d"]
-    positions = {name: standing(name, pods=pods)["signals"][0]["row"]["position"] for name in order}
+    positions = {
+        name: explain_rank(name, pods=pods)["signals"][0]["row"]["position"] for name in order
+    }
     return "".join(sorted(order, key=positions.__getitem__))
 
 
@@ -95,45 +97,33 @@ def test_names_deciding_key_for_both_neighbors(write_project, qoslint, explain_r
     result = qoslint("explain", "d", "--node", "worker", "--usage", "usage.yaml")
     assert (result.returncode, result.stderr) == (0, "")
     text = unwrap(result.stdout)
-    assert (
-        "default/Pod/d goes before default/Pod/c: neither uses more than it requests, both have "
-        "priority 0, and its usage - request 0 is above the other's -112Mi." in text
-    )
-    assert (
-        "default/Pod/b goes before default/Pod/d: it uses more than it requests, and the other "
-        "does not." in text
-    )
+    assert "before default/Pod/c, which has usage minus request -112Mi (this pod: 0)" in text
+    assert "after default/Pod/b, which is over its request" in text
     (memory, *_) = explain_rank("d")["signals"]
-    assert memory["ahead"]["decidedBy"] == "aboveRequest"
-    assert memory["behind"]["decidedBy"] == "overage"
-    assert memory["behind"]["row"]["overage"] == "-112Mi"
+    assert memory["previous"]["decidedBy"] == "aboveRequest"
+    assert memory["next"]["decidedBy"] == "overage"
+    assert memory["next"]["row"]["overage"] == "-112Mi"
 
 
 def test_lower_priority_decides_among_pods_above_request(explain_text, explain_rank):
-    assert (
-        "default/Pod/a goes before default/Pod/b: both use more than they request, and its "
-        "priority 0 is below 1000." in unwrap(explain_text("a"))
-    )
+    assert "before default/Pod/b, which has priority 1000" in unwrap(explain_text("a"))
     (memory, *_) = explain_rank("a")["signals"]
-    assert (memory["ahead"], memory["behind"]["decidedBy"]) == (None, "priority")
+    assert (memory["previous"], memory["next"]["decidedBy"]) == (None, "priority")
 
 
 def test_suggestions_include_resulting_rank(explain_text, explain_rank):
     (memory, *_) = explain_rank("d")["signals"]
     just_above = str((1024 + 112) * 2**20 + 1)
     last = {"position": 4, "tie": False}
-    assert memory["later"] == {
+    assert memory["improvements"] == {
         "request": [{"value": just_above, **last, "aboveLimit": True}] * 2,
-        "fitsBesideOthers": None,
-        "fitsAlone": "3996Mi",
+        "maxRequestWithOthers": None,
+        "maxRequestAlone": "3996Mi",
         "priority": [{"value": 1, **last}] * 2,
     }
     text = unwrap(explain_text("d"))
-    assert (
-        "A memory request of more than 1136Mi instead of 1Gi: rank 4. Its memory limit has to be "
-        "raised for it, too. At most 3996Mi fits such a node." in text
-    )
-    assert "A priority of at least 1 instead of 0: rank 4." in text
+    assert "memory request and limit above 1136Mi: rank 4" in text
+    assert "priority of at least 1: rank 4" in text
 
 
 @pytest.mark.parametrize(("request_", "position"), [("1136Mi", 3), ("1191182337", 4)])
@@ -146,36 +136,34 @@ def test_suggested_request_gives_predicted_rank(explain_rank, request_, position
 
 def test_last_pod_gets_no_suggestions(explain_text, explain_rank):
     (memory, *_) = explain_rank("c")["signals"]
-    assert memory["behind"] is None
-    assert (memory["later"]["request"], memory["later"]["priority"]) == (None, None)
-    assert "later rank" not in unwrap(explain_text("c"))
+    assert memory["next"] is None
+    assert (memory["improvements"]["request"], memory["improvements"]["priority"]) == (None, None)
+    assert "evicted later" not in unwrap(explain_text("c"))
 
 
 def test_priority_moves_example_pod_from_rank_4_to_6(qoslint):
     result = qoslint(
-        "explain", "api", "--node", "worker", "--usage", "usage.yaml", cwd=PRESSURE_EXAMPLE
+        "explain", "api", "--node", "worker", "--usage", "usage.yaml", "-v", cwd=PRESSURE_EXAMPLE
     )
     text = unwrap(result.stdout)
-    assert "shop/Deployment/api has rank 4 of 6" in text
-    assert "of at least 1001: rank 6, the latest that a priority gives." in text
+    assert "Eviction rank on worker: 4 of 6" in text
+    assert "priority of at least 1001: rank 6" in text
 
 
 def test_what_if_shows_rank_before_and_after(explain_text):
     result = explain_text("a", "--what-if", "priorityClassName=p1000000")
     rows = [line.split() for line in result.splitlines()]
-    assert ["rank", "for", "memory.available", "on", "worker", "1", "->", "2"] in rows
+    assert ["rank", "for", "memory.available", "1", "2"] in rows
     text = unwrap(result)
     assert "priority 0 -> 1000000" in text
-    assert "Before the change default/Pod/a has rank 1 of 4" in text
-    assert "After the change default/Pod/a has rank 2 of 4" in text
-    assert "its priority 1000 is below 1000000" in text
+    assert "Before the change Eviction rank on worker: 1 of 4" in text
+    assert "After the change Eviction rank on worker: 2 of 4" in text
+    assert "after default/Pod/b, which has priority 1000" in text
 
 
 def test_what_if_recomputes_scenario_usage(explain_json):
     document = explain_json("d", "--what-if", "limits.memory=2Gi", used={})
-    before, after = (
-        entry["standing"]["signals"][0]["row"] for entry in (document, document["whatIf"])
-    )
+    before, after = (entry["rank"]["signals"][0]["row"] for entry in (document, document["whatIf"]))
     assert (before["usage"], after["usage"]) == ("1Gi", "2Gi")
     assert (before["position"], after["position"]) == (4, 3)
 
@@ -184,15 +172,15 @@ def test_what_if_keeps_measured_usage(explain_json):
     sidecar = "  initContainers: [{name: side, image: i}]\n"
     pods = FOUR_PODS.replace(make_pod("a"), make_pod("a", extra_spec=sidecar))
     document = explain_json("a", "--what-if", "side:restartPolicy=Always", pods=pods)
-    assert document["whatIf"]["standing"]["signals"][0]["row"]["usage"] == "300Mi"
+    assert document["whatIf"]["rank"]["signals"][0]["row"]["usage"] == "300Mi"
 
 
 def test_what_if_rejected_pod_has_no_rank(explain_text):
     result = explain_text("d", "--what-if", "requests.memory=2Gi")
     text = unwrap(result)
-    assert "admission accepted -> refused" in text
+    assert "Burstable -> rejected" in text
     assert "rank for" not in text
-    assert "None of its pods is on the node: its pods are refused." in text
+    assert "No pod runs on worker: its pods are re" in text
 
 
 def test_eviction_message_matches_simulate(explain_text, qoslint, explain_rank, tmp_path):
@@ -215,29 +203,28 @@ def test_eviction_message_matches_simulate(explain_text, qoslint, explain_rank, 
 def test_critical_pod_is_ranked_but_not_evictable(explain_rank, explain_text):
     critical = FOUR_PODS + make_pod("e", "1Gi").replace("p0", "system-node-critical")
     (memory, *_) = explain_rank("e", pods=critical)["signals"]
-    assert (memory["later"], memory["message"], memory["row"]["evictable"]) == (None, None, False)
-    text = unwrap(explain_text("e", pods=critical))
-    assert "It is critical: it is ranked, but never evicted." in text
-    assert "If it is evicted" not in text
-    assert "Without critical pods, which are passed over" in unwrap(
-        explain_text("d", pods=critical)
+    assert (memory["improvements"], memory["message"], memory["row"]["evictable"]) == (
+        None,
+        None,
+        False,
     )
+    text = unwrap(explain_text("e", pods=critical))
+    assert "critical: it is ranked, but never evicted." in text
+    assert "Status if evicted" not in text
+    assert "Among evictable pods: " in unwrap(explain_text("d", pods=critical))
 
 
 def test_reports_when_no_fitting_request_helps(explain_text):
     text = unwrap(explain_text("b", used={}))
-    assert "A memory request" not in text
-    assert (
-        "No larger memory request that fits the node does (now 512Mi). At most 3996Mi fits such a "
-        "node."
-    ) in text
-    assert "With memory limits equal to its requests it cannot be above its request" in text
-    assert "With memory limits" not in unwrap(explain_text("d", used={}))
+    assert "- memory request" not in text
+    assert ("no memory request that fits the node helps") in text
+    assert "memory limits equal to the requests" in text
+    assert "memory limits equal to the requests" not in unwrap(explain_text("d", used={}))
 
 
 def test_feasible_ranks_are_unknown_without_disk_size(explain_text):
     text = unwrap(explain_text("a"))
-    assert "over all that the pods may use 1..4, feasible ?" in text
+    assert " 1..4 ? " in text
 
 
 def test_reports_ties_and_how_to_break_them(explain_rank, explain_text):
@@ -245,11 +232,11 @@ def test_reports_ties_and_how_to_break_them(explain_rank, explain_text):
     used = dict.fromkeys("wxz", "2Gi")
     (memory, *_) = explain_rank("x", pods=twins, used=used)["signals"]
     assert memory["tiesWith"] == {"count": 2, "pods": ["default/Pod/w", "default/Pod/z"]}
-    assert memory["later"]["priority"][0] == {"value": 1, "position": 3, "tie": False}
-    assert memory["later"]["request"][0]["value"] == str(2**30 + 1)
+    assert memory["improvements"]["priority"][0] == {"value": 1, "position": 3, "tie": False}
+    assert memory["improvements"]["request"][0]["value"] == str(2**30 + 1)
     text = unwrap(explain_text("x", pods=twins, used=used))
-    assert "default/Pod/x has rank 1 of 3, in a tie" in text
-    assert "default/Pod/x ties with 2 pods, such as default/Pod/w" in text
+    assert "1 (tied) of 3" in text
+    assert "tied with default/Pod/w and default/Pod/z" in text
 
 
 def test_replicas_on_the_only_node_move_together(explain_rank):
@@ -270,9 +257,9 @@ spec:
     node = NODE.replace("capacity", "count: 1, capacity")
     pods = CLASSES + deployment + make_pod("solo", "100Mi", limit="1Gi")
     (memory, *_) = explain_rank("many", pods=pods, node=node, used={})["signals"]
-    assert (memory["row"]["pod"], memory["further"]) == ("default/Deployment/many #1", [1])
-    assert memory["behind"]["row"]["pod"] == "default/Pod/solo"
-    assert memory["later"]["priority"] == [{"value": 1, "position": 2, "tie": False}] * 2
+    assert (memory["row"]["pod"], memory["replicaPositions"]) == ("default/Deployment/many #1", [1])
+    assert memory["next"]["row"]["pod"] == "default/Pod/solo"
+    assert memory["improvements"]["priority"] == [{"value": 1, "position": 2, "tie": False}] * 2
 
 
 def test_reports_pod_excluded_from_node(explain_rank, explain_text):
@@ -281,7 +268,7 @@ def test_reports_pod_excluded_from_node(explain_rank, explain_text):
     )
     document = explain_rank("d", pods=other_zone, used={})
     assert document["signals"] == []
-    assert "None of its pods is on the node: its nodeSelector requires zone: b" in unwrap(
+    assert "No pod runs on worker: its nodeSelector" in unwrap(
         explain_text("d", pods=other_zone, used={})
     )
 
@@ -299,17 +286,17 @@ def test_selected_signal_is_explained_in_detail(explain_text, explain_rank):
     assert document["signals"][0]["signal"] == "pid.available"
     assert "memory.available" in {entry["signal"] for entry in document["signals"][1:]}
     text = unwrap(explain_text("d", "--signal", "pid.available"))
-    assert "both have priority 0" in text or "its priority 0 is below 1000" in text
-    assert "request of" not in text.partition("Who goes first")[2]
+    assert "before default/Pod/b, which has priority 1000" in text
+    assert "request of" not in text.partition("Eviction rank on")[2]
     disk = unwrap(explain_text("d", "--signal", "nodefs.available"))
-    assert "ephemeral-storage request" in disk.partition("Who goes first")[2]
+    assert "ephemeral-storage request" in disk.partition("Eviction rank on")[2]
 
 
 def test_shows_only_selected_node(explain_text):
     node = f"{NODE}, {NODE.replace('worker', 'other')}"
     text = unwrap(explain_text("d", node=node))
     assert "On node worker" in text
-    assert "other" not in text.replace("the other", "").replace("others", "")
+    assert "node other" not in text
 
 
 @pytest.mark.parametrize(
@@ -350,8 +337,8 @@ def test_node_must_belong_to_workload_cluster(qoslint, repository):
     assert (result.returncode, result.stdout) == (2, "")
     assert "there is no node profile 'worker' of cluster two" in result.stderr
     both = qoslint("explain", "a", "--node", "worker")
-    assert "cluster one" in both.stdout
-    assert "cluster two" not in both.stdout
+    assert "default/a (one):" in both.stdout
+    assert "two" not in both.stdout
 
 
 def test_rejects_leak_of_pod_on_other_node(write_project, qoslint):
@@ -378,11 +365,11 @@ SINGLE_NODE = NODE.replace("name: worker", "name: worker, count: 1")
 def test_suggested_requests_fit_with_other_pods(explain_text, explain_rank):
     crowd = FOUR_PODS + make_pod("e", "1800Mi")
     used = {**USAGE, "b": "3000Mi"}
-    later = explain_rank("b", pods=crowd, node=SINGLE_NODE, used=used)["signals"][0]["later"]
-    assert (later["fitsBesideOthers"], later["fitsAlone"]) == ("660Mi", "3996Mi")
+    later = explain_rank("b", pods=crowd, node=SINGLE_NODE, used=used)["signals"][0]["improvements"]
+    assert (later["maxRequestWithOthers"], later["maxRequestAlone"]) == ("660Mi", "3996Mi")
     assert later["request"] is None
     text = unwrap(explain_text("b", pods=crowd, node=SINGLE_NODE, used=used))
-    assert "At most 660Mi fits while all 5 pods share the node, 3996Mi alone." in text
+    assert "largest request that fits is 3996Mi, or 660Mi with the other pods" in text
     # The reported maximum is exact.
     for request, kind in (("660Mi", "all"), ("661Mi", "possible")):
         changed = crowd.replace(make_pod("b", "512Mi", 1000), make_pod("b", request, 1000))
@@ -391,10 +378,7 @@ def test_suggested_requests_fit_with_other_pods(explain_text, explain_rank):
 
 def test_what_if_reports_request_above_allocatable(explain_text):
     text = unwrap(explain_text("b", "--what-if", "requests.memory=3997Mi", node=SINGLE_NODE))
-    assert (
-        "None of its pods is on the node: it requests memory 3997Mi, and even an empty node of "
-        "that profile has only 3996Mi allocatable."
-    ) in text
+    assert ("No pod runs on worker: it requests memory 3997Mi") in text
 
 
 def test_what_if_reports_pods_no_longer_fitting_together(explain_text):

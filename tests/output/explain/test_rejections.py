@@ -23,21 +23,21 @@ def test_undefined_limit_range_order_lists_each_outcome(repository):
     text = explain_manifest(
         repository, LIMIT_RANGES + make_pod("{requests: {cpu: 1500m}, limits: {memory: 1Gi}}")
     )
-    assert "- LimitRange a comes before b: refused" in text
+    assert "- LimitRange a comes before b: rejected" in text
     assert "- LimitRange b comes before a: Burstable" in text
-    assert "What follows is for: LimitRange b comes before a." in text
-    assert "LimitRange default/b fills in limits.cpu 2 (a.yaml:9)" in text
-    assert "LimitRange default/a (a.yaml:3) finds nothing to fill in." in text
-    assert "it is within the bounds of LimitRange default/a" in text
-    assert "Refused under some orders" in text
-    first, second = text.split("  Or set:")
-    assert "limits.cpu 1500m (a.yaml:17)" in first
-    assert "requests.cpu 2 instead of 1500m" in second
+    assert "b comes before a: Burstable (shown here)" in text
+    assert "LimitRange default/b sets:\n- app: limits.cpu 2 from `default` (a.yaml:9)" in text
+    assert "LimitRange default/a (a.yaml:3) adds no defaults." in text
+    assert "and the constraints of LimitRange default/a" in text
+    assert "The API server may reject the pods:" in text
+    first, second = text.split("Or set:")
+    assert "limits.cpu=1500m (a.yaml:17)" in first
+    assert "requests.cpu=2" in second
 
 
 def test_explains_unknown_pod_and_rejected_workload(repository):
     text = explain_manifest(repository, make_pod('{requests: {memory: "${SIZE}"}}'))
-    assert "depends on what the files do not hold: placeholder in containers[0]" in text
+    assert "depends on placeholder in containers[0]" in text
     text = explain_manifest(repository, """
         apiVersion: apps/v1
         kind: Deployment
@@ -46,8 +46,8 @@ def test_explains_unknown_pod_and_rejected_workload(repository):
           selector: {matchLabels: {a: b}}
           template: {metadata: {labels: {a: c}}, spec: {containers: [{name: c, image: x}]}}
     """)  # fmt: skip
-    assert "The API server refuses Deployment default/p itself, so it makes no pods:" in text
-    assert "is not refused" not in text
+    assert "The API server rejects the Deployment:" in text
+    assert "is created" not in text
 
 
 def test_reports_quota_blocking_guaranteed(repository):
@@ -60,19 +60,12 @@ def test_reports_quota_blocking_guaranteed(repository):
     text = explain_manifest(
         repository, quota + make_pod("{requests: {cpu: 1}, limits: {cpu: 2, memory: 1Gi}}")
     )
-    assert (
-        "Recomputed by qoslint: the API server would refuse the pod: ResourceQuota: exceeded "
-        "quota: q, "
-        "requested: requests.cpu=2, used: requests.cpu=0, limited: requests.cpu=1" in text
-    )
-    first, second = text.split("  Or set:")
-    assert "requests.cpu 2 instead of 1" in first
-    assert "limits.cpu 1 instead of 2" in second
-    assert (
-        "Recomputed by qoslint: the API server would accept the pod, and it would be Guaranteed."
-        in second
-    )
-    assert "How much is left of ResourceQuota default/q (a.yaml:3) cannot be known" in text
+    working, rejected = text.split("Or set:")
+    assert "limits.cpu=1" in working
+    assert "rejected" not in working
+    assert "requests.cpu=2 (a.yaml" in rejected
+    assert "would be rejected: exceeded quota: q, requested: requests.cpu=2," in rejected
+    assert "Live usage of ResourceQuota default/q (a.yaml:3) is unknown." in text
 
 
 WORKLOAD = """
@@ -107,10 +100,8 @@ def test_names_controller_that_cannot_create_pods(
     text = explain_manifest(
         repository, WORKLOAD.format(api=api, kind=kind, more=extra_spec, restart=restart)
     )
-    assert (
-        f"  The {kind} itself is not refused for this; {creator} cannot create any pod (event "
-        "FailedCreate):\n  - Priority: no PriorityClass with name gone was found (a.yaml:" in text
-    )
+    assert f"The {kind} is created, but {creator} cannot create pods (FailedCreate):" in text
+    assert "- Priority: no PriorityClass with name gone was found (a.yaml:" in text
 
 
 def test_the_jobs_of_a_cron_job_cannot_create_its_pods(repository):
@@ -131,12 +122,12 @@ def test_the_jobs_of_a_cron_job_cannot_create_its_pods(repository):
                   containers: [{name: c, image: x}]
         """,
     )
-    assert "The CronJob itself is not refused for this; its Jobs cannot create any pod" in text
+    assert "The CronJob is created, but its Jobs cannot create pods" in text
 
 
 def test_bare_pod_is_rejected_directly(repository):
     text = explain_manifest(repository, make_pod("{}", "priorityClassName: gone"))
-    assert "  The API server refuses Pod default/p:\n" in text
+    assert "The API server rejects the Pod:" in text
     assert "FailedCreate" not in text
 
 
@@ -151,7 +142,7 @@ def test_custom_kind_names_no_controller(repository):
           template: {spec: {priorityClassName: gone, containers: [{name: c, image: x}]}}
         """,
     )
-    assert "  The API server refuses every pod of DaemonSet default/p:\n" in text
+    assert "The API server rejects every pod of the DaemonSet:" in text
 
 
 PRIORITY_CLASS = """
@@ -206,7 +197,7 @@ def test_order_dependent_rejection_shows_rejected_value(repository):
     text = explain_manifest(
         repository, LIMIT_RANGES + make_pod("{requests: {cpu: 1500m}, limits: {memory: 1Gi}}")
     )
-    _, rejection_section = text.split("Refused under some orders")
+    _, rejection_section = text.split("The API server may reject the pods:")
     assert "limit of 1, if LimitRange a comes before b (a.yaml:" in rejection_section
     assert "; limits.cpu 1 from LimitRange default/a, a.yaml:4)" in rejection_section
 

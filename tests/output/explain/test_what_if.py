@@ -21,7 +21,6 @@ LIMIT_RANGE = """
     metadata: {name: d}
     spec: {limits: [{type: Container, default: {cpu: 500m, memory: 512Mi}}]}
     ---"""
-NO_POD_MESSAGE = "No pod is created, so it has no class, priority or score."
 
 
 def explain_what_if(repository, text, *what_if):
@@ -36,87 +35,81 @@ def test_priority_class_also_changes_preemption_policy(repository):
     lines = explain_what_if(
         repository, PRIORITY_CLASS + make_pod("{}"), "priorityClassName=batch-low"
     )
-    assert "priority 0 -> -100" in lines
-    assert "preemptionPolicy PreemptLowerPriority -> Never" in lines
+    assert "default/p (c): BestEffort, priority 0 -> -100" in lines
+    assert "preemptionPolicy PreemptLowerPriority Never" in lines
     lines = explain_what_if(repository, PRIORITY_CLASS + make_pod("{}"), "requests.memory=1Gi")
     assert not [line for line in lines if line.startswith(("preemptionPolicy", "cpu."))]
 
 
 def test_a_cpu_request_changes_shares_and_weight_by_the_cgroup_version(repository):
     lines = explain_what_if(repository, make_pod("{requests: {cpu: 100m}}"), "requests.cpu=1")
-    assert "cpu.shares of container 'app' on n16 102 -> 1024" in lines
-    assert "cpu.weight of the pod's cgroup on n16 4 -> 39" in lines
-    assert "cpu.shares of the pod's cgroup on old 102 -> 1024" in lines
+    assert "cpu.shares of app 102 1024" in lines
+    assert "cpu.weight of the pod 4 39" in lines
+    assert "cpu.shares of the pod 102 1024" in lines
 
 
 def test_identical_nodes_share_a_row(repository):
     config = "nodes: [{name: a, capacity: {memory: 1Gi}}, {name: b, capacity: {memory: 2Gi}}]"
     repository.write({".qoslint.yaml": config, "a.yaml": make_pod("{requests: {cpu: 100m}}")})
     text = explain_unwrapped(repository, "requests.cpu=1")
-    assert "cpu.shares of container 'app' 102 -> 1024" in text
-    assert "cpu.weight of the pod's cgroup 4 -> 39" in text
+    assert "cpu.shares of app 102 1024" in text
+    assert "cpu.weight of the pod 4 39" in text
 
 
 def explain_unwrapped(repository, *what_if):
 
     document = build_explanation(repository.root, "p", *what_if)
-    return " ".join(render_explanation(document, Style(width=10_000)).split())
+    return " ".join(render_explanation(document, Style(verbosity=1)).split())
 
 
 def test_same_value_is_shown_as_unchanged(repository):
     lines = explain_what_if(
         repository, make_pod("{requests: {memory: 1Gi}}"), "requests.memory=1Gi"
     )
-    assert "- container 'app': requests.memory: 1Gi, as before (a.yaml:7)" in lines
+    assert "- app: requests.memory 1Gi (unchanged; a.yaml:7)" in lines
 
 
 @pytest.mark.parametrize("resources", ["{}", "{requests: {cpu: 700m}}"])
 def test_rejected_pod_has_no_values(repository, resources):
     lines = explain_what_if(repository, LIMIT_RANGE + make_pod(resources), "requests.memory=1Gi")
-    assert NO_POD_MESSAGE in lines
-    assert not [line for line in lines if line.startswith(("class", "priority", "oom_score_adj"))]
-    assert not [line for line in lines if "none" in line]
+    assert lines[0].endswith(" rejected")
+    assert "VALUE BEFORE AFTER" not in lines
 
 
 def test_previously_rejected_pod_shows_only_new_values(repository):
     lines = explain_what_if(
         repository, LIMIT_RANGE + make_pod("{requests: {cpu: 700m}}"), "limits.cpu=1"
     )
-    assert "admission refused -> accepted" in lines
-    assert "class Burstable" in lines
-    assert "cpu.weight of the pod's cgroup on n16 28" in lines
-    assert (
-        "Without the change no pod is created, so there is no class, priority or score to compare "
-        "with." in lines
-    )
+    assert lines[0] == "default/p (c): rejected -> Burstable, priority 0"
+    assert "cpu.weight of the pod - 28" in lines
 
 
 def test_distinguishes_new_from_existing_rejections(repository):
     text = LIMIT_RANGE + make_pod("{requests: {cpu: 700m, memory: 64Mi}}")
     lines = explain_what_if(repository, text, "requests.memory=1Gi")
-    assert "admission refused, now for 2 reasons (before: 1)" in lines
-    (old,) = (line for line in lines if line.startswith("Refused as before by Validation: "))
-    (new,) = (line for line in lines if line.startswith("Newly refused by Validation: "))
+    assert "default/p (c): rejected" in lines
+    (old,) = (line for line in lines if line.startswith("- (as before) Validation: "))
+    (new,) = (line for line in lines if line.startswith("- Validation: "))
     assert "cpu limit of 500m" in old
     assert "memory limit of 512Mi (a.yaml:12; limits.memory 512Mi from LimitRange default/d," in new
     lines = explain_what_if(repository, text, "requests.memory=128Mi")
-    assert "admission refused, as before" in lines
+    assert "default/p (c): rejected" in lines
 
 
 def test_first_rejection_is_not_marked_as_new(repository):
     lines = explain_what_if(
         repository, PRIORITY_CLASS + make_pod("{}"), "priorityClassName=batch-lo"
     )
-    (line,) = (line for line in lines if line.startswith("Refused by Priority: "))
+    (line,) = (line for line in lines if line.startswith("- Priority: "))
     assert line.endswith("; did you mean 'batch-low'?")
 
 
 def test_quotes_api_server_warning(repository):
     quoted = 'spec.containers[0].resources.requests[memory]: fractional byte value "1500m" is'
     lines = explain_what_if(repository, make_pod("{}"), "requests.memory=1500m")
-    assert [line for line in lines if line.startswith(f"The API server warns: {quoted}")]
+    assert [line for line in lines if line.startswith(f"Warning: {quoted}")]
     lines = explain_what_if(repository, make_pod("{requests: {memory: 1500m}}"), "requests.cpu=1")
-    assert [line for line in lines if line.startswith(f"The API server warns as before: {quoted}")]
+    assert [line for line in lines if line.startswith(f"Warning (as before): {quoted}")]
 
 
 def test_init_container_is_labeled_in_every_row(repository):
@@ -124,5 +117,5 @@ def test_init_container_is_labeled_in_every_row(repository):
         "containers:", "initContainers: [{name: setup, image: x}]\n      containers:"
     )
     lines = explain_what_if(repository, text, "setup:requests.memory=1Gi")
-    assert "- init container 'setup': requests.memory: not stated -> 1Gi (a.yaml:6)" in lines
-    assert "oom_score_adj of init container 'setup' on n16 1000 -> 938" in lines
+    assert "- setup (init): requests.memory unset -> 1Gi (a.yaml:6)" in lines
+    assert "oom_score_adj of setup (init) 1000 875..938" in lines

@@ -8,7 +8,6 @@ from __future__ import annotations
 import os
 import re
 import shutil
-from decimal import Decimal
 from pathlib import Path
 
 import pytest
@@ -54,19 +53,21 @@ def build_explanation(directory, name, *what_if):
 
 
 def explain_manifest(repository, text, name="p", *, version="1.36", complete="true", what_if=()):
-    """Write a manifest and return the unwrapped explanation of its workload."""
+    """Write a manifest and return its verbose explanation, with spaces collapsed."""
     config = CONFIG.format(version=version, complete=complete)
     repository.write({".qoslint.yaml": config, "a.yaml": text})
     document = build_explanation(repository.root, name, *what_if)
     assert list(validate_json(document, "explain")) == []
-    return render_explanation(document, Style(width=10_000))
+    lines = render_explanation(document, Style(verbosity=1)).split("\n")
+    return "\n".join(" ".join(line.split()) for line in lines)
 
 
 @pytest.mark.parametrize(
     ("golden", "name", "what_if", "style"),
     [
         *((f"explain-{name}.txt", name, (), PLAIN_STYLE) for name in WORKLOADS),
-        ("explain-cart-ansi-60.txt", "cart", (), Style(ANSI_PALETTE, 60)),
+        ("explain-cart-ansi-60.txt", "cart", (), Style(ANSI_PALETTE, 60, is_terminal=True)),
+        ("explain-cart-verbose.txt", "cart", (), Style(verbosity=1)),
         ("explain-cart-what-if.txt", "cart", CHANGES, PLAIN_STYLE),
         ("explain-catalog-what-if.txt", "catalog", ("limits.cpu=1",), PLAIN_STYLE),
     ],
@@ -92,17 +93,20 @@ def test_numbers_match_facts(shop, name):
     document = build_explanation(shop, name)
     (explanation,) = document["pods"]
     result = explanation["result"]
-    for key in ("admitted", "rejections", "unknowns", "qosClass", "qosClasses"):
+    assert [
+        {"by": entry["by"], "message": entry["message"]} for entry in result["rejections"]
+    ] == pod["rejections"]
+    for key in ("admitted", "unknowns", "qosClass", "qosClasses"):
         assert result[key] == pod[key]
     changes = [entry for stage in explanation["stages"] for entry in stage["changes"]]
     assert [(entry["field"], entry["after"], entry["at"]) for entry in changes] == [
         (step["field"], step["after"], step["at"]) for step in pod["trace"]
     ]
     if not pod["admitted"]:
-        assert result["verdict"] is None
+        assert result["evaluation"] is None
         return
-    assert {key: pod[key] for key in result["verdict"]} == result["verdict"]
-    text = render_explanation(document, Style(width=10_000))
+    assert {key: pod[key] for key in result["evaluation"]} == result["evaluation"]
+    text = render_explanation(document, Style(verbosity=1))
     scores = {
         (node["name"], container["name"]): container["oomScoreAdj"][node["name"]]
         for node in cluster["nodes"]
@@ -111,21 +115,17 @@ def test_numbers_match_facts(shop, name):
     assert dict(parse_scores(text)) == scores
     amounts = " and ".join(f"{key} {value}" for key, value in pod["requests"].items())
     text = re.sub(r" \(1\.5 bytes[^)]*\)", "", text)
-    assert f"The scheduler reserves {amounts} for each pod" in text
+    assert f"The scheduler reserves {amounts} per pod" in text
     request = pod["evictionRequests"]["memory"]
     text = text.replace(" (1.5 bytes)", "")
     assert f"This pod: request {request}, priority {pod['priority']}." in text
     for container in pod["containers"]:
         for values in container["cgroup"].values():
-            assert f"cpu.shares {values['cpu.shares']} (passed to the runtime" in text
-            if values["memory.max"]:
-                cpus = (Decimal(values["cpu.quota"]) / 100000).normalize()
-                assert f"{cpus:f} CPU ({values['cpu.quota']} of each 100000 µs)" in text
-                printed_limits = {
-                    parse_quantity(entry).value()
-                    for entry in re.findall(r"at most (\w+) of memory", text)
-                }
-                assert values["memory.max"] in printed_limits
+            quota = f"{values['cpu.quota']} / 100000 µs" if values["cpu.quota"] else "-"
+            limits = re.findall(rf" {values['cpu.shares']} +{quota} +(\S+)", text)
+            assert values["memory.max"] in {
+                parse_quantity(limit.replace("-", "0")).value() for limit in limits
+            }
 
 
 def parse_scores(text):
@@ -134,16 +134,10 @@ def parse_scores(text):
     for line in text.splitlines():
         if title := re.match(r"On node (\w+):", line):
             node = title[1]
-        if score := re.match(r"  [a-z ]*'([a-z]+)': oom_score_adj (-?\d+)", line):
+        if score := re.match(r"  ([a-z]+)(?: \(\w+\))?: oom_score_adj (-?\d+)", line):
             yield (node, score[1]), int(score[2])
 
 
-FORMULA = re.compile(
-    r"1000 - 1000 \* memory (?:request )?(?:\w+ \()?(?P<memory>\d+)\)? / "
-    r"node memory \w+ \((?P<capacity>\d+)\) = 1000 - (?P<whole>-?\d+) = (?P<score>-?\d+)"
-    r"(?: \((?:(?P<below>the quotient is below 1 and is cut to 0)"
-    r"|(?P<exact>[\d.]+)…? is cut to (?P<cut>\d+))\))?"
-)
 POD_LEVEL_MANIFEST = """
     apiVersion: v1
     kind: Pod
@@ -161,46 +155,37 @@ POD_LEVEL_MANIFEST = """
 @pytest.mark.parametrize("version", ["1.31", "1.33", "1.36", "1.37"])
 def test_formulas_are_arithmetically_correct(repository, version):
     text = explain_manifest(repository, POD_LEVEL_MANIFEST, version=version)
-    formulas = list(FORMULA.finditer(text))
+    formulas = re.findall(r"1000 - trunc\(1000 \* request (\w+) / capacity (\w+)\) = (-?\d+)", text)
     assert len(formulas) >= 6
     for formula in formulas:
-        product, capacity = 1000 * int(formula["memory"]), int(formula["capacity"])
-        assert int(formula["whole"]) == product // capacity
-        assert int(formula["score"]) == 1000 - product // capacity
-        if product % capacity and product < capacity:
-            assert formula["below"]
-        elif product % capacity:
-            assert formula["cut"] == formula["whole"]
-            thousandths = product * 1000 // capacity
-            assert round(float(formula["exact"]) * 1000) == thousandths
-        else:
-            assert formula["exact"] is formula["below"] is None
+        memory, capacity, score = (parse_quantity(term).value() for term in formula)
+        assert score == 1000 - 1000 * memory // capacity
 
 
 def test_pod_level_memory_sharing_depends_on_kubelet_version(repository):
     text = explain_manifest(repository, POD_LEVEL_MANIFEST)
     new, old = text.split("On node old")
     share = "(3221225472 - 1073741825) / 3 = 715827882"
-    assert f"an even share of what the pod-level request leaves, {share}" in new
-    assert "a sidecar gets no more than the regular container that requests least" in new
+    assert f"share of the unassigned pod-level request: {share}" in new
+    assert "capped by the smallest regular container" in new
     assert "share of" not in old
-    assert "a sidecar gets no more" not in old
-    assert "cgroup of the pod: cpu.weight " in new
-    assert "cgroup of the pod: cpu.shares " in old
-    assert "The pod-level resources decide alone" in text
+    assert "capped by the smallest regular container" not in old
+    assert "Pod cpu.weight: " in new
+    assert "cgroup v1" in old
+    assert "Why: pod-level resources take precedence" in text
 
 
 def test_explains_score_clamping(repository):
     text = explain_manifest(repository, make_pod("{requests: {memory: 32Gi}}"))
-    assert "-1000 is raised to 3: less is kept for Guaranteed pods" in text
+    assert "-1000 becomes 3, the minimum for Burstable pods" in text
     assert "oom_score_adj 3\n" in text
     text = explain_manifest(repository, make_pod("{requests: {memory: 1}}"))
-    assert "1000 is lowered to 999: 1000 is kept for BestEffort pods" in text
+    assert "1000 becomes 999, the maximum for Burstable pods" in text
 
 
 def test_explains_int64_overflow(repository):
     text = explain_manifest(repository, make_pod("{requests: {memory: 10P}}"))
-    assert "(1000 * 10000000000000000 overflows 64 bits and counts as -8446744073709551616)" in text
+    assert "(the product overflows int64 to -8446744073709551616)" in text
 
 
 def make_pod(resources, extra_spec="", name="p", namespace="default"):
@@ -236,45 +221,38 @@ CLASSES = """
         (
             make_pod("{limits: {cpu: 1, memory: 1Gi}}"),
             [
-                "1. API defaulting copies limits to missing requests: requests.cpu 1 and "
-                "requests.memory 1Gi of container 'app'.",
-                "2. No LimitRange applies to namespace default.",
-                "3. The pod names no PriorityClass, and none is the global default, so it gets "
-                "priority 0 and preemptionPolicy PreemptLowerPriority.",
-                "4. Validation accepts the pod.",
-                "Guaranteed: every container and init container has CPU and memory limits with "
-                "requests equal to them.",
-                "container 'app': oom_score_adj -997, as containers of Guaranteed pods have",
+                '1. API defaulting sets:\n- app: requests.cpu 1\n- app: requests.memory 1Gi',
+                'No LimitRange was found for namespace default.',
+                '(no PriorityClass or global default) sets:\n- (pod): priority 0',
+                'The pod passes validation.',
+                'Why: every container has CPU and memory requests equal to its limits.',
+                'app: oom_score_adj -997 (fixed for Guaranteed pods)',
             ],
         ),
         (
             make_pod("{requests: {cpu: 0.1m}}"),
-            ["API defaulting rewrites requests.cpu of container 'app' from 100u to 1m."],
+            ['app: requests.cpu 100u -> 1m'],
         ),
         (
             CLASSES + make_pod("{requests: {memory: 64Mi}}", "runtimeClassName: kata"),
             [
-                "3. PriorityClass usual (a.yaml:5) is the global default and gives the pod "
-                "priorityClassName usual, priority 7 and preemptionPolicy PreemptLowerPriority.",
-                "4. RuntimeClass kata sets overhead.memory 64Mi (a.yaml:11).",
-                "The scheduler reserves memory 128Mi for each pod, overhead of memory 64Mi "
-                "included.",
+                '1. PriorityClass usual (the global default) sets:',
+                '2. RuntimeClass kata sets:\n- (pod): overhead.memory 64Mi (a.yaml:11)',
+                'reserves memory 128Mi per pod, including overhead of memory 64Mi.',
             ],
         ),
         (
             make_pod("{requests: {memory: 64Mi}}", "priorityClassName: system-node-critical",
                 namespace="kube-system"),
             [
-                "PriorityClass system-node-critical, which every cluster has, gives the pod "
-                "priority 2000001000",
-                "oom_score_adj -997, as all containers of pods with priority class "
-                "system-node-critical have",
-                "The kubelet never evicts it when a node runs low",
+                'system-node-critical (built in) sets:\n- (pod): priority 2000001000',
+                'oom_score_adj -997 (fixed for node-critical pods)',
+                'the kubelet never evicts it',
             ],
         ),
         (
             make_pod("{requests: {memory: 64Gi}}"),
-            ["The pod is never scheduled here: it requests memory 64Gi where the node has 16Gi."],
+            ['does not fit on n16: it requests memory 64Gi, and the node has 16Gi.'],
         ),
         (
             make_pod("{requests: {memory: 64Mi}}", "os: {name: windows}"),
@@ -289,26 +267,17 @@ def test_describes_each_stage(repository, text, sentences):
 
 def test_missing_priority_class_is_unknown_in_incomplete_cluster(repository):
     text = explain_manifest(repository, make_pod("{}", "priorityClassName: gold"), complete="false")
-    assert "The cluster may hold LimitRanges and classes that are not in the files." in text
-    assert (
-        "The priority depends on PriorityClass gold, which is not in the files; the API server "
-        "refuses the pods if the cluster does not have it." in text
-    )
-    assert (
-        "Recomputed by qoslint, with 100m and 128Mi for example: the API server would accept the "
-        "pod, as" in text
-    )
+    assert "may have LimitRanges and classes that are not in the repository." in text
+    assert "Unknown: the priority, because PriorityClass gold was not found." in text
+    assert "- app: limits.cpu=<value>, limits.memory=<value>" in text
 
 
 def test_reports_ignored_pod_level_resources(repository):
     text = explain_manifest(
         repository, make_pod("{}", "resources: {limits: {cpu: 1, memory: 1Gi}}"), version="1.31"
     )
-    assert (
-        "Kubernetes 1.31 ignores the pod-level resources: the gate PodLevelResources is off."
-        in text
-    )
-    assert "Class: BestEffort" in text
+    assert "Kubernetes 1.31 ignores pod-level resources" in text
+    assert "default/p (c): BestEffort" in text
 
 
 def test_control_characters_in_names_are_escaped(repository):
@@ -325,3 +294,15 @@ def test_control_characters_in_names_are_escaped(repository):
     )
     assert not {"\x1b", "\u202e"} & {*text}
     assert r"\x1b[31mred\u202e" in text
+
+
+@pytest.mark.parametrize("count", [1, 3, 5, 40])
+def test_summary_fits_one_screen(repository, count):
+    sidecars = "".join(f"        - {{name: sidecar-{index}, image: x}}\n" for index in range(count))
+    explain_manifest(repository, make_pod("{limits: {cpu: 1, memory: 1Gi}}") + sidecars)
+    document = build_explanation(repository.root, "p")
+    lines = render_explanation(document, Style(width=80, is_terminal=True)).splitlines()
+    assert lines[0] == "default/p (c): Burstable, priority 0"
+    assert lines[1].startswith("Why: sidecar-0 has no CPU or memory limit")
+    assert len(lines) <= 20
+    assert max(map(len, lines)) <= 80

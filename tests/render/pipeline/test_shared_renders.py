@@ -9,7 +9,8 @@ from qoslint.api.state import load_state
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.render.pipeline.runner import SharedRenders
-from qoslint.results.facts import build_facts_document, iter_facts_refs
+from qoslint.results.common import iter_document_refs, resolve_document_refs
+from qoslint.results.facts import build_facts_document
 from qoslint.source.locations import locate_refs
 from tests.render.cache_helpers import (
     BUILTIN_PLUGINS,
@@ -34,8 +35,9 @@ def collect_facts(root, shared):
     inputs = find_project([str(root)])
     STARTED_COMMANDS.clear()
     state = load_state(inputs.paths, load_config(inputs, BUILTIN_PLUGINS), shared_renders=shared)
-    locations = locate_refs(iter_facts_refs(state.clusters), state.documents)
-    return build_facts_document(state.clusters, locations), len(STARTED_COMMANDS)
+    document = build_facts_document(state.clusters)
+    locations = locate_refs(iter_document_refs(document), state.documents)
+    return resolve_document_refs(document, locations), len(STARTED_COMMANDS)
 
 
 @pytest.fixture

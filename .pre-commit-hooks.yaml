@@ -1,9 +1,8 @@
 - id: qoslint
   name: qoslint
-  description: Tell what a commit changes of the QoS class, admission, priority and eviction of pods, and what is wrong in it.
-  # It sees the whole repository before and after. A pattern of `files` would not do: files that a
-  # commit deletes match none, and a LimitRange that goes decides more than most that come. What
-  # is staged and decides about no pod ends it at once.
+  description: Check how the staged changes affect the QoS class, admission, priority and eviction of pods.
+  # No `files` pattern: pre-commit does not match deleted files, and deleting a LimitRange changes
+  # pods. The hook exits early if no relevant file is staged.
   entry: qoslint check --staged --format concise
   language: python
   pass_filenames: false
@@ -12,10 +11,10 @@
   verbose: true # warnings are shown, and only errors stop the commit
 - id: qoslint-files
   name: qoslint (changed files only)
-  description: Faster. Checks the changed files in the light of all others, but not what they do to pods elsewhere.
+  description: Check only the changed files. Faster, but misses their effect on pods in other files.
   entry: qoslint check --format concise --allow-empty --context .
-  args: [--] # own arguments stand before it, as in `args: [--fail-on, warning, --]`
+  args: [--] # Put your own arguments first, as in `args: [--fail-on, warning, --]`
   language: python
-  # Manifests, and whatever charts, kustomizations, settings and configurations of nodes are made of.
+  # Manifests, configuration files, and inputs of charts and kustomizations.
   files: (?i)(\.(ya?ml|json|toml|tpl|tgz|lock|env|properties|conf|ini|sh|txt)|(^|/)(kustomization|\.env[^/]*))$
   require_serial: true

@@ -1,66 +1,66 @@
 name: qoslint
-description: Which QoS class each pod really gets, what admission refuses, and which container the kernel kills first.
+description: Check Kubernetes manifests for QoS class, admission, eviction and OOM problems.
 branding: {icon: activity, color: blue}
 inputs:
   paths:
-    description: Files and folders to check, one a line; in a single line blanks separate them.
+    description: Files and directories to check, one per line, or on one line separated by spaces.
     default: "."
   config:
-    description: Settings to use instead of .qoslint.yaml or [tool.qoslint].
+    description: Configuration file to use instead of .qoslint.yaml or [tool.qoslint].
     default: ""
   baseline:
-    description: A file of accepted findings, as `qoslint check --write-baseline` writes it.
+    description: Baseline file, as written by `qoslint check --write-baseline`.
     default: ""
   fail-on:
     description: The lowest severity that fails the job (error, warning, note or never).
     default: error
   since:
     description: >-
-      The revision whose changes are judged, by its own settings and baseline; `auto` is the base of a pull
-      request or merge group, and nothing elsewhere; `none` judges all there is, by the settings that there are.
+      Report only changes since this revision, using its configuration and baseline. `auto` is the base of a
+      pull request or merge group, and checks everything for other events. `none` always checks everything.
     default: auto
   sarif:
     description: >-
-      Whether to upload all findings but those about changes to code scanning (true or false). Pull requests from forks
-      may not, nor may repositories without code scanning.
+      Upload findings to code scanning (true or false). Skipped for pull requests from forks. Set it to false
+      if the repository has no code scanning.
     default: "true"
   category:
-    description: What tells this upload from others over the same commit.
+    description: Code scanning category, to distinguish several uploads for one commit.
     default: qoslint
   annotations:
     description: >-
-      Whether to annotate the lines (true or false); `auto` tells there what code scanning is not told: all
-      where nothing is uploaded, else what a change makes different (QOS001 to QOS007), which is no alert.
+      Annotate lines (true, false or auto). `auto` annotates the findings that are not uploaded to code
+      scanning, which always include those about changes (QOS001 to QOS007).
     default: auto
   summary:
-    description: Whether to write the summary of the job (true or false), with what a change makes different.
+    description: Write a job summary with the findings and the changed pods (true or false).
     default: "true"
   args:
-    description: Further arguments of `qoslint check`, one a line; in a single line blanks separate them.
+    description: Additional arguments for `qoslint check`, one per line, or on one line separated by spaces.
     default: ""
   python:
-    description: The Python to install qoslint with, 3.11 or newer.
+    description: Python executable, version 3.11 or newer.
     default: python3
   working-directory:
-    description: The folder that the paths start from.
+    description: Directory that the paths are relative to.
     default: "."
 outputs:
   findings:
-    description: How many findings there are; with `since` those that the change causes or touches.
+    description: Number of reported findings.
     value: ${{ steps.check.outputs.findings }}
   errors:
-    description: How many of them are errors.
+    description: Number of reported errors.
     value: ${{ steps.check.outputs.errors }}
   sarif-file:
-    description: The file with all findings but those about changes as SARIF; empty if none was asked for or the job could not be done.
+    description: Path of the SARIF file; empty if `sarif` is false or qoslint could not run.
     value: ${{ steps.check.outputs.sarif-file }}
   exit-code:
-    description: 0 clean, 1 findings at or above fail-on, 2 the job could not be done.
+    description: 0 if clean, 1 for findings at or above fail-on, 2 if qoslint could not run.
     value: ${{ steps.check.outputs.exit-code }}
 runs:
   using: composite
   steps:
-    - name: Refuse Windows
+    - name: Check the platform
       if: ${{ runner.os == 'Windows' }}
       shell: bash
       run: |
@@ -70,13 +70,13 @@ runs:
     - name: Install qoslint
       id: install
       shell: bash
-      env: # inputs reach the scripts as variables, never as part of their text
+      env: # Pass inputs as variables to prevent script injection.
         QOSLINT_ACTION: ${{ github.action_path }}
         QOSLINT_PYTHON: ${{ inputs.python }}
       run: |
-        # Python starts with -I, apart from the checkout, so that no file in there is imported.
+        # -I prevents imports from the checkout.
         if ! "$QOSLINT_PYTHON" -I -c 'import sys; sys.exit(sys.version_info < (3, 11))'; then
-          echo "::error title=qoslint::qoslint needs Python 3.11 or newer as $QOSLINT_PYTHON: use actions/setup-python before, or name another one with the input python"
+          echo "::error title=qoslint::qoslint needs Python 3.11 or newer as $QOSLINT_PYTHON: run actions/setup-python first, or set the python input"
           exit 2
         fi
         scratch=$(mktemp -d "$RUNNER_TEMP/qoslint.XXXXXX")
@@ -103,7 +103,7 @@ runs:
         SUMMARY: ${{ inputs.summary }}
         ARGS: ${{ inputs.args }}
       run: |
-        list() { # what stands in $1, a word a line; where that has several lines, blanks are part of words
+        list() { # Print the items of $1: its lines if it has several, otherwise its words.
           if [[ $1 == *$'\n'* ]]; then
             printf '%s\n' "$1" | sed -e 's/^[[:space:]]*//' -e 's/[[:space:]]*$//' -e '/^$/d'
           else
@@ -111,8 +111,8 @@ runs:
           fi
         }
         paths=() common=() change=()
-        while IFS= read -r each; do paths+=("$each"); done < <(list "$PATHS")
-        while IFS= read -r each; do common+=("$each"); done < <(list "$ARGS")
+        while IFS= read -r item; do paths+=("$item"); done < <(list "$PATHS")
+        while IFS= read -r item; do common+=("$item"); done < <(list "$ARGS")
         if [[ $CONFIG ]]; then common+=(--config "$CONFIG"); fi
         if [[ $BASELINE ]]; then common+=(--baseline "$BASELINE"); fi
 
@@ -120,7 +120,7 @@ runs:
           none) SINCE="" ;;
           auto)
             SINCE=$BASE
-            # What GitHub checks out is the pull request merged into its base, which is the first parent.
+            # GitHub checks out a merge commit whose first parent is the base.
             if [[ $EVENT == pull_request && $(git rev-parse HEAD) == "$GITHUB_SHA" ]] \
               && git rev-parse --verify --quiet 'HEAD^2^{commit}' > /dev/null; then
               SINCE=$(git rev-parse 'HEAD^1')
@@ -137,10 +137,10 @@ runs:
           true-* | auto-false) outputs+=(--output "github:$SCRATCH/annotations") ;;
           auto-true) outputs+=(--output-changes "github:$SCRATCH/annotations") ;;
         esac
-        # Code scanning is told all that there is, or it takes the rest for fixed.
+        # Upload all findings: code scanning closes the alerts that are missing.
         if [[ $SARIF == true ]]; then outputs+=(--output-all "sarif:$SCRATCH/qoslint.sarif"); fi
 
-        # Nothing that a checkout holds becomes a command of the runner, wherever it stands in the log.
+        # Text from the checkout must not be interpreted as workflow commands.
         token=$("$SCRATCH/venv/bin/python" -I -c 'import secrets; print(secrets.token_hex(16))')
         echo "::stop-commands::$token"
         status=0
@@ -150,9 +150,9 @@ runs:
 
         echo "exit-code=$status" >> "$GITHUB_OUTPUT"
         if [[ $status -gt 1 ]]; then
-          echo "::error title=qoslint::qoslint could not do the job: the log of this step says why"
-          if [[ $SUMMARY == true ]]; then echo "qoslint could not do the job: its log says why." >> "$GITHUB_STEP_SUMMARY"; fi
-          exit 0 # the last step tells
+          echo "::error title=qoslint::qoslint could not run: see the log of this step"
+          if [[ $SUMMARY == true ]]; then echo "qoslint could not run: see the job log." >> "$GITHUB_STEP_SUMMARY"; fi
+          exit 0 # The last step fails the job.
         fi
         cat "$SCRATCH/annotations"
         if [[ $SUMMARY == true ]]; then cat "$SCRATCH/summary.md" >> "$GITHUB_STEP_SUMMARY"; fi
@@ -167,16 +167,16 @@ runs:
 
         if [[ $SINCE && $SUMMARY == true ]]; then
           within=()
-          for each in "${paths[@]}"; do within+=(--path "$each"); done
+          for item in "${paths[@]}"; do within+=(--path "$item"); done
           if [[ $CONFIG ]]; then within+=(--config "$CONFIG"); fi
           echo "::stop-commands::$token"
           "$SCRATCH/venv/bin/qoslint" diff --format markdown --settings-from "$SINCE" "${within[@]}" -- "$SINCE" \
             > "$SCRATCH/changes.md" || different=$?
           echo "::$token::"
           if [[ ${different:-0} -eq 0 ]]; then
-            head -c 900000 "$SCRATCH/changes.md" >> "$GITHUB_STEP_SUMMARY" # GitHub drops what is over 1 MiB
+            head -c 900000 "$SCRATCH/changes.md" >> "$GITHUB_STEP_SUMMARY" # GitHub drops summaries over 1 MiB.
           else
-            echo "::warning title=qoslint::The summary lacks what changes of pods: the log of this step says why"
+            echo "::warning title=qoslint::Could not add the changed pods to the summary: see the log of this step"
           fi
         fi
 
@@ -187,7 +187,7 @@ runs:
         sarif_file: ${{ steps.check.outputs.sarif-file }}
         category: ${{ inputs.category }}
 
-    - name: Tell the result
+    - name: Report the result
       if: ${{ !cancelled() }}
       shell: bash
       env:
@@ -195,6 +195,6 @@ runs:
         FAIL_ON: ${{ inputs.fail-on }}
       run: |
         if [[ $STATUS == 1 ]]; then
-          echo "::error title=qoslint::There are findings with which the job fails (fail-on: $FAIL_ON): the summary and the log of the check tell them"
+          echo "::error title=qoslint::Findings failed the job (fail-on: $FAIL_ON): see the job summary or the log"
         fi
         exit "${STATUS:-2}"

@@ -73,8 +73,8 @@ def test_rejects_windows_before_installing(runner, workspace):
 def format_failure_command(level):
     """Return the error command that the last step prints before it fails."""
     return (
-        f"::error title=qoslint::There are findings with which the job fails (fail-on: {level}): "
-        "the summary and the log of the check tell them"
+        f"::error title=qoslint::Findings failed the job (fail-on: {level}): "
+        "see the job summary or the log"
     )
 
 
@@ -115,9 +115,9 @@ def test_invalid_config_fails_without_upload(runner, workspace):
     assert result.used == {}
     assert "kubernetes must be a string" in result.log
     assert parse_workflow_commands(result.log) == [
-        "::error title=qoslint::qoslint could not do the job: the log of this step says why"
+        "::error title=qoslint::qoslint could not run: see the log of this step"
     ]
-    assert "could not do the job" in result.summary
+    assert "could not run" in result.summary
 
 
 def test_empty_repository_fails(runner):

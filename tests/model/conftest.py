@@ -22,10 +22,10 @@ from qoslint.render.options import ChartEnvironment, RendererMode, RenderOptions
 from qoslint.render.pipeline.runner import SharedRenders
 from qoslint.source.document import Document, Source, parse_documents
 from qoslint.source.worktree import WorkTree
+from tests.corpus import CORPUS
 
 KINDS = build_kind_registry(load_builtin_kinds())
 KIND_FILTER = build_kind_filter(KINDS, ())
-CORPUS = Path(__file__).parents[3] / "shared" / "corpus" / "repos"
 
 POD_SPEC = "{containers: [{name: c, image: i}]}"
 TEMPLATE = f"{{metadata: {{labels: {{a: b}}}}, spec: {POD_SPEC}}}"
@@ -105,8 +105,8 @@ def unrendered(repository):
 @pytest.fixture(scope="session")
 def corpus():
     """Return the external corpus of real repositories, or skip the test."""
-    if not CORPUS.is_dir():
-        pytest.skip(f"{CORPUS} is not there")
+    if CORPUS is None:
+        pytest.skip("QOSLINT_CORPUS is not set")
     return Repository(CORPUS, "none")
 
 

@@ -10,8 +10,9 @@ import json
 from pathlib import Path
 
 import pytest
+from tests.corpus import CORPUS_ROOT
 
-REPORTS = Path(__file__).parents[3] / "shared" / "corpus" / "evictions.jsonl"
+REPORTS = CORPUS_ROOT / "evictions.jsonl"
 COMPLETE = {"o01"}
 GUARANTEED = {"o09", "o10"}
 FROM_OLD_KUBELETS = {"o06", "o07"}

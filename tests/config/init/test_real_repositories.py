@@ -10,12 +10,10 @@ from qoslint.config.file import parse_config_text
 from qoslint.config.init.generator import generate_config
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import ProjectInputs
+from tests.corpus import CORPUS
 
 pytestmark = pytest.mark.slow
 
-CORPUS = next(
-    filter(Path.is_dir, (parent / "shared/corpus/repos" for parent in Path(__file__).parents)), None
-)
 REPOSITORIES = sorted(filter(Path.is_dir, CORPUS.iterdir())) if CORPUS else [None]
 BUILTIN_PLUGINS = load_builtin_plugins()
 

@@ -13,6 +13,7 @@ import pytest
 import qoslint
 from qoslint.core.schema import validate_json
 from qoslint.output.formats.registry import render_report
+from tests.corpus import CORPUS
 
 ROOT = Path(__file__).parents[3]
 SCHEMA = json.loads(
@@ -21,9 +22,6 @@ SCHEMA = json.loads(
 EXAMPLES = sorted(
     directory.name for directory in (ROOT / "examples").iterdir() if directory.is_dir()
 )
-CORPUS = next(
-    filter(Path.is_dir, (parent / "shared/corpus/repos" for parent in Path(__file__).parents)), None
-)
 MULTITOOL = os.environ.get("QOSLINT_SARIF_MULTITOOL")
 needs_multitool = pytest.mark.skipif(
     MULTITOOL is None,
@@ -31,7 +29,7 @@ needs_multitool = pytest.mark.skipif(
     "@microsoft/sarif-multitool-linux)",
 )
 needs_corpus = pytest.mark.skipif(
-    CORPUS is None, reason="needs shared/corpus/repos beside the checkout"
+    CORPUS is None, reason="QOSLINT_CORPUS is not set"
 )
 # Multitool recommendations that GitHub does not display: message IDs, provenance, snippets, home
 # page and help pages. SARIF2006 means the schema URL was unreachable.

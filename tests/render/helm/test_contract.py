@@ -20,12 +20,10 @@ from qoslint.render.records import ChartSpec, HelmParameter, RenderedChart, Valu
 from qoslint.source.document import Document, Source, load_yaml, parse_documents
 from qoslint.source.stream import split_documents
 from tests.render.conftest import BINARIES_VARIABLE, find_helm_binaries, write_files
+from tests.corpus import CORPUS
 
 pytestmark = pytest.mark.slow
 
-CORPUS = next(
-    filter(Path.is_dir, (item / "shared/corpus/repos" for item in Path(__file__).parents)), None
-)
 RANDOM_KEYS = {"random", "checksum/config"}
 HELM_BINARIES = [
     pytest.param(item, id=f"helm-{item.version}") for item in find_helm_binaries()

@@ -19,6 +19,7 @@ from qoslint.render.kustomize.inputs import find_root_kustomizations
 from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES, is_kustomization
 from qoslint.render.kustomize.renderers import KustomizeRenderer, find_kustomize_renderer
 from qoslint.render.records import Overlay
+from tests.corpus import CORPUS
 
 pytestmark = pytest.mark.slow
 
@@ -26,9 +27,6 @@ BINARIES_VARIABLE = "QOSLINT_TEST_RENDERERS"
 """The environment variable that names a directory of official binaries."""
 
 OVERLAYS = Path(__file__).parent / "overlays"
-CORPUS = next(
-    filter(Path.is_dir, (entry / "shared/corpus/repos" for entry in Path(__file__).parents)), None
-)
 BINARIES_DIRECTORY = os.environ.get(BINARIES_VARIABLE)
 PROGRAMS = [
     pytest.param(path, id=path.name)

@@ -31,7 +31,7 @@ def test_concurrently_modified_file_is_not_overwritten(tree):
     with pytest.raises(UsageError, match=r"'sub/a\.yaml' changed during the check"):
         apply_rewrite(tree, CHANGE)
     assert tree.read("sub/a.yaml") == b"a: 3\n"
-    with pytest.raises(UsageError, match="was changed"):
+    with pytest.raises(UsageError, match="changed during"):
         prepare_rewrite(tree, "sub/a.yaml", "a: 1\n", "a: 2\n")
 
 

@@ -3,7 +3,7 @@ updates:
   - package-ecosystem: github-actions
     directories: ["/", "/docs/workflows"]
     schedule: {interval: weekly}
-    cooldown: {default-days: 7} # a stolen release is mostly noticed by then
+    cooldown: {default-days: 7} # gives time for a compromised release to be noticed
     groups:
       actions: {patterns: ["*"]}
   - package-ecosystem: pip

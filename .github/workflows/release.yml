@@ -5,10 +5,10 @@ on:
 permissions: {}
 concurrency:
   group: ${{ github.workflow }}-${{ github.ref }}
-  cancel-in-progress: false # a release is made whole
+  cancel-in-progress: false # never leave a partial release
 jobs:
   build:
-    # What is built here, once, is what is attested, published and released.
+    # Build once; the other jobs attest and publish these files.
     name: Build
     runs-on: ubuntu-latest
     timeout-minutes: 15
@@ -42,7 +42,7 @@ jobs:
     timeout-minutes: 10
     permissions:
       id-token: write # to sign as this workflow
-      attestations: write # to keep the attestation
+      attestations: write # to store the attestation
     steps:
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with:
@@ -58,7 +58,7 @@ jobs:
     timeout-minutes: 10
     environment: pypi # protected: a maintainer approves
     permissions:
-      id-token: write # trusted publishing: the index knows this workflow, and there is no token to steal
+      id-token: write # for trusted publishing
     steps:
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with:

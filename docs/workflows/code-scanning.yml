@@ -1,5 +1,5 @@
-# Findings as code scanning alerts; what a pull request changes of pods as annotations and in the summary.
-# Pull requests are judged by what they change, with the settings and the baseline of their base.
+# Upload findings to code scanning, and list changed pods in annotations and the job summary.
+# Pull requests are checked with the configuration and baseline of their base.
 name: qoslint
 on:
   push:

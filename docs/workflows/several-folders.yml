@@ -1,4 +1,4 @@
-# Folders with settings of their own, each with alerts of its own; findings that are known are accepted.
+# Several directories, each with its own configuration, baseline and alert category.
 name: qoslint
 on:
   push:

@@ -1,7 +1,7 @@
-# What Git alone cannot say: what is deployed to which cluster, and on which nodes its pods run.
+# The clusters that these files are deployed to, and their nodes.
 kubernetes: "1.36"
 remotes:
-  https://git.example/shop/deploy: . # what Argo CD and Flux take from this address is these files
+  https://git.example/shop/deploy: . # the URL of this repository
 clusters:
   - name: central # by Argo CD
     paths: [clusters/central]

@@ -1,4 +1,4 @@
-# One node whose own daemons grow: who is evicted, in which order, and when is it too late?
+# One node whose system daemons grow until pods are evicted. Try:
 #
 #   qoslint check --extend QOS411
 #   qoslint rank --scenario usage --usage usage.yaml
@@ -15,11 +15,11 @@ clusters:
       - name: worker
         count: 1
         capacity: {cpu: "4", memory: 6756Mi}
-        # Allocatable is 6 GiB: 512 MiB are kept for daemons, and 100 MiB by the default threshold.
+        # Allocatable is 6Gi: capacity minus 512Mi reserved and the 100Mi eviction threshold.
         kubelet: {systemReserved: {memory: 512Mi}}
         daemons: {memory: 512Mi}
-# What the team expects: serving outlives batch, and the API is no victim while daemons keep to what is
-# reserved. QOS401 tells what is violated, QOS411 what holds.
+# Batch pods must be evicted before serving pods, and the API must not be evicted while daemons stay
+# within their reservation. QOS401 reports violated expectations, QOS411 satisfied ones.
 expect:
   - {pods: {name: ingress-nginx}, outlives: {name: batch-import}}
   - {pods: {name: api}, protected: true}

@@ -1,4 +1,4 @@
-# What the pods use when the daemons start to grow.
+# Pod usage before the system daemons start to grow.
 usage:
   shop/Deployment/api: {memory: 900Mi}
   ingress/Deployment/ingress-nginx: {memory: 780Mi}

@@ -1,4 +1,4 @@
-# What Git alone cannot say: which cluster these files are applied to, and on which nodes its pods run.
+# The clusters that these files are deployed to, and their nodes.
 kubernetes: "1.36"
 clusters:
   - name: shop

@@ -76,7 +76,7 @@ def _build_lines(view: _ConfigView) -> Iterator[AnnotatedLine]:
             }
             yield AnnotatedLine(
                 f"    environments: {format_flow_value(by_name)}",
-                "values files, relative to the root",
+                "paths from the root",
             )
     selection = config.selection
     yield AnnotatedLine("rules:", view.describe_origin("rules", ("rules",)))

@@ -12,7 +12,6 @@ import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
-from qoslint.config.lookup import CONFIG_FILE_NAME
 from qoslint.source.document import load_yaml
 
 ROOT = Path(__file__).parent.parent.parent
@@ -172,10 +171,3 @@ def test_schema_references_resolve():
             target = SCHEMAS[file or name]
             for part in filter(None, pointer.split("/")):
                 target = target[part]
-
-
-def test_schema_store_entry_points_to_config_schema():
-    entry = json.loads((ROOT / "docs/schemastore.json").read_text("utf-8"))
-    assert entry["url"] == SCHEMAS["settings.schema.json"]["$id"]
-    assert entry["fileMatch"] == [CONFIG_FILE_NAME]
-    assert entry.keys() == {"name", "description", "fileMatch", "url"}

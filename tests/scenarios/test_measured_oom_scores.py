@@ -7,9 +7,9 @@ which is enough for Guaranteed pods; old kubelets gave those -998.
 from __future__ import annotations
 
 import json
-from pathlib import Path
 
 import pytest
+
 from tests.corpus import CORPUS_ROOT
 
 REPORTS = CORPUS_ROOT / "evictions.jsonl"

@@ -1,7 +1,7 @@
 apiVersion: scheduling.k8s.io/v1
 kind: PriorityClass
 metadata: {name: api}
-value: 0 # -1000 or 2000 changes who goes third
+value: 0 # -1000 or 2000 changes which pod is evicted third
 ---
 apiVersion: scheduling.k8s.io/v1
 kind: PriorityClass

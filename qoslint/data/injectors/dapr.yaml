@@ -1,4 +1,4 @@
-# Dapr's sidecar. It has no size by default; each annotation sets one value.
+# The Dapr sidecar. It has no default resources; each annotation sets one value.
 name: dapr
 product: Dapr
 versions: "1.18"

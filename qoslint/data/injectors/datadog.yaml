@@ -1,6 +1,6 @@
-# The Datadog Agent as a sidecar (provider fargate, without profiles of its own), and the libraries
-# of APM. How those come in, and in which size, the Cluster Agent decides for each pod; a pod that
-# does not ask for them may get them too, where instrumentation is on for the whole cluster.
+# The Datadog Agent sidecar (provider fargate, no custom profiles) and the APM libraries. The
+# Cluster Agent chooses the injection method and resources of the libraries per pod. Cluster-wide
+# instrumentation also affects pods that do not opt in.
 name: datadog
 product: Datadog
 versions: Cluster Agent 7.52 to 7.80
@@ -22,7 +22,7 @@ unclear:
   - &library
     annotations: [admission.datadoghq.com/java-lib.version]
     labels: [admission.datadoghq.com/enabled!=false]
-    because: the Cluster Agent decides how the APM library comes in
+    because: the Cluster Agent chooses how to inject the APM library
   - {<<: *library, annotations: [admission.datadoghq.com/js-lib.version]}
   - {<<: *library, annotations: [admission.datadoghq.com/python-lib.version]}
   - {<<: *library, annotations: [admission.datadoghq.com/dotnet-lib.version]}

@@ -1,6 +1,5 @@
-# Istio with its proxy as a native sidecar, an init container that goes on running: the default
-# since 1.27 where every node has Kubernetes 1.33 or newer. The proxy starts before all other init
-# containers. See istio for the other mode.
+# Istio with the proxy as a native sidecar: the default since 1.27 if all nodes run Kubernetes 1.33
+# or later. The proxy starts before the pod's init containers. See also istio.
 name: istio-native
 product: Istio
 versions: 1.24 to 1.32
@@ -23,7 +22,7 @@ selection:
   - {inject: true, labels: [sidecar.istio.io/inject=true]}
 unclear:
   - annotations: [inject.istio.io/templates, inject.istio.io/templates!=sidecar]
-    because: inject.istio.io/templates names other templates than the default one
+    because: inject.istio.io/templates selects a custom template
 containers:
   - name: istio-init
     in: initContainers

@@ -1,8 +1,7 @@
-# Istio with its proxy as a container beside the others: the default up to 1.26, and where
-# ENABLE_NATIVE_SIDECARS is false. See istio-native for the other mode.
-#
-# One proxy annotation drops all default sizes, those of the init container too: it shares them.
-# With Istio's CNI plugin an init container of the same size checks the network instead.
+# Istio with the proxy as a regular container: the default up to 1.26, or with
+# ENABLE_NATIVE_SIDECARS=false. See also istio-native. Any proxy resource annotation removes all
+# default resources, including those of the init container. With the CNI plugin, a validation
+# container with the same resources replaces the init container.
 name: istio
 product: Istio
 versions: 1.24 to 1.32
@@ -24,7 +23,7 @@ selection:
   - {inject: true, labels: [sidecar.istio.io/inject=true]}
 unclear:
   - annotations: [inject.istio.io/templates, inject.istio.io/templates!=sidecar]
-    because: inject.istio.io/templates names other templates than the default one
+    because: inject.istio.io/templates selects a custom template
 containers:
   - name: istio-init
     in: initContainers

@@ -1,7 +1,6 @@
-# Linkerd's proxy: a native sidecar unless an annotation says otherwise. linkerd-init has the
-# proxy's sizes; with the CNI plugin, linkerd-network-validator stands in its place with the same.
-# Up to 2.19 the proxy is a container unless an annotation asks for a native sidecar. Nothing has a
-# size by default. Annotations of the namespace count where the pod has none.
+# The Linkerd proxy: a native sidecar by default, or a regular container up to 2.19. linkerd-init
+# (linkerd-network-validator with the CNI plugin) has the proxy's resources. There are no default
+# resources. Pods inherit the annotations of their namespace.
 name: linkerd
 product: Linkerd
 versions: "2.20"

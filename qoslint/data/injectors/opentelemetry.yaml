@@ -1,6 +1,6 @@
-# The OpenTelemetry operator: a collector as a sidecar, whose size stands in an
-# OpenTelemetryCollector of the namespace, and instrumentation of languages, whose size stands in an
-# Instrumentation. Where those are not in the repository, what is added is unknown.
+# The OpenTelemetry operator. Sidecar resources come from an OpenTelemetryCollector, and init
+# container resources from an Instrumentation. If the object is not in the repository, the result is
+# unknown.
 name: opentelemetry
 product: OpenTelemetry operator
 versions: 0.140 to 0.158

@@ -1,5 +1,5 @@
-# HashiCorp Vault's agent: an init container that fetches the secrets, and a container that renews
-# them. Both have the same size; each annotation replaces one value, an empty one takes it away.
+# The HashiCorp Vault agent: an init container and a sidecar with the same resources. Each
+# annotation overrides one value; an empty annotation removes it.
 name: vault-agent
 product: Vault Agent
 versions: 1.1 to 1.7
@@ -14,11 +14,11 @@ selection:
   - {inject: true, annotations: ["vault.hashicorp.com/agent-inject in (1,t,T,TRUE,true,True)"]}
 unclear:
   - namespaces: [kube-system, kube-public]
-    because: the injector refuses pods of system namespaces that ask for it
+    because: the injector rejects annotated pods in system namespaces
   - annotations: [vault.hashicorp.com/agent-json-patch]
-    because: vault.hashicorp.com/agent-json-patch changes the container in ways of its own
+    because: vault.hashicorp.com/agent-json-patch patches the container
   - annotations: [vault.hashicorp.com/agent-init-json-patch]
-    because: vault.hashicorp.com/agent-init-json-patch changes the container in ways of its own
+    because: vault.hashicorp.com/agent-init-json-patch patches the container
 empty: unset
 containers:
   - name: vault-agent-init

@@ -65,10 +65,10 @@ kubeletConfig: deploy/k.yaml}] # deploy/.qoslint.yaml:3
     injectors: [] # default
 charts: # deploy/.qoslint.yaml:13
   - path: deploy/web # deploy/.qoslint.yaml:14
-    environments: {dev: {values: [/deploy/web/values-dev.yaml]}} # values files, relative to the root
+    environments: {dev: {values: [/deploy/web/values-dev.yaml]}} # paths from the root
   - path: deploy/charts/api # deploy/.qoslint.yaml:16
     environments: {prod: {set: {a.b: 1, c: "2", d: 1.5, e: true}, release: shop}} \
-# values files, relative to the root
+# paths from the root
 rules: # deploy/.qoslint.yaml:19
   preset: strict # deploy/.qoslint.yaml:20 and --preset
   extend: [QOS411] # --extend

@@ -28,9 +28,7 @@ needs_multitool = pytest.mark.skipif(
     reason="QOSLINT_SARIF_MULTITOOL does not name Microsoft's Sarif.Multitool (npm "
     "@microsoft/sarif-multitool-linux)",
 )
-needs_corpus = pytest.mark.skipif(
-    CORPUS is None, reason="QOSLINT_CORPUS is not set"
-)
+needs_corpus = pytest.mark.skipif(CORPUS is None, reason="QOSLINT_CORPUS is not set")
 # Multitool recommendations that GitHub does not display: message IDs, provenance, snippets, home
 # page and help pages. SARIF2006 means the schema URL was unreachable.
 IGNORED_RULES = {f"SARIF{number}" for number in (2002, 2003, 2005, 2006, 2010, 2011, 2012)}

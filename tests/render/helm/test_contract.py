@@ -19,8 +19,8 @@ from qoslint.render.helm.sourcemap.locations import trace_chart
 from qoslint.render.records import ChartSpec, HelmParameter, RenderedChart, ValuesLayer
 from qoslint.source.document import Document, Source, load_yaml, parse_documents
 from qoslint.source.stream import split_documents
-from tests.render.conftest import BINARIES_VARIABLE, find_helm_binaries, write_files
 from tests.corpus import CORPUS
+from tests.render.conftest import BINARIES_VARIABLE, find_helm_binaries, write_files
 
 pytestmark = pytest.mark.slow
 

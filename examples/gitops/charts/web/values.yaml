@@ -1,4 +1,4 @@
-# Of every environment, unless its own values-ENVIRONMENT.yaml says otherwise.
+# Defaults, overridden by values-ENVIRONMENT.yaml.
 image: registry.example/shop/web:3.8
 replicas: 1
 priorityClassName: ""

@@ -1,4 +1,4 @@
-# The only object that is applied by hand; it brings all others.
+# The root Application. It is applied by hand and deploys the others.
 apiVersion: argoproj.io/v1alpha1
 kind: Application
 metadata:

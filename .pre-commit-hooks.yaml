@@ -12,7 +12,7 @@
 - id: qoslint-files
   name: qoslint (changed files only)
   description: Check only the changed files. Faster, but misses their effect on pods in other files.
-  entry: qoslint check --format concise --allow-empty --context .
+  entry: qoslint check --format concise --allow-empty --force-exclude --context .
   args: [--] # Put your own arguments first, as in `args: [--fail-on, warning, --]`
   language: python
   # Manifests, configuration files, and inputs of charts and kustomizations.

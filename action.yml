@@ -127,7 +127,7 @@ runs:
             fi
             ;;
         esac
-        if [[ $SINCE ]]; then change=(--since "$SINCE" --settings-from "$SINCE"); fi
+        if [[ $SINCE ]]; then change=(--since "$SINCE" --config-from "$SINCE"); fi
 
         upload=false
         if [[ $SARIF == true && $FROM_FORK != true ]]; then upload=true; fi
@@ -170,7 +170,7 @@ runs:
           for item in "${paths[@]}"; do within+=(--path "$item"); done
           if [[ $CONFIG ]]; then within+=(--config "$CONFIG"); fi
           echo "::stop-commands::$token"
-          "$SCRATCH/venv/bin/qoslint" diff --format markdown --settings-from "$SINCE" "${within[@]}" -- "$SINCE" \
+          "$SCRATCH/venv/bin/qoslint" diff --format markdown --config-from "$SINCE" "${within[@]}" -- "$SINCE" \
             > "$SCRATCH/changes.md" || different=$?
           echo "::$token::"
           if [[ ${different:-0} -eq 0 ]]; then

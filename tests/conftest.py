@@ -1,6 +1,7 @@
 """Shared fixtures: a scrubbed environment and temporary repositories."""
 
 import itertools
+import subprocess
 import textwrap
 
 import pytest
@@ -8,6 +9,7 @@ from hypothesis import settings
 
 from qoslint.api import commands
 from qoslint.api.plugin_loader import load_builtin_plugins
+from qoslint.api.project import Project
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 
@@ -41,6 +43,12 @@ class Repository:
             path.write_text(textwrap.dedent(text).lstrip("\n"), "utf-8")
         return self
 
+    def commit(self):
+        git = ["git", "-c", "user.name=Test", "-c", "user.email=test@example.com"]
+        for command in ("init -q", "add -A", "commit -q --no-gpg-sign --no-verify -m change"):
+            subprocess.run([*git, *command.split()], cwd=self.root, check=True)
+        return self
+
     def check(self, *paths):
         project = find_project([str(self.root / path) for path in paths] or [str(self.root)])
         report, _ = commands.check(project.paths, load_config(project, BUILTIN_PLUGINS))
@@ -48,7 +56,7 @@ class Repository:
 
     def facts(self, *paths):
         project = find_project([str(self.root / path) for path in paths] or [str(self.root)])
-        document, _, _ = commands.facts(project.paths, load_config(project, BUILTIN_PLUGINS))
+        document, _, _ = Project(project.paths, load_config(project, BUILTIN_PLUGINS)).facts()
         return document
 
 

@@ -25,7 +25,6 @@ from qoslint.api.suppression_audit import (
     audit_suppressions,
     find_audit_candidates,
 )
-from qoslint.config.file import locate_config_refs
 from qoslint.config.loader import Config
 from qoslint.core.findings import Coverage, FieldRef, Finding, Location, Notice, Report
 from qoslint.core.span import Span
@@ -42,7 +41,7 @@ from qoslint.engine.suppression.changes import RenameMap
 from qoslint.engine.suppression.filtering import filter_suppression_rules
 from qoslint.model.manifests.objects import Fields, as_mapping, as_str
 from qoslint.render.pipeline.runner import SharedRenders
-from qoslint.results.diff import ComparedRevision, build_diff_document
+from qoslint.results.diff import ComparedRevision, DiffDocument, build_diff_document
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.locations import locate_refs
@@ -81,14 +80,14 @@ class ChangeCheckResult(NamedTuple):
 class DiffResult(NamedTuple):
     """The `diff` document and the coverage of each revision."""
 
-    document: object
+    document: DiffDocument
     notices: tuple[Notice, ...]
     """The head revision's notices, followed by those unique to the base revision."""
     base: Coverage | None
     head: Coverage | None
 
 
-def diff(base: RevisionInput, head: RevisionInput) -> DiffResult:
+def diff_revisions(base: RevisionInput, head: RevisionInput) -> DiffResult:
     """Report how each workload's pods differ between two revisions, and why."""
     compared = compare_revisions(base, head)
     document = build_diff_document(
@@ -325,8 +324,7 @@ def _locate_in_revision(
     in_documents = {ref for ref in refs if (ref.object.source, ref.object.document) in documents}
     yield from locate_refs([ref for ref in refs if ref in in_documents], documents).items()
     if in_config := [ref for ref in refs if ref not in in_documents]:
-        assert config.file is not None, "what no walk finds is named by settings"
-        yield from locate_config_refs(in_config, config.file).items()
+        yield from config.locate(in_config).items()
 
 
 def _merge_notices(compared: ComparedRevisions) -> Iterator[Notice]:
@@ -335,4 +333,4 @@ def _merge_notices(compared: ComparedRevisions) -> Iterator[Notice]:
     head_messages = {head_notice.message for head_notice in head_notices}
     for notice in compared.base.notices if compared.base else ():
         if notice.message not in head_messages:
-            yield notice._replace(message=f"At the older revision: {notice.message}")
+            yield notice._replace(message=f"At the base revision: {notice.message}")

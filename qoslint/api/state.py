@@ -41,9 +41,9 @@ def _report_unmatched_expectations(
         if entry.expectations and entry.expectations[0].origin not in used
     ]
     if unmatched:
-        more = f", and {len(unmatched) - 1} more of them select none" if len(unmatched) > 1 else ""
+        more = f" ({len(unmatched)} entries select none)" if len(unmatched) > 1 else ""
         yield Notice(
-            f"expect[{unmatched[0]}] selects no pod, so that it is not checked{more}.",
+            f"expect[{unmatched[0]}] selects no pod{more}.",
             config.file.name,
             config.file.find_line(("expect", unmatched[0])),
         )
@@ -53,7 +53,7 @@ def _report_unused_configs(requested: Discovery, config: Config) -> Iterator[Not
     used = config.file.name if config.file else "none"
     for file in requested.skipped.get(UnreadReason.CONFIG, ()):
         if file != used:
-            yield Notice(f"These settings are not used; those of the run: {used}.", file)
+            yield Notice(f"This configuration file is ignored (in use: {used}).", file)
 
 
 def _report_missing_context(paths: Sequence[str], config: Config) -> Iterator[Notice]:
@@ -63,14 +63,13 @@ def _report_missing_context(paths: Sequence[str], config: Config) -> Iterator[No
     if config.stdin is not None:
         if not config.context_paths:
             yield Notice(
-                "Only standard input was read: LimitRanges and classes of the cluster are not "
-                "known. Name files or folders that hold them behind `-`, or declare `clusters` in "
-                "the settings."
+                "LimitRanges and PriorityClasses outside standard input were not read. Add their "
+                "paths after `-`, or configure `clusters`."
             )
     elif not {".", ""} & {*paths, *config.context_paths}:
         yield Notice(
-            "Only the paths were read: LimitRanges and classes in other folders are not known. "
-            "Declare `clusters` in the settings to have them resolved."
+            "LimitRanges and PriorityClasses outside the given paths were not read. Configure "
+            "`clusters` to include them."
         )
 
 
@@ -153,5 +152,5 @@ def load_state(
         evaluated,
         all_notices,
         tree,
-        (config_document,) if config_document else (),
+        tuple(filter(None, (config_document, *config.node_documents))),
     )

@@ -6,12 +6,15 @@ from collections.abc import Iterator
 from enum import Enum
 from typing import NamedTuple
 
+import click
+from click.core import ParameterSource
+
+from qoslint.api.project import Project, load
 from qoslint.cli.options import Output
-from qoslint.config.baseline_file import read_baseline
 from qoslint.config.loader import Config
+from qoslint.config.overrides import Options
 from qoslint.core.errors import UsageError
 from qoslint.core.findings import Report
-from qoslint.render.options import RendererMode
 
 
 class ReportScope(Enum):
@@ -32,10 +35,10 @@ class OutputSpec(NamedTuple):
 
 def _parse_outputs(scope: ReportScope, values: tuple[str, ...]) -> Iterator[OutputSpec]:
     for value in values:
-        format_name, _, file = value.partition(":")
-        if not file:
+        format_name, colon, file = value.partition(":")
+        if colon and not file:
             raise UsageError(f"{scope.value} {value!r} is not FORMAT:FILE")
-        yield OutputSpec(scope, format_name, file)
+        yield OutputSpec(scope, format_name, file or _STDIN)
 
 
 def select_report(report: Report, full_report: Report, scope: ReportScope) -> Report:
@@ -59,8 +62,9 @@ class CheckOptions(NamedTuple):
     """The parsed command line. Field names match the click parameters."""
 
     paths: tuple[str, ...]
-    config: str | None
-    renderer: RendererMode | None
+    overrides: Options
+    statistics: bool
+    force_exclude: bool
     output: Output
     outputs: tuple[str, ...]
     outputs_all: tuple[str, ...]
@@ -71,18 +75,13 @@ class CheckOptions(NamedTuple):
     fixing: bool
     dry_run: bool
     since: str | None
-    settings_from: str | None
+    config_from: str | None
     exit_zero: bool
     stdin_filename: str | None
-    show_settings: bool
+    show_config: bool
     staged: bool
     context: tuple[str, ...]
     allow_empty: bool
-    preset: str | None
-    select: tuple[str, ...]
-    extend: tuple[str, ...]
-    ignore: tuple[str, ...]
-    baseline: str | None
     write_baseline: str | None
     require_current_baseline: bool
 
@@ -102,53 +101,59 @@ class CheckOptions(NamedTuple):
             *_parse_outputs(ReportScope.ALL, self.outputs_all),
             *_parse_outputs(ReportScope.CHANGES, self.outputs_changes),
         ]
-        if outputs:
-            return outputs
+        source = click.get_current_context().get_parameter_source("format_name")
+        is_requested = source is ParameterSource.COMMANDLINE or self.statistics or not outputs
         # With --dry-run, the diff replaces the default report.
-        return [] if self.dry_run else [OutputSpec(ReportScope.DEFAULT, self.output.format, _STDIN)]
+        if is_requested and not self.dry_run and all(item.file != _STDIN for item in outputs):
+            outputs.append(OutputSpec(ReportScope.DEFAULT, self.output.format, _STDIN))
+        return outputs
 
     def get_override_flags(self) -> dict[str, str]:
         """Map each config key overridden on the command line to its flag."""
-        names = ("preset", "select", "extend", "ignore", "renderer")
-        return {name: f"--{name}" for name in names if getattr(self, name)}
+        keys = {"kube_version": "kubernetes", "values": "charts", "set": "charts"}
+        return {
+            keys.get(name, name): "--node" if name == "nodes" else f"--{name.replace('_', '-')}"
+            for name, value in self.overrides.items()
+            if value
+        }
 
-    def apply_to_config(self, config: Config) -> Config:
-        """Return `config` with the rule selection and baseline options applied."""
-
-        selection = config.selection
-        merged = selection._replace(
-            preset=self.preset or selection.preset,
-            select=_split_rule_codes(self.select) or selection.select,
-            extend=(*selection.extend, *_split_rule_codes(self.extend)),
-            ignore=(*selection.ignore, *_split_rule_codes(self.ignore)),
-            baseline=read_baseline(self.baseline) if self.baseline else selection.baseline,
+    def load_project(self) -> Project:
+        """Load the project in the working tree."""
+        return load(
+            self.stdin_filename or self.paths,
+            context=self.context,
+            force_exclude=self.force_exclude,
+            **self.overrides,
         )
-        return config._replace(selection=merged)
+
+    def check_baseline_option(self, config: Config) -> None:
+        """Raise UsageError if a current baseline is required but none is in use."""
+        if self.require_current_baseline and not config.selection.baseline_file:
+            raise UsageError("--require-current-baseline requires a baseline")
 
 
 def find_option_conflicts(options: CheckOptions) -> Iterator[str]:
     """Yield an error message for each invalid combination of options."""
     is_piped = _STDIN in options.paths
     if options.dry_run and not options.fixing:
-        yield "--dry-run says what --fix would do; give both"
+        yield "--dry-run requires --fix"
     if options.dry_run and options.write_baseline:
-        yield "--dry-run writes nothing; leave out --write-baseline"
-    if options.require_current_baseline and not options.baseline:
-        yield "--require-current-baseline is about a --baseline; give both"
+        yield "--dry-run cannot be used with --write-baseline"
+    if options.statistics and any(
+        output.file == _STDIN and output.format_name not in ("text", "concise", "json")
+        for output in options.list_outputs()
+    ):
+        yield "--statistics supports only the text and json formats"
     if options.stdin_filename and options.paths != (_STDIN,):
-        yield "--stdin-filename names the file that standard input is: give - alone"
+        yield "--stdin-filename requires - as the only PATH"
     if options.fixing and is_piped:
-        yield "--fix changes files; standard input cannot be changed"
+        yield "--fix cannot be used with standard input"
     if options.staged and options.since is not None:
-        yield "--staged and --since name two changes; give one"
+        yield "--staged cannot be used with --since"
     if options.is_change and (options.fixing or options.write_baseline or is_piped):
         option = "--staged" if options.staged else "--since"
-        yield f"{option} compares revisions: no --fix, --write-baseline or '-'"
+        yield f"{option} cannot be used with --fix, --write-baseline or standard input"
     if options.is_change and options.context:
-        yield "--context is for what there is now: a change is seen with all that is beside it"
-    if options.settings_from is not None and not options.is_change:
-        yield "--settings-from says what judges a change; give --since too"
-
-
-def _split_rule_codes(values: tuple[str, ...]) -> tuple[str, ...]:
-    return tuple(code.upper() for value in values for code in value.replace(",", " ").split())
+        yield "--context cannot be used with --since or --staged"
+    if options.config_from is not None and not options.is_change:
+        yield "--config-from requires --since or --staged"

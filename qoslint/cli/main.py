@@ -16,20 +16,21 @@ from qoslint import __version__
 from qoslint.cli.streams import print_stderr
 from qoslint.core.errors import QoslintError
 
-_COMMANDS = {
-    "check": "qoslint.cli.commands.check",
-    "facts": "qoslint.cli.commands.facts",
-    "nodes": "qoslint.cli.commands.nodes",
-    "rank": "qoslint.cli.commands.rank",
-    "diff": "qoslint.cli.commands.diff",
-    "explain": "qoslint.cli.commands.explain",
-    "simulate": "qoslint.cli.commands.simulate",
-    "rules": "qoslint.cli.commands.rules",
-    "test": "qoslint.cli.commands.test",
-    "doctor": "qoslint.cli.commands.doctor",
-    "init": "qoslint.cli.commands.init",
-    "completion": "qoslint.cli.commands.completion",
-}
+_COMMANDS = (
+    "check",
+    "pods",
+    "explain",
+    "rank",
+    "simulate",
+    "diff",
+    "nodes",
+    "facts",
+    "rules",
+    "init",
+    "doctor",
+    "test",
+    "completion",
+)
 
 
 class _LazyGroup(click.Group):
@@ -41,7 +42,7 @@ class _LazyGroup(click.Group):
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         if cmd_name not in _COMMANDS:
             return None
-        command: click.Command = import_module(_COMMANDS[cmd_name]).command
+        command: click.Command = import_module(f"qoslint.cli.commands.{cmd_name}").command
         return command
 
 
@@ -55,7 +56,7 @@ class _LazyGroup(click.Group):
     is_eager=True,
     expose_value=False,
     callback=lambda context, _, value: _print_version(context) if value else None,
-    help="Print the version, and those of Kubernetes that are computed.",
+    help="Show the qoslint version and the supported Kubernetes versions.",
 )
 def cli() -> None:
     """Check Kubernetes manifests for QoS, admission, eviction and OOM problems."""
@@ -66,7 +67,7 @@ def _print_version(context: click.Context) -> None:
 
     click.echo(
         f"qoslint {__version__}, Kubernetes {SUPPORTED_VERSIONS[0]} to {SUPPORTED_VERSIONS[-1]} "
-        f"({VERIFIED_VERSIONS[0]} to {VERIFIED_VERSIONS[-1]} compared with the real code)"
+        f"({VERIFIED_VERSIONS[0]} to {VERIFIED_VERSIONS[-1]} verified)"
     )
     context.exit()
 
@@ -86,6 +87,7 @@ def main(*arguments: str) -> None:
     # run time, and run again at exit.
     gc.disable()
     status = run_command(arguments)
+    signal.signal(signal.SIGINT, signal.SIG_DFL)  # no traceback during interpreter shutdown
     gc.freeze()
     sys.exit(status)
 
@@ -121,6 +123,6 @@ def _format_bug_report() -> Iterator[str]:
     import platform
     import traceback
 
-    yield "qoslint: an error of qoslint itself; nothing was checked. Please report what follows."
+    yield "qoslint: internal error; nothing was checked. Please report this bug:"
     yield f"qoslint {__version__}, Python {platform.python_version()}, {platform.platform()}"
     yield from traceback.format_exc().splitlines()

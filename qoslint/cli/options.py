@@ -15,15 +15,15 @@ from typing import TYPE_CHECKING, NamedTuple, TypeVar
 import click
 
 from qoslint.api.plugin_loader import load_plugins
+from qoslint.api.project import SIGNALS, Result, load
+from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr
-from qoslint.config.loader import Config, load_config
-from qoslint.config.lookup import ProjectInputs
+from qoslint.config.overrides import PRESETS, Options
 from qoslint.config.paths import escapes_repository
 from qoslint.core.errors import UsageError
 from qoslint.core.findings import Coverage, Notice
-from qoslint.engine.plugins.registry import PluginRegistry
 from qoslint.engine.registry import load_pages
-from qoslint.k8s.kubelet.thresholds import Signal
+from qoslint.model.nodes.presets import load_node_profiles
 from qoslint.output.escaping import escape_ci_commands
 from qoslint.output.formats.summary import (
     describe_coverage_gaps,
@@ -31,7 +31,6 @@ from qoslint.output.formats.summary import (
     format_notice,
 )
 from qoslint.output.style import ANSI_PALETTE, PLAIN_PALETTE, Style
-from qoslint.render.options import RendererMode
 
 if TYPE_CHECKING:
     import click
@@ -74,141 +73,9 @@ def _delegate_to_shell(incomplete: str, kind: str) -> list[CompletionItem]:
 
 
 DEFAULT_SCENARIO = "peak"
-_SCENARIOS = (DEFAULT_SCENARIO, "requests", "usage")
 
 _Callback = Callable[..., int]
 _Document = TypeVar("_Document")
-_Command = TypeVar("_Command", bound=Callable[..., object])
-
-
-def path_and_config_options(command: _Command) -> _Command:
-    """Add the PATH arguments (`-` is stdin) and --config."""
-    path = click.argument("paths", nargs=-1, metavar="[PATH]...", shell_complete=complete_files)
-    command = path(command)
-    return click.option(
-        "--config",
-        metavar="FILE",
-        shell_complete=complete_files,
-        help="Settings to use instead of .qoslint.yaml or [tool.qoslint].",
-    )(command)
-
-
-def rendering_options(command: _Command) -> _Command:
-    """Add --renderer, --cache-dir and --no-cache."""
-    renderer = click.option(
-        "--renderer",
-        type=click.Choice(("auto", "embedded", "path", "none")),
-        help="What renders charts and kustomizations: what comes with qoslint, else a helm, "
-        "kustomize or kubectl on the PATH (auto); only the one or the other; or nothing. By "
-        "default what the settings say, else auto; `qoslint doctor` tells what there is.",
-    )
-    cache = click.option(
-        "--cache-dir",
-        metavar="DIR",
-        envvar="QOSLINT_CACHE_DIR",
-        show_envvar=True,
-        expose_value=False,
-        callback=_store_in_context,
-        help="Where renders are kept, so that the next run need not repeat them; by default "
-        "qoslint in $XDG_CACHE_HOME or ~/.cache.",
-    )
-    no_cache = click.option(
-        "--no-cache",
-        is_flag=True,
-        expose_value=False,
-        callback=_store_in_context,
-        help="Render everything, and keep nothing.",
-    )
-    return renderer(cache(no_cache(command)))
-
-
-def _store_in_context(context: click.Context, parameter: click.Parameter, value: object) -> None:
-    """Store an option for `resolve_cache_dir`, so that commands need no parameter for it."""
-    context.meta[f"qoslint.{parameter.name}"] = value
-
-
-def load_cli_config(
-    project: ProjectInputs, plugins: PluginRegistry, renderer: RendererMode | None
-) -> Config:
-    """Load the configuration and apply the renderer and cache options."""
-
-    config = load_config(project, plugins)
-    rendering = config.rendering._replace(cache=resolve_cache_dir(project.root))
-    if renderer is not None:
-        rendering = rendering._replace(renderer=renderer)
-    return config._replace(rendering=rendering)
-
-
-def resolve_cache_dir(root: Path) -> Path | None:
-    """Return the render cache directory, or None if caching is off.
-
-    The cache is never inside `root`, where a commit could forge render results.
-
-    Raises:
-        UsageError: --cache-dir is inside `root`.
-    """
-    meta = click.get_current_context().meta
-    if meta["qoslint.no_cache"]:
-        return None
-    explicit_dir = meta["qoslint.cache_dir"]
-    # Path.expanduser raises for a user without a home directory; run without a cache instead.
-    home = os.path.expanduser("~/.cache")  # noqa: PTH111
-    homes = [os.environ.get("XDG_CACHE_HOME", ""), home]
-    default_dirs = (Path(home, "qoslint") for home in homes if home.startswith("/"))
-    directory = Path(explicit_dir) if explicit_dir is not None else next(default_dirs, None)
-    if directory is None or not directory.resolve().is_relative_to(root):
-        return directory and directory.resolve()
-    if explicit_dir is None:
-        return None
-    raise UsageError(
-        f"the cache folder '{explicit_dir}' lies in '{root}', which is checked: name one outside"
-    )
-
-
-def usage_option(command: _Command) -> _Command:
-    """Add --usage."""
-    return click.option(
-        "--usage",
-        multiple=True,
-        metavar="FILE",
-        shell_complete=complete_files,
-        help="Measured usage: a usage file, a Prometheus result, KRR's JSON, or what "
-        "`kubectl top pod --containers` prints.",
-    )(command)
-
-
-def signal_option(command: _Command) -> _Command:
-    """Add --signal."""
-
-    return click.option(
-        "--signal",
-        type=click.Choice(
-            [str(signal) for signal in Signal if signal is not Signal.ALLOCATABLE_MEMORY]
-        ),
-        default=str(Signal.MEMORY),
-        show_default=True,
-        help="What the node runs out of.",
-    )(command)
-
-
-def scenario_option(command: _Command) -> _Command:
-    """Add --scenario for eviction rankings."""
-    return click.option(
-        "--scenario",
-        default=DEFAULT_SCENARIO,
-        show_default=True,
-        callback=validate_scenario,
-        metavar="peak|requests|usage|leak:WORKLOAD",
-        help="What the pods use: all that they may, their requests, what --usage says, or that "
-        "(else their requests) but for one that uses all its limits allow.",
-    )(command)
-
-
-def validate_scenario(_: click.Context, __: click.Parameter, value: str | None) -> str | None:
-    """Return the value of --scenario, or raise `click.BadParameter`."""
-    if value in (None, *_SCENARIOS) or (value.startswith("leak:") and value != "leak:"):
-        return value
-    raise click.BadParameter(f"{value!r} is none of {', '.join(_SCENARIOS)} and leak:WORKLOAD.")
 
 
 def choose_style(color: str, verbosity: int = 0) -> Style:
@@ -298,11 +165,15 @@ def _write_atomically(file: str, content: bytes) -> None:
         if target.exists() and not target.is_file():
             target.write_bytes(content)  # do not replace a device or pipe with a file
             return
-        with tempfile.NamedTemporaryFile(dir=target.parent, delete=False) as stream:
-            stream.write(content)
-        temporary = Path(stream.name)
-        temporary.chmod(_get_file_mode(target))
-        temporary.replace(target)
+        descriptor, name = tempfile.mkstemp(dir=target.parent)
+        temporary = Path(name)
+        try:
+            with os.fdopen(descriptor, "wb") as stream:
+                stream.write(content)
+            temporary.chmod(_get_file_mode(target))
+            temporary.replace(target)
+        finally:
+            temporary.unlink(missing_ok=True)
     except OSError as error:
         raise UsageError(f"cannot write {file!r}: {error.strerror}") from error
 
@@ -326,12 +197,22 @@ class Output(NamedTuple):
         self,
         document: _Document,
         render: Callable[[_Document, Style], str],
+        render_markdown: Callable[[_Document], str] | None = None,
     ) -> None:
-        """Print a document as JSON, or as text using `render`."""
+        """Print a document as JSON, Markdown or text."""
         if self.format == "json":
             write_output(dump_json(document))
+        elif self.format == "markdown" and render_markdown:
+            write_output(render_markdown(document))
         else:
             print_text(render(document, self.style))
+
+    def run(self, compute: Callable[[], Result[_Document]]) -> _Document:
+        """Compute a document with a progress indicator, and print its caveats to stderr."""
+        with show_progress():
+            document, coverage, notices = compute()
+        print_notices_and_gaps(notices if self.style.verbosity >= 0 else (), coverage)
+        return document
 
 
 def output_options(*formats: str, extensible: bool = False) -> Callable[[_Callback], _Callback]:
@@ -372,3 +253,150 @@ def output_options(*formats: str, extensible: bool = False) -> Callable[[_Callba
         return wrapper
 
     return decorate
+
+
+def _complete_nodes(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]:
+    presets = load_node_profiles(load_plugins().node_profiles)
+    return [name for name in presets if name.startswith(incomplete)]
+
+
+paths_argument = click.argument(
+    "paths", nargs=-1, metavar="[PATH]...", shell_complete=complete_files
+)
+namespace_option = click.option("-n", "--namespace", metavar="NAME", help="Only this namespace.")
+cluster_option = click.option("--cluster", metavar="NAME", help="Only this cluster.")
+config_from_option = click.option(
+    "--config-from",
+    metavar="REF",
+    help="Read the configuration and baseline from REF, so that a change cannot relax them.",
+)
+usage_option = click.option(
+    "--usage",
+    multiple=True,
+    metavar="FILE",
+    shell_complete=complete_files,
+    help="Measured usage: output of `kubectl top pod --containers`, a Prometheus result, "
+    "KRR JSON or a usage file. Repeatable.",
+)
+signal_option = click.option(
+    "--signal",
+    type=click.Choice(SIGNALS),
+    default=SIGNALS[0],
+    metavar="SIGNAL",
+    help=f"Eviction signal: {SIGNALS[0]} (default), {', '.join(SIGNALS[1:])}.",
+)
+scenario_option = click.option(
+    "--scenario",
+    default=DEFAULT_SCENARIO,
+    metavar="NAME",
+    help="Assumed usage: peak (every pod at its maximum; default), requests, usage (from "
+    "--usage), or leak:WORKLOAD (only that workload at its maximum).",
+)
+
+
+def _rule_option(flag: str, text: str) -> Callable[[_Callback], _Callback]:
+    return click.option(
+        flag, multiple=True, metavar="RULES", shell_complete=complete_rule_codes, help=text
+    )
+
+
+_LOAD_OPTIONS: dict[str, Callable[[_Callback], _Callback]] = {
+    "config": click.option(
+        "--config",
+        metavar="FILE",
+        shell_complete=complete_files,
+        help="Configuration file. Default: the nearest .qoslint.yaml or pyproject.toml.",
+    ),
+    "nodes": click.option(
+        "--node",
+        "nodes",
+        multiple=True,
+        metavar="NODE",
+        shell_complete=_complete_nodes,
+        help="Node to use: a configured profile, a preset (eks/m6i.2xlarge), an instance type, "
+        "a profile file, or cpu=8,memory=32Gi. Repeatable.",
+    ),
+    "kube_version": click.option(
+        "--kube-version",
+        metavar="VERSION",
+        help="Kubernetes version of all clusters, such as 1.33.",
+    ),
+    "exclude": click.option(
+        "--exclude",
+        multiple=True,
+        metavar="PATTERN",
+        help="Skip files that match a gitignore pattern. Repeatable.",
+    ),
+    "values": click.option(
+        "-f",
+        "--values",
+        multiple=True,
+        metavar="FILE",
+        shell_complete=complete_files,
+        help="Values file for the chart at PATH. Repeatable.",
+    ),
+    "set": click.option(
+        "--set",
+        multiple=True,
+        metavar="KEY=VALUE",
+        help="Value for the chart at PATH, as in Helm. Repeatable.",
+    ),
+    "renderer": click.option(
+        "--renderer",
+        type=click.Choice(("auto", "embedded", "path", "none")),
+        metavar="MODE",
+        help="Helm and Kustomize to use: embedded, path (from $PATH), none, or auto (embedded "
+        "if available; default).",
+    ),
+    "cache_dir": click.option(
+        "--cache-dir",
+        metavar="DIR",
+        envvar="QOSLINT_CACHE_DIR",
+        show_envvar=True,
+        shell_complete=complete_directories,
+        help="Cache directory. Default: qoslint in $XDG_CACHE_HOME or ~/.cache.",
+    ),
+    "no_cache": click.option("--no-cache", is_flag=True, help="Do not read or write the cache."),
+    "preset": click.option(
+        "--preset",
+        type=click.Choice(PRESETS),
+        metavar="NAME",
+        help="Rule set: default, pedantic or strict. Each includes the previous one.",
+    ),
+    "select": _rule_option(
+        "--select", "Run only these rules: comma-separated codes, prefixes (QOS1) or names."
+    ),
+    "extend": _rule_option("--extend", "Also run these rules."),
+    "ignore": _rule_option("--ignore", "Do not run these rules."),
+    "baseline": click.option("--baseline", metavar="FILE", help="Suppress the findings in FILE."),
+}
+RENDERER_OPTIONS = ("renderer", "cache_dir", "no_cache")
+PROJECT_OPTIONS = ("config", "nodes", "kube_version", "exclude", "values", "set", *RENDERER_OPTIONS)
+
+
+def load_options(*names: str) -> Callable[[_Callback], _Callback]:
+    """Add the options for the named keys of `Options`, passed together as `options`."""
+
+    def decorate(command: _Callback) -> _Callback:
+        @wraps(command)
+        def wrapper(**params: object) -> int:
+            options = {name: params.pop(name) for name in names}
+            return command(options=options, **params)
+
+        for name in names:
+            _LOAD_OPTIONS[name](wrapper)
+        return wrapper
+
+    return decorate
+
+
+def pass_project(command: _Callback) -> _Callback:
+    """Add PATH and the input and rendering options, and pass the loaded `project`."""
+
+    @paths_argument
+    @load_options(*PROJECT_OPTIONS)
+    @wraps(command)
+    def wrapper(paths: tuple[str, ...], options: Options, **params: object) -> int:
+        return command(project=load(paths, **options), **params)
+
+    return wrapper

@@ -12,7 +12,9 @@ from qoslint.config.loader import Config
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.model.clusters.spec import ClusterSpec
+from qoslint.model.manifests.objects import as_mapping
 from qoslint.output.escaping import sanitize_text
+from qoslint.render.helm.strvals import typed_val
 from qoslint.render.options import ChartEnvironment
 from qoslint.render.records import HelmParameter
 from qoslint.source.worktree import MANIFEST_SUFFIXES
@@ -61,6 +63,8 @@ def _build_lines(view: _ConfigView) -> Iterator[AnnotatedLine]:
     rendering = config.rendering
     yield _build_line("renderer", rendering.renderer, view)
     yield _build_line("remotes", dict(rendering.remotes), view)
+    if config.selection.baseline_file:
+        yield _build_line("baseline", config.selection.baseline_file, view)
     if rendering.exclude:
         yield _build_line("exclude", rendering.exclude, view)
     yield from _dump_clusters(view)
@@ -68,8 +72,8 @@ def _build_lines(view: _ConfigView) -> Iterator[AnnotatedLine]:
         yield AnnotatedLine("charts:", view.describe_origin("charts", ("charts",)))
         for directory, environments in rendering.charts.items():
             origin = " and ".join(
-                view.describe_origin("", field) for field in config.chart_entries[directory]
-            )
+                view.describe_origin("", field) for field in config.chart_entries.get(directory, ())
+            ) or view.describe_origin("charts")
             yield AnnotatedLine(f"  - path: {format_flow_value(directory or '.')}", origin)
             by_name = {
                 environment.name: _dump_environment(environment) for environment in environments
@@ -135,6 +139,9 @@ def _dump_inherited_keys(
         "nodes": view.get_raw_value((*field, "nodes"), ("nodes",)) or [],
         "injectors": view.get_raw_value((*field, "injectors"), ("injectors",)) or [],
     }
+    if "nodes" in view.options:
+        added = {as_mapping(item.data)["name"]: item.data for item in view.config.node_documents}
+        values["nodes"] = [added.get(node.name, node.name) for node in spec.nodes]
     for name in _INHERITED_KEYS:
         origin = view.describe_origin(name, (*field, name), (name,))
         yield AnnotatedLine(f"{indent}{name}: {format_flow_value(values[name])}", origin)
@@ -153,6 +160,8 @@ def _dump_environment(environment: ChartEnvironment) -> dict[str, Json]:
 
 
 def _decode_parameter(parameter: HelmParameter) -> Json:
+    if parameter.location is None:  # from --set
+        return typed_val(parameter.value)
     return parameter.value if parameter.literal else json.loads(parameter.value)
 
 

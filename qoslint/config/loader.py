@@ -11,10 +11,10 @@ from typing import NamedTuple
 
 from qoslint.config.charts import assign_charts, parse_charts
 from qoslint.config.clusters import parse_clusters
-from qoslint.config.file import ConfigFile
+from qoslint.config.file import ConfigFile, locate_config_refs
 from qoslint.config.lookup import ProjectInputs
 from qoslint.core.errors import format_suggestion
-from qoslint.core.findings import Notice, Severity
+from qoslint.core.findings import FieldRef, Location, Notice, Severity
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.engine.plugins.registry import PluginRegistry
@@ -37,7 +37,9 @@ from qoslint.model.clusters.spec import ClusterSpec
 from qoslint.model.manifests.selectors import build_pod_selector
 from qoslint.model.nodes.profile import freeze_json
 from qoslint.render.options import DEFAULT_RENDER_OPTIONS, RenderOptions
+from qoslint.source.document import Document
 from qoslint.source.exclusion import rebase_pattern
+from qoslint.source.locations import locate_refs
 from qoslint.source.paths import is_under_any
 
 
@@ -109,6 +111,16 @@ class Config(NamedTuple):
     """The config entry of each cluster; an empty path for the implicit cluster."""
     chart_entries: Mapping[str, tuple[FieldPath, ...]] = MappingProxyType({})
     """The `charts` entries of each chart directory."""
+    node_documents: tuple[Document, ...] = ()
+    """The profiles that --node describes."""
+
+    def locate(self, refs: Iterable[FieldRef]) -> Mapping[FieldRef, Location]:
+        """Locate fields of the config file and of node profiles."""
+        documents = {(item.source.id, item.number): item for item in self.node_documents}
+        refs = set(refs)
+        in_options = {ref for ref in refs if (ref.object.source, ref.object.document) in documents}
+        file = self.file or ConfigFile(self.root, "", "", "", {})
+        return {**locate_refs(in_options, documents), **locate_config_refs(refs - in_options, file)}
 
 
 _KEYS_WITH_RULE_CODES = {"exceptions", "strict"}
@@ -133,7 +145,7 @@ def load_config(project: ProjectInputs, plugins: PluginRegistry) -> Config:
     clusters = assign_charts(
         [spec._replace(expectations=expectations) for spec in specs], charts.environments
     )
-    notices = (*_report_approximate_nodes(clusters), *_report_unverified_versions(clusters))
+    notices = (*report_approximate_nodes(clusters), *_report_unverified_versions(clusters))
     selection = _parse_rules(file, plugins.rule_packs)
     rendering = RenderOptions(
         renderer=file.data.get("renderer", "auto"),
@@ -230,7 +242,8 @@ def _report_unverified_versions(clusters: Iterable[ClusterSpec]) -> Iterator[Not
         )
 
 
-def _report_approximate_nodes(clusters: Iterable[ClusterSpec]) -> Iterator[Notice]:
+def report_approximate_nodes(clusters: Iterable[ClusterSpec]) -> Iterator[Notice]:
+    """Yield a notice for each node profile whose memory is known only as a range."""
     nodes = {node.name: node for spec in clusters for node in spec.nodes}
     for name, node in sorted(nodes.items()):
         if node.approximate:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+import json
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from pathlib import Path
 
@@ -14,11 +15,13 @@ from qoslint.config.file import (
     read_input_text,
 )
 from qoslint.config.lookup import read_stdin
-from qoslint.core.errors import ConfigError, format_suggestion
+from qoslint.config.paths import format_relative_path
+from qoslint.core.errors import ConfigError, UsageError, format_suggestion
 from qoslint.core.findings import FieldPart, FieldRef, ObjectId
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
 from qoslint.k8s.api.features import KubernetesVersion, resolve_features
+from qoslint.model.clusters.spec import ClusterSpec
 from qoslint.model.manifests.objects import as_mapping, as_str
 from qoslint.model.nodes.kubelet import build_kubelet
 from qoslint.model.nodes.kubelet_sources import find_kubelet_sources
@@ -173,3 +176,78 @@ def _read_stdin_text() -> str:
         return decode_text(read_stdin())
     except NotTextError as error:
         raise ConfigError(f"standard input is {error.reason}") from error
+
+
+def override_nodes(
+    arguments: Iterable[str],
+    clusters: Sequence[ClusterSpec],
+    presets: Mapping[str, Json],
+    root: Path,
+) -> tuple[tuple[ClusterSpec, ...], tuple[Document, ...]]:
+    """Replace the clusters' node profiles by those that --node arguments describe.
+
+    A configured profile stays in the clusters that have it. A preset, instance type, file or list
+    of capacities applies to every cluster. Also returns the documents of the new profiles.
+
+    Raises:
+        UsageError: An argument is none of these.
+        ConfigError: A profile is invalid.
+    """
+    configured = {node.name for spec in clusters for node in spec.nodes}
+    aliases = {alias.lower(): name for name in presets for alias in (name.rpartition("/")[2], name)}
+    selected: set[str] = set()
+    files: dict[str, ConfigFile] = {}
+    for argument in arguments:
+        name = argument if argument in configured else aliases.get(argument.lower(), argument)
+        if name in configured:
+            selected.add(name)
+            continue
+        file = _read_node_argument(name, presets, root)
+        if file is None:
+            names = "".join(f"{name}, " for name in sorted(configured)[:5])
+            hint = (
+                format_suggestion(argument, configured)
+                or format_suggestion(argument, aliases)
+                or (
+                    f"; use {names}a preset from `qoslint nodes --presets`, a file, "
+                    "or cpu=8,memory=32Gi"
+                )
+            )
+            raise UsageError(f"unknown node profile {argument!r}{hint}")
+        file.validate("node-profile")
+        files[file.data["name"]] = file
+
+    @cache
+    def parse_profiles(version: str) -> tuple[NodeProfile, ...]:
+        return tuple(
+            _parse_profile(file, (), KubernetesVersion.parse(version)) for file in files.values()
+        )
+
+    selected -= files.keys()
+    updated = tuple(
+        spec._replace(
+            nodes=(
+                *(node for node in spec.nodes if node.name in selected),
+                *parse_profiles(spec.kubernetes),
+            )
+        )
+        for spec in clusters
+    )
+    return updated, tuple(file.document for file in files.values() if file.document)
+
+
+def _read_node_argument(name: str, presets: Mapping[str, Json], root: Path) -> ConfigFile | None:
+    if name in presets:
+        data = presets[name]
+    elif name.endswith(MANIFEST_SUFFIXES):
+        if not Path(name).exists():
+            raise UsageError(f"node profile {name!r} does not exist")
+        path = format_relative_path(name, root)
+        directory = "" if path.startswith("/") else path.rpartition("/")[0]
+        return read_config_file(Path(name), root, path, directory)
+    elif "=" in name:
+        pairs = (item.partition("=") for item in name.split(","))
+        data = {"name": name, "capacity": {key.strip(): value.strip() for key, _, value in pairs}}
+    else:
+        return None
+    return parse_config_text(json.dumps(data, default=dict), root, f"<--node {name}>", "")

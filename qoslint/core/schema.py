@@ -32,7 +32,7 @@ _TYPE_NAMES = {
     "null": "nothing",
 }
 
-_CLI_ONLY_OPTIONS = {"baseline": "--baseline FILE", "failon": "--fail-on SEVERITY"}
+_CLI_ONLY_OPTIONS = {"failon": "--fail-on SEVERITY"}
 
 
 class SchemaProblem(NamedTuple):

@@ -27,6 +27,8 @@ class ChartEnvironment(NamedTuple):
     """The release name; None for the name of the chart."""
     kubernetes: str | None = None
     """The Kubernetes version of the cluster with the same name, if there is one."""
+    external: Mapping[str, str] = MappingProxyType({})
+    """The text of the `values` outside the root, which only the command line can name."""
 
 
 class RenderOptions(NamedTuple):

@@ -77,10 +77,10 @@ def test_stdin_filename_uses_configured_cluster(qoslint, repository):
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (["a.yaml", "--stdin-filename", "a.yaml"], "give - alone"),
-        (["-", "a.yaml", "--stdin-filename", "a.yaml"], "give - alone"),
+        (["a.yaml", "--stdin-filename", "a.yaml"], "requires - as the only PATH"),
+        (["-", "a.yaml", "--stdin-filename", "a.yaml"], "requires - as the only PATH"),
         (["-", "--stdin-filename", "b.yaml"], "'b.yaml' does not exist"),
-        (["-", "--fix", "--stdin-filename", "a.yaml"], "standard input cannot be changed"),
+        (["-", "--fix", "--stdin-filename", "a.yaml"], "cannot be used with standard input"),
     ],
 )
 def test_rejects_invalid_stdin_filename_usage(qoslint, root, arguments, message):

@@ -3,6 +3,8 @@
 import subprocess
 import sys
 
+import pytest
+
 DEPLOYMENT = """\
 apiVersion: apps/v1
 kind: Deployment
@@ -60,3 +62,21 @@ def test_reports_unsupported_platform():
     assert result.stderr == (
         f"qoslint: {sys.platform} is not supported, only Linux and macOS: use WSL\n"
     )
+
+
+INTERRUPTED_IMPORT = """
+import runpy, signal, sys
+signal.signal(signal.SIGINT, signal.default_int_handler)
+def interrupt(event, arguments):
+    if event == "import" and arguments[0] == {module!r}:
+        signal.raise_signal(signal.SIGINT)
+sys.addaudithook(interrupt)
+runpy.run_module("qoslint", run_name="__main__")
+"""
+
+
+@pytest.mark.parametrize("module", ["click", "qoslint.api"])
+def test_interrupt_during_imports_prints_no_traceback(module):
+    command = [sys.executable, "-c", INTERRUPTED_IMPORT.format(module=module), "check", "--help"]
+    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert (result.returncode, result.stderr.strip()) == (130, "")

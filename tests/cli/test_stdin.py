@@ -125,7 +125,10 @@ def test_other_paths_are_context_only(qoslint, repository):
     repository.write({"platform/limits.yaml": LIMIT_RANGE, "platform/pod.yaml": STREAM})
     process = qoslint("check", "-", "--format", "json", "--fail-on", "never", input=CLEAN_STREAM)
     assert [rule for _, _, rule, _ in parse_findings(process) if rule.startswith("QOS2")] == []
-    assert "Only standard input was read" in json.loads(process.stdout)["notices"][0]["message"]
+    assert (
+        "outside standard input were not read"
+        in json.loads(process.stdout)["notices"][0]["message"]
+    )
     process = qoslint(
         "check", "-", "platform", "--select", "QOS2", "--format", "json", input=CLEAN_STREAM
     )
@@ -202,16 +205,14 @@ def test_other_commands_read_stdin(qoslint, arguments, expected):
 def test_a_stream_without_objects_is_an_error(qoslint, content):
     process = qoslint("check", "-", input=content)
     assert (process.returncode, process.stdout) == (2, "")
-    assert process.stderr == (
-        "qoslint: there is nothing to check in standard input (see --allow-empty)\n"
-    )
+    assert process.stderr == ("qoslint: nothing to check in standard input (see --allow-empty)\n")
 
 
 def test_stdin_cannot_be_fixed(qoslint):
     process = qoslint("check", "-", "--fix", input=STREAM)
     assert (process.returncode, process.stderr) == (
         2,
-        "qoslint: --fix changes files; standard input cannot be changed\n",
+        "qoslint: --fix cannot be used with standard input\n",
     )
 
 

@@ -162,7 +162,7 @@ def test_skips_commit_of_unrelated_files(hooked_repo):
     hooked_repo.clone.git("add", "--all")
     committed, output = hooked_repo.commit()
     assert committed
-    assert "nothing that is staged decides about pods" in output
+    assert "no staged file affects pods" in output
     committed, output = hooked_repo.commit("--amend")
     assert committed
     assert "QOS" not in output

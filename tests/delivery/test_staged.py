@@ -117,7 +117,7 @@ def test_skips_files_that_cannot_affect_pods(clone, run_check, file, relevant):
     clone.git("add", "--all")
     status, output = run_check("--staged")
     assert status == 0
-    assert ("nothing that is staged decides about pods" in output) is not relevant
+    assert ("no staged file affects pods" in output) is not relevant
 
 
 def test_nothing_staged_checks_everything_except_during_commit(clone, run_check):
@@ -229,7 +229,7 @@ def snapshot_directory(directory):
 
 @pytest.mark.parametrize(
     "arguments",
-    [("--staged",), ("--since", "HEAD"), ("--since", "HEAD~1", "--settings-from", "HEAD")],
+    [("--staged",), ("--since", "HEAD"), ("--since", "HEAD~1", "--config-from", "HEAD")],
 )
 def test_does_not_write_to_git_directory(clone, run_check, arguments):
     clone.commit({"other.yaml": make_pod("other")})

@@ -105,7 +105,7 @@ def test_action_uses_existing_options():
     options += CliRunner().invoke(cli, ["diff", "--help"]).output
     other_tool_options = {"--quiet", "--disable-pip-version-check", "--verify"}
     called = set(re.findall(r"(?<=[ (])--[a-z-]+", script)) - other_tool_options
-    assert {"--since", "--settings-from", "--format", "--path"} <= called
+    assert {"--since", "--config-from", "--format", "--path"} <= called
     assert [option for option in called if option not in options] == []
     # Inputs must be passed as variables: interpolating them would allow command injection.
     assert "${{" not in script

@@ -3,11 +3,10 @@
 import subprocess
 from pathlib import Path
 
-import click
 import pytest
 
 from qoslint.api.plugin_loader import load_builtin_plugins
-from qoslint.cli.revisions import ComparisonRequest, check_out_revisions
+from qoslint.api.revisions import ComparisonRequest, check_out_revisions
 from qoslint.git import snapshots
 from qoslint.git.listing import Blob, RevisionListing, WorktreeBlobCache, list_revision
 from qoslint.git.process import find_git
@@ -83,10 +82,8 @@ def test_lfs_pointers_are_sorted(tmp_path):
 
 
 def test_work_tree_files_are_not_read_twice(root):
-    request = ComparisonRequest("HEAD", paths=(str(root),))
-    context = click.Context(click.Command("check"))
-    context.meta["qoslint.no_cache"] = True
-    with context, check_out_revisions(request, load_builtin_plugins()) as (base, head):
+    request = ComparisonRequest({"no_cache": True}, "HEAD", paths=(str(root),))
+    with check_out_revisions(request, load_builtin_plugins()) as (base, head):
         assert {item: base.tree.read(item) for item in COMMITTED} == COMMITTED
         for name in COMMITTED:
             (root / name).unlink(missing_ok=True)

@@ -248,7 +248,7 @@ def test_submodule_is_not_cloned(trapped, started_programs):
     trapped.arm()
     result = CliRunner().invoke(cli, ["diff", "HEAD", with_module])
     assert result.exit_code == 0
-    assert "Of the submodule sub a commit holds no files" in result.stderr
+    assert "Manifests in submodule sub" in result.stderr
     assert set(started_programs) == {"git"}
     assert not trapped.marker.exists(), trapped.marker.read_text()
 
@@ -326,8 +326,8 @@ def test_submodule_notice_is_printed_once(with_submodule):
     messages = [
         CliRunner().invoke(cli, ["diff", *item]).stderr for item in (["HEAD~1"], ["HEAD~1", "HEAD"])
     ]
-    assert [item.count("Of the submodule sub") for item in messages] == [1, 1]
-    assert "are taken to be at each revision what they are now" in messages[0]
+    assert [item.count("Manifests in submodule sub") for item in messages] == [1, 1]
+    assert "are read from the working tree for both revisions" in messages[0]
     assert "are not compared" in messages[1]
 
 
@@ -384,4 +384,4 @@ def test_submodules_are_copied_before_ignored_files(with_submodule, monkeypatch,
     assert (tmp_path / "some/sub/pod.yaml").exists()
     assert not (tmp_path / "some/ignored").exists()
     result = CliRunner().invoke(cli, ["diff", "HEAD"])
-    assert "1 file is left out of what is taken to be the same at each revision" in result.stderr
+    assert "1 ignored or submodule file is over the copy limit" in result.stderr

@@ -12,25 +12,28 @@ import click
 
 from qoslint.api import commands
 from qoslint.api.commands import CheckResult
-from qoslint.api.comparison import ChangeCheckResult, check_since
+from qoslint.api.comparison import check_since
 from qoslint.api.plugin_loader import load_plugins
+from qoslint.api.revisions import ComparisonRequest, check_out_revisions
 from qoslint.cli.check_options import CheckOptions, find_option_conflicts, select_report
+from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import (
+    Output,
     complete_files,
-    complete_rule_codes,
-    load_cli_config,
+    config_from_option,
+    load_options,
     output_options,
-    path_and_config_options,
-    rendering_options,
+    paths_argument,
+    print_notices_and_gaps,
     write_output,
 )
 from qoslint.cli.progress import show_progress
-from qoslint.cli.revisions import ComparisonRequest, check_out_revisions
 from qoslint.cli.streams import print_stderr
 from qoslint.config.baseline_file import format_baseline
 from qoslint.config.dump import dump_config
 from qoslint.config.loader import Config
 from qoslint.config.lookup import find_project, read_stdin
+from qoslint.config.overrides import Options
 from qoslint.core.errors import UsageError
 from qoslint.core.findings import Finding, Report, Severity, SuppressedFinding
 from qoslint.core.text import format_count
@@ -40,6 +43,7 @@ from qoslint.engine.suppression.baseline import build_baseline, prune_baseline, 
 from qoslint.git.listing import select_relevant_files
 from qoslint.git.process import find_git
 from qoslint.git.revisions import find_commit, list_staged_files, list_tracked_files
+from qoslint.output.commands.statistics import count_findings, render_statistics
 from qoslint.output.escaping import sanitize_text
 from qoslint.output.formats.registry import load_reporter, render_report
 from qoslint.output.formats.summary import describe_coverage_gaps
@@ -57,7 +61,7 @@ def _write_baseline(file: str, report: Report, selection: RuleSelection) -> Repo
     shrink.
     """
     if report.failed_checks:
-        print_stderr("qoslint: no baseline is written, for a check failed")
+        print_stderr("qoslint: baseline not written because a rule crashed")
         return report
     if selection.baseline is not None:
         counts = prune_baseline(selection.baseline, report.stale_baseline)
@@ -76,7 +80,7 @@ def _write_baseline(file: str, report: Report, selection: RuleSelection) -> Repo
         )
     write_output(format_baseline(counts), file)
     total = format_count(sum(counts.values()), "finding")
-    print_stderr(f"qoslint: the baseline {file!r} accepts {total}")
+    print_stderr(f"qoslint: wrote {total} to baseline {file!r}")
     return remaining
 
 
@@ -108,36 +112,6 @@ def _summarize_fixes(findings: Sequence[Finding], file_count: int) -> Iterator[s
         location = f"{finding.location.file}:{line}:{column}"
         yield sanitize_text(f"fixed {location}: {finding.rule} {finding.field}")
     yield f"{format_count(len(findings), 'finding')} fixed in {format_count(file_count, 'file')}."
-
-
-def _check_revision_range(
-    since: str | None, until: str | None, options: CheckOptions, plugins: PluginRegistry
-) -> ChangeCheckResult:
-    """Check the change from `since` to `until` (None: the working tree).
-
-    If `since` is None, check the staged changes.
-    """
-
-    request = ComparisonRequest(
-        since or "HEAD",
-        until,
-        options.paths,
-        options.config,
-        options.settings_from,
-        renderer=options.renderer,
-        staged=since is None,
-        baseline=options.baseline,
-    )
-    overrides = options._replace(baseline=None)  # already loaded into each revision's config
-    with check_out_revisions(request, plugins) as (base, head):
-        older, newer = (
-            revision._replace(
-                config=overrides.apply_to_config(revision.config),
-                own_config=revision.own_config and overrides.apply_to_config(revision.own_config),
-            )
-            for revision in (base, head)
-        )
-        return check_since(older, newer)
 
 
 class HookScope(Enum):
@@ -180,9 +154,9 @@ def _detect_hook_request(root: Path) -> HookRequest:
 _FAIL_LEVELS = ("error", "warning", "note", "never")
 
 
-@click.command("check")
-@path_and_config_options
-@rendering_options
+@click.command("check", cls=GroupedCommand)
+@paths_argument
+@load_options(*Options.__annotations__)
 @output_options(
     "text",
     "concise",
@@ -198,170 +172,124 @@ _FAIL_LEVELS = ("error", "warning", "note", "never")
     "sonar",
     extensible=True,
 )
+@click.option("--fix", "fixing", is_flag=True, help="Apply safe fixes to the files.")
+@click.option("--dry-run", is_flag=True, help="With --fix, print a diff instead.")
+@click.option("--show-config", is_flag=True, help="Print the effective configuration and exit.")
+@click.option(
+    "--since",
+    metavar="REF",
+    help="Report only findings that changes since the merge base with REF cause or touch.",
+)
+@click.option(
+    "--staged",
+    is_flag=True,
+    help="Like --since, for staged changes. Checks everything if nothing is staged.",
+)
+@config_from_option
+@click.option(
+    "--write-baseline",
+    metavar="FILE",
+    help="Write the findings to a baseline. If one is in use, only remove its stale entries.",
+)
+@click.option(
+    "--fail-on",
+    type=click.Choice(_FAIL_LEVELS),
+    default="error",
+    metavar="SEVERITY",
+    help="Lowest severity that fails: error (default), warning, note or never.",
+)
+@click.option("--require-complete", is_flag=True, help="Fail if anything was not checked.")
+@click.option(
+    "--require-current-baseline", is_flag=True, help="Fail if the baseline has stale entries."
+)
+@click.option("--allow-empty", is_flag=True, help="Succeed if nothing to check.")
+@click.option("--exit-zero", is_flag=True, help="Exit with 0 instead of 1.")
+@click.option("--force-exclude", is_flag=True, help="Apply exclusions to PATH arguments too.")
+@click.option(
+    "--context",
+    multiple=True,
+    metavar="PATH",
+    shell_complete=complete_files,
+    help="Read LimitRanges, quotas and PriorityClasses from PATH without checking it. "
+    "Unnecessary if clusters are configured. Repeatable.",
+)
+@click.option(
+    "--stdin-filename",
+    metavar="FILE",
+    shell_complete=complete_files,
+    help="Check standard input as the content of FILE.",
+)
+@click.option("--statistics", is_flag=True, help="Print the number of findings per rule.")
 @click.option(
     "--output",
     "outputs",
     multiple=True,
     metavar="FORMAT:FILE",
-    help="Write this format to a file ('-' for standard output); may be given several times.",
+    help="Write a report to FILE. Add -o to print one as well. Repeatable.",
 )
 @click.option(
     "--output-all",
     "outputs_all",
     multiple=True,
     metavar="FORMAT:FILE",
-    help="The same for all that is found in what there is, as if --since or --staged were not "
-    "given: code scanning takes what it is not told for fixed.",
+    help="Like --output, but ignore --since and --staged. Use this for code scanning.",
 )
 @click.option(
     "--output-changes",
     "outputs_changes",
     multiple=True,
     metavar="FORMAT:FILE",
-    help="The same for what only rules about changes find, which --output-all leaves out.",
+    help="Like --output, with only the rules that compare revisions, which --output-all omits.",
 )
 @click.option(
     "--sarif-category",
     metavar="NAME",
     default="",
-    help="In SARIF: what tells this run from others over the same commit, so that code scanning "
-    "keeps the alerts of both.",
-)
-@click.option(
-    "--fail-on",
-    type=click.Choice(_FAIL_LEVELS),
-    default="error",
-    show_default=True,
-    help="The lowest severity that makes the exit status 1.",
-)
-@click.option("--require-complete", is_flag=True, help="Exit 1 if anything was not checked.")
-@click.option(
-    "--fix", "fixing", is_flag=True, help="Change the files where an edit is surely right."
-)
-@click.option("--dry-run", is_flag=True, help="With --fix: print what would change, as a diff.")
-@click.option(
-    "--since",
-    metavar="REF",
-    help="Report only what the change since this revision causes or touches, and what rules about "
-    "changes find; the work tree is compared with the commit at which it left REF.",
-)
-@click.option(
-    "--settings-from",
-    metavar="REF",
-    help="With --since: the settings of this revision count, so that a change is not judged by "
-    "settings of its own.",
-)
-@click.option("--exit-zero", is_flag=True, help="Exit 0 whatever is found.")
-@click.option(
-    "--stdin-filename",
-    metavar="FILE",
-    shell_complete=complete_files,
-    help="The file that standard input is, as an editor has it; checked in its place.",
-)
-@click.option(
-    "--show-settings",
-    is_flag=True,
-    help="Instead print the settings of the run as YAML, each with the place that states it.",
-)
-@click.option(
-    "--staged",
-    is_flag=True,
-    help="Report only what the staged changes cause or touch, as they would be committed; for a "
-    "hook before commits. Run by hand with nothing staged: everything.",
-)
-@click.option(
-    "--context",
-    multiple=True,
-    metavar="PATH",
-    shell_complete=complete_files,
-    help="Without clusters in the settings: what stands there decides about the PATHs too, and is "
-    "not checked itself.",
-)
-@click.option("--allow-empty", is_flag=True, help="Exit 0 even if there is nothing to check.")
-@click.option(
-    "--preset",
-    type=click.Choice(("default", "pedantic", "strict")),
-    help="Which set of rules runs, unless some are selected; each holds the one before it "
-    "(see `qoslint rules`).",
-)
-@click.option(
-    "--select",
-    multiple=True,
-    metavar="CODE",
-    shell_complete=complete_rule_codes,
-    help="Run only these rules, whatever the preset; here and below, QOS1 means all that start so, "
-    "and several stand behind each other or between commas.",
-)
-@click.option(
-    "--extend",
-    multiple=True,
-    metavar="CODE",
-    shell_complete=complete_rule_codes,
-    help="Run these rules too.",
-)
-@click.option(
-    "--ignore",
-    multiple=True,
-    metavar="CODE",
-    shell_complete=complete_rule_codes,
-    help="Do not run these rules.",
-)
-@click.option("--baseline", metavar="FILE", help="Accept the findings that this file knows.")
-@click.option(
-    "--write-baseline",
-    metavar="FILE",
-    help="Write all findings to a baseline, which accepts them; with --baseline only those of it "
-    "that still occur.",
-)
-@click.option(
-    "--require-current-baseline",
-    is_flag=True,
-    help="Exit 1 if the baseline holds findings that no longer occur.",
+    help="Code scanning category, to distinguish several runs on one commit.",
 )
 def command(**params: Any) -> int:  # noqa: ANN401 - click converts each parameter
     """Check manifests for admission failures and QoS problems.
 
-    PATHs are files or directories (default: the current directory). Exit status: 0 if clean, 1 for
-    findings at or above --fail-on, 2 if the check could not run.
+    PATH defaults to the current directory. With - for standard input, other PATHs only supply
+    LimitRanges, quotas and PriorityClasses. Exit status: 0 if clean, 1 for findings at or above
+    --fail-on, 2 if the check could not run.
 
     \b
-    Use - for standard input. Other PATHs then only supply LimitRanges and classes,
-    and are not checked:
+    Examples:
+      qoslint check --since main
+      qoslint check charts/web -f prod.yaml --node m6i.2xlarge
       helm template web charts/web | qoslint check - platform/
     """
 
-    options = CheckOptions(**params)
+    options = CheckOptions(overrides=params.pop("options"), **params)
     for conflict in find_option_conflicts(options):
         raise UsageError(conflict)
     plugins = load_plugins()
     outputs = options.list_outputs()
     for output in outputs:
         load_reporter(output.format_name, plugins.formats)  # fail early on an unknown format
-    if options.show_settings:
-        _show_config(options, plugins)
+    if options.show_config:
+        write_output(dump_config(options.load_project().config, options.get_override_flags()))
         return 0
     result = _run_check(options, plugins)
     if result is None:
         return 0
     (report, texts), full_report = result
     if not (options.allow_empty or options.is_change) and _is_empty(report):
-        raise UsageError(
-            f"there is nothing to check {_describe_paths(options.paths)} (see --allow-empty)"
-        )
+        raise UsageError(f"nothing to check {_describe_paths(options.paths)} (see --allow-empty)")
     for scope, format_name, file in outputs:
         selected = select_report(report, full_report, scope)._replace(
             category=options.sarif_category
         )
         style = options.output.style if file == "-" else PLAIN_STYLE
-        write_output(render_report(format_name, selected, texts.get, style, plugins.formats), file)
+        if options.statistics and file == "-":
+            Output(format_name, style).print(count_findings(selected), render_statistics)
+            print_notices_and_gaps((), selected.coverage)
+        else:
+            write_output(
+                render_report(format_name, selected, texts.get, style, plugins.formats), file
+            )
     return _decide_exit_status(report, options)
-
-
-def _show_config(options: CheckOptions, plugins: PluginRegistry) -> None:
-
-    project = find_project(options.paths, options.config, options.context)
-    config = options.apply_to_config(load_cli_config(project, plugins, options.renderer))
-    write_output(dump_config(config, options.get_override_flags()))
 
 
 def _run_check(options: CheckOptions, plugins: PluginRegistry) -> tuple[CheckResult, Report] | None:
@@ -370,36 +298,40 @@ def _run_check(options: CheckOptions, plugins: PluginRegistry) -> tuple[CheckRes
     since, until = options.since, None
     if options.staged:
         scope, since, until = _detect_hook_request(
-            find_project(options.paths, options.config, options.context).root
+            find_project(options.paths, options.overrides["config"]).root
         )
         if scope is HookScope.NOTHING:
-            print_stderr("qoslint: nothing that is staged decides about pods")
+            print_stderr("qoslint: no staged file affects pods")
             return None
         if scope is HookScope.EVERYTHING:
-            return _check_working_tree(options, plugins)
+            return _check_working_tree(options)
     elif since is None:
-        return _check_working_tree(options, plugins)
+        return _check_working_tree(options)
 
-    with show_progress():
-        return _check_revision_range(since, until, options, plugins)
-
-
-def _check_working_tree(
-    options: CheckOptions, plugins: PluginRegistry
-) -> tuple[CheckResult, Report]:
-
-    stdin_filename = options.stdin_filename
-    project = find_project(
-        (stdin_filename,) if stdin_filename else options.paths, options.config, options.context
+    request = ComparisonRequest(
+        options.overrides,
+        since or "HEAD",
+        until,
+        options.paths,
+        options.config_from,
+        staged=since is None,
     )
-    overrides = {project.paths[0]: read_stdin()} if stdin_filename else {}
-    config = options.apply_to_config(load_cli_config(project, plugins, options.renderer))
+    with show_progress(), check_out_revisions(request, plugins) as (base, head):
+        options.check_baseline_option(head.own_config or head.config)
+        return check_since(base, head)
+
+
+def _check_working_tree(options: CheckOptions) -> tuple[CheckResult, Report]:
+    project = options.load_project()
+    config = project.config
+    options.check_baseline_option(config)
+    edited = dict.fromkeys(project.paths, read_stdin()) if options.stdin_filename else {}
     with show_progress():
         if options.fixing:
             run_fix = _preview_fixes if options.dry_run else _apply_fixes
             result = run_fix(project.paths, config)
         else:
-            result = commands.check(project.paths, config, overrides)
+            result = commands.check(project.paths, config, edited) if edited else project.check()
     if options.write_baseline:
         report = _write_baseline(options.write_baseline, result.report, config.selection)
         result = result._replace(report=report)
@@ -414,12 +346,12 @@ def _is_empty(report: Report) -> bool:
 def _describe_paths(paths: tuple[str, ...]) -> str:
     if "-" in paths:
         return "in standard input"
-    return f"under {', '.join(repr(path) for path in paths) or 'the current folder'}"
+    return f"under {', '.join(repr(path) for path in paths) or 'the current directory'}"
 
 
 def _decide_exit_status(report: Report, options: CheckOptions) -> int:
     for failure in report.failed_checks:
-        print_stderr(f"qoslint: a check failed, its findings are missing: {failure}")
+        print_stderr(f"qoslint: a rule crashed and its findings are missing: {failure}")
     if report.failed_checks:
         return 2
     unmet = [*_describe_unmet_requirements(report, options)]

@@ -5,15 +5,19 @@ from __future__ import annotations
 import click
 from click.shell_completion import get_completion_class
 
-from qoslint.cli.options import COMPLETION_ENV_VAR, write_output
+from qoslint.cli.help import GroupedCommand
+from qoslint.cli.options import (
+    COMPLETION_ENV_VAR,
+    write_output,
+)
 
 _SHELLS = ("bash", "zsh", "fish")
 
 
-@click.command("completion")
+@click.command("completion", cls=GroupedCommand)
 @click.argument("shell", type=click.Choice(_SHELLS))
 def command(shell: str) -> int:
-    """Print a script with which a shell completes options, rules, presets and paths.
+    """Print a shell completion script.
 
     \b
     In ~/.bashrc:                     eval "$(qoslint completion bash)"

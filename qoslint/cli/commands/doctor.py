@@ -2,28 +2,29 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import click
 
 from qoslint.api.doctor import diagnose
+from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import (
+    RENDERER_OPTIONS,
     Output,
+    load_options,
     output_options,
-    path_and_config_options,
-    rendering_options,
-    resolve_cache_dir,
+    paths_argument,
 )
+from qoslint.config.overrides import Options, resolve_cache_dir
 from qoslint.output.commands.doctor import render_doctor
-from qoslint.render.options import RendererMode
 from qoslint.results.doctor import is_healthy
 
 
-@click.command("doctor")
-@path_and_config_options
-@rendering_options
+@click.command("doctor", cls=GroupedCommand)
+@paths_argument
+@load_options("config", *RENDERER_OPTIONS)
 @output_options("text", "json")
-def command(
-    paths: tuple[str, ...], config: str | None, renderer: RendererMode | None, output: Output
-) -> int:
+def command(paths: tuple[str, ...], options: Options, output: Output) -> int:
     """Show the available renderers, configuration and plugins.
 
     Lists helm, kustomize and kubectl on the PATH and why any is unusable, the configuration for
@@ -31,6 +32,8 @@ def command(
     if there is no renderer, or if the configuration or a plugin is invalid.
     """
 
-    document = diagnose(paths, config, renderer, resolve_cache_dir)
+    document = diagnose(
+        paths, options["config"], options["renderer"], partial(resolve_cache_dir, options)
+    )
     output.print(document, render_doctor)
     return 0 if is_healthy(document) else 2

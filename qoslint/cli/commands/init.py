@@ -7,31 +7,32 @@ from typing import TYPE_CHECKING
 import click
 
 from qoslint.api.plugin_loader import load_plugins
+from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import (
+    RENDERER_OPTIONS,
     complete_directories,
-    load_cli_config,
-    rendering_options,
+    load_options,
     write_output,
 )
 from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr
 from qoslint.config.init.generator import generate_config
 from qoslint.config.lookup import CONFIG_FILE_NAME, find_project
+from qoslint.config.overrides import Options, configure
 from qoslint.core.errors import UsageError
-from qoslint.render.options import RendererMode
 
 if TYPE_CHECKING:
     from pathlib import Path
 
 
-@click.command("init")
+@click.command("init", cls=GroupedCommand)
 @click.argument("directory", default=".", metavar="[FOLDER]", shell_complete=complete_directories)
-@rendering_options
+@load_options("exclude", *RENDERER_OPTIONS)
 @click.option(
     "--write", "writing", is_flag=True, help="Write .qoslint.yaml, if there are no settings yet."
 )
-def command(directory: str, renderer: RendererMode | None, writing: bool) -> int:
-    """Generate a commented .qoslint.yaml from the files in a repository.
+def command(directory: str, options: Options, writing: bool) -> int:
+    """Generate a commented .qoslint.yaml for a repository.
 
     Reads the Git repository that contains DIR (default: the current directory) and prints its
     clusters, their Kubernetes versions and nodes, and the environments of each chart. Values that
@@ -42,7 +43,7 @@ def command(directory: str, renderer: RendererMode | None, writing: bool) -> int
     target = project.root / CONFIG_FILE_NAME
     if writing and project.file is not None:
         raise UsageError(f"there are settings already, in {project.file.name}; --write keeps them")
-    config = load_cli_config(project._replace(file=None), load_plugins(), renderer)
+    config = configure(project._replace(file=None), load_plugins(), options, project.root)
     with show_progress():
         text = generate_config(config)
     if not writing:

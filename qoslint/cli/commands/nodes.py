@@ -2,74 +2,90 @@
 
 from __future__ import annotations
 
+import os
+from collections.abc import Collection, Sequence
+
 import click
 
-from qoslint.api import commands
 from qoslint.api.plugin_loader import load_plugins
+from qoslint.api.project import load
+from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import (
     Output,
+    complete_files,
     dump_json,
+    load_options,
     output_options,
-    path_and_config_options,
     print_notices,
     write_output,
 )
-from qoslint.config.loader import load_config
-from qoslint.config.lookup import find_project
 from qoslint.config.nodes import read_kubectl_nodes
-from qoslint.core.errors import UsageError
+from qoslint.config.overrides import Options
+from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.findings import Notice
 from qoslint.model.nodes.live_nodes import format_profiles_yaml
+from qoslint.model.nodes.presets import load_node_profiles
 from qoslint.output.commands.nodes import render_nodes, render_presets
+from qoslint.results.nodes import build_presets_document
 
 
-@click.command("nodes")
-@path_and_config_options
-@click.option("--node", "nodes", multiple=True, metavar="NAME", help="A profile; all by default.")
-@click.option("--presets", "listed", is_flag=True, help="List the profiles that qoslint ships.")
-@click.option(
-    "--preset", "presets", multiple=True, metavar="NAME", help="Explain one, such as eks/m5.large."
-)
+@click.command("nodes", cls=GroupedCommand)
+@click.argument("paths", nargs=-1, metavar="[PATH|PRESET]...", shell_complete=complete_files)
+@load_options("config", "nodes", "kube_version")
+@click.option("--presets", is_flag=True, help="List the built-in node presets.")
 @click.option(
     "--from",
-    "seen",
+    "imports",
     multiple=True,
     metavar="FILE",
-    help="Print profiles of nodes that exist: FILEs hold `kubectl get nodes -o json`, and one the "
-    "`/configz` of their kubelets; - is standard input. PATHs are then more such files.",
+    help="Generate profiles from the output of `kubectl get nodes -o json` and, optionally, a "
+    "kubelet's /configz. PATHs are further such files; - is standard input.",
 )
 @output_options("text", "json")
 def command(
     paths: tuple[str, ...],
-    config: str | None,
-    nodes: tuple[str, ...],
-    listed: bool,
-    presets: tuple[str, ...],
-    seen: tuple[str, ...],
+    options: Options,
+    presets: bool,
+    imports: tuple[str, ...],
     output: Output,
 ) -> int:
-    """Show the allocatable resources and eviction thresholds of node profiles.
+    """Show allocatable resources and eviction thresholds.
 
-    PATHs are files or directories whose configuration lists the profiles (default: the current
-    directory), or preset names such as eks/m5.large.
+    \b
+    Examples:
+      qoslint nodes
+      qoslint nodes eks/m5.large n2-standard-8
+      kubectl get nodes -o json | qoslint nodes --from -
     """
-
-    if sum(map(bool, (nodes, listed, presets, seen))) > 1:
-        raise UsageError("--node, --presets, --preset and --from exclude each other")
-    if seen:
-        _print_imported_profiles((*seen, *paths), output)
-        return 0
-    plugins = load_plugins()
-    names = presets or (() if listed or nodes else commands.parse_preset_names(paths, plugins))
-    if listed or names:
-        document = commands.list_presets(plugins, names)
+    if sum(map(bool, (options["nodes"], presets, imports))) > 1:
+        raise UsageError("--node, --presets and --from are mutually exclusive")
+    profiles = load_node_profiles(load_plugins().node_profiles)
+    if imports:
+        _print_imported_profiles((*imports, *paths), output)
+    elif presets:
+        output.print(build_presets_document(profiles), render_presets)
+    elif names := _parse_preset_names(paths, profiles):
+        if options["nodes"] or options["kube_version"]:
+            raise UsageError("to combine a preset with other options, pass it as --node PRESET")
+        output.print(build_presets_document(profiles, names), render_nodes)
     else:
-        project_config = load_config(find_project(paths, config), plugins)
-        document = commands.list_nodes(project_config, nodes)
-        print_notices(project_config.notices)
-
-    output.print(document, render_presets if listed else render_nodes)
+        project = load(paths, **options)
+        document = project.nodes()
+        print_notices(project.config.notices if output.style.verbosity >= 0 else ())
+        output.print(document, render_nodes)
     return 0
+
+
+def _parse_preset_names(arguments: Sequence[str], presets: Collection[str]) -> list[str]:
+    """Return the presets that the arguments name, or nothing if they are paths."""
+    aliases = {alias: name for name in presets for alias in (name.rpartition("/")[2], name)}
+    names = [argument for argument in arguments if not os.path.lexists(argument)]
+    for name in names:
+        if name not in aliases:
+            raise UsageError(f"unknown preset or path {name!r}{format_suggestion(name, aliases)}")
+    if names and len(names) < len(arguments):
+        raise UsageError("presets and paths are mutually exclusive")
+    return [aliases[name] for name in names]
 
 
 def _print_imported_profiles(files: tuple[str, ...], output: Output) -> None:

@@ -2,35 +2,27 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import click
 
-from qoslint.api import commands
-from qoslint.api.plugin_loader import load_plugins
+from qoslint.api.project import Project
+from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import (
     Output,
-    load_cli_config,
+    cluster_option,
     output_options,
-    path_and_config_options,
-    print_notices_and_gaps,
-    rendering_options,
+    pass_project,
     scenario_option,
     signal_option,
     usage_option,
-    write_output,
 )
-from qoslint.cli.progress import show_progress
-from qoslint.config.lookup import find_project
-from qoslint.k8s.kubelet.thresholds import Signal
 from qoslint.output.commands.rank import render_rankings, render_rankings_markdown
-from qoslint.render.options import RendererMode
 
 
-@click.command("rank")
-@path_and_config_options
-@rendering_options
-@click.option(
-    "--node", "nodes", multiple=True, metavar="NAME", help="A node profile; all by default."
-)
+@click.command("rank", cls=GroupedCommand)
+@pass_project
+@cluster_option
 @signal_option
 @scenario_option
 @usage_option
@@ -39,35 +31,20 @@ from qoslint.render.options import RendererMode
     "pods",
     multiple=True,
     metavar="WORKLOAD",
-    help="Show usages with which its pods get their earliest and latest ranks.",
+    help="Show the usage that gives this workload its best and worst rank. Repeatable.",
 )
 @output_options("text", "json", "markdown")
-def command(
-    paths: tuple[str, ...],
-    config: str | None,
-    renderer: RendererMode | None,
-    nodes: tuple[str, ...],
-    signal: str,
-    scenario: str,
-    usage: tuple[str, ...],
-    pods: tuple[str, ...],
-    output: Output,
-) -> int:
-    """Rank the pods of each node profile in the kubelet's eviction order.
+def command(project: Project, output: Output, **query: Any) -> int:  # noqa: ANN401
+    """Show the order in which the kubelet evicts pods.
 
-    Shows the order in one scenario and each pod's range of possible ranks. PATHs are files or
-    directories (default: the current directory). With `-` for standard input, other PATHs only
-    supply context such as LimitRanges.
+    Ranks the pods of each node profile in one scenario, with each pod's range of possible ranks.
+    PATH defaults to the current directory; - is standard input.
+
+    \b
+    Examples:
+      qoslint rank --node m6i.2xlarge
+      qoslint rank --node cpu=8,memory=32Gi --scenario leak:shop/api
     """
-
-    project = find_project(paths, config)
-    query = commands.RankOptions(Signal(signal), scenario, nodes, pods, usage)
-    project_config = load_cli_config(project, load_plugins(), renderer)
-    with show_progress():
-        document, coverage, notices = commands.rank(project.paths, project_config, query)
-    print_notices_and_gaps(notices, coverage)
-    if output.format == "markdown":
-        write_output(render_rankings_markdown(document))
-    else:
-        output.print(document, render_rankings)
+    document = output.run(lambda: project.rank(**query))
+    output.print(document, render_rankings, render_rankings_markdown)
     return 0

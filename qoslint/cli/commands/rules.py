@@ -5,15 +5,19 @@ from __future__ import annotations
 import click
 
 from qoslint.api.plugin_loader import load_plugins
-from qoslint.cli.options import Output, output_options
+from qoslint.cli.help import GroupedCommand
+from qoslint.cli.options import (
+    Output,
+    output_options,
+)
 from qoslint.engine.registry import load_pages
 from qoslint.output.commands.rules import build_rules_document, render_rule_table
 
 
-@click.command("rules")
+@click.command("rules", cls=GroupedCommand)
 @output_options("text", "json")
 def command(output: Output) -> int:
-    """List all rules with their code, name, severity, preset, confidence and summary."""
+    """List the rules."""
 
     rule_pages = tuple(load_pages(load_plugins().rule_packs))
     document = build_rules_document(rule_pages)

@@ -2,31 +2,40 @@
 
 from __future__ import annotations
 
+from itertools import groupby
+from operator import itemgetter
 from pathlib import Path
+from typing import TypedDict
 
 import click
 
 from qoslint.api.plugin_loader import load_builtin_plugins, load_plugins
 from qoslint.api.rule_examples import verify_examples
-from qoslint.cli.options import print_text
+from qoslint.cli.help import GroupedCommand
+from qoslint.cli.options import (
+    Output,
+    output_options,
+)
 from qoslint.core.errors import UsageError
 from qoslint.core.text import format_count
 from qoslint.engine.plugins.registry import PluginRegistry
 from qoslint.engine.plugins.validation import validate_pack
 from qoslint.engine.registry import load_pages
 from qoslint.engine.rule_pages import RulePack
-from qoslint.output.escaping import escape_hidden
+from qoslint.output.console import render
+from qoslint.output.style import Style
 
 
-@click.command("test")
+@click.command("test", cls=GroupedCommand)
 @click.argument("directory", metavar="DIR")
 @click.option(
     "--package",
     metavar="PACKAGE",
-    help="The importable package of the checks; not needed where every page names a `check` of "
-    "qoslint itself. No other module is imported for a pack that is not installed.",
+    help="Python package that contains the checks. For a rule pack that is not installed, "
+    "no other package is imported.",
 )
-def command(directory: str, package: str | None) -> int:
+@output_options("text", "json")
+def command(directory: str, package: str | None, output: Output) -> int:
     """Run the examples of the rule pages in DIR.
 
     Built-in rules and the workload kinds of installed plugins also apply; other rule packs do not.
@@ -34,23 +43,38 @@ def command(directory: str, package: str | None) -> int:
     """
 
     if not Path(directory).is_dir():
-        raise UsageError(f"{directory!r} is no folder of rule pages")
+        raise UsageError(f"{directory!r} is not a directory")
     all_plugins = load_plugins()
     pack = _load_pack(Path(directory), package, all_plugins)
     validate_pack(pack)
     plugins = _isolate_pack(pack, all_plugins)
     codes = {page.code for page in load_pages(plugins.rule_packs)}
-    failed = examples = 0
-    for page in pack.read_pages():
-        _print_line(page.file)
-        for title, failures in verify_examples(page, codes, plugins):
-            _print_line(f"  {'FAILED' if failures else 'ok':6}  {title}")
-            for failure in failures:
-                _print_line(f"    {failure}")
-            examples += 1
-            failed += bool(failures)
-    _print_line(f"{format_count(examples, 'example')}, {failed} failed.")
-    return int(failed > 0)
+    results = [
+        _ExampleResult(file=page.file, title=title, failures=list(failures))
+        for page in pack.read_pages()
+        for title, failures in verify_examples(page, codes, plugins)
+    ]
+    output.print(results, _render_results)
+    return int(any(result["failures"] for result in results))
+
+
+class _ExampleResult(TypedDict):
+    file: str
+    title: str
+    failures: list[str]
+
+
+def _render_results(results: list[_ExampleResult], style: Style) -> str:
+    failed = [result for result in results if result["failures"]]
+    lines = []
+    for file, group in groupby(failed if style.verbosity < 0 else results, itemgetter("file")):
+        lines.append(file)
+        for result in group:
+            lines.append(f"  {'FAILED' if result['failures'] else 'ok':6}  {result['title']}")
+            lines += [f"    {failure}" for failure in result["failures"]]
+    return render(
+        [*lines, f"{format_count(len(results), 'example')}, {len(failed)} failed."], style
+    )
 
 
 def _load_pack(directory: Path, package: str | None, plugins: PluginRegistry) -> RulePack:
@@ -77,8 +101,3 @@ def _isolate_pack(pack: RulePack, plugins: PluginRegistry) -> PluginRegistry:
 def _is_pack_directory(pack: RulePack, directory: object) -> bool:
     pages = pack.pages
     return isinstance(pages, Path) and isinstance(directory, Path) and pages.samefile(directory)
-
-
-def _print_line(line: str) -> None:
-
-    print_text(f"{escape_hidden(line)}\n")

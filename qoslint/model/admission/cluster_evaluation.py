@@ -70,20 +70,34 @@ def build_cluster_kubelet(cluster: str, cluster_features: Features, node: NodePr
 
 
 _MAX_LISTED = 10
+SHORT_KIND_NAMES = {
+    "deployment": "deploy",
+    "statefulset": "sts",
+    "daemonset": "ds",
+    "replicaset": "rs",
+    "replicationcontroller": "rc",
+    "cronjob": "cj",
+}
+"""kubectl's short names, by lowercase kind."""
 
 
 def find_workload(
-    name: str, clusters: Iterable[EvaluatedCluster]
+    name: str, clusters: Iterable[EvaluatedCluster], namespace: str | None = None
 ) -> tuple[tuple[EvaluatedWorkload, EvaluatedCluster], ...]:
     """Look up a workload by name, returning one entry per cluster and pod template.
 
     Accepts `api`, `shop/api`, `Deployment/api`, `Deployment/shop/api` and `shop/Deployment/api`.
-    The kind is case-insensitive.
+    As in kubectl, the kind may be lowercase, plural, short or qualified (`deployment.apps`).
 
     Raises:
         UsageError: The name is unknown or ambiguous.
     """
-    workloads = [(workload, cluster) for cluster in clusters for workload in cluster.workloads]
+    workloads = [
+        (workload, cluster)
+        for cluster in clusters
+        for workload in cluster.workloads
+        if namespace in (None, workload.namespace)
+    ]
     matches = [
         (workload, cluster) for workload, cluster in workloads if _matches_name(name, workload)
     ]
@@ -110,14 +124,19 @@ def _matches_name(name: str, evaluated: EvaluatedWorkload) -> bool:
     if last != obj.name:
         return False
     kind = obj.kind.lower()
+    aliases = (kind, f"{kind}s", "po" if kind == "pod" else SHORT_KIND_NAMES.get(kind))
+
+    def is_kind(word: str) -> bool:
+        return word.lower().partition(".")[0] in aliases
+
     match qualifiers:
         case []:
             return True
         case [first]:
-            return first == evaluated.namespace or first.lower() == kind
+            return first == evaluated.namespace or is_kind(first)
         case [first, second]:
-            return (first.lower(), second) == (kind, evaluated.namespace) or (
-                first == evaluated.namespace and second.lower() == kind
+            return (is_kind(first) and second == evaluated.namespace) or (
+                first == evaluated.namespace and is_kind(second)
             )
     return False
 
@@ -127,7 +146,9 @@ def _suggest_workload(name: str, workloads: Iterable[EvaluatedWorkload]) -> str:
     for evaluated in workloads:
         for alias in _iter_aliases(evaluated):
             names.setdefault(alias, format_workload_name(evaluated))
-    suggestion = find_closest_match(name, names)
+    suggestion = find_closest_match(name, names) or find_closest_match(
+        name.rpartition("/")[2], names
+    )
     return "" if suggestion is None else f", did you mean {names[suggestion]!r}?"
 
 

@@ -91,7 +91,7 @@ def _summarize_pod(evaluated: EvaluatedWorkload, evaluation: PodEvaluation | Non
         kind=evaluated.workload.object.kind,
         name=evaluated.workload.object.name,
         status=status,
-        reason=_explain_status(evaluated) if status in (REJECTED, UNKNOWN) else "",
+        reason=explain_status(evaluated) if status in (REJECTED, UNKNOWN) else "",
         classes=tuple(map(str, effective.possible_classes))
         if effective and status == UNKNOWN
         else (),
@@ -100,7 +100,8 @@ def _summarize_pod(evaluated: EvaluatedWorkload, evaluation: PodEvaluation | Non
     )
 
 
-def _explain_status(evaluated: EvaluatedWorkload) -> str:
+def explain_status(evaluated: EvaluatedWorkload) -> str:
+    """Return why a pod is rejected or its QoS class is unknown."""
     if evaluated.rejections:
         first = evaluated.rejections[0]
         return f"{first.stage}: {first.message}"

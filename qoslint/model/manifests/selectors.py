@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from enum import StrEnum
 from typing import NamedTuple, TypeAlias
 
+from qoslint.core.errors import UsageError
 from qoslint.core.schema import Json
 from qoslint.model.manifests.objects import as_list, as_mapping, as_str
 
@@ -118,6 +119,17 @@ def parse_label_requirement(expression: str) -> LabelRequirement:
         operator = LabelOperator.IN if match["word"] == "in" else LabelOperator.NOT_IN
         return LabelRequirement(match["key"], operator, tuple(match["list"].split(",")))
     return LabelRequirement(match["key"], LabelOperator.EXISTS)
+
+
+def parse_selector_argument(text: str) -> LabelRequirements:
+    """Parse the argument of kubectl's -l; raise UsageError if it is malformed."""
+    requirements = []
+    for part in re.split(r",(?![^(]*\))", text) if text.strip() else ():
+        compact = re.sub(r" ?([!=(),]) ?", r"\1", " ".join(part.split()))
+        if not re.fullmatch(r"![\w./-]+|[\w./-]+([!=]?=[\w.-]*| (not)?in\([\w.,-]+\))?", compact):
+            raise UsageError(f"invalid label selector {part!r}; use app=web or 'app in (a,b)'")
+        requirements.append(parse_label_requirement(compact.replace("==", "=").replace("(", " (")))
+    return tuple(requirements)
 
 
 def parse_label_selector(value: object) -> LabelRequirements | None:

@@ -72,7 +72,7 @@ def _build_environment_target(
     name = f"{chart.directory or '.'} ({environment.name})"
     layers = []
     for values in environment.values:
-        text = read(values)
+        text = environment.external[values] if values in environment.external else read(values)
         if text is None:
             return UnresolvedTarget(name, values, 1, "its values cannot be read as text")
         layers.append(ValuesLayer(values, text))

@@ -27,7 +27,7 @@ CLEAN_POD = BEST_EFFORT_POD.replace("image: x", "image: x, resources: {requests:
 
 def test_version_is_one_line(qoslint):
     result = qoslint("--version")
-    versions = "Kubernetes 1.31 to 1.37 (1.31 to 1.36 compared with the real code)"
+    versions = "Kubernetes 1.31 to 1.37 (1.31 to 1.36 verified)"
     assert (result.returncode, result.stderr) == (0, "")
     assert result.stdout == f"qoslint {__version__}, {versions}\n"
 
@@ -75,7 +75,7 @@ def test_exit_status_follows_fail_on(qoslint, repository, text, arguments, statu
     ("arguments", "message"),
     [
         (["missing"], "qoslint: 'missing' does not exist\n"),
-        (["--ignore", "QQS901"], "qoslint: there is no rule 'QQS901', did you mean 'QOS901'?\n"),
+        (["--ignore", "QQS901"], "qoslint: unknown rule 'QQS901', did you mean 'QOS901'?\n"),
         (["--output", "pdf"], "--output 'pdf' is not FORMAT:FILE"),
         (["--output", "pdf:x"], "there is no format 'pdf'; there are text, concise, json, sarif, "),
         (["--config", "none.yaml"], "'none.yaml' does not exist"),
@@ -94,7 +94,7 @@ def test_empty_directory_is_error_unless_allowed(qoslint, tmp_path):
     result = qoslint("check")
     assert result.returncode == 2
     assert result.stderr == (
-        "qoslint: there is nothing to check under the current folder (see --allow-empty)\n"
+        "qoslint: nothing to check under the current directory (see --allow-empty)\n"
     )
     assert qoslint("check", "--allow-empty").returncode == 0
 

@@ -73,7 +73,7 @@ def test_git_applies_the_diff(qoslint, app):
 def test_dry_run_requires_fix(qoslint, app):
     result = qoslint("check", "--dry-run")
     assert result.returncode == 2
-    assert result.stderr == "qoslint: --dry-run says what --fix would do; give both\n"
+    assert result.stderr == "qoslint: --dry-run requires --fix\n"
 
 
 def test_a_second_run_has_nothing_to_fix(qoslint, app):

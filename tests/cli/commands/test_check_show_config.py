@@ -1,4 +1,4 @@
-"""Tests for `qoslint check --show-settings`."""
+"""Tests for `qoslint check --show-config`."""
 
 import json
 import re
@@ -38,11 +38,15 @@ rules:
   exceptions: [{rule: QOS103, object: a/Deployment/*, reason: "known: \\e[2J", expires: 2027-06-30}]
 expect:
   - {pods: {namespace: payments}, qos: Guaranteed}
+baseline: known.json
+exclude: [/old]
 """
 EXPECTED_OUTPUT = """\
 # Effective configuration. Paths are relative to ROOT. File: deploy/.qoslint.yaml.
 renderer: none # --renderer
 remotes: {"https://git.example/a/b": deploy/vendor} # deploy/.qoslint.yaml:12
+baseline: deploy/known.json # deploy/.qoslint.yaml:28
+exclude: [/deploy/old] # deploy/.qoslint.yaml:29
 clusters: # deploy/.qoslint.yaml:4
   - name: prod # deploy/.qoslint.yaml:5
     paths: [deploy/apps] # deploy/.qoslint.yaml:6
@@ -84,6 +88,7 @@ OPTIONS = ["--renderer", "none", "--preset", "strict", "--extend", "QOS411", "--
 CHART = "apiVersion: v2\nname: x\nversion: 1.0.0\n"
 FILES = {
     ".git/HEAD": "",
+    "deploy/known.json": '{"schemaVersion": 1, "accepted": []}',
     "deploy/apps/a.yaml": "",
     "deploy/exported/b.yaml": "",
     "deploy/clusters/east/c.yaml": "",
@@ -102,16 +107,16 @@ def root(repository):
 
 
 def test_each_value_shows_its_source(qoslint, root):
-    result = qoslint("check", "deploy", "--show-settings", *OPTIONS)
+    result = qoslint("check", "deploy", "--show-config", *OPTIONS)
     assert (result.returncode, result.stderr) == (0, "")
     assert result.stdout == EXPECTED_OUTPUT.replace("ROOT", str(root))
 
 
 def test_output_round_trips_as_config(qoslint, root):
-    first = qoslint("check", "deploy", "--show-settings", *OPTIONS).stdout
+    first = qoslint("check", "deploy", "--show-config", *OPTIONS).stdout
     (root / "deploy" / ".qoslint.yaml").unlink()
     (root / ".qoslint.yaml").write_text(first, "utf-8")
-    again = qoslint("check", "--show-settings")
+    again = qoslint("check", "--show-config")
     assert (again.returncode, again.stderr) == (0, "")
     assert load_yaml(again.stdout) == load_yaml(first)
 
@@ -128,7 +133,7 @@ def test_output_covers_schema():
 
 
 def test_shows_defaults_without_config(qoslint, tmp_path):
-    result = qoslint("check", "--show-settings")
+    result = qoslint("check", "--show-config")
     assert "none found" in result.stdout.splitlines()[0]
     assert {line.partition(" # ")[2] for line in result.stdout.splitlines()[1:]} == {"default"}
     assert load_yaml(result.stdout)["kubernetes"] == "1.36"
@@ -137,14 +142,14 @@ def test_shows_defaults_without_config(qoslint, tmp_path):
 def test_shows_toml_line_numbers(qoslint, tmp_path):
     text = '[tool.qoslint]\nkubernetes = "1.35"\n\n[tool.qoslint.rules]\npreset = "strict"\n'
     (tmp_path / "pyproject.toml").write_text(text, "utf-8")
-    output = qoslint("check", "--show-settings").stdout
+    output = qoslint("check", "--show-config").stdout
     assert re.search(r'^kubernetes: "1.35" # pyproject.toml:2$', output, re.MULTILINE)
     assert re.search(r"^  preset: strict # pyproject.toml:5$", output, re.MULTILINE)
 
 
 def test_invalid_config_is_an_error(qoslint, tmp_path):
     (tmp_path / ".qoslint.yaml").write_text("kubernets: '1.35'\n", "utf-8")
-    result = qoslint("check", "--show-settings")
+    result = qoslint("check", "--show-config")
     assert (result.returncode, result.stdout) == (2, "")
     assert ".qoslint.yaml:1" in result.stderr
 
@@ -165,7 +170,7 @@ clusters:
             "clusters/test/b.yaml": "",
         }
     )
-    result = qoslint("check", "--show-settings")
+    result = qoslint("check", "--show-config")
     assert (result.returncode, result.stderr) == (0, "")
     lines = [line.strip(" -") for line in result.stdout.splitlines()]
     assert [line for line in lines if line.startswith(("name:", "paths:", "complete: f"))] == [
@@ -199,7 +204,7 @@ charts:
             "charts/api/charts/cache/Chart.yaml": CHART,
         }
     )
-    output = qoslint("check", "--show-settings").stdout
+    output = qoslint("check", "--show-config").stdout
     assert re.findall(r"^  - (path: .*)", output, re.MULTILINE) == [
         "path: charts/api # .qoslint.yaml:2 and .qoslint.yaml:6",
         "path: charts/api/charts/cache # .qoslint.yaml:4",

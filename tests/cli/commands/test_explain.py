@@ -6,8 +6,8 @@ from collections import Counter
 
 import pytest
 
-from qoslint.api import commands
 from qoslint.api.plugin_loader import load_builtin_plugins
+from qoslint.api.project import Project
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.core.schema import validate_json
@@ -41,8 +41,8 @@ def shop(repository):
 )  # fmt: skip
 def test_accepts_every_workload_name_form(shop, name):
     project = find_project([str(shop.root)])
-    document, _, _ = commands.explain(
-        name, project.paths, load_config(project, load_builtin_plugins())
+    document, _, _ = Project(project.paths, load_config(project, load_builtin_plugins())).explain(
+        name
     )
     assert [(pod["namespace"], pod["name"]) for pod in document["pods"]] == [("shop", "web")]
 
@@ -71,8 +71,8 @@ def test_accepts_name_from_check_table(qoslint, shop):
         (["wbe"], "there is no workload 'wbe', did you mean 'Pod/shop/web'?"),
         (["shop/wbe"], "there is no workload 'shop/wbe', did you mean 'Pod/shop/web'?"),
         (["Deployment/web"], "there is no workload 'Deployment/web'"),
-        (["QOS199"], "there is no rule 'QOS199', did you mean 'QOS1"),
-        (["qos1033"], "there is no rule 'qos1033', did you mean 'QOS103'"),
+        (["QOS199"], "unknown rule 'QOS199', did you mean 'QOS1"),
+        (["qos1033"], "unknown rule 'qos1033', did you mean 'QOS103'"),
         (["QOS103", "app.yaml"], "QOS103 is a rule: it takes no PATH and no --what-if"),
         (["web", "missing.yaml"], "'missing.yaml' does not exist"),
         (["web", "--what-if", "limits.cpu"], "'limits.cpu' is not [CONTAINER:]FIELD=VALUE"),

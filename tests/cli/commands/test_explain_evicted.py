@@ -177,7 +177,7 @@ def test_container_usage_below_pod_request_is_inconclusive(explain_text, reposit
         (["The node was low on resource: \x1b[31mtea."], "expected a kubelet"),
         ([LOW_MEMORY, "absent"], "there is no workload 'absent'"),
         (["The node had condition: [DiskPressure].", "shop"], "this message has no usage"),
-        ([LOW_MEMORY, "--node", "n"], "--evicted takes no --what-if and no --node"),
+        ([LOW_MEMORY, "--node", "n"], "--evicted cannot be used with --what-if or --node"),
     ],
 )
 def test_invalid_input_gives_one_line_error(qoslint, repository, arguments, message):

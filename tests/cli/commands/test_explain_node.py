@@ -304,13 +304,13 @@ def test_shows_only_selected_node(explain_text):
     [
         (
             ("d", "--node", "worke"),
-            "there is no node profile 'worke' of cluster main, did you mean 'worker'",
+            "unknown node profile 'worke', did you mean 'worker'",
         ),
-        (("d", "--usage", "usage.yaml"), "are about the ranks on a --node NAME"),
-        (("d", "--scenario", "requests"), "are about the ranks on a --node NAME"),
+        (("d", "--usage", "usage.yaml"), "require --node"),
+        (("d", "--scenario", "requests"), "require --node"),
         (("d", "--node", "worker", "--scenario", "leak:e"), "there is no workload 'e'"),
-        (("QOS103", "--node", "worker"), "it takes no PATH and no --what-if or --node"),
-        ((), "name a rule or a workload to explain, or give --evicted MESSAGE"),
+        (("QOS103", "--node", "worker"), "PATH, --what-if and --node do not apply"),
+        ((), "specify a rule, a workload or --evicted MESSAGE"),
     ],
 )
 def test_invalid_argument_gives_one_line_error(write_project, qoslint, arguments, message):
@@ -335,7 +335,7 @@ def test_node_must_belong_to_workload_cluster(qoslint, repository):
     )
     result = qoslint("explain", "e", "--node", "worker")
     assert (result.returncode, result.stdout) == (2, "")
-    assert "there is no node profile 'worker' of cluster two" in result.stderr
+    assert "no cluster that runs 'e' has the node profile 'worker'" in result.stderr
     both = qoslint("explain", "a", "--node", "worker")
     assert "default/a (one):" in both.stdout
     assert "two" not in both.stdout
@@ -355,8 +355,8 @@ def test_missing_profile_error_shows_remedy(qoslint, tmp_path):
     (tmp_path / "all.yaml").write_text(FOUR_PODS, "utf-8")
     result = qoslint("explain", "d", "--node", "worker")
     assert result.returncode == 2
-    assert "a node is never guessed" in result.stderr
-    assert "nodes: [eks/m5.large]" in result.stderr
+    assert "unknown node profile" in result.stderr
+    assert "qoslint nodes --presets" in result.stderr
 
 
 SINGLE_NODE = NODE.replace("name: worker", "name: worker, count: 1")

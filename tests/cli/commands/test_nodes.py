@@ -194,7 +194,7 @@ def test_locates_profiles_in_toml(run_nodes, tmp_path):
 def test_presets_are_listed_and_one_is_explained_with_its_formula(run_nodes):
     table = run_nodes("--presets").stdout.splitlines()
     assert sum(row.split(" ")[0].count("/") for row in table) == 58
-    for arguments in (("eks/m5.large",), ("--preset", "eks/m5.large")):
+    for arguments in (("eks/m5.large",), ("m5.large",)):
         text = run_nodes(*arguments).stdout
         assert "Reserved by formula, memory: 255Mi and 11Mi for each of maxPods." in text
         assert "574Mi  kubeReserved" in text
@@ -231,12 +231,12 @@ def test_from_converts_live_nodes_to_profiles(run_nodes, tmp_path):
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (("--node", "n3"), "there is no node profile 'n3'"),
-        (("eks/m5.larg",), "there is no preset 'eks/m5.larg', did you mean 'eks/m5.large'?"),
-        (("--preset", "m5.large"), "there is no preset 'm5.large'"),
-        (("eks/m5.large", "."), "names of presets and paths exclude each other"),
-        (("absent",), "'absent' does not exist"),
-        (("--presets", "--from", "-"), "exclude each other"),
+        (("--node", "n3"), "unknown node profile 'n3'"),
+        (("eks/m5.larg",), "unknown preset or path 'eks/m5.larg', did you mean 'eks/m5.large'?"),
+        (("m5.larg",), "did you mean 'm5.large'"),
+        (("eks/m5.large", "."), "presets and paths are mutually exclusive"),
+        (("absent",), "unknown preset or path 'absent'"),
+        (("--presets", "--from", "-"), "mutually exclusive"),
         (("--from", "absent.json"), "absent.json"),
         (("--from", "n1.yaml"), "No nodes found"),
     ],

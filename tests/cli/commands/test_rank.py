@@ -263,9 +263,9 @@ def test_leaking_pod_uses_its_limit(run_rank):
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (("--node", "nod"), "there is no node profile 'nod', did you mean 'node'?"),
+        (("--node", "nod"), "unknown node profile 'nod', did you mean 'node'?"),
         (("--scenario", "leak:e"), "there is no workload 'e'"),
-        (("--scenario", "peek"), "'peek' is none of peak, requests, usage and leak:WORKLOAD"),
+        (("--scenario", "peek"), "unknown scenario 'peek'"),
         (("--usage", "absent.txt"), "absent.txt"),
         (("--pod", "e"), "there is no workload 'e'"),
     ],

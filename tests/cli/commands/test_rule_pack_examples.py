@@ -222,7 +222,7 @@ def test_rejects_non_directory(qoslint, tmp_path, directory):
     result = qoslint("test", directory)
     assert (result.returncode, result.stderr) == (
         2,
-        f"qoslint: {directory!r} is no folder of rule pages\n",
+        f"qoslint: {directory!r} is not a directory\n",
     )
 
 

@@ -71,10 +71,10 @@ def get_memory_ramps(document, index=0):
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (("--node", "nod"), "there is no node profile 'nod', did you mean 'node'?"),
-        (("--cluster", "mian"), "there is no cluster 'mian', did you mean 'main'?"),
-        (("--scenario", "peek"), "'peek' is none of peak, requests, usage and leak:WORKLOAD."),
-        (("--scenario", "usage"), "the scenario usage needs --usage FILE"),
+        (("--node", "nod"), "unknown node profile 'nod', did you mean 'node'?"),
+        (("--cluster", "mian"), "unknown cluster 'mian', did you mean 'main'?"),
+        (("--scenario", "peek"), "unknown scenario 'peek'"),
+        (("--scenario", "usage"), "--scenario usage requires --usage FILE"),
         (("--scenario", "leak:b"), "there is no workload 'b'"),
         (("--ramp", "b=1Gi"), "there is no workload 'b'"),
         (("--ramp", "a:ap=1Gi"), "no running container of 'a' is named 'ap', did you mean 'app'?"),

@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from qoslint.api import commands
 from qoslint.api.plugin_loader import load_builtin_plugins
+from qoslint.api.project import Project
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.core.schema import validate_json
@@ -46,8 +46,8 @@ def shop(tmp_path_factory):
 
 def build_explanation(directory, name, *what_if):
     project = find_project([str(directory)])
-    document, _, _ = commands.explain(
-        name, project.paths, load_config(project, load_builtin_plugins()), what_if
+    document, _, _ = Project(project.paths, load_config(project, load_builtin_plugins())).explain(
+        name, what_if=what_if
     )
     return document
 
@@ -87,7 +87,7 @@ def test_explanation_matches_golden_file(shop, golden, name, what_if, style):
 @pytest.mark.slow
 def test_numbers_match_facts(shop, name):
     project = find_project([str(shop)])
-    facts, _, _ = commands.facts(project.paths, load_config(project, load_builtin_plugins()))
+    facts, _, _ = Project(project.paths, load_config(project, load_builtin_plugins())).facts()
     (cluster,) = facts["clusters"]
     (pod,) = (entry for entry in cluster["pods"] if entry["name"] == name)
     document = build_explanation(shop, name)

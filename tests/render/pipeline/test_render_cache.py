@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from qoslint.api import commands
+from qoslint.api.project import Project
 from qoslint.render.pipeline import render_cache
 from tests.render.cache_helpers import (
     CANARY,
@@ -20,6 +20,10 @@ from tests.render.cache_helpers import (
 )
 
 pytestmark = pytest.mark.slow
+
+
+def compute_facts(paths, config):
+    return Project(paths, config).facts()
 
 
 @pytest.fixture
@@ -36,22 +40,22 @@ def test_unchanged_run_starts_no_process(repository, run):
 
 def test_cached_facts_are_identical(repository, run):
     repository.write({**CHART, **OVERLAY})
-    assert_second_run_is_cached(run, commands.facts)
+    assert_second_run_is_cached(run, compute_facts)
 
 
 def test_uncached_locations_are_found_after_cache_hit(repository, run):
     repository.write({**CHART, **OVERLAY})
     run()
-    after_a_check, _ = run(commands.facts)
+    after_a_check, _ = run(compute_facts)
     for file in run.folder.iterdir():
         file.unlink()
-    assert run(commands.facts)[0] == after_a_check
+    assert run(compute_facts)[0] == after_a_check
 
 
 def test_secret_and_config_map_data_is_not_cached(repository, run):
     repository.write({**CHART, **OVERLAY})
     assert_second_run_is_cached(run)
-    run(commands.facts)
+    run(compute_facts)
     cached = b"".join(file.read_bytes() for file in run.folder.iterdir())
     assert b"Deployment" in cached
     encoded = base64.b64encode(CANARY.encode())
@@ -199,8 +203,8 @@ FLUX = {
 
 def test_referenced_config_map_is_rendered_again_and_not_cached(repository, run):
     repository.write(FLUX)
-    first, _ = run(commands.facts)
-    second, started = run(commands.facts)
+    first, _ = run(compute_facts)
+    second, started = run(compute_facts)
     assert second == first
     assert "150m" in json.dumps(first[0])
     assert started == 1  # only the kustomization with the ConfigMap

@@ -204,7 +204,7 @@ def test_unmatched_config_expectation_gives_notice(repository):
     ]
     assert [(notice.file, notice.line) for notice in notices] == [(".qoslint.yaml", 2)]
     assert "expect[0] selects no pod" in notices[0].message
-    assert "and 1 more of them" in notices[0].message
+    assert "2 entries select none" in notices[0].message
 
 
 def test_unknown_pod_is_a_note(check_expectations):

@@ -112,7 +112,7 @@ def test_unrelated_histories_require_exact(history):
     history.git("switch", "--quiet", "--orphan", "other")
     history.commit({"other.yaml": OTHER.replace("1Gi", "2Gi")})
     assert get_diff_error(history, "main") == (
-        "main and HEAD have no commit in common: give --exact to compare them all the same"
+        "main and HEAD have no commit in common: use --exact to compare them directly"
     )
     assert list_changes(history.changes("main", "--exact")) == [
         ("api", "removed"),
@@ -158,10 +158,10 @@ def test_each_revision_uses_its_config_unless_overridden(history):
     assert history.changes("HEAD~1")["workloads"] == []
     broken = "clusters: [{name: prod, paths: [.], kubernets: '1.33'}]\n"
     history.commit({".qoslint.yaml": broken})
-    assert "at the work tree: .qoslint.yaml:1: unknown key 'kubernets'" in get_diff_error(
+    assert "at the working tree: .qoslint.yaml:1: unknown key 'kubernets'" in get_diff_error(
         history, "HEAD~1"
     )
-    assert history.changes("HEAD~1", "--settings-from", "HEAD~1")["workloads"] == []
+    assert history.changes("HEAD~1", "--config-from", "HEAD~1")["workloads"] == []
 
 
 def test_does_not_modify_working_tree_or_index(history):
@@ -186,7 +186,7 @@ def test_reports_unreadable_files_of_base(history):
     history.commit({"api.yaml": API, "broken.yaml": "kind: Pod\nmetadata: {name: [\n"})
     history.commit({"other.yaml": OTHER}, "broken.yaml")
     result = history.run("diff", "HEAD~1")
-    assert "qoslint: at the older revision, not checked: 1 file not understood" in result.stderr
+    assert "qoslint: not checked at the base revision: 1 file not understood" in result.stderr
 
 
 LIMITS = """

@@ -119,7 +119,7 @@ def test_change_cannot_disable_rule_with_base_config(history):
         {".qoslint.yaml": "rules: {ignore: [QOS103]}\n", "new.yaml": BARE.replace("NAME", "new")}
     )
     with_head_config, _ = check_since(history, "HEAD~1")
-    with_base_config, _ = check_since(history, "HEAD~1", "--settings-from", "HEAD~1")
+    with_base_config, _ = check_since(history, "HEAD~1", "--config-from", "HEAD~1")
     assert with_head_config == [("QOS007", ".qoslint.yaml", 1, [".qoslint.yaml"])]
     assert [entry[:2] for entry in with_base_config] == [
         ("QOS007", ".qoslint.yaml"),
@@ -144,7 +144,7 @@ def test_writes_all_and_change_findings_to_separate_outputs(history):
     history.commit({"api.yaml": bare, **ignoring})
     parts = {"all.json": "--output-all", "changes.json": "--output-changes", "r.json": "--output"}
     options = [entry for file, option in parts.items() for entry in (option, f"json:{file}")]
-    result = history.run("check", "--since", "HEAD~1", "--settings-from", "HEAD~1", *options)
+    result = history.run("check", "--since", "HEAD~1", "--config-from", "HEAD~1", *options)
     assert result.exit_code == 0, result.output
     reports = {file: json.loads((history.root / file).read_text("utf-8")) for file in parts}
     findings = {
@@ -180,8 +180,8 @@ def test_commit_id_is_labeled_as_base(history):
 def test_rejects_incompatible_options(history):
     history.commit({"api.yaml": API})
     for arguments, expected in (
-        (("--since", "HEAD", "--fix"), "--since compares revisions"),
-        (("--settings-from", "HEAD"), "give --since too"),
+        (("--since", "HEAD", "--fix"), "--since cannot be used with --fix"),
+        (("--config-from", "HEAD"), "give --since too"),
     ):
         result = history.run("check", *arguments)
         assert expected in str(result.exception)
@@ -200,7 +200,7 @@ def test_path_missing_from_both_revisions_is_an_error(history):
     for command in (("check", "--since", "HEAD", "aps"), ("diff", "HEAD", "--path", "aps")):
         result = history.run(*command)
         assert isinstance(result.exception, UsageError)
-        assert "'aps' exists at neither of the revisions" in str(result.exception)
+        assert "'aps' does not exist in either revision" in str(result.exception)
 
 
 def test_omits_previously_unused_suppression(history):
@@ -256,7 +256,7 @@ def test_change_cannot_extend_baseline(history):
     history.commit({})
     with_head_config, _ = check_since(history, "HEAD~2", "--baseline", "known.json")
     with_base_config, _ = check_since(
-        history, "HEAD~2", "--baseline", "known.json", "--settings-from", "HEAD~2"
+        history, "HEAD~2", "--baseline", "known.json", "--config-from", "HEAD~2"
     )
     assert with_head_config == [("QOS007", "known.json", 1, ["known.json"])]
     assert [entry[:2] for entry in with_base_config] == [
@@ -269,13 +269,13 @@ def test_baseline_missing_from_base_suppresses_nothing(history):
     history.commit({"api.yaml": API})
     history.commit({"new.yaml": BARE.replace("NAME", "new")})
     history.run("check", "--write-baseline", "known.json")
-    arguments = ("HEAD~1", "--settings-from", "HEAD~1", "--baseline")
+    arguments = ("HEAD~1", "--config-from", "HEAD~1", "--baseline")
     with_base_config, report = check_since(history, *arguments, "known.json")
     assert [entry[:2] for entry in with_base_config] == [
         ("QOS007", "known.json"),
         ("QOS103", "new.yaml"),
     ]
-    assert "'known.json' is not at HEAD~1: no baseline accepts anything." in list_notices(report)
+    assert "'known.json' does not exist at HEAD~1; using no baseline." in list_notices(report)
     result = history.run("check", "--since", *arguments, "nkown.json")
     assert str(result.exception).startswith("the baseline 'nkown.json' does not exist")
 
@@ -288,22 +288,22 @@ def test_config_missing_from_base_gives_notice(history):
     history.commit({"api.yaml": API})
     files = {"ci.yaml": "rules: {ignore: [QOS103]}\n", "new.yaml": BARE.replace("NAME", "new")}
     history.commit(files)
-    arguments = ("--settings-from", "HEAD~1", "--config")
+    arguments = ("--config-from", "HEAD~1", "--config")
     with_base_config, report = check_since(history, "HEAD~1", *arguments, "ci.yaml")
-    expected = "'ci.yaml' is not at HEAD~1: the default settings judge."
+    expected = "'ci.yaml' does not exist at HEAD~1; using the default configuration."
     assert [entry[:2] for entry in with_base_config] == [
         ("QOS007", "ci.yaml"),
         ("QOS103", "new.yaml"),
     ]
     assert list_notices(report).count(expected) == 1
     assert expected in history.run("diff", "HEAD~1", *arguments, "ci.yaml").stderr
-    _, report = check_since(history, "HEAD~1", "--settings-from", "HEAD", "--config", "ci.yaml")
+    _, report = check_since(history, "HEAD~1", "--config-from", "HEAD", "--config", "ci.yaml")
     assert expected not in list_notices(report)
 
 
 def test_config_missing_from_both_revisions_is_an_error(history):
     history.commit({"api.yaml": API, "ci.yaml": "rules: {}\n"})
-    for config_args in ((), ("--settings-from", "HEAD")):
+    for config_args in ((), ("--config-from", "HEAD")):
         for command in (("check", "--since", "HEAD"), ("diff", "HEAD")):
             result = history.run(*command, *config_args, "--config", "cy.yaml")
             assert isinstance(result.exception, UsageError)
@@ -320,7 +320,7 @@ def test_change_can_fix_invalid_config_and_baseline(history):
 def test_invalid_baseline_error_names_revision(history):
     history.commit({"api.yaml": API, "known.json": "[]\n"})
     result = history.run(
-        *("check", "--since", "HEAD", "--settings-from", "HEAD", "--baseline", "known.json")
+        *("check", "--since", "HEAD", "--config-from", "HEAD", "--baseline", "known.json")
     )
     assert str(result.exception).startswith("at HEAD: known.json")
 
@@ -331,5 +331,5 @@ def test_unrelated_histories_are_an_error(history):
     history.commit({"other.yaml": OLD})
     result = history.run("check", "--since", "main")
     assert str(result.exception) == (
-        "main and HEAD have no commit in common: name one from which the other comes"
+        "main and HEAD have no commit in common: choose a revision that shares history with HEAD"
     )

@@ -18,4 +18,4 @@ def test_unused_nested_config_gives_notice(repository):
     repository.write({"a/.qoslint.yaml": 'kubernetes: "1.31"', "a/b.yaml": "kind: ConfigMap\n"})
     (notice,) = repository.check().notices
     assert notice.file == "a/.qoslint.yaml"
-    assert notice.message == "These settings are not used; those of the run: none."
+    assert notice.message == "This configuration file is ignored (in use: none)."

@@ -275,8 +275,11 @@ def test_invalid_baseline_error_names_line(run_check, text, message):
     ("arguments", "message"),
     [
         (["--baseline", "none.json"], "baseline 'none.json' does not exist"),
-        (["--require-current-baseline"], "give both"),
-        (["--fix", "--dry-run", "--write-baseline", BASELINE], "--dry-run writes nothing"),
+        (["--require-current-baseline"], "requires a baseline"),
+        (
+            ["--fix", "--dry-run", "--write-baseline", BASELINE],
+            "cannot be used with --write-baseline",
+        ),
     ],
 )
 def test_rejects_invalid_options(run_check, arguments, message):

@@ -72,7 +72,7 @@ def test_ignores_move_from_comment_to_baseline(history, list_new_suppressions):
         ),
     ],
 )
-@pytest.mark.parametrize("config_args", [(), ("--settings-from", "HEAD~1")])
+@pytest.mark.parametrize("config_args", [(), ("--config-from", "HEAD~1")])
 def test_reports_relaxed_rule_at_its_config_line(
     history, list_new_suppressions, config, line, expected, config_args
 ):
@@ -186,7 +186,7 @@ BYPASS_ATTEMPTS = [
 
 
 @pytest.mark.parametrize("change", BYPASS_ATTEMPTS)
-@pytest.mark.parametrize("config_args", [(), ("--settings-from", "HEAD~1")])
+@pytest.mark.parametrize("config_args", [(), ("--config-from", "HEAD~1")])
 def test_change_cannot_suppress_qos007(history, list_new_suppressions, change, config_args):
     history.commit({".qoslint.yaml": RULES, "a.yaml": make_deployment()})
     history.commit(change)
@@ -217,16 +217,16 @@ def test_reports_comment_that_targets_qos007(history):
 def test_reports_head_suppressions_when_using_base_config(history, list_new_suppressions):
     history.commit({".qoslint.yaml": RULES, "a.yaml": make_deployment()})
     history.commit({".qoslint.yaml": make_exceptions_config(make_exception())})
-    assert [finding[:2] for finding in list_new_suppressions("--settings-from", "HEAD~1")] == [
+    assert [finding[:2] for finding in list_new_suppressions("--config-from", "HEAD~1")] == [
         (".qoslint.yaml", 4)
     ]
     history.commit({".qoslint.yaml": RULES})
     history.run("check", "--write-baseline", "known.json")
     history.commit({"a.yaml": make_deployment() + "# the same\n"})
-    findings = list_new_suppressions("--settings-from", "HEAD~1", "--baseline", "known.json")
+    findings = list_new_suppressions("--config-from", "HEAD~1", "--baseline", "known.json")
     assert [finding[:2] for finding in findings] == [("known.json", 1)]
     assert (
-        list_new_suppressions("--settings-from", "HEAD", "--baseline", "known.json", since="HEAD")
+        list_new_suppressions("--config-from", "HEAD", "--baseline", "known.json", since="HEAD")
         == []
     )
 
@@ -234,7 +234,7 @@ def test_reports_head_suppressions_when_using_base_config(history, list_new_supp
 def test_invalid_head_config_suppresses_nothing(history, list_new_suppressions):
     history.commit({".qoslint.yaml": RULES, "a.yaml": make_deployment()})
     history.commit({".qoslint.yaml": "rules: 1\n"})
-    assert list_new_suppressions("--settings-from", "HEAD~1") == []
+    assert list_new_suppressions("--config-from", "HEAD~1") == []
 
 
 def test_explicit_config_is_compared_with_its_base_version(history, list_new_suppressions):
@@ -291,5 +291,5 @@ def test_reruns_rules_only_if_rule_config_differs(
     history.commit({".qoslint.yaml": RULES, "a.yaml": valid})
     history.commit({".qoslint.yaml": config})
     monkeypatch.setattr(comparison, "run_rules", record_call)
-    assert list_new_suppressions("--settings-from", "HEAD~1") == []
+    assert list_new_suppressions("--config-from", "HEAD~1") == []
     assert len(calls) == runs

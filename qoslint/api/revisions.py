@@ -7,14 +7,16 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from pathlib import Path
-from typing import NamedTuple
+from typing import NamedTuple, Unpack
 
-from qoslint.api.comparison import RevisionInput
-from qoslint.cli.options import load_cli_config, resolve_cache_dir
+from qoslint.api.comparison import DiffResult, RevisionInput, diff_revisions
+from qoslint.api.plugin_loader import load_plugins
+from qoslint.api.project import Paths, list_paths
 from qoslint.config.baseline_file import read_baseline
 from qoslint.config.loader import Config
 from qoslint.config.lookup import ProjectInputs, find_project
-from qoslint.config.paths import find_git_root, make_absolute
+from qoslint.config.overrides import Options, configure, has_chart_values, load_configured_baseline
+from qoslint.config.paths import find_git_root, format_relative_path, is_regular_file, make_absolute
 from qoslint.core.errors import ConfigError, QoslintError, UsageError
 from qoslint.core.findings import FindingKey, Notice
 from qoslint.core.text import join_truncated
@@ -29,7 +31,6 @@ from qoslint.git.revisions import (
     resolve_revision,
 )
 from qoslint.git.snapshots import RevisionSnapshots
-from qoslint.render.options import RendererMode
 from qoslint.results.diff import WORK_TREE, ComparedRevision
 from qoslint.source.worktree import WorkTree
 
@@ -37,21 +38,63 @@ from qoslint.source.worktree import WorkTree
 class ComparisonRequest(NamedTuple):
     """The revisions, paths and configuration of a comparison."""
 
+    options: Options
     base: str
     head: str | None = None
     """None for the working tree."""
     paths: tuple[str, ...] = ()
-    config_file: str | None = None
     config_from: str | None = None
     exact: bool = False
     """Whether to compare with `base` itself rather than with the merge base."""
-    renderer: RendererMode | None = None
     staged: bool = False
     """Whether to compare the index with the last commit, ignoring `base` and `head`."""
-    baseline: str | None = None
-    """The baseline file, read from the same revision as the configuration."""
-    no_merge_base_hint: str = "name one from which the other comes"
+    no_merge_base_hint: str = "choose a revision that shares history with HEAD"
     """The remedy to suggest if the revisions have unrelated histories."""
+
+    @property
+    def config_file(self) -> str | None:
+        """The config file for both revisions."""
+        return self.options.get("config")
+
+    @property
+    def baseline(self) -> str | None:
+        """The baseline file, read from the same revision as the configuration."""
+        return self.options.get("baseline")
+
+
+def diff(
+    base: str,
+    head: str | None = None,
+    *,
+    paths: Paths = ".",
+    exact: bool = False,
+    config_from: str | None = None,
+    **options: Unpack[Options],
+) -> DiffResult:
+    """Compare the pods of two Git revisions. `head` defaults to the working tree.
+
+    The comparison starts at the merge base unless `exact`. `base` may be a range, `A..B` or
+    `A...B`, which means the same as passing both. `config_from` names a revision whose
+    configuration applies to both sides.
+
+    Raises:
+        QoslintError: A revision, a path, an option or the configuration is invalid.
+    """
+    hint = "use --exact to compare them directly"
+    request = ComparisonRequest(
+        options, base, head, list_paths(paths), config_from, exact, no_merge_base_hint=hint
+    )
+    with check_out_revisions(request, load_plugins()) as revisions:
+        return diff_revisions(*revisions)
+
+
+def _split_range(request: ComparisonRequest) -> ComparisonRequest:
+    base, dots, head = request.base.partition("..")
+    if not dots:
+        return request
+    if request.head is not None:
+        raise UsageError(f"the range {request.base!r} cannot be followed by another revision")
+    return request._replace(base=base or "HEAD", head=head.removeprefix(".") or "HEAD")
 
 
 class _RepositoryPaths(NamedTuple):
@@ -72,6 +115,7 @@ def check_out_revisions(
         UsageError: A revision or path does not exist, or there is no Git repository.
     """
 
+    request = _split_range(request)
     root, paths = _relativize_paths(request.paths)
     git = find_git(root)
     with ExitStack() as stack:
@@ -81,6 +125,12 @@ def check_out_revisions(
         from_commit = request.head or request.staged
         newer = checkouts.open_commit(head) if from_commit else checkouts.open_work_tree()
         _require_paths_exist(paths, older.root, newer.root)
+        if has_chart_values(request.options) and not any(
+            is_regular_file(tree.root, f"{path}/Chart.yaml")
+            for tree in (older, newer)
+            for path in paths
+        ):
+            raise UsageError("--values and --set require a chart directory as PATH")
         config_revision = (
             resolve_revision(git, request.config_from) if request.config_from else None
         )
@@ -144,7 +194,7 @@ def _require_paths_exist(paths: tuple[str, ...], *checkouts: Path) -> None:
     """Raise UsageError for a path that exists in neither revision: it is probably a typo."""
     for path in paths:
         if not any(os.path.lexists(directory / path) for directory in checkouts):
-            raise UsageError(f"'{path}' exists at neither of the revisions that are compared")
+            raise UsageError(f"'{path}' does not exist in either revision")
 
 
 def _report_checkout_gaps(checkouts: RevisionSnapshots) -> Iterator[Notice]:
@@ -152,25 +202,24 @@ def _report_checkout_gaps(checkouts: RevisionSnapshots) -> Iterator[Notice]:
     if checkouts.submodules:
         names = join_truncated(tuple(checkouts.submodules), len(checkouts.submodules))
         effect = (
-            "are taken to be at each revision what they are now"
+            "are read from the working tree for both revisions"
             if checkouts.from_work_tree
             else "are not compared"
         )
         yield Notice(
-            f"Of the submodule {names} a commit holds no files: the manifests in it {effect}; "
-            "run qoslint in the submodule to compare its own revisions."
+            f"Manifests in submodule {names} {effect}. Run qoslint in the submodule to compare "
+            "its revisions."
         )
     if checkouts.omitted_count:
         files = "file is" if checkouts.omitted_count == 1 else "files are"
         yield Notice(
-            f"{checkouts.omitted_count:,} {files} left out of what is taken to be the same at each "
-            "revision, for all of submodules and all that Git ignores is too much: what is "
-            "rendered from it may seem to change."
+            f"{checkouts.omitted_count:,} ignored or submodule {files} over the copy limit; "
+            "targets that use them may appear changed."
         )
     for commit, pointers in checkouts.lfs_pointers.items():
         yield Notice(
-            f"At {commit.name}, {join_truncated(pointers, len(pointers))} is only a pointer to "
-            "Git LFS, and what it holds is not compared: keep manifests and charts out of LFS."
+            f"Git LFS files at {commit.name} were not compared: "
+            f"{join_truncated(pointers, len(pointers))}. Keep manifests and charts out of LFS."
         )
 
 
@@ -190,14 +239,17 @@ def _load_revision(
     ]
     try:
         project = _locate_config(request, repo, config_root, existing_paths or [str(directory)])
-        config = load_cli_config(project, plugins, request.renderer)
-        baseline = _load_baseline(request.baseline, repo, config_root)
+        config = configure(project, plugins, request.options, repo.root)
+        if request.baseline:
+            selection = config.selection._replace(
+                baseline=_load_baseline(request.baseline, repo, config_root),
+                baseline_file=format_relative_path(request.baseline, repo.root),
+            )
+            config = config._replace(selection=selection)
+        else:
+            config = load_configured_baseline(config, config_root or directory)
     except ConfigError as error:
-        raise ConfigError(f"at {revision.name or 'the work tree'}: {error}") from error
-    rendering = config.rendering._replace(cache=resolve_cache_dir(repo.root))
-    name = _relativize_file(request.baseline, repo.root) if request.baseline else ""
-    selection = config.selection._replace(baseline=baseline, baseline_file=name)
-    config = config._replace(rendering=rendering, selection=selection)
+        raise ConfigError(f"at {revision.name or 'the working tree'}: {error}") from error
     return RevisionInput(revision, config, project.paths if existing_paths else (), tree=tree)
 
 
@@ -218,8 +270,8 @@ def _report_missing_config(
 ) -> Iterator[Notice]:
     """Yield a notice if `config_revision` lacks the config file or the baseline."""
     for file, effect in (
-        (request.config_file, "the default settings judge"),
-        (request.baseline, "no baseline accepts anything"),
+        (request.config_file, "using the default configuration"),
+        (request.baseline, "using no baseline"),
     ):
         if (
             file
@@ -227,7 +279,7 @@ def _report_missing_config(
             and config_root
             and not os.path.lexists(_map_into_checkout(file, root, config_root))
         ):
-            yield Notice(f"'{file}' is not at {config_revision.label}: {effect}.")
+            yield Notice(f"'{file}' does not exist at {config_revision.label}; {effect}.")
 
 
 def _locate_config(
@@ -246,9 +298,7 @@ def _locate_config(
     )
     if config_file and config_root and not os.path.lexists(config_file):
         if not os.path.lexists(request.config_file or ""):
-            raise UsageError(
-                f"'{request.config_file}' does not exist, at no revision that is asked for"
-            )
+            raise UsageError(f"'{request.config_file}' does not exist")
         return project._replace(file=None)
     source = config_root or repo.argument_root
     file = find_project(
@@ -258,12 +308,10 @@ def _locate_config(
 
 
 def _load_baseline(
-    file: str | None, repo: _RepositoryPaths, config_root: Path | None
+    file: str, repo: _RepositoryPaths, config_root: Path | None
 ) -> Mapping[FindingKey, int] | None:
     """Load the baseline, or return None if there is none at the config revision."""
 
-    if not file:
-        return None
     resolved = _resolve_file_argument(file, repo, config_root)
     if os.path.lexists(file) and not os.path.lexists(resolved):
         return None
@@ -280,14 +328,7 @@ def _resolve_file_argument(file: str, repo: _RepositoryPaths, config_root: Path 
 
 def _map_into_checkout(file: str, root: Path, source: Path) -> str:
     """Return the path of `file` in the checkout `source`, unless it is outside `root`."""
-    return str(source / _relativize_file(file, root))
-
-
-def _relativize_file(file: str, root: Path) -> str:
-    """Return the path relative to `root`, or the absolute path if it is outside."""
-
-    path = make_absolute(file)
-    return path.relative_to(root).as_posix() if path.is_relative_to(root) else str(path)
+    return str(source / format_relative_path(file, root))
 
 
 def _find_existing_ancestor(path: Path) -> Path:

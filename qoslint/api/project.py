@@ -1,0 +1,306 @@
+"""`qoslint.load` and the questions that a loaded project answers."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Generic, NamedTuple, TypeAlias, TypeVar, Unpack
+
+from qoslint.analysis.eviction.node_ranking import RankingQuery, rank_nodes
+from qoslint.analysis.eviction.simulation import (
+    NodeChoice,
+    SimulationPlan,
+    parse_growth,
+    parse_ramp,
+    run_simulation,
+    select_node,
+)
+from qoslint.analysis.eviction.workload_rank import filter_by_node
+from qoslint.api.commands import CheckResult, check_state
+from qoslint.api.plugin_loader import load_plugins
+from qoslint.api.state import ProjectState, load_state
+from qoslint.config.baseline_file import read_baseline
+from qoslint.config.loader import Config
+from qoslint.config.lookup import find_project
+from qoslint.config.overrides import (
+    Options,
+    configure,
+    find_charts,
+    has_chart_values,
+    load_configured_baseline,
+)
+from qoslint.config.usage.loader import load_usage
+from qoslint.core.errors import UsageError, format_suggestion
+from qoslint.core.findings import Coverage, Notice
+from qoslint.core.text import join_truncated
+from qoslint.k8s.kubelet.thresholds import Signal
+from qoslint.model.admission.cluster_evaluation import (
+    EvaluatedCluster,
+    find_workload,
+    iter_namespaces,
+)
+from qoslint.model.admission.what_if import parse_what_if
+from qoslint.model.manifests.selectors import parse_selector_argument
+from qoslint.results.common import iter_document_refs, resolve_document_refs
+from qoslint.results.eviction_message import (
+    EvictedDocument,
+    build_evicted_document,
+    parse_eviction_argument,
+)
+from qoslint.results.explain import ExplainDocument, NodeRankQuery, build_explain_document
+from qoslint.results.facts import FactsDocument, build_facts_document
+from qoslint.results.nodes import NodesDocument, build_nodes_document
+from qoslint.results.pods import QOS_VALUES, PodsDocument, iter_pod_rows
+from qoslint.results.ranking import RankDocument, build_rank_document
+from qoslint.results.simulation import SimulationDocument, build_simulation_document
+from qoslint.source.exclusion import build_exclude_filter
+from qoslint.source.locations import locate_refs
+
+Paths: TypeAlias = str | os.PathLike[str] | Iterable[str | os.PathLike[str]]
+SIGNALS = tuple(str(signal) for signal in Signal if signal is not Signal.ALLOCATABLE_MEMORY)
+_Document = TypeVar("_Document")
+
+
+class Result(NamedTuple, Generic[_Document]):
+    """The document that a command prints as JSON, with its coverage and caveats."""
+
+    document: _Document
+    coverage: Coverage
+    notices: tuple[Notice, ...]
+
+
+def list_paths(paths: Paths) -> tuple[str, ...]:
+    """Convert one or more paths to a tuple of strings."""
+    items = [paths] if isinstance(paths, str | os.PathLike) else paths
+    return tuple(os.fspath(path) for path in items)
+
+
+def load(
+    paths: Paths = ".",
+    *,
+    context: Paths = (),
+    force_exclude: bool = False,
+    **options: Unpack[Options],
+) -> Project:
+    """Find the configuration and installed plugins for files and directories.
+
+    `context` supplies LimitRanges, quotas and PriorityClasses without being checked.
+    `force_exclude` applies the exclude patterns to `paths` themselves.
+
+    Raises:
+        QoslintError: A path, an option, the configuration or a plugin is invalid.
+    """
+    inputs = find_project(list_paths(paths), options.get("config"), list_paths(context))
+    if has_chart_values(options) and not find_charts(inputs):
+        raise UsageError("--values and --set require a chart directory as PATH")
+    config = configure(inputs, load_plugins(), options, inputs.root)
+    if baseline := options.get("baseline"):
+        selection = config.selection._replace(
+            baseline=read_baseline(baseline), baseline_file=baseline
+        )
+        config = config._replace(selection=selection)
+    else:
+        config = load_configured_baseline(config, config.root)
+    is_excluded = build_exclude_filter(config.rendering.exclude if force_exclude else (), ())
+    return Project(tuple(path for path in inputs.paths if not is_excluded(path)), config)
+
+
+@dataclass(frozen=True, eq=False, repr=False)
+class Project:
+    """Manifests and their configuration. They are rendered once, on first use.
+
+    The methods correspond to the commands, and raise QoslintError for an invalid argument.
+    """
+
+    paths: Sequence[str]
+    """Relative to `config.root`."""
+    config: Config
+
+    @cached_property
+    def state(self) -> ProjectState:
+        """The rendered documents and evaluated clusters. Not part of the stable API."""
+        return load_state(self.paths, self.config)
+
+    def check(self) -> CheckResult:
+        """Run the selected rules."""
+        return check_state(self.state, self.paths, self.config)
+
+    def facts(self) -> Result[FactsDocument]:
+        """Describe every pod after admission, with the origin of each value."""
+        return self._build_result(self._locate(build_facts_document(self.state.clusters)))
+
+    def pods(
+        self,
+        *,
+        namespace: str | None = None,
+        cluster: str | None = None,
+        selector: str | None = None,
+        qos: str | None = None,
+    ) -> Result[PodsDocument]:
+        """List the QoS class, priority and OOM score of each pod template.
+
+        `selector` is a label selector in kubectl's syntax. `qos` is a comma-separated list of QoS
+        classes, `Rejected` and `Unknown`, in any case.
+        """
+        requirements = parse_selector_argument(selector or "")
+        names = {name.lower(): name for name in QOS_VALUES}
+        classes = [names.get(name.lower(), name) for name in qos.split(",")] if qos else QOS_VALUES
+        for name in classes:
+            _require_known("QoS class", name, QOS_VALUES)
+        rows = iter_pod_rows(self._select_clusters(cluster, namespace), requirements)
+        pods = [
+            row for row in rows if namespace in (None, row["namespace"]) and row["qos"] in classes
+        ]
+        return self._build_result(PodsDocument(schemaVersion=1, pods=pods))
+
+    def nodes(self) -> NodesDocument:
+        """Describe the allocatable resources and eviction thresholds of the node profiles."""
+        document = build_nodes_document(self.config.clusters)
+        return resolve_document_refs(document, self.config.locate(iter_document_refs(document)))
+
+    def rank(
+        self,
+        *,
+        cluster: str | None = None,
+        signal: str = Signal.MEMORY,
+        scenario: str = "peak",
+        usage: Paths = (),
+        pods: Sequence[str] = (),
+    ) -> Result[RankDocument]:
+        """Rank the pods of each node profile in eviction order.
+
+        `scenario` is `peak`, `requests`, `usage` or `leak:WORKLOAD`. `usage` lists measurement
+        files. For the workloads in `pods`, the result has the usage that gives each extreme rank.
+        """
+        clusters = self._select_clusters(cluster)
+        selected = tuple(workload for name in pods for workload, _ in find_workload(name, clusters))
+        query, notices = _build_query(clusters, signal, scenario, usage)
+        return self._build_result(
+            build_rank_document(rank_nodes(clusters, query), scenario, selected), notices
+        )
+
+    def explain(
+        self,
+        workload: str,
+        *,
+        namespace: str | None = None,
+        cluster: str | None = None,
+        what_if: Sequence[str] = (),
+        rank: bool = False,
+        signal: str = Signal.MEMORY,
+        scenario: str = "peak",
+        usage: Paths = (),
+    ) -> Result[ExplainDocument]:
+        """Derive the QoS class and priority of a workload, such as `shop/web` or `deploy/web`.
+
+        `what_if` holds assignments such as `limits.cpu=2`. `rank` adds the eviction rank, and
+        requires a project with one node profile; the remaining arguments are those of `rank`.
+        """
+        assignments = tuple(map(parse_what_if, what_if))
+        clusters = self._select_clusters(cluster, namespace)
+        matches, node = find_workload(workload, clusters, namespace), None
+        notices: tuple[Notice, ...] = ()
+        if rank:
+            names = {kubelet.node.name for item in self.state.clusters for kubelet in item.kubelets}
+            if len(names) != 1:
+                raise UsageError("an eviction rank requires exactly one --node")
+            (name,) = names
+            if not any(item.kubelets for _, item in matches):
+                raise UsageError(f"no cluster that runs {workload!r} has the node profile {name!r}")
+            matches = filter_by_node(name, matches)
+            query, notices = _build_query(clusters, signal, scenario, usage)
+            node = NodeRankQuery(name, query)
+        return self._build_result(
+            self._locate(build_explain_document(matches, assignments, node)), notices
+        )
+
+    def explain_eviction(
+        self,
+        message: str,
+        workload: str,
+        *,
+        namespace: str | None = None,
+        cluster: str | None = None,
+    ) -> Result[EvictedDocument]:
+        """Compare the status message of an evicted pod with the manifests of its workload."""
+        eviction = parse_eviction_argument(message)
+        matches = find_workload(workload, self._select_clusters(cluster, namespace), namespace)
+        return self._build_result(self._locate(build_evicted_document(eviction, matches)))
+
+    def simulate(
+        self,
+        *,
+        cluster: str | None = None,
+        scenario: str | None = None,
+        usage: Paths = (),
+        ramps: Sequence[str] = (),
+        daemons: str | None = None,
+        seconds: int | None = None,
+    ) -> Result[SimulationDocument]:
+        """Simulate growing memory usage on the only node profile of the project or `cluster`.
+
+        `ramps` are like `api=900Mi..2Gi@10Mi/s`, and `daemons` like `512Mi..2Gi@5Mi/s`. `scenario`
+        sets the usage of the other pods; it defaults to `usage` if measured, else to `requests`.
+        """
+        scenario = scenario or ("usage" if usage else "requests")
+        _parse_scenario(scenario)
+        if scenario == "usage" and not usage:
+            raise UsageError("--scenario usage requires --usage FILE")
+        ramp = None if daemons is None else parse_ramp(daemons)
+        plan = SimulationPlan(scenario, tuple(map(parse_growth, ramps)), ramp, seconds)
+        owner, kubelet = select_node(NodeChoice(None, None), self._select_clusters(cluster))
+        measured = load_usage(list_paths(usage), (owner,))
+        simulation = run_simulation(owner, kubelet, plan, measured.for_cluster(owner))
+        return self._build_result(build_simulation_document(simulation), measured.notices)
+
+    def _select_clusters(
+        self, name: str | None, namespace: str | None = None
+    ) -> Sequence[EvaluatedCluster]:
+        """Return the named cluster, or all, after checking that `namespace` exists there."""
+        _require_known("cluster", name, [item.cluster.name for item in self.state.clusters])
+        clusters = [item for item in self.state.clusters if name in (None, item.cluster.name)]
+        if namespace is not None:
+            known = {entry.name for item in clusters for entry in iter_namespaces(item)}
+            _require_known("namespace", namespace, known)
+        return clusters
+
+    def _locate(self, document: _Document) -> _Document:
+        locations = locate_refs(iter_document_refs(document), self.state.documents)
+        return resolve_document_refs(document, locations)
+
+    def _build_result(
+        self, document: _Document, notices: Iterable[Notice] = ()
+    ) -> Result[_Document]:
+        return Result(document, self.state.coverage, (*self.state.notices, *notices))
+
+
+def _require_known(noun: str, name: str | None, known: Collection[str]) -> None:
+    if name is not None and name not in known:
+        choices = f"; choose from {join_truncated(sorted(known), len(known))}" if known else ""
+        raise UsageError(f"unknown {noun} {name!r}{format_suggestion(name, known) or choices}")
+
+
+def _parse_scenario(scenario: str) -> str | None:
+    """Validate a scenario and return the workload that leaks in it, if any."""
+    kind, _, workload = scenario.partition(":")
+    if kind == "leak" and workload:
+        return workload
+    if scenario not in ("peak", "requests", "usage"):
+        raise UsageError(
+            f"unknown scenario {scenario!r}; use peak, requests, usage or leak:WORKLOAD"
+        )
+    return None
+
+
+def _build_query(
+    clusters: Sequence[EvaluatedCluster], signal: str, scenario: str, usage: Paths
+) -> tuple[RankingQuery, tuple[Notice, ...]]:
+    _require_known("signal", signal, SIGNALS)
+    name = _parse_scenario(scenario)
+    leaking = tuple(workload for workload, _ in find_workload(name, clusters)) if name else ()
+    measured = load_usage(list_paths(usage), clusters)
+    return RankingQuery(
+        Signal(signal), scenario, leaking, (), measured.by_cluster
+    ), measured.notices

@@ -1,0 +1,39 @@
+"""Grouping of options in --help."""
+
+from __future__ import annotations
+
+import click
+
+_SECTIONS = {
+    "Filters": "--namespace --cluster --selector --qos",
+    "Rules": "--preset --select --extend --ignore",
+    "Changes": "--since --staged --config-from --exact",
+    "Baseline": "--baseline --write-baseline",
+    "Exit status": "--fail-on --require-complete --require-current-baseline --allow-empty "
+    "--exit-zero",
+    "Input": "--path --config --node --kube-version --exclude --force-exclude --context "
+    "--stdin-filename",
+    "Rendering": "--values --set --renderer --cache-dir --no-cache",
+    "Output": "--format --quiet --verbose --color --statistics --output --output-all "
+    "--output-changes --sarif-category",
+}
+
+
+class GroupedCommand(click.Command):
+    """A command whose help lists its own options first, then the shared ones by topic."""
+
+    def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        """Write one section for each topic that has options."""
+        records = {
+            max(param.opts, key=len): record
+            for param in self.get_params(ctx)
+            if isinstance(param, click.Option) and (record := param.get_help_record(ctx))
+        }
+        sections = {
+            title: [records.pop(flag) for flag in flags.split() if flag in records]
+            for title, flags in _SECTIONS.items()
+        }
+        for title, rows in {"Options": list(records.values()), **sections}.items():
+            if rows:
+                with formatter.section(title):
+                    formatter.write_dl(rows, col_max=24)

@@ -1,0 +1,254 @@
+"""Options of the command line and the Python API that override the config file."""
+
+from __future__ import annotations
+
+import os
+import posixpath
+import re
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import TypedDict
+
+from qoslint.config.baseline_file import read_baseline
+from qoslint.config.file import ConfigFile, read_input_text
+from qoslint.config.loader import Config, load_config, report_approximate_nodes
+from qoslint.config.lookup import ProjectInputs
+from qoslint.config.nodes import override_nodes
+from qoslint.config.paths import (
+    ConfigPathError,
+    MissingPathError,
+    format_relative_path,
+    is_regular_file,
+    resolve_file,
+)
+from qoslint.core.errors import UsageError, format_suggestion
+from qoslint.core.findings import Notice
+from qoslint.engine.plugins.registry import PluginRegistry
+from qoslint.engine.registry import RuleSelection, load_pages
+from qoslint.model.nodes.presets import load_node_profiles
+from qoslint.model.nodes.profile import parse_supported_version
+from qoslint.render.options import ChartEnvironment, RendererMode
+from qoslint.render.records import HelmParameter
+from qoslint.source.exclusion import rebase_pattern
+
+PRESETS = ("default", "pedantic", "strict")
+_ASSIGNMENT = re.compile(r"(?:\\.|=\{[^}]*\}|[^,])+")
+"""One item of a --set argument. Escaped commas and those in `{a,b}` do not end it."""
+
+
+class Options(TypedDict, total=False):
+    """Keyword arguments of `load` and `diff`, named after the command-line options.
+
+    File names and patterns are relative to the current directory.
+    """
+
+    config: str | None
+    exclude: Sequence[str]
+    kube_version: str | None
+    nodes: Sequence[str]
+    values: Sequence[str]
+    set: Sequence[str]
+    renderer: RendererMode | None
+    cache_dir: str | None
+    no_cache: bool
+    preset: str | None
+    select: Sequence[str]
+    extend: Sequence[str]
+    ignore: Sequence[str]
+    baseline: str | None
+
+
+def configure(
+    inputs: ProjectInputs, plugins: PluginRegistry, options: Options, root: Path
+) -> Config:
+    """Load the config and apply `options`, except the baseline.
+
+    `root` is the user's working tree, which differs from `inputs.root` for another revision.
+
+    Raises:
+        UsageError: An option is invalid.
+        ConfigError: A config file is invalid.
+    """
+    _check_option_types(options)
+    config = load_config(inputs._replace(file=_override_file(inputs, options)), plugins)
+    rendering = config.rendering._replace(
+        renderer=options.get("renderer") or config.rendering.renderer,
+        cache=resolve_cache_dir(options, root),
+        exclude=(*config.rendering.exclude, *_parse_exclude(options, root)),
+    )
+    if has_chart_values(options):
+        environments = (_build_environment(options, root),)
+        rendering = rendering._replace(charts=dict.fromkeys(find_charts(inputs), environments))
+    if nodes := options.get("nodes"):
+        presets = load_node_profiles(plugins.node_profiles)
+        clusters, documents = override_nodes(nodes, config.clusters, presets, root)
+        outdated = set(report_approximate_nodes(config.clusters))
+        notices = (notice for notice in config.notices if notice not in outdated)
+        config = config._replace(
+            clusters=clusters,
+            node_documents=documents,
+            notices=(*report_approximate_nodes(clusters), *notices),
+        )
+    return config._replace(
+        file=inputs.file and config.file,
+        rendering=rendering,
+        selection=_select_rules(config, options),
+    )
+
+
+def _check_option_types(options: Options) -> None:
+    known = Options.__annotations__
+    for name, value in options.items():
+        if name not in known:
+            raise TypeError(f"unknown option {name!r}{format_suggestion(name, known)}")
+        if isinstance(value, str) and "Sequence" in str(known[name]):
+            raise TypeError(f"option {name!r} must be a list of strings")
+
+
+def has_chart_values(options: Options) -> bool:
+    """Return whether -f or --set is used."""
+    return bool(options.get("values") or options.get("set"))
+
+
+def find_charts(inputs: ProjectInputs) -> list[str]:
+    """Return the requested paths that are chart directories; the root is ""."""
+    return [
+        "" if path == "." else path
+        for path in inputs.paths
+        if is_regular_file(inputs.root, posixpath.join(path, "Chart.yaml"))
+    ]
+
+
+def _override_file(inputs: ProjectInputs, options: Options) -> ConfigFile | None:
+    """Apply the options that affect how the rest of the config file is parsed."""
+    version = options.get("kube_version")
+    if not version and not has_chart_values(options):
+        return inputs.file
+    file = inputs.file or ConfigFile(inputs.root, "<options>", "", "", {})
+    file.validate("settings")
+    data = dict(file.data)
+    if has_chart_values(options):
+        # As with `helm template`, the release belongs to none of the configured clusters.
+        data.pop("charts", None)
+        if data.pop("clusters", None):
+            data.pop("expect", None)
+    if version:
+        try:
+            data["kubernetes"] = str(parse_supported_version(version))
+        except ValueError as error:
+            raise UsageError(f"--kube-version: {error}") from error
+        if "clusters" in data:
+            data["clusters"] = [
+                {**entry, "kubernetes": data["kubernetes"]} for entry in data["clusters"]
+            ]
+    return file._replace(data=data)
+
+
+def _parse_exclude(options: Options, root: Path) -> Iterator[str]:
+    directory = format_relative_path(".", root)
+    for pattern in options.get("exclude", ()):
+        try:
+            if posixpath.isabs(directory):  # the current directory is outside the project
+                relative = format_relative_path(pattern, root)
+                yield rebase_pattern(pattern if posixpath.isabs(relative) else f"/{relative}", "")
+            else:
+                yield rebase_pattern(pattern, directory)
+        except ValueError as error:
+            raise UsageError(f"--exclude {pattern!r} {error}") from error
+
+
+def _build_environment(options: Options, root: Path) -> ChartEnvironment:
+    names, external = [], {}
+    for file in options.get("values", ()):
+        if not os.path.lexists(file):
+            raise UsageError(f"values file {file!r} does not exist")
+        name = format_relative_path(file, root)
+        names.append(name)
+        if posixpath.isabs(name):
+            external[name] = read_input_text(Path(name), file)
+    parameters = []
+    for argument in options.get("set", ()):
+        for assignment in _ASSIGNMENT.findall(argument):
+            key, equals, value = assignment.partition("=")
+            if not key or not equals:
+                raise UsageError(f"--set {assignment!r} is not KEY=VALUE")
+            parameters.append(HelmParameter(key, value))
+    return ChartEnvironment("default", tuple(names), tuple(parameters), external=external)
+
+
+def _select_rules(config: Config, options: Options) -> RuleSelection:
+    selection = config.selection
+    preset = options.get("preset") or selection.preset
+    if options.get("preset") and preset not in PRESETS:
+        raise UsageError(f"unknown rule preset {preset!r}{format_suggestion(preset, PRESETS)}")
+    select, extend, ignore = (
+        tuple(_resolve_rules(values, config.plugins))
+        for values in (
+            options.get("select", ()),
+            options.get("extend", ()),
+            options.get("ignore", ()),
+        )
+    )
+    return selection._replace(
+        preset=preset,
+        select=select or selection.select,
+        extend=selection.extend + extend,
+        ignore=selection.ignore + ignore,
+    )
+
+
+def _resolve_rules(values: Sequence[str], plugins: PluginRegistry) -> Iterator[str]:
+    """Yield the code or prefix of each item in comma-separated lists of codes and names."""
+    codes = {page.name: page.code for page in load_pages(plugins.rule_packs)} if values else {}
+    for word in " ".join(values).replace(",", " ").split():
+        prefix = codes.get(word.lower(), word.upper())
+        if not any(code.startswith(prefix) for code in codes.values()):
+            hint = format_suggestion(word.lower(), codes) or format_suggestion(
+                prefix, codes.values()
+            )
+            raise UsageError(f"unknown rule {word!r}{hint}")
+        yield prefix
+
+
+def load_configured_baseline(config: Config, root: Path) -> Config:
+    """Read the file that the `baseline` key names from `root`, the config's own revision."""
+    file = config.file
+    if file is None or "baseline" not in file.data:
+        return config
+    try:
+        name = resolve_file(root, file.directory, file.data["baseline"])
+    except MissingPathError:
+        message = (
+            f"Baseline {file.data['baseline']} does not exist; create it with --write-baseline."
+        )
+        notice = Notice(message, file.name, file.find_line(("baseline",)))
+        return config._replace(notices=(*config.notices, notice))
+    except ConfigPathError as error:
+        raise file.field_error(("baseline",), str(error)) from error
+    baseline = read_baseline(name, root / name)
+    return config._replace(
+        selection=config.selection._replace(baseline=baseline, baseline_file=name)
+    )
+
+
+def resolve_cache_dir(options: Options, root: Path) -> Path | None:
+    """Return the render cache directory, or None if caching is off.
+
+    The cache is never inside `root`, where a commit could forge render results.
+
+    Raises:
+        UsageError: --cache-dir is inside `root`.
+    """
+    if options.get("no_cache"):
+        return None
+    explicit_dir = options.get("cache_dir")
+    # Path.expanduser raises for a user without a home directory; run without a cache instead.
+    home = os.path.expanduser("~/.cache")  # noqa: PTH111
+    homes = [os.environ.get("XDG_CACHE_HOME", ""), home]
+    default_dirs = (Path(home, "qoslint") for home in homes if home.startswith("/"))
+    directory = Path(explicit_dir) if explicit_dir is not None else next(default_dirs, None)
+    if directory is None or not directory.resolve().is_relative_to(root):
+        return directory and directory.resolve()
+    if explicit_dir is None:
+        return None
+    raise UsageError(f"cache directory '{explicit_dir}' must be outside the project '{root}'")

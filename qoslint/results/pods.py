@@ -1,0 +1,127 @@
+"""The `pods` document: one row per pod template (`schemas/pods.schema.json`)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import TypedDict
+
+from qoslint.k8s.api.pod import CPU, MEMORY, ContainerType, is_node_critical_pod
+from qoslint.k8s.api.pod_resources import pod_requests
+from qoslint.k8s.api.qos import QOSClass
+from qoslint.k8s.kubelet.oom import BEST_EFFORT_OOM_SCORE_ADJ, GUARANTEED_OOM_SCORE_ADJ
+from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.model.admission.pod_evaluation import PodEvaluation
+from qoslint.model.admission.summary import REJECTED, UNKNOWN, explain_status, get_pod_status
+from qoslint.model.manifests.selectors import LabelRequirements, matches_labels
+from qoslint.model.nodes.placement import OS_LABEL, explain_node_mismatch
+
+QOS_VALUES = ("Guaranteed", "Burstable", "BestEffort", "Rejected", "Unknown")
+_STATUS_NAMES = {REJECTED: "Rejected", UNKNOWN: "Unknown"}
+
+
+class PodRow(TypedDict):
+    """A pod template after admission. Values that cannot be determined are None."""
+
+    cluster: str
+    namespace: str
+    kind: str
+    name: str
+    qos: str
+    """One of `QOS_VALUES`."""
+    reason: str
+    priority: int | None
+    priorityClassName: str | None
+    minOomScoreAdj: int | None
+    """The range is over the long-running containers and the node profiles that match the pod."""
+    maxOomScoreAdj: int | None
+    replicas: int | None
+    cpuRequest: str | None
+    memoryRequest: str | None
+    file: str
+
+
+class PodsDocument(TypedDict):
+    """Pod templates, sorted by cluster, namespace, kind and name."""
+
+    schemaVersion: int
+    pods: list[PodRow]
+
+
+def iter_pod_rows(
+    clusters: Iterable[EvaluatedCluster], selector: LabelRequirements
+) -> Iterator[PodRow]:
+    """Yield a row for each pod template whose labels match `selector`."""
+    for cluster in sorted(clusters, key=lambda item: item.cluster.name):
+        evaluations = {evaluation.effective: evaluation for evaluation, _ in cluster.evaluations}
+        for evaluated in cluster.workloads:
+            if matches_labels(selector, evaluated.workload.pod_labels):
+                yield _build_row(
+                    evaluated, evaluations.get(evaluated.effective) if evaluated.effective else None
+                )
+
+
+def _build_row(evaluated: EvaluatedWorkload, evaluation: PodEvaluation | None) -> PodRow:
+    obj, status = evaluated.workload.object, get_pod_status(evaluated)
+    if status in _STATUS_NAMES:
+        evaluation = None
+    pod = evaluated.effective.pod if evaluated.effective and status != REJECTED else None
+    scores = list(_iter_scores(evaluation, obj.kind)) if evaluation else []
+    requests = dict(pod_requests(pod, evaluation.features)) if pod and evaluation else {}
+    return {
+        "cluster": evaluated.cluster,
+        "namespace": evaluated.namespace,
+        "kind": obj.kind,
+        "name": obj.name,
+        "qos": _STATUS_NAMES.get(status, status),
+        "reason": _explain_class(evaluation) if evaluation else explain_status(evaluated),
+        "priority": pod.priority if pod else None,
+        "priorityClassName": (pod.priority_class_name or None) if pod else None,
+        "minOomScoreAdj": min(scores, default=None),
+        "maxOomScoreAdj": max(scores, default=None),
+        "replicas": evaluated.workload.replicas,
+        "cpuRequest": str(requests[CPU]) if CPU in requests else None,
+        "memoryRequest": str(requests[MEMORY]) if MEMORY in requests else None,
+        "file": obj.file,
+    }
+
+
+def _iter_scores(evaluation: PodEvaluation, kind: str) -> Iterator[int]:
+    pod = evaluation.effective.pod
+    if "windows" in (pod.os, dict(pod.node_selector).get(OS_LABEL)):
+        return
+    # These scores do not depend on the node (`GetContainerOOMScoreAdjust`).
+    if evaluation.qos is QOSClass.GUARANTEED or is_node_critical_pod(pod):
+        yield GUARANTEED_OOM_SCORE_ADJ
+    elif evaluation.qos is QOSClass.BEST_EFFORT:
+        yield BEST_EFFORT_OOM_SCORE_ADJ
+    for kubelet, scores in zip(evaluation.kubelets, evaluation.scores, strict=True):
+        if explain_node_mismatch(kubelet.node, pod, kind) is None:
+            for (_, container), score in zip(pod.containers_with_paths(), scores, strict=False):
+                if container.type is not ContainerType.INIT:
+                    yield score
+
+
+def _explain_class(evaluation: PodEvaluation) -> str:
+    if evaluation.qos is QOSClass.BEST_EFFORT:
+        return "no requests or limits"
+    if not evaluation.obstacles:
+        return "requests = limits"
+    first = evaluation.obstacles[0]
+    unlimited: list[str] = []
+    unequal: list[str] = []
+    for obstacle in evaluation.obstacles:
+        if obstacle.path == first.path:
+            has_limit = obstacle.limit is not None and obstacle.limit.nanos
+            (unequal if has_limit else unlimited).append(obstacle.resource)
+    problems = [f"no {name} limit" for name in unlimited]
+    problems += [f"{name} request < limit" for name in unequal]
+    if len(unlimited) > 1 or len(unequal) > 1:
+        problems = ["no limits" if unlimited else "requests < limits"]
+    reason = ", ".join(problems)
+    if first.container is None:
+        return f"pod level: {reason}"
+    if len(list(evaluation.effective.pod.containers_with_paths())) == 1:
+        return reason
+    others = len({obstacle.path for obstacle in evaluation.obstacles}) - 1
+    return f"{reason} ({first.container.name}{f', +{others}' if others else ''})"

@@ -1,0 +1,144 @@
+"""`qoslint pods`, and the filters that it shares with `explain`."""
+
+import csv
+import json
+
+import pytest
+
+from qoslint.core.schema import validate_json
+from qoslint.source.document import load_yaml
+
+
+def deployment(namespace, name, *resources, **spec):
+    labels = {"app": name}
+    spec["containers"] = [
+        {"name": f"c{i}", "image": "x", "resources": item} for i, item in enumerate(resources)
+    ]
+    return json.dumps(
+        {
+            "apiVersion": "apps/v1",
+            "kind": "Deployment",
+            "metadata": {"name": name, "namespace": namespace},
+            "spec": {
+                "selector": {"matchLabels": labels},
+                "template": {"metadata": {"labels": labels}, "spec": spec},
+            },
+        }
+    )
+
+
+GUARANTEED = {"limits": {"cpu": 1, "memory": "1Gi"}}
+
+
+@pytest.fixture(autouse=True)
+def manifests(repository):
+    repository.write(
+        {
+            "a/db.json": deployment("shop", "db", GUARANTEED),
+            "a/web.json": deployment("shop", "web", GUARANTEED, {"limits": {"memory": "2Gi"}}),
+            "b/web.json": deployment("lab", "web", {}),
+            "b/bad.json": deployment("lab", "bad", {**GUARANTEED, "requests": {"cpu": 2}}),
+            ".qoslint.yaml": "clusters: [{name: prod, paths: [a]}, {name: test, paths: [b]}]",
+        }
+    )
+
+
+def test_table(qoslint):
+    assert qoslint("pods", "-n", "shop", "--node", "cpu=4,memory=8Gi").stdout == (
+        "NAMESPACE  WORKLOAD    QOS         PRIO       OOM  REASON\n"
+        "shop       deploy/db   Guaranteed     0      -997  requests = limits\n"
+        "shop       deploy/web  Burstable      0  750..875  no cpu limit (c1)\n"
+        "\n2 pods: 1 Guaranteed, 1 Burstable\n"
+    )
+
+
+def test_formats_agree(qoslint):
+    document = json.loads(qoslint("pods", "-o", "json").stdout)
+    assert list(validate_json(document, "pods")) == []
+    assert [pod["minOomScoreAdj"] for pod in document["pods"]] == [-997, None, None, 1000]
+    assert load_yaml(qoslint("pods", "-oyaml").stdout) == document
+    assert list(csv.DictReader(qoslint("pods", "-o", "csv").stdout.splitlines())) == [
+        {key: "" if value is None else str(value) for key, value in pod.items()}
+        for pod in document["pods"]
+    ]
+    _, _, web, _, _ = qoslint("pods", "-q", "-o", "wide").stdout.splitlines()
+    assert {"prod", "3Gi", "a/web.json"} <= set(web.split())
+
+
+@pytest.mark.parametrize(
+    ("resources", "spec", "reason", "score"),
+    [
+        ({**GUARANTEED, "requests": {"cpu": "1m"}}, {}, "cpu request < limit", 750),
+        (
+            {"requests": {"cpu": 1}},
+            {"priorityClassName": "system-node-critical"},
+            "no limits",
+            -997,
+        ),
+        ({"requests": {"cpu": 1}}, {"nodeSelector": {"pool": "gpu"}}, "no limits", None),
+        (GUARANTEED, {"os": {"name": "windows"}}, "requests = limits", None),
+    ],
+)
+def test_reason_and_score(qoslint, repository, resources, spec, reason, score):
+    repository.write({"a/db.json": deployment("shop", "db", resources, **spec)})
+    pod = json.loads(qoslint("pods", "-ojson", "--node", "memory=4Gi").stdout)["pods"][0]
+    assert (pod["reason"], pod["maxOomScoreAdj"]) == (reason, score)
+
+
+def test_csv_has_no_formulas(qoslint, repository):
+    repository.write({"a/db.json": deployment("shop", "=1+1", {})})
+    assert ",'=1+1," in qoslint("pods", "-o", "csv").stdout
+
+
+@pytest.mark.parametrize(
+    ("arguments", "expected"),
+    [
+        (["--cluster", "test"], "lab/bad lab/web"),
+        (["--qos", "rejected", "--qos", "Guaranteed"], "shop/db lab/bad"),
+        (["-l", "app==web", "-n", "lab"], "lab/web"),
+        (["-l", "app in (db, bad), app != bad"], "shop/db"),
+        (["-l", "app notin (web),!tier"], "shop/db lab/bad"),
+        (["-l", "tier"], ""),
+    ],
+)
+def test_filters(qoslint, arguments, expected):
+    pods = json.loads(qoslint("pods", "-ojson", *arguments).stdout)["pods"]
+    assert " ".join(f"{pod['namespace']}/{pod['name']}" for pod in pods) == expected
+
+
+@pytest.mark.parametrize(
+    "arguments", ["deploy/web -n lab", "deployments.apps/web --cluster test", "lab/deploy/web"]
+)
+def test_explain_accepts_kubectl_names(qoslint, arguments):
+    result = qoslint("explain", *arguments.split())
+    assert result.returncode == 0
+    assert result.stdout == qoslint("explain", "Deployment/lab/web").stdout
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        ("pods -n shpo", "did you mean 'shop'?"),
+        ("pods -n zzz", "choose from lab"),
+        ("pods --qos Burstible", "did you mean 'Burstable'?"),
+        ("pods -l a=(b", "invalid label selector"),
+        ("rank --cluster prd", "did you mean 'prod'?"),
+        ("rank --node m6i.2xlarg", "did you mean 'm6i.2xlarge'?"),
+        ("rank --node cpu=8", "memory"),
+        ("rank --node memory=lots", "capacity.memory"),
+        ("rank --node missing.yaml", "does not exist"),
+        ("explain deploy/wbe -n lab", "did you mean 'Deployment/lab/web'?"),
+        ("check --select tiny-memroy", "did you mean 'tiny-memory'?"),
+        ("check --kube-version 1.2", "--kube-version"),
+        ("check --kube-version latest", "--kube-version"),
+        ("check --set a=1", "require a chart directory"),
+        ("check --exclude *a*a*a*a*b", "wildcards"),
+        ("check --statistics -o sarif", "only the text and json"),
+        ("check -qv", "--quiet cannot be used with --verbose"),
+    ],
+)
+def test_bad_input_gives_one_line(qoslint, arguments, message):
+    result = qoslint(*arguments.split())
+    (line,) = result.stderr.splitlines()
+    assert (result.returncode, result.stdout) == (2, "")
+    assert message in line

@@ -17,8 +17,7 @@ from qoslint.model.manifests.objects import KubeObject
 from qoslint.model.manifests.placeholders import find_placeholders
 from qoslint.model.manifests.quantities import AuthoredQuantity, JvmSize, find_authored_quantities
 from qoslint.model.manifests.workloads import Workload
-from qoslint.source.document import Document, is_source_under
-from qoslint.source.paths import PathSet
+from qoslint.source.document import Document
 
 RuleOptions: TypeAlias = Mapping[str, Any]
 """The options passed to a check, with quantities parsed and lists as tuples."""
@@ -115,10 +114,10 @@ def iter_declared_values(
         obj = _build_values_object(document)
         quantities = tuple(islice(_find_quantities(document.data, ()), _MAX_VALUES_ENTRIES))
         for spec in declared:
-            if is_source_under(document.source, PathSet.from_paths(spec.paths)):
+            if known[spec.name].contains(document.source.route):
                 unknown = tuple(_find_unknown_classes(document.data, known[spec.name]))
                 yield build_declared_values(obj, quantities, unknown), spec.name
-        if not declared:
+        if not any(known[spec.name].contains(document.source.route) for spec in declared):
             yield build_declared_values(obj, quantities), ""
 
 

@@ -43,6 +43,7 @@ from qoslint.model.admission.cluster_evaluation import (
 )
 from qoslint.model.admission.what_if import parse_what_if
 from qoslint.model.manifests.selectors import parse_selector_argument
+from qoslint.results.clusters import ClustersDocument, build_clusters_document
 from qoslint.results.common import iter_document_refs, resolve_document_refs
 from qoslint.results.eviction_message import (
     EvictedDocument,
@@ -126,6 +127,11 @@ class Project:
     def check(self) -> CheckResult:
         """Run the selected rules."""
         return check_state(self.state, self.paths, self.config)
+
+    def clusters(self) -> Result[ClustersDocument]:
+        """List the clusters, how each was found, and its rendered and unchecked targets."""
+        clusters = [evaluated.cluster for evaluated in self.state.clusters]
+        return self._build_result(build_clusters_document(clusters, self.state.discovery.statuses))
 
     def facts(self) -> Result[FactsDocument]:
         """Describe every pod after admission, with the origin of each value."""

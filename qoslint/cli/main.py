@@ -24,6 +24,7 @@ _COMMANDS = (
     "simulate",
     "diff",
     "nodes",
+    "clusters",
     "facts",
     "rules",
     "init",

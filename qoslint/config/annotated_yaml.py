@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Mapping
 from typing import NamedTuple
 
 from qoslint.core.schema import Json
@@ -19,12 +19,10 @@ class AnnotatedLine(NamedTuple):
     comment: str
     enabled: bool = True
     """False if the line is commented out."""
-    column: int = -1
-    """The 0-based column of the `#` that disables the line; -1 uses the indentation."""
 
     def __str__(self) -> str:
         """Format the line, collapsing any line breaks in its comment."""
-        column = self.indent if self.column < 0 else self.column
+        column = self.indent
         text = self.text if self.enabled else f"{self.text[:column]}# {self.text[column:]}"
         return f"{text} # {sanitize_text(' '.join(self.comment.split()))}"
 
@@ -32,13 +30,6 @@ class AnnotatedLine(NamedTuple):
     def indent(self) -> int:
         """The number of leading spaces."""
         return len(self.text) - len(self.text.lstrip(" "))
-
-
-def comment_out(lines: Iterable[AnnotatedLine]) -> Iterator[AnnotatedLine]:
-    """Disable the lines at a common column, so that they can be uncommented as a block."""
-    lines = list(lines)
-    column = min((line.indent for line in lines), default=0)
-    return (line._replace(enabled=False, column=column) for line in lines)
 
 
 def format_flow_value(value: Json) -> str:

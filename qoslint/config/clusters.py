@@ -88,22 +88,17 @@ ClusterEntry: TypeAlias = tuple[FieldPath, ClusterSpec]
 def parse_clusters(file: ConfigFile, plugins: PluginRegistry) -> tuple[ClusterEntry, ...]:
     """Parse the clusters of a schema-valid config; raise ConfigError for a bad value.
 
-    Without a `clusters` section, the result is one implicit cluster with an empty entry path.
+    Unless every cluster has paths, the last entry holds the defaults for detected clusters.
     """
     readers = _ListReaders(
         build_node_reader(file, cache(lambda: load_node_profiles(plugins.node_profiles))),
         _build_injector_reader(file, cache(lambda: load_injectors(plugins.injectors))),
     )
-    if "clusters" not in file.data:
-        return (
-            (
-                _TOP_LEVEL,
-                _parse_common_fields(file, _TOP_LEVEL, readers)._replace(
-                    complete=False, declared=False
-                ),
-            ),
-        )
-    return tuple(_require_unique_clusters(file, _expand_entries(file, readers)))
+    declared = tuple(_require_unique_clusters(file, _expand_entries(file, readers)))
+    if declared and all(spec.paths for _, spec in declared):
+        return declared
+    defaults = _parse_common_fields(file, _TOP_LEVEL, readers)
+    return (*declared, (_TOP_LEVEL, defaults._replace(complete=False, declared=False)))
 
 
 class _ListReaders(NamedTuple):
@@ -114,17 +109,15 @@ class _ListReaders(NamedTuple):
 
 
 def _expand_entries(file: ConfigFile, readers: _ListReaders) -> Iterator[ClusterEntry]:
-    for index, entry in enumerate(file.data["clusters"]):
+    for index, entry in enumerate(file.data.get("clusters", ())):
         field: FieldPath = ("clusters", index)
         common = _parse_common_fields(file, field, readers)
         if "each" in entry:
             for name, directory in _expand_pattern(file, (*field, "each")):
                 yield field, common._replace(name=name, paths=(directory,))
         else:
-            yield (
-                field,
-                common._replace(name=entry["name"], paths=_resolve_paths(file, (*field, "paths"))),
-            )
+            paths = _resolve_paths(file, (*field, "paths")) if "paths" in entry else ()
+            yield field, common._replace(name=entry["name"], paths=paths)
 
 
 def _require_unique_clusters(
@@ -150,6 +143,7 @@ def _parse_common_fields(file: ConfigFile, field: FieldPath, readers: _ListReade
         context=_resolve_paths(file, (*field, "context")) if "context" in entry else (),
         kubernetes=str(version),
         feature_gates=_parse_feature_gates(file, field, version),
+        destination=entry.get("destination", ""),
         complete=entry.get("complete", True),
         namespace=entry.get("namespace", "default"),
         nodes=readers.read_nodes(nodes_path, version) if nodes_path else (),

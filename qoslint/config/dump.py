@@ -105,17 +105,23 @@ def _build_line(name: str, value: Json, view: _ConfigView, *parents: str) -> Ann
 
 def _dump_clusters(view: _ConfigView) -> Iterator[AnnotatedLine]:
     specs = view.config.clusters
-    if not specs[0].declared:
-        yield from _dump_inherited_keys(specs[0], view.config.cluster_entries[0], "", view)
+    if not specs[-1].declared:
+        yield from _dump_inherited_keys(specs[-1], (), "", view)
+        specs = specs[:-1]
+    if not specs:
         return
     yield AnnotatedLine("clusters:", view.describe_origin("clusters", ("clusters",)))
-    for spec, field in zip(specs, view.config.cluster_entries, strict=True):
+    for spec, field in zip(specs, view.config.cluster_entries, strict=False):
         yield AnnotatedLine(
             f"  - name: {format_flow_value(spec.name)}",
             view.describe_origin("", (*field, "name"), (*field, "each")),
         )
         origin = view.describe_origin("", (*field, "paths"), (*field, "each"))
-        yield AnnotatedLine(f"    paths: {format_flow_value(spec.paths)}", origin)
+        if spec.paths:
+            yield AnnotatedLine(f"    paths: {format_flow_value(spec.paths)}", origin)
+        if spec.destination:
+            origin = view.describe_origin("", (*field, "destination"))
+            yield AnnotatedLine(f"    destination: {format_flow_value(spec.destination)}", origin)
         if spec.context:
             origin = view.describe_origin("", (*field, "context"))
             yield AnnotatedLine(f"    context: {format_flow_value(spec.context)}", origin)

@@ -152,6 +152,7 @@ def load_config(project: ProjectInputs, plugins: PluginRegistry) -> Config:
         kubernetes=partial(_find_cluster_version, clusters),
         remotes={url: file.resolve_path(("remotes", url)) for url in file.data.get("remotes", {})},
         charts=charts.environments,
+        path_clusters=frozenset(spec.name for spec in clusters if clusters[-1].declared),
         exclude=tuple(_parse_exclude(file)),
     )
     config = Config(project.root, file, clusters, selection, plugins, notices, rendering)

@@ -30,6 +30,12 @@ from qoslint.model.manifests.workloads import Workload
 from qoslint.model.nodes.configuration import NodeConfiguration
 from qoslint.source.document import InvalidDocument
 
+_ADMISSION_RULES = (
+    *("QOS154", "QOS201", "QOS202", "QOS203", "QOS207", "QOS21"),
+    *("QOS301", "QOS310", "QOS702", "QOS802", "QOS9"),
+)
+"""The only rules for Helm test hooks, which must be admitted but run for just a moment."""
+
 
 class AffectedObject(NamedTuple):
     """The object that a violation is reported for; `evaluated` is set for workloads."""
@@ -198,10 +204,13 @@ def run_checks(
     """
     pending: list[tuple[Rule, Problem, AffectedObject, FieldRef | Location]] = []
     failures: list[str] = []
+    workloads = (subject.value.workload for subject in subjects.get("check_workload", ()))
+    test_hooks = {workload.object.id for workload in workloads if "test" in workload.tags}
     for rule, subject, problem in _call_checks(rules, subjects, failures.append):
         for affected in subject.affected_objects:
             bound = _bind_problem(problem, affected)
-            pending.append((rule, bound, affected, subject.origin or bound.ref))
+            if bound.ref.object not in test_hooks or rule.page.code.startswith(_ADMISSION_RULES):
+                pending.append((rule, bound, affected, subject.origin or bound.ref))
     locations = locate(
         ref
         for _, problem, _, origin in pending

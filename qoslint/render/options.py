@@ -41,6 +41,8 @@ class RenderOptions(NamedTuple):
     """The directories of vendored repositories and charts, by URL."""
     charts: Mapping[str, tuple[ChartEnvironment, ...]] = MappingProxyType({})
     """Environments by chart directory; "" is the root."""
+    path_clusters: frozenset[str] = frozenset()
+    """The cluster names, if the configuration defines all clusters by their paths."""
     exclude: tuple[str, ...] = ()
     """Root-relative gitignore patterns of files that discovery skips. Renderers may read them."""
     cache: Path | None = None

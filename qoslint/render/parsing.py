@@ -31,6 +31,8 @@ class UnreadReason(StrEnum):
     GENERATOR_DATA = "content of a generated ConfigMap or Secret"
     CHART_TEMPLATE = "template of a chart that is not rendered"
     PATCH = "patch of a kustomization that is not built"
+    RAW_INPUT = "input of a target that did not render"
+    UNDEPLOYED = "not deployed"
     TEST_INPUT = "input of a test"
     UNREFERENCED = "not named by the kustomization around it"
     INVALID = "does not parse"
@@ -51,6 +53,7 @@ _HARMLESS_REASONS = frozenset(
         UnreadReason.VALUES,
         UnreadReason.GENERATOR_DATA,
         UnreadReason.TEST_INPUT,
+        UnreadReason.UNDEPLOYED,
     }
 )
 

@@ -60,6 +60,8 @@ class RenderTarget(NamedTuple):
     """The kind of the GitOps object that deploys the target; "" for a standalone target."""
     destination: str = ""
     server_side_apply: bool = False
+    is_configured: bool = False
+    """Whether it is a chart environment that the user defined."""
 
     @property
     def route(self) -> Route:

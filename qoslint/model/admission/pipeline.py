@@ -38,7 +38,13 @@ from qoslint.model.clusters.expectations import (
 from qoslint.model.clusters.scopes import NamespaceScope
 from qoslint.model.injection.webhooks import InjectionPlan
 from qoslint.model.manifests.placeholders import find_placeholders
-from qoslint.model.manifests.workloads import KUSTOMIZED, PATCHED, REMOVED_API, Workload
+from qoslint.model.manifests.workloads import (
+    KUSTOMIZED,
+    PARTIAL_APPLY,
+    PATCHED,
+    REMOVED_API,
+    Workload,
+)
 
 
 def decode_authored_pod(
@@ -267,6 +273,8 @@ def _find_unresolved_inputs(workload: Workload, namespace_scope: NamespaceScope)
     for invalid in namespace_scope.invalid:
         if invalid.unresolved and invalid.object.kind in _BLOCKING_SCOPE_KINDS:
             yield f"placeholder in {invalid.object.kind} {invalid.object.name}"
+    if PARTIAL_APPLY in workload.tags:
+        yield "the existing object that server-side apply patches"
     if PATCHED in workload.tags:
         yield "resources that a kustomize patch changes"
     if workload.is_custom and not workload.pod_spec.get("containers"):

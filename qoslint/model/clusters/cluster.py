@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from itertools import groupby
-from operator import attrgetter
+from operator import attrgetter, itemgetter
 from typing import NamedTuple
 
 from qoslint.core.findings import FieldRef, Notice
@@ -18,9 +18,10 @@ from qoslint.k8s.api.priority import (
     PriorityClass,
     find_default_priority_classes,
 )
+from qoslint.model.clusters.assignment import assign_members
 from qoslint.model.clusters.expectations import ConfiguredExpectations
 from qoslint.model.clusters.inventory import Inventory
-from qoslint.model.clusters.members import ClusterMembers, collect_declared_members, is_applied_to
+from qoslint.model.clusters.members import ClusterMembers
 from qoslint.model.clusters.scopes import (
     InvalidScopeObject,
     NamespaceScope,
@@ -29,7 +30,6 @@ from qoslint.model.clusters.scopes import (
     is_scope_object,
 )
 from qoslint.model.clusters.spec import ClusterSpec
-from qoslint.model.clusters.variants import infer_variants
 from qoslint.model.injection.policies import POLICY_KINDS, find_mutating_policies
 from qoslint.model.injection.webhooks import INJECTOR_WEBHOOKS, Webhooks
 from qoslint.model.manifests.autoscalers import SCALER_KINDS
@@ -37,6 +37,7 @@ from qoslint.model.manifests.objects import KubeObject
 from qoslint.model.manifests.quantities import JvmSize, find_jvm_sizes
 from qoslint.model.manifests.workloads import Workload
 from qoslint.model.nodes.profile import NodeProfile
+from qoslint.source.document import Route
 from qoslint.source.paths import PathSet
 from qoslint.source.worktree import STDIN
 
@@ -51,6 +52,14 @@ class Cluster:
     default_namespace: str
     is_environment: bool
     """False for a part of an unrelated collection, such as a directory of examples."""
+    is_deployed: bool
+    """False for the group of undeployed targets, each of which is checked in isolation."""
+    evidence: str
+    """How the cluster was found, such as `Flux entry point clusters/prod`."""
+    contains: Callable[[Route], bool]
+    """Whether a route ends in this cluster."""
+    undeployed: frozenset[KubeObject]
+    """The scope objects under the configured paths that the deployment graph does not reach."""
     nodes: tuple[NodeProfile, ...]
     webhooks: Webhooks
     expectations: tuple[ConfiguredExpectations, ...]
@@ -77,6 +86,8 @@ class Cluster:
     """Scope objects by namespace. Cluster-scoped ones have the empty key."""
     _without_namespace: tuple[KubeObject, ...]
     """Scope objects of an inferred cluster whose namespace is unknown."""
+    _isolated: Mapping[tuple[str, str], Sequence[KubeObject]]
+    """Undeployed scope objects, by the only target or directory that they apply to."""
     _limit_range_namespaces: Mapping[str, tuple[str, ...]]
     """The namespaces named by the LimitRanges in each directory. Empty in a declared cluster."""
     _kustomize_namespaces: Mapping[str, tuple[str, ...]]
@@ -154,13 +165,18 @@ class Cluster:
         """
         for namespace in sorted(self.constrained_namespaces):
             yield namespace, self.get_scope(namespace)
+        for objects in self._isolated.values():
+            for name, same in _group_by_namespace(objects, self.default_namespace).items():
+                yield name or self.default_namespace, self._load_scope(same, None)
         for _, group in groupby(self._without_namespace, key=attrgetter("file")):
             yield self.default_namespace, self._load_scope(tuple(group), None)
 
     def find_invalid_objects(self) -> tuple[InvalidScopeObject, ...]:
         """Return the scope objects that are rejected or contain placeholders."""
         with_namespace = (
-            obj for scope_objects in self._scope_objects.values() for obj in scope_objects
+            obj
+            for scope_objects in (*self._scope_objects.values(), *self._isolated.values())
+            for obj in scope_objects
         )
         return self._load_scope((*with_namespace, *self._without_namespace), None).invalid
 
@@ -185,7 +201,11 @@ class Cluster:
         return () if obj.is_rendered else self._kustomize_namespaces.get(obj.file, ())
 
     def _find_inherited_objects(self, obj: KubeObject) -> Iterator[KubeObject]:
-        if obj.namespace is None:
+        if not self.is_deployed:
+            for other in self._isolated.get(_get_isolation_key(obj), ()):
+                if other.namespace == obj.namespace or not is_namespaced(other.kind):
+                    yield other
+        elif obj.namespace is None:
             yield from (
                 scope_object
                 for scope_object in self._without_namespace
@@ -210,7 +230,7 @@ def assemble_clusters(
 ) -> tuple[tuple[Cluster, ...], tuple[Notice, ...]]:
     """Assign the inventory's objects to clusters, and return the clusters and notices.
 
-    An undeclared spec may yield several clusters, one per variant.
+    An undeclared spec may yield several clusters.
 
     Raises:
         FeatureError: A spec has an unknown Kubernetes version or feature gate.
@@ -218,13 +238,8 @@ def assemble_clusters(
     loader = ScopeLoader()
     clusters: list[Cluster] = []
     notices: list[Notice] = []
-    for spec in specs:
-        parts = (
-            collect_declared_members(spec, inventory)
-            if spec.declared
-            else infer_variants(spec, inventory)
-        )
-        members = list(parts)
+    for spec, group in groupby(assign_members(specs, inventory), key=itemgetter(0)):
+        members = [part for _, part in group]
         built = [_build_cluster(spec, part, inventory, loader) for part in members]
         clusters.extend(built)
         notices.extend(notice for part in members for notice in part.notices)
@@ -237,10 +252,20 @@ def _build_cluster(
 ) -> Cluster:
     supporting = [item.object for item in (*members.supporting, *members.context)]
     scope_objects = [obj for obj in supporting if is_scope_object(obj)]
+    isolated: dict[tuple[str, str], list[KubeObject]] = {}
+    if not members.is_deployed:
+        for obj in scope_objects:
+            isolated.setdefault(_get_isolation_key(obj), []).append(obj)
+        scope_objects = []
+    # A target that failed to render may define the objects that appear to be missing.
+    if any(map(members.contains, inventory.failed_routes)):
+        spec = spec._replace(complete=False)
     without_namespace = tuple(
-        obj for obj in scope_objects if not spec.declared and _lacks_namespace(obj)
+        obj for obj in scope_objects if members.is_variant and _lacks_namespace(obj)
     )
-    with_namespace = [obj for obj in scope_objects if spec.declared or not _lacks_namespace(obj)]
+    with_namespace = [
+        obj for obj in scope_objects if not members.is_variant or not _lacks_namespace(obj)
+    ]
     namespaces = {obj.name: obj for obj in supporting if obj.kind == "Namespace"}
     checked = sorted((*members.workloads, *members.supporting), key=lambda item: item.sort_key)
     return Cluster(
@@ -249,8 +274,19 @@ def _build_cluster(
         complete=spec.complete,
         default_namespace=spec.namespace,
         is_environment=members.is_environment,
+        is_deployed=members.is_deployed,
+        evidence=members.evidence,
+        contains=members.contains,
+        undeployed=frozenset(
+            item.object
+            for item in members.supporting
+            if spec.declared
+            and spec.paths
+            and is_scope_object(item.object)
+            and inventory.graph.is_undeployed(item.route)
+        ),
         nodes=spec.nodes,
-        webhooks=_build_webhooks(spec, namespaces, inventory),
+        webhooks=_build_webhooks(spec, members, namespaces, inventory),
         expectations=spec.expectations,
         workloads=tuple(workload for item in members.workloads for workload in item.workloads),
         objects=tuple(item.object for item in checked),
@@ -263,20 +299,21 @@ def _build_cluster(
         disruption_budgets=tuple(
             obj
             for obj in inventory.by_kind.get(("policy", "PodDisruptionBudget"), ())
-            if is_applied_to(spec, obj)
+            if members.contains(obj.document.source.route)
         ),
         scalers=tuple(
             obj
             for kind in SCALER_KINDS
             for obj in inventory.by_kind.get(kind, ())
-            if _is_present(spec, obj)
+            if _is_present(spec, members, obj)
         ),
-        checked_paths=PathSet.from_paths(spec.paths),
+        checked_paths=PathSet.from_paths(spec.paths or (".",)),
         conflicts=tuple(tuple(item.object for item in items) for items in members.conflicts),
         _scope_objects=_group_by_namespace(with_namespace, spec.namespace),
+        _isolated=isolated,
         _without_namespace=without_namespace,
         _limit_range_namespaces={}
-        if spec.declared
+        if not members.is_variant
         else _index_limit_range_namespaces(with_namespace),
         _kustomize_namespaces=inventory.kustomize_namespaces,
         _loader=loader,
@@ -284,10 +321,15 @@ def _build_cluster(
 
 
 def _build_webhooks(
-    spec: ClusterSpec, namespaces: Mapping[str, KubeObject], inventory: Inventory
+    spec: ClusterSpec,
+    members: ClusterMembers,
+    namespaces: Mapping[str, KubeObject],
+    inventory: Inventory,
 ) -> Webhooks:
     def find_objects(kind: tuple[str, str]) -> tuple[KubeObject, ...]:
-        return tuple(obj for obj in inventory.by_kind.get(kind, ()) if _is_present(spec, obj))
+        return tuple(
+            obj for obj in inventory.by_kind.get(kind, ()) if _is_present(spec, members, obj)
+        )
 
     size_objects = {
         source: tuple(filter(source.matches, find_objects((source.group, source.kind))))
@@ -302,8 +344,10 @@ def _build_webhooks(
     return Webhooks(spec.injectors, namespaces, size_objects, policies, spec.complete)
 
 
-def _is_present(spec: ClusterSpec, obj: KubeObject) -> bool:
-    return is_applied_to(spec, obj) or obj.is_under(PathSet.from_paths(spec.context))
+def _is_present(spec: ClusterSpec, members: ClusterMembers, obj: KubeObject) -> bool:
+    return members.contains(obj.document.source.route) or obj.is_under(
+        PathSet.from_paths(spec.context)
+    )
 
 
 def _report_missing_namespaces(clusters: Sequence[Cluster]) -> Iterator[Notice]:
@@ -311,7 +355,7 @@ def _report_missing_namespaces(clusters: Sequence[Cluster]) -> Iterator[Notice]:
     missing = {
         (cluster.name, namespace)
         for cluster in clusters
-        if cluster.webhooks.namespace_dependent_mutators
+        if cluster.is_deployed and cluster.webhooks.namespace_dependent_mutators
         for namespace in map(
             cluster.resolve_namespace, (workload.object for workload in cluster.workloads)
         )
@@ -322,12 +366,16 @@ def _report_missing_namespaces(clusters: Sequence[Cluster]) -> Iterator[Notice]:
         namespaces = sorted({namespace for _, namespace in missing})
         mutators = clusters[0].webhooks.namespace_dependent_mutators
         yield Notice(
-            "Labels or annotations of namespaces decide which pods are changed by "
-            f"{join_truncated(mutators, len(mutators))}. No object of Namespace "
-            f"{join_truncated(namespaces, len(namespaces))} is in "
-            f"{'clusters' if len(names) > 1 else 'cluster'} {join_truncated(names, len(names))}: "
-            "such a namespace is taken to have no annotations, and no label but its name."
+            f"Namespace {join_truncated(namespaces, len(namespaces))} is not defined in "
+            f"{'clusters' if len(names) > 1 else 'cluster'} {join_truncated(names, len(names))}. "
+            "Assuming that it has no labels or annotations that enable "
+            f"{join_truncated(mutators, len(mutators))}."
         )
+
+
+def _get_isolation_key(obj: KubeObject) -> tuple[str, str]:
+    rendered = obj.document.source.rendered
+    return posixpath.dirname(obj.file), rendered.target if rendered else ""
 
 
 def _lacks_namespace(obj: KubeObject) -> bool:

@@ -14,7 +14,7 @@ from qoslint.model.manifests.objects import KubeObject, as_str, iter_objects
 from qoslint.model.manifests.workloads import KUSTOMIZED, PATCHED, Workload, extract_workloads
 from qoslint.render.discovery.patches import PatchedObject
 from qoslint.render.discovery.result import Discovery
-from qoslint.source.document import Document
+from qoslint.source.document import Document, Route
 
 
 class ValueInterner:
@@ -71,6 +71,11 @@ class InventoryItem:
         A chart environment counts as a subdirectory.
         """
         return posixpath.join(posixpath.dirname(self.object.file), self.object.variant)
+
+    @property
+    def route(self) -> Route:
+        """The route by which the object reaches a cluster."""
+        return self.object.document.source.route
 
     @property
     def sort_key(self) -> tuple[str, int]:
@@ -143,6 +148,11 @@ class Inventory:
             by_kind.setdefault((obj.group, obj.kind), []).append(obj)
         self.by_kind = {key: tuple(group) for key, group in by_kind.items()}
         self.kustomize_namespaces = discovery.namespaces
+        self.graph = discovery.graph
+        self.targets = discovery.statuses
+        self.failed_routes = discovery.failed_routes
+        self.detected_variants = discovery.detected_variants
+        self.hub_files = {item.route.file for item in self.targets if item.route.destination}
         self._files = [item.object.file for item in self.items]
 
     def iter_under(self, paths: Iterable[str]) -> Iterator[InventoryItem]:

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from qoslint.core.findings import Notice
 from qoslint.model.clusters.inventory import Inventory, InventoryItem, InventoryKey
 from qoslint.model.clusters.spec import ClusterSpec
 from qoslint.model.manifests.objects import KubeObject
-from qoslint.source.paths import PathSet
+from qoslint.source.document import Route
 from qoslint.source.worktree import STDIN
 
 _MAX_LISTED = 3
@@ -31,57 +31,62 @@ class ClusterMembers(NamedTuple):
     """The conflicting definitions of each supporting object."""
     is_environment: bool = True
     """False for a part of an unrelated collection, such as a directory of examples."""
+    is_deployed: bool = True
+    is_variant: bool = False
+    """Whether the cluster was inferred from paths, so that missing namespaces are unknown."""
+    evidence: str = ""
+    contains: Callable[[Route], bool] = lambda _: False
 
 
-def collect_declared_members(spec: ClusterSpec, inventory: Inventory) -> Iterator[ClusterMembers]:
-    """Yield the members of a declared cluster: the objects under its paths and context.
+def collect_members(spec: ClusterSpec, items: Sequence[InventoryItem]) -> ClusterMembers:
+    """Return the members of a cluster that `items` are applied to.
 
-    A definition under the paths overrides one in the context, which may be an export of the live
-    cluster. Conflicting workloads are all evaluated. Of conflicting supporting objects the last
-    wins, as with `kubectl apply`.
+    Conflicting workloads are all evaluated. Of conflicting supporting objects under configured
+    paths the last wins, as with `kubectl apply`. GitOps controllers have no order, so none does.
     """
-    context = [
-        item
-        for item in inventory.iter_under(spec.context)
-        if item.object.file != STDIN and not _is_other_environment(spec, item.object)
-    ]
-    only_context = set(context)
-    applied = [item for item in _find_applied_items(spec, inventory) if item not in only_context]
+    applied = drop_replaced_by_stdin(items, spec.namespace)
+    is_ordered = spec.declared and bool(spec.paths)
     by_key = group_by_key(applied, spec.namespace)
-    distinct = {key: deduplicate_items(items) for key, items in by_key.items() if len(items) > 1}
+    distinct = {key: deduplicate_items(group) for key, group in by_key.items() if len(group) > 1}
     duplicates = {item for key in distinct for item in by_key[key]}
-    duplicates -= {item for items in distinct.values() for item in items}
-    overridden = {item for items in distinct.values() for item in items[:-1]}
+    duplicates -= {item for group in distinct.values() for item in group}
+    conflicts = tuple(
+        tuple(group)
+        for group in distinct.values()
+        if len(group) > 1 and group[0].is_supporting and not group[0].is_namespace
+    )
+    overridden = {item for group in distinct.values() for item in group[:-1]}
+    if not is_ordered:
+        overridden.update(*conflicts)
     selected = [item for item in applied if item not in duplicates]
-    supporting = [item for item in selected if item.is_supporting and item not in overridden]
-    exported = [
-        deduplicate_items(items)[-1]
-        for key, items in group_by_key(context, spec.namespace).items()
-        if key not in by_key
-    ]
-    yield ClusterMembers(
+    return ClusterMembers(
         name=spec.name,
         workloads=tuple(item for item in selected if not item.is_supporting),
-        supporting=tuple(supporting),
-        context=tuple(item for item in exported if item.is_supporting),
-        notices=tuple(_report_conflicts(spec.name, distinct)),
-        conflicts=tuple(
-            tuple(items)
-            for items in distinct.values()
-            if len(items) > 1 and items[0].is_supporting and not items[0].is_namespace
+        supporting=tuple(
+            item for item in selected if item.is_supporting and item not in overridden
         ),
+        notices=tuple(_report_conflicts(spec.name, distinct, is_ordered=is_ordered)),
+        conflicts=conflicts,
     )
 
 
-def is_applied_to(spec: ClusterSpec, obj: KubeObject) -> bool:
-    """Return whether the object's path assigns it to the cluster.
-
-    Stdin belongs to every cluster. If a chart has an environment named after the cluster, only that
-    environment belongs to it.
-    """
-    if _has_environment(spec, obj):
-        return obj.variant == spec.name
-    return obj.is_under(PathSet.from_paths((*spec.paths, STDIN)))
+def add_context(members: ClusterMembers, spec: ClusterSpec, inventory: Inventory) -> ClusterMembers:
+    """Add the supporting objects under `spec.context` that no member overrides."""
+    context = (
+        item
+        for item in inventory.iter_under(spec.context)
+        if item.is_supporting
+        and item.object.file != STDIN
+        and not _is_other_environment(spec, item.object)
+    )
+    defined = group_by_key(members.supporting, spec.namespace)
+    return members._replace(
+        context=tuple(
+            deduplicate_items(items)[-1]
+            for key, items in group_by_key(context, spec.namespace).items()
+            if key not in defined
+        )
+    )
 
 
 def _is_other_environment(spec: ClusterSpec, obj: KubeObject) -> bool:
@@ -91,13 +96,6 @@ def _is_other_environment(spec: ClusterSpec, obj: KubeObject) -> bool:
 def _has_environment(spec: ClusterSpec, obj: KubeObject) -> bool:
     """Return whether the object's chart has an environment named after the cluster."""
     return bool(obj.variant) and (posixpath.dirname(obj.file) or ".") in spec.charts
-
-
-def _find_applied_items(spec: ClusterSpec, inventory: Inventory) -> Iterable[InventoryItem]:
-    items = list(inventory.iter_under((*spec.paths, *spec.charts, STDIN)))
-    if spec.charts:
-        items = [item for item in items if is_applied_to(spec, item.object)]
-    return drop_replaced_by_stdin(items, spec.namespace)
 
 
 def drop_replaced_by_stdin(
@@ -151,6 +149,9 @@ def format_item_files(items: Iterable[InventoryItem]) -> str:
 
 
 def _format_file(item: InventoryItem) -> str:
+    rendered = item.object.document.source.rendered
+    if rendered and item.object.file not in rendered.inputs:
+        return rendered.target
     variant = item.object.variant
     return f"{item.object.file} ({variant})" if variant else item.object.file
 
@@ -163,11 +164,12 @@ def build_object_notice(obj: KubeObject, message: str) -> Notice:
 
 
 def _report_conflicts(
-    cluster: str, distinct: Mapping[InventoryKey, list[InventoryItem]]
+    cluster: str, distinct: Mapping[InventoryKey, list[InventoryItem]], *, is_ordered: bool
 ) -> Iterator[Notice]:
+    winner = "the last one applies" if is_ordered else "none is applied"
     for key, items in distinct.items():
         if len(items) > 1 and not items[0].is_namespace:
-            resolution = "the last one counts" if items[0].is_supporting else "each is judged"
+            resolution = winner if items[0].is_supporting else "each is checked"
             yield build_object_notice(
                 items[0].object,
                 f"{format_object_key(key)} is defined {len(items)} times in cluster {cluster}, "

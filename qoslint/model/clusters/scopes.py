@@ -88,7 +88,7 @@ class ScopeLoader:
 
     def __init__(self) -> None:
         """Create an empty cache."""
-        self._cache: dict[KubeObject, _ScopeRecords | InvalidScopeObject] = {}
+        self._cache: dict[tuple[KubeObject, Features], _ScopeRecords | InvalidScopeObject] = {}
 
     def load(
         self, features: Features, objects: Iterable[KubeObject], *, complete: bool
@@ -123,9 +123,9 @@ class ScopeLoader:
     def _get_records(
         self, obj: KubeObject, features: Features
     ) -> _ScopeRecords | InvalidScopeObject:
-        if obj not in self._cache:
-            self._cache[obj] = _decode_records(obj, features)
-        return self._cache[obj]
+        if (obj, features) not in self._cache:
+            self._cache[obj, features] = _decode_records(obj, features)
+        return self._cache[obj, features]
 
 
 def _decode_records(obj: KubeObject, features: Features) -> _ScopeRecords | InvalidScopeObject:
@@ -147,7 +147,7 @@ def _decode_records(obj: KubeObject, features: Features) -> _ScopeRecords | Inva
 
 
 def _find_placeholder_errors(obj: KubeObject) -> Iterator[ScopeObjectError]:
-    message = "A placeholder stands where the value will be."
+    message = "The value is an unresolved placeholder."
     for key, value in obj.data.items():
         if key != "metadata":
             for path in find_placeholders(value, (key,)):

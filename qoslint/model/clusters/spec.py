@@ -23,9 +23,9 @@ class ClusterSpec(NamedTuple):
     admission but are not checked. `charts` are the directories, inside or outside `paths`, of
     charts that have an environment named after the cluster; only that environment belongs to it.
 
-    `declared` is False for the cluster inferred when the config lists none: it contains every file
-    and may be split into variants. `complete` is False if the real cluster may have more objects
-    than the repository.
+    A declared spec without `paths` configures a detected cluster. An undeclared spec holds the
+    defaults of all other detected clusters, and comes last. `complete` is False if the real cluster
+    may have more objects than the repository.
     """
 
     name: str = "default"
@@ -40,11 +40,13 @@ class ClusterSpec(NamedTuple):
     declared: bool = True
     expectations: tuple[ConfiguredExpectations, ...] = ()
     charts: tuple[str, ...] = ()
+    destination: str = ""
+    """The detected name or server URL of the cluster, if it differs from `name`."""
 
     @property
     def required_paths(self) -> tuple[str, ...]:
         """The paths to read even if only a part of the cluster is checked."""
-        return (*self.paths, *self.charts, *self.context) if self.declared else ()
+        return (*(self.paths or (".",)), *self.charts, *self.context) if self.declared else ()
 
 
 def build_kind_filter(kinds: KindRegistry, clusters: Iterable[ClusterSpec]) -> KindFilter:

@@ -1,4 +1,4 @@
-"""Inference of clusters (variants) when the configuration declares none.
+"""Inference of clusters (variants) in a repository without a deployment graph.
 
 Files with conflicting definitions of an object, such as `overlays/staging` and `overlays/prod`,
 cannot belong to one cluster. The path segments in which they differ are variant labels. A directory
@@ -8,11 +8,13 @@ belongs to every variant that has all the labels in its path.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from itertools import pairwise
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.findings import Notice
-from qoslint.model.clusters.inventory import Inventory, InventoryItem, InventoryKey
+from qoslint.core.text import join_truncated
+from qoslint.model.clusters.inventory import InventoryItem, InventoryKey
 from qoslint.model.clusters.members import (
     ClusterMembers,
     build_object_notice,
@@ -23,6 +25,7 @@ from qoslint.model.clusters.members import (
     group_by_key,
 )
 from qoslint.model.clusters.spec import ClusterSpec
+from qoslint.source.document import Route
 
 VariantLabels: TypeAlias = frozenset[str]
 
@@ -45,9 +48,14 @@ class LabelIndex:
     def __init__(self, groups: Iterable[LabelGroup]) -> None:
         """Index each group under its smallest label."""
         self.groups = tuple(groups)
+        self.labels = frozenset(label for group in self.groups for label in group.labels)
         self._by_label: dict[str, list[LabelGroup]] = {}
         for group in self.groups:
             self._by_label.setdefault(min(group.labels, default=""), []).append(group)
+
+    def is_within(self, labels: VariantLabels, route: Route) -> bool:
+        """Return whether all labels in the route's directory and variant are among `labels`."""
+        return self.labels.intersection((*route.file.split("/")[:-1], route.variant)) <= labels
 
     def find_subsets(self, labels: VariantLabels) -> Iterator[LabelGroup]:
         """Yield the groups whose labels are a subset of `labels`."""
@@ -101,12 +109,12 @@ def _iter_common_prefix(left: list[str], right: list[str]) -> Iterator[str]:
 MAX_ENVIRONMENTS = 8
 """More variants than this are treated as a collection; see `_are_environments`."""
 
-_MAX_LISTED = 8
 
-
-def infer_variants(spec: ClusterSpec, inventory: Inventory) -> Iterator[ClusterMembers]:
+def infer_variants(
+    spec: ClusterSpec, candidates: Sequence[InventoryItem]
+) -> Iterator[ClusterMembers]:
     """Yield the members of each inferred cluster, sorted by name."""
-    all_items = drop_replaced_by_stdin(inventory.items, spec.namespace)
+    all_items = drop_replaced_by_stdin(candidates, spec.namespace)
     items = [item for item in all_items if not item.is_namespace]
     by_key = group_by_key(items, spec.namespace)
     conflicts = {
@@ -217,6 +225,11 @@ def _collect_members(spec: ClusterSpec, group: LabelGroup, index: LabelIndex) ->
         workloads=tuple(item for item in selected if not item.is_supporting),
         supporting=tuple(item for item in selected if item.is_supporting),
         conflicts=tuple(conflicts),
+        is_variant=True,
+        evidence=f"overlay or values {group.items[0].directory.rstrip('/')}"
+        if group.labels
+        else "files of no particular environment",
+        contains=partial(index.is_within, group.labels),
     )
 
 
@@ -252,13 +265,11 @@ def _report_split(
         return
     key, items = next(iter(conflicts.items()))
     names = [members.name for members in variants]
-    suffix = f" and {len(names) - _MAX_LISTED} more" if len(names) > _MAX_LISTED else ""
     yield build_object_notice(
         items[0].object,
-        f"Objects are defined in different ways ({len(conflicts)} of them, first "
-        f"{format_object_key(key)} in {format_item_files(items)}), so the files are taken for "
-        f"{len(names)} clusters: {', '.join(names[:_MAX_LISTED])}{suffix}. Declare `clusters` in "
-        "the settings to say which files belong together.",
+        f"Assuming {len(names)} clusters ({join_truncated(names, len(names))}), because "
+        f"{format_object_key(key)} differs between {format_item_files(items)}. "
+        "Set `clusters` in the configuration to override this.",
     )
 
 
@@ -274,11 +285,11 @@ def _report_duplicate_workloads(
     }
     if duplicates:
         key, items = next(iter(duplicates.items()))
-        suffix = f", like {len(duplicates) - 1} more workloads" if len(duplicates) > 1 else ""
+        suffix = f" (and {len(duplicates) - 1} more)" if len(duplicates) > 1 else ""
         yield build_object_notice(
             items[0].object,
-            f"{format_object_key(key)} is defined in different ways in one place{suffix}, in "
-            f"{format_item_files(items)}; each definition is judged.",
+            f"{format_object_key(key)}{suffix} has conflicting definitions in "
+            f"{format_item_files(items)}; each is checked.",
         )
 
 
@@ -292,13 +303,9 @@ def _report_unassigned(
     )
     if unassigned:
         first = next(iter(unassigned)).object
-        suffix = (
-            f", and so are {len(unassigned) - 1} more objects that decide"
-            if len(unassigned) > 1
-            else ""
-        )
+        suffix = f" (and {len(unassigned) - 1} more)" if len(unassigned) > 1 else ""
         yield build_object_notice(
             first,
-            f"{first.kind} {first.name} in {first.file} is in no cluster, for other files define "
-            f"it in other ways{suffix}; pods are judged without.",
+            f"{first.kind} {first.name} in {first.file}{suffix} is ignored, "
+            "because other files define it differently.",
         )

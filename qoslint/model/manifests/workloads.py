@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import islice
 
 from qoslint.core.findings import FieldPart, FieldRef
@@ -17,7 +17,14 @@ from qoslint.model.manifests.kinds import (
     match_path_pattern,
     parse_path_pattern,
 )
-from qoslint.model.manifests.objects import Fields, KubeObject, as_mapping, as_str, as_str_map
+from qoslint.model.manifests.objects import (
+    Fields,
+    KubeObject,
+    as_list,
+    as_mapping,
+    as_str,
+    as_str_map,
+)
 from qoslint.model.manifests.placeholders import find_pod_placeholders, has_placeholder
 
 REMOVED_API = "removed API"
@@ -28,6 +35,9 @@ KUSTOMIZED = "kustomize resource"
 
 PATCHED = "kustomize patch"
 """Tag: a kustomization changes the resources of the containers."""
+
+PARTIAL_APPLY = "partial apply"
+"""Tag: server-side apply merges the object into one that already exists."""
 
 UNKNOWN_KIND = "unknown kind"
 """Tag: an unregistered custom resource with a pod template at a conventional path."""
@@ -98,7 +108,36 @@ class Workload:
 
 def extract_workloads(obj: KubeObject, kinds: KindRegistry) -> Iterator[Workload]:
     """Yield a workload per pod template, in registry order and then document order."""
-    yield from _extract_at(obj, (), kinds, _detect_tags(obj))
+    for workload in _extract_at(obj, (), kinds, _detect_tags(obj)):
+        if not (_is_server_side_applied(obj) and _lacks_required_fields(workload)):
+            yield workload
+        elif workload.pod_spec:
+            yield replace(workload, tags=(*workload.tags, PARTIAL_APPLY))
+
+
+def _is_server_side_applied(obj: KubeObject) -> bool:
+    """Return whether the object may be meant to patch one that is managed elsewhere.
+
+    Flux applies everything server-side, so only the annotations that mark a patch count.
+    """
+    annotations, rendered = obj.annotations, obj.document.source.rendered
+    options = annotations.get("argocd.argoproj.io/sync-options", "")
+    return "ServerSideApply=false" not in options and (
+        "ServerSideApply=true" in options
+        or (rendered is not None and rendered.server_side_apply)
+        or annotations.get("kustomize.toolkit.fluxcd.io/ssa", "").lower() == "merge"
+        or annotations.get("kustomize.toolkit.fluxcd.io/prune", "").lower() == "disabled"
+    )
+
+
+def _lacks_required_fields(workload: Workload) -> bool:
+    obj = workload.object
+    containers = as_list(workload.pod_spec.get("containers"))
+    return not workload.is_custom and (
+        not containers
+        or any("image" not in as_mapping(container) for container in containers)
+        or (obj.group == "apps" and get_at_path(obj.data, ("spec", "selector")) is None)
+    )
 
 
 def _extract_at(

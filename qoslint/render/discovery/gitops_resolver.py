@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from functools import cached_property
 
 from qoslint.core.findings import Notice
+from qoslint.render.gitops.argocd.clusters import ArgoCluster, read_cluster_secret
 from qoslint.render.gitops.argocd.resolver import resolve_argocd_targets
 from qoslint.render.gitops.flux.references import iter_data_references
 from qoslint.render.gitops.flux.resolver import resolve_flux_targets
@@ -49,6 +50,11 @@ class GitOpsResolver:
         return frozenset(
             name for document in gitops_documents for name in iter_data_references(document.data)
         )
+
+    def list_registered_clusters(self, sources: Sequence[Source]) -> list[ArgoCluster]:
+        """Return the clusters that the Argo CD cluster Secrets in `sources` register."""
+        documents = (document for source in sources for document in self._parse_objects(source))
+        return [cluster for item in documents if (cluster := read_cluster_secret(item.data))]
 
     def _parse_objects(self, source: Source) -> tuple[Document, ...]:
         if source not in self._parsed:

@@ -56,11 +56,6 @@ def _iter_policy_test_inputs(directory: str, test: object) -> Iterator[str]:
                 yield path
 
 
-def is_testdata(path: str) -> bool:
-    """Return whether the path is in a `testdata` directory, Go's name for test fixtures."""
-    return "testdata" in path.split("/")
-
-
 def _is_policy_test(value: object) -> bool:
     if not isinstance(value, dict) or value.get("kind") not in _POLICY_TEST_KINDS:
         return False
@@ -89,7 +84,7 @@ class RepositoryLayout(NamedTuple):
     patched: frozenset[patches.PatchedObject]
     namespaces: Mapping[str, tuple[str, ...]]
     test_inputs: frozenset[str]
-    """Files in `testdata`, and policy test inputs that no kustomization applies."""
+    """Policy test inputs that no kustomization applies."""
 
 
 def iter_ancestor_files(tree: WorkTree, paths: Iterable[str]) -> Iterator[str]:

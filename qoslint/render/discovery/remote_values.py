@@ -43,7 +43,11 @@ def build_values_documents(unresolved: Iterable[UnresolvedTarget]) -> Iterator[D
         if values:
             files = (layer.file for layer in target.layers if layer.document is None)
             render_info = RenderInfo(
-                target.name, ValuesSourceMap(target.layers), (*target.files, *files)
+                target.name,
+                ValuesSourceMap(target.layers),
+                (*target.files, *files),
+                variant=target.variant,
+                destination=target.destination,
             )
-            key = f"{target.name}: values, {target.file}:{target.line}"
+            key = f"{target.name}: values, {target.file}:{target.line}, {target.route}"
             yield Document(Source(key, target.files[0], "", render_info), 0, 1, "", values)

@@ -10,12 +10,19 @@ from types import MappingProxyType
 from typing import NamedTuple, TypeVar
 
 from qoslint.core.findings import Notice
+from qoslint.render.discovery.graph import DeploymentGraph
 from qoslint.render.discovery.patches import PatchedObject
 from qoslint.render.gitops.objects import DEPLOYING_KINDS
 from qoslint.render.kustomize.references import ReferencedFiles
 from qoslint.render.parsing import ParsedFile, UnreadReason, get_kind, has_any_kind
 from qoslint.render.target import RenderResult, UnresolvedTarget
-from qoslint.source.document import Document, InvalidDocument, SkippedDocument, is_source_under
+from qoslint.source.document import (
+    Document,
+    InvalidDocument,
+    Route,
+    SkippedDocument,
+    is_source_under,
+)
 from qoslint.source.paths import PathSet
 from qoslint.source.worktree import SkipReason
 
@@ -90,6 +97,7 @@ _REPORTED_ELSEWHERE = frozenset(
         UnreadReason.CHART_TEMPLATE,
         UnreadReason.KUSTOMIZATION,
         UnreadReason.PATCH,
+        UnreadReason.RAW_INPUT,
         UnreadReason.INVALID,
     }
 )
@@ -108,6 +116,14 @@ class UnrenderedTarget(NamedTuple):
     reason: UnreadReason
 
 
+class TargetStatus(NamedTuple):
+    """A target, deployed or not. `failure` says why it was not fully rendered, or is ""."""
+
+    name: str
+    route: Route
+    failure: str
+
+
 class RenderBatch(NamedTuple):
     """The render results, unresolved targets and notices of a run."""
 
@@ -118,6 +134,10 @@ class RenderBatch(NamedTuple):
     notices: tuple[Notice, ...] = ()
     values: tuple[Document, ...] = ()
     """The locally declared values of remote charts."""
+    graph: DeploymentGraph = DeploymentGraph()
+    statuses: tuple[TargetStatus, ...] = ()
+    raw_inputs: Mapping[str, UnreadReason] = MappingProxyType({})
+    """The inputs of failed targets, with the reason not to check them as plain manifests."""
 
 
 EMPTY_BATCH = RenderBatch()
@@ -156,6 +176,12 @@ class Discovery(NamedTuple):
     assumptions: tuple[Notice, ...] = ()
     values: tuple[Document, ...] = ()
     """The locally declared values of remote charts."""
+    graph: DeploymentGraph = DeploymentGraph()
+    statuses: tuple[TargetStatus, ...] = ()
+    failed_routes: frozenset[Route] = frozenset()
+    """The routes of the local targets that failed, whose objects are missing from `documents`."""
+    detected_variants: Mapping[str, frozenset[str]] = MappingProxyType({})
+    """The variants that come from `values-*.yaml` files, by Chart.yaml."""
 
     def restrict_to(self, paths: Iterable[str]) -> Discovery:
         """Return the part of the result that concerns the given files and directories."""
@@ -261,7 +287,19 @@ def build_discovery(
         ),
         assumptions=(*batch.notices, *_iter_encryption_notices(batch.results)),
         values=batch.values,
+        graph=batch.graph,
+        statuses=batch.statuses,
+        failed_routes=frozenset(item.target.route for item in failed if item.errors),
+        detected_variants=_index_detected_variants(batch.results),
     )
+
+
+def _index_detected_variants(results: Iterable[RenderResult]) -> Mapping[str, frozenset[str]]:
+    variants: dict[str, frozenset[str]] = {}
+    for target in (result.target for result in results):
+        if target.variant and not target.is_configured and not target.deployer:
+            variants[target.file] = variants.get(target.file, frozenset()) | {target.variant}
+    return variants
 
 
 def _classify_failure(result: RenderResult) -> UnreadReason:

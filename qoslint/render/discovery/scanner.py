@@ -10,7 +10,6 @@ from qoslint.render.discovery.layout import (
     CHART_FILE,
     RepositoryLayout,
     classify_by_path,
-    is_testdata,
     iter_ancestor_files,
     read_layout,
 )
@@ -44,6 +43,17 @@ from qoslint.source.worktree import (
     WorkTree,
 )
 
+DEFAULT_EXCLUDE = (
+    "testdata/",
+    "tests/",
+    "!**/templates/tests/",
+    "fixtures/",
+    "__fixtures__/",
+    "test-fixtures/",
+    "**/test/e2e/",
+)
+"""Directories of test fixtures. `test` is omitted because it often names an environment."""
+
 # These files can look like complete objects. Files with any other role are still read if they
 # contain a workload.
 _NEVER_PARSED = (UnreadReason.PATCH, UnreadReason.CHART_TEMPLATE, UnreadReason.TEST_INPUT)
@@ -66,7 +76,7 @@ def discover_documents(
         UsageError: `tree` cannot walk one of the paths.
     """
     paths = list(paths)
-    is_excluded = build_exclude_filter(options.exclude, paths)
+    is_excluded = build_exclude_filter((*DEFAULT_EXCLUDE, *options.exclude), paths)
     entries = [
         SkippedFile(item.path, SkipReason.EXCLUDED) if is_excluded(item.path) else item
         for item in tree.walk(paths)
@@ -75,21 +85,6 @@ def discover_documents(
     # Standard input has no parent directory.
     ancestor_files = iter_ancestor_files(tree, (path for path in paths if path != STDIN))
     layout = read_layout(tree, [*ancestor_files, *files], kind_filter.relevant)
-    if not any(map(is_testdata, paths)):
-        testdata = {item.path for item in entries if is_testdata(item.path)}
-        layout = layout._replace(
-            charts={
-                directory: content
-                for directory, content in layout.charts.items()
-                if not is_testdata(directory)
-            },
-            kustomizations={
-                directory: content
-                for directory, content in layout.kustomizations.items()
-                if not is_testdata(directory)
-            },
-            test_inputs=layout.test_inputs | testdata,
-        )
     alias_budget = AliasBudget()
 
     def parse_entries(items: Iterable[ManifestFile | SkippedFile]) -> dict[str, ParsedFile]:
@@ -118,6 +113,11 @@ def discover_documents(
     ):
         plain |= parse_entries(item for item in entries if item.path in remaining)
         batch = work_list.render_all(plain, batch)
+    if work_list:
+        batch = work_list.finish(batch, plain, paths)
+    for file in plain.keys() & batch.raw_inputs.keys():
+        if batch.raw_inputs[file] is UnreadReason.UNDEPLOYED or not classify_by_path(file, layout):
+            plain[file] = _withhold_objects(plain[file], batch.raw_inputs[file])
     rendered = _collect_render_inputs(batch)
     parsed_files = [
         (item.path, rendered[item.path] if item.path in rendered else plain[item.path])
@@ -129,13 +129,22 @@ def discover_documents(
         batch,
         charts=_find_unrendered_directories(layout.charts, (CHART_FILE,), rendered) & walked,
         kustomizations=_find_unrendered_directories(
-            layout.kustomizations, KUSTOMIZATION_FILE_NAMES, rendered
+            layout.kustomizations, KUSTOMIZATION_FILE_NAMES, {*rendered, *batch.raw_inputs}
         )
         & walked,
         references=layout.references,
         patched=layout.patched,
         namespaces=layout.namespaces,
     )
+
+
+def _withhold_objects(parsed_file: ParsedFile, reason: UnreadReason) -> ParsedFile:
+    """Drop the objects of a failed target's input, which a build could change in any way."""
+    if reason is UnreadReason.UNDEPLOYED:
+        return ParsedFile(reason=reason)
+    if not parsed_file.documents:
+        return parsed_file
+    return parsed_file._replace(documents=(), reason=parsed_file.reason or reason)
 
 
 def _collect_render_inputs(batch: RenderBatch) -> Mapping[str, ParsedFile]:

@@ -8,10 +8,14 @@ from functools import partial
 
 from qoslint.core.cache import Cache
 from qoslint.core.findings import Notice
+from qoslint.render.discovery.chart_values import render_standalone
+from qoslint.render.discovery.failures import apply_failures, find_failed_inputs
 from qoslint.render.discovery.gitops_resolver import GitOpsResolver, has_gitops_object
+from qoslint.render.discovery.graph import build_graph
 from qoslint.render.discovery.layout import CHART_FILE, RepositoryLayout
 from qoslint.render.discovery.remote_values import build_values_documents
 from qoslint.render.discovery.result import EMPTY_BATCH, RenderBatch
+from qoslint.render.gitops.objects import TargetResolution
 from qoslint.render.kustomize.inputs import find_root_kustomizations
 from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES, Kustomizations
 from qoslint.render.options import ChartEnvironment, RenderOptions
@@ -83,7 +87,14 @@ def _build_environment_target(
         layers=tuple(layers),
         parameters=environment.parameters,
     )
-    return RenderTarget(name, file, spec, namespace=environment.namespace, variant=environment.name)
+    return RenderTarget(
+        name,
+        file,
+        spec,
+        namespace=environment.namespace,
+        variant=environment.name,
+        is_configured=True,
+    )
 
 
 def _is_subchart(directory: str, charts: Container[str]) -> bool:
@@ -125,6 +136,8 @@ class WorkList:
             Cache(options.cache),
             shared,
         )
+        self._path_clusters = options.path_clusters
+        self._known: dict[str, RenderResult] = {}
         candidates = (
             *_iter_root_charts(layout.charts, options, checkout.read_text),
             *_iter_root_overlays(layout.kustomizations, layout.kustomization_files),
@@ -139,7 +152,9 @@ class WorkList:
         self._roots = tuple(
             item
             for item in roots
-            if item.variant or isinstance(item.spec, Overlay) or item.directory not in inflated
+            if item.is_configured
+            or isinstance(item.spec, Overlay)
+            or item.directory not in inflated
         )
 
     def get_overlay_inputs(self) -> frozenset[str]:
@@ -164,13 +179,11 @@ class WorkList:
             deployed = [
                 resolution for resolution in resolutions if isinstance(resolution, RenderTarget)
             ]
-            current = [*_select_results(deployed, results)]
-            current += self._runner.render(_select_pending(deployed, current))
-            standalone = [*self._iter_standalone_roots(current)]
-            current += _select_results(standalone, results)
-            current += self._runner.render(_select_pending(standalone, current))
+            current = self._render(deployed)
+            current += self._render_standalone(current, resolutions)
             current = self._restore_redacted_data(current, plain)
-            is_stable = {*map(id, current)} == {*map(id, results)}
+            self._known.update((result.target.id, result) for result in current)
+            is_stable = _identify_outputs(current) == _identify_outputs(results)
             results = current
             if is_stable:
                 break
@@ -184,25 +197,65 @@ class WorkList:
         return RenderBatch(
             tuple(results),
             unresolved,
-            tuple(map(self._runner.context.report_unresolved, unresolved)),
-            (
+            notices=(
                 *dict.fromkeys(notice for result in results for notice in result.notices),
                 *(resolution for resolution in resolutions if isinstance(resolution, Notice)),
             ),
-            tuple(build_values_documents(unresolved)),
+            values=tuple(build_values_documents(unresolved)),
         )
 
-    def _iter_standalone_roots(self, results: Sequence[RenderResult]) -> Iterator[RenderTarget]:
-        """Yield configured environments, and the roots that no GitOps target covers."""
-        deployed = {
+    def finish(
+        self, batch: RenderBatch, plain: Mapping[str, ParsedFile], paths: Iterable[str]
+    ) -> RenderBatch:
+        """Add the deployment graph to the last batch, and decide which failures count."""
+        failed = find_failed_inputs(batch.results, self._checkout)
+        graph = build_graph(
+            [*(result.target for result in batch.results), *batch.unresolved],
+            failed.readers,
+            self._gitops.list_registered_clusters(_collect_gitops_sources(plain, batch.results)),
+            paths,
+        )
+        return apply_failures(batch, graph, failed, self._runner.context)
+
+    def _render(self, targets: Sequence[RenderTarget]) -> list[RenderResult]:
+        """Return the result of each target, reusing those of earlier rounds."""
+        known = self._known
+        pending = [
+            item for item in targets if item.id not in known or known[item.id].target != item
+        ]
+        known.update((result.target.id, result) for result in self._runner.render(pending))
+        return [known[target.id] for target in targets]
+
+    def _render_standalone(
+        self, deployed: Sequence[RenderResult], resolutions: Sequence[TargetResolution]
+    ) -> list[RenderResult]:
+        """Render configured environments, and the roots that no GitOps target covers."""
+        directories = {
             result.target.directory
-            for result in results
+            for result in deployed
             if not isinstance(result.target.spec, DirectorySpec)
         }
-        inputs = {file for result in results for file in result.inputs}
-        for root in self._roots:
-            if root.variant or (root.directory not in deployed and root.file not in inputs):
-                yield root
+        covered = {file for result in deployed for file in result.inputs}
+        # The defaults of a chart say nothing about a release whose values are unavailable.
+        covered.update(
+            posixpath.join(item.directory, CHART_FILE)
+            for item in resolutions
+            if isinstance(item, UnresolvedTarget) and item.directory is not None
+        )
+        # A target that manages itself and fails is known only from the standalone render.
+        origins = {result.target.file for result in deployed if result.errors}
+        origins.update(
+            item.route.file for item in resolutions if isinstance(item, UnresolvedTarget)
+        )
+        origins.difference_update(*(result.inputs for result in deployed))
+        roots = [
+            root
+            for root in self._roots
+            if root.is_configured
+            or root.file in origins
+            or (root.directory not in directories and root.file not in covered)
+        ]
+        return [*render_standalone(roots, self._render, self._checkout, self._path_clusters)]
 
     def _restore_redacted_data(
         self, results: list[RenderResult], plain: Mapping[str, ParsedFile]
@@ -247,22 +300,8 @@ def _deduplicate_targets(
             yield UnresolvedTarget(resolution.name, resolution.file, resolution.line, message)
 
 
-def _select_results(
-    targets: Iterable[RenderTarget], results: Iterable[RenderResult]
-) -> Iterator[RenderResult]:
-    """Yield the existing results that belong to `targets`."""
-    by_id = {result.target.id: result for result in results}
-    for target in targets:
-        if target.id in by_id and by_id[target.id].target == target:
-            yield by_id[target.id]
-
-
-def _select_pending(
-    targets: Iterable[RenderTarget], results: Iterable[RenderResult]
-) -> Sequence[RenderTarget]:
-    """Return the targets that have no result yet."""
-    rendered_ids = {item.target.id for item in results}
-    return [item for item in targets if item.id not in rendered_ids]
+def _identify_outputs(results: Iterable[RenderResult]) -> set[tuple[str, int]]:
+    return {(result.target.id, id(result.sources)) for result in results}
 
 
 def _collect_gitops_sources(

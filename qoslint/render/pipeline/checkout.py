@@ -103,8 +103,12 @@ class Checkout:
 
         Other files remain ordinary manifests: a chart at the root contains the whole repository.
         """
+        self.add(self.list_files(directory))
+        return self.list_chart_files(directory)
+
+    def list_chart_files(self, directory: str) -> tuple[str, ...]:
+        """Return the sorted paths of a chart's own files."""
         files = self.list_files(directory)
-        self.add(files)
         start = len(directory) + 1 if directory else 0
         return tuple(file for file in files if file[start:].startswith(_CHART_PATHS))
 

@@ -58,7 +58,11 @@ def parse_output(
     render_info = RenderInfo(
         target.name, context.source_map, inputs, target.namespace, target.variant, stubbed_documents
     )
-    render_info = render_info._replace(uncertainty=target.output_caveat)
+    render_info = render_info._replace(
+        uncertainty=target.output_caveat,
+        destination=target.destination,
+        server_side_apply=target.server_side_apply,
+    )
     sources = tuple(
         Source(target.get_source_id(name), target.file, text, render_info)
         for name, text in substituted

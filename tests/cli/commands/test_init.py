@@ -27,9 +27,7 @@ def root(tmp_path):
 def test_prints_config_without_writing(qoslint, root):
     result = qoslint("init")
     assert (result.returncode, result.stderr) == (0, "")
-    assert load_yaml(result.stdout)["clusters"] == [
-        {"name": "default", "paths": ["."], "complete": False}
-    ]
+    assert load_yaml(result.stdout)["clusters"] == [{"name": "default", "complete": False}]
     assert [path.name for path in root.iterdir()] == ["api.yaml"]
 
 
@@ -84,7 +82,7 @@ def test_untrusted_names_cannot_escape_comments(qoslint, root):
     result = qoslint("init")
     assert (result.returncode, result.stderr) == (0, "")
     assert "\x1b" not in result.stdout
-    assert load_yaml(result.stdout) is None or {"clusters"} >= load_yaml(result.stdout).keys()
+    assert {"kubernetes", "clusters"} == load_yaml(result.stdout).keys()
 
 
 def test_missing_directory_is_an_error(qoslint):

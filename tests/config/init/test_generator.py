@@ -152,7 +152,6 @@ REPOSITORIES = {
         "apps/web/us/web.yaml": deployment("web", memory="128Mi"),
         "tools/debug.yaml": deployment("debug"),
     },
-    # One root Application deploys everything, so no path belongs to a single cluster.
     "destinations-of-one-root": {
         "argo/root.yaml": application("root", "argo/apps"),
         "argo/apps/web-eu.yaml": application("web-eu", "apps/web/eu", "name: eu"),
@@ -261,14 +260,8 @@ def test_generated_config_matches_golden_and_loses_no_finding(sample_repository)
     if os.environ.get("QOSLINT_UPDATE_GOLDENS"):
         golden.write_text(proposed, "utf-8")
     assert proposed == golden.read_text("utf-8")
-    assert all(" # " in line for line in proposed.splitlines() if line and line[0] != "#")
-    assert collect_findings(root) - collect_findings(root, proposed) == LOST_FINDINGS.get(
-        name, set()
-    )
-
-
-LOST_FINDINGS = {}
-"""Findings that are reported only without the generated config, by repository."""
+    assert max(map(len, proposed.splitlines())) <= 100
+    assert collect_findings(root) <= collect_findings(root, proposed)
 
 
 def test_every_repository_has_a_golden():
@@ -279,7 +272,7 @@ def test_every_repository_has_a_golden():
 
 @pytest.mark.parametrize("name", [*REPOSITORIES, "gitops", "pressure", "shop"])
 def test_config_is_valid_when_uncommented(name):
-    lines = (HERE / "goldens" / f"{name}.yaml").read_text("utf-8").splitlines()[3:]
-    uncommented = load_yaml("\n".join(re.sub(r"^( *)# ", r"\1", line) for line in lines))
-    assert all(cluster["name"] and cluster["paths"] for cluster in uncommented["clusters"])
+    lines = (HERE / "goldens" / f"{name}.yaml").read_text("utf-8").splitlines()
+    uncommented = load_yaml("\n".join(re.sub(r"^( *)# (?=\w+:)", r"\1", line) for line in lines))
+    assert all(cluster["name"] for cluster in uncommented["clusters"])
     assert not [*schema.validate_json(uncommented, "settings")]

@@ -246,7 +246,7 @@ def test_conflicting_workloads_are_all_evaluated(repository, assemble_one, deplo
     assert list_workloads(cluster) == ["default/api in a.yaml", "default/api in b.yaml"]
     assert messages == [
         "Deployment default/api is defined 2 times in cluster prod, in a.yaml and b.yaml; "
-        "each is judged."
+        "each is checked."
     ]
 
 
@@ -257,7 +257,7 @@ def test_last_conflicting_limit_range_wins(repository, assemble_one, limit_range
     cluster, messages = assemble_one(make_prod_spec())
     assert list_default_limits(cluster, "default") == limits
     (message,) = messages
-    assert "the last one counts" in message
+    assert "the last one applies" in message
 
 
 def test_generated_names_never_collide(repository, assemble_one, deployment):

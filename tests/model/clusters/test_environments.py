@@ -85,10 +85,9 @@ def test_overlays_and_chart_environments_pair_by_name(repository, write_overlays
         "staging": {"a": "1", "b": "3"},
     }
     assert notice.message == (
-        "Objects are defined in different ways (2 of them, first Deployment default/a in "
-        "apps/a/overlays/prod/kustomization.yaml and apps/a/overlays/staging/kustomization.yaml), "
-        "so the files are taken for 2 clusters: prod, staging. Declare `clusters` in the settings "
-        "to say which files belong together."
+        "Assuming 2 clusters (prod and staging), because Deployment default/a differs between "
+        "apps/a/overlays/prod/kustomization.yaml and apps/a/overlays/staging/kustomization.yaml. "
+        "Set `clusters` in the configuration to override this."
     )
 
 
@@ -131,8 +130,8 @@ def test_ambiguous_limit_range_is_excluded_with_notice(repository, write_chart, 
         0,
     ]
     assert [notice.message for notice in notices][1:] == [
-        "LimitRange limits in limits/a.yaml is in no cluster, for other files define it in other "
-        "ways, and so are 1 more objects that decide; pods are judged without."
+        "LimitRange limits in limits/a.yaml (and 1 more) is ignored, because other files define "
+        "it differently."
     ]
 
 
@@ -239,7 +238,7 @@ def test_cluster_without_matching_environment_includes_all(repository, write_cha
     assert [item.object.variant for item in clusters["prod"].workloads] == ["eu", "us"]
     assert [notice.message for notice in notices] == [
         "Deployment default/web is defined 2 times in cluster prod, in charts/web/Chart.yaml (eu) "
-        "and charts/web/Chart.yaml (us); each is judged."
+        "and charts/web/Chart.yaml (us); each is checked."
     ]
 
 

@@ -140,8 +140,8 @@ def test_conflicting_workloads_in_one_directory_are_all_evaluated(repository, de
     clusters, notices = repository.assemble()
     assert list_workloads(clusters["default"]) == ["api in a/1.yaml", "api in a/2.yaml"]
     assert list_messages(notices) == [
-        "Deployment default/api is defined in different ways in one place, in a/1.yaml and "
-        "a/2.yaml; each definition is judged."
+        "Deployment default/api has conflicting definitions in a/1.yaml and a/2.yaml; each is "
+        "checked."
     ]
 
 
@@ -154,8 +154,8 @@ def test_conflicting_limit_ranges_in_one_directory_are_excluded(
     assert list_default_limits(clusters["default"]) == []
     (message,) = list_messages(notices)
     assert message == (
-        "LimitRange limits in a/1.yaml is in no cluster, for other files define it in other ways, "
-        "and so are 1 more objects that decide; pods are judged without."
+        "LimitRange limits in a/1.yaml (and 1 more) is ignored, because other files define it "
+        "differently."
     )
 
 
@@ -165,10 +165,9 @@ def test_split_notice_has_example_and_cluster_names(repository, deployment):
     _, (notice,) = repository.assemble()
     assert (notice.file, notice.line) == ("overlays/prod/api.yaml", 1)
     assert notice.message == (
-        "Objects are defined in different ways (1 of them, first Deployment default/api in "
-        "overlays/prod/api.yaml and overlays/staging/api.yaml), so the files are taken for 2 "
-        "clusters: prod, staging. Declare `clusters` in the settings to say which files belong "
-        "together."
+        "Assuming 2 clusters (prod and staging), because Deployment default/api differs between "
+        "overlays/prod/api.yaml and overlays/staging/api.yaml. Set `clusters` in the "
+        "configuration to override this."
     )
 
 
@@ -284,7 +283,7 @@ def test_repository_with_only_scope_objects(repository, priority_class):
         repository.write(f"{number}/a.yaml", priority_class("high", number))
     clusters, notices = repository.assemble()
     assert list_priorities(clusters["default"]) == []
-    assert "is in no cluster" in notices[0].message
+    assert "is ignored" in notices[0].message
 
 
 def test_collection_workloads_are_evaluated_once(repository, deployment, limit_range):

@@ -227,9 +227,8 @@ def test_missing_namespace_is_assumed_unlabeled_with_notice(
     (evaluated,) = admit_workloads(clusters["default"])
     assert is_mutated(evaluated) is expected
     assert notice.message == (
-        "Labels or annotations of namespaces decide which pods are changed by "
-        "MutatingWebhookConfiguration hooks. No object of Namespace shop is in cluster default: "
-        "such a namespace is taken to have no annotations, and no label but its name."
+        "Namespace shop is not defined in cluster default. Assuming that it has no labels or "
+        "annotations that enable MutatingWebhookConfiguration hooks."
     )
 
 

@@ -391,7 +391,12 @@ def resolve_application(
         except UnresolvedTargetError as error:
             is_chart = error.unresolved.remote and get_str(source.data, "chart")
             layers = tuple(_iter_available_layers(source, ref_sources, context)) if is_chart else ()
-            yield error.unresolved._replace(layers=layers)
+            directory = None
+            with contextlib.suppress(UnresolvedTargetError):
+                _, directory = _locate_source(source, context)
+            yield error.unresolved._replace(
+                layers=layers, directory=None if application.object.caveat else directory
+            )
             continue
         except LimitError as error:
             yield source.build_unresolved(str(error))

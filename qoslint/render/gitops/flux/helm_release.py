@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import re
 from collections.abc import Iterator, Mapping
@@ -242,7 +243,13 @@ def resolve_release(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
         yield from _resolve_target(obj, context)
     except UnresolvedTargetError as error:
         layers = _get_available_layers(obj, context) if error.unresolved.remote else ()
-        raise UnresolvedTargetError(error.unresolved._replace(layers=layers)) from error
+        directory = None
+        with contextlib.suppress(UnresolvedTargetError):
+            if chart_ref := _find_chart_ref(obj, context):
+                directory = _resolve_chart_directory(obj, chart_ref, context)
+        raise UnresolvedTargetError(
+            error.unresolved._replace(layers=layers, directory=directory)
+        ) from error
 
 
 def _get_available_layers(obj: GitOpsObject, context: FluxContext) -> tuple[ValuesLayer, ...]:

@@ -1,0 +1,20 @@
+"""QOS215: admission relies on an object that no GitOps object deploys."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.core.findings import OBJECT, Problem
+from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
+
+
+def check_cluster(evaluated: EvaluatedCluster) -> Iterator[Problem]:
+    """Report the scope objects that are members only because of the configured paths."""
+    cluster = evaluated.cluster
+    for obj in cluster.objects:
+        if obj in cluster.undeployed:
+            yield Problem(
+                obj.field_ref(("metadata", "name")),
+                f"{OBJECT} is under the cluster's paths, but neither Argo CD nor Flux deploys it",
+                object_label=f"{obj.kind} {cluster.qualified_name(obj)}",
+            )

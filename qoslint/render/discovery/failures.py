@@ -1,0 +1,141 @@
+"""The consequences of render failures: which ones count, and which inputs they invalidate."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from qoslint.core.fields import get_field
+from qoslint.core.findings import OBJECT, Notice
+from qoslint.core.text import format_count, join_truncated
+from qoslint.render.discovery.graph import DeploymentGraph
+from qoslint.render.discovery.result import RenderBatch, TargetStatus
+from qoslint.render.errors import RenderError
+from qoslint.render.parsing import UnreadReason
+from qoslint.render.pipeline.checkout import Checkout
+from qoslint.render.pipeline.context import RenderContext
+from qoslint.render.records import ChartSpec, Overlay
+from qoslint.render.target import RenderResult, RenderTarget, UnresolvedTarget
+
+_APPLICATION = re.compile(r"^kind: *[\"']?Application", re.MULTILINE)
+_PATCH_FIELDS = (
+    *("components", "patches", "patchesJson6902", "patchesStrategicMerge"),
+    *("replacements", "transformers"),
+)
+
+
+class FailedInputs(NamedTuple):
+    """The files that failed targets would have read."""
+
+    readers: Mapping[str, Sequence[RenderTarget]]
+    """The failed targets by file."""
+    patchers: Mapping[str, RenderTarget]
+    """For each file, a failed build that may have patched its objects."""
+
+
+def find_failed_inputs(results: Iterable[RenderResult], checkout: Checkout) -> FailedInputs:
+    """Collect the inputs of the kustomizations and charts that did not render."""
+    readers = defaultdict(list)
+    patchers = {}
+    for target in (result.target for result in results if result.errors):
+        files: Iterable[str] = ()
+        if isinstance(target.spec, Overlay):
+            inputs = checkout.find_inputs(target.spec)
+            files = inputs.files
+            contents = (target.spec.additions, *(i.data for i in inputs.kustomizations.values()))
+            if any(get_field(content, key) for content in contents for key in _PATCH_FIELDS):
+                patchers.update({file: target for file in files if file != target.file})
+        elif isinstance(target.spec, ChartSpec):
+            files = checkout.list_chart_files(target.directory)
+        for file in files:
+            readers[file].append(target)
+    return FailedInputs(dict(readers), patchers)
+
+
+def apply_failures(
+    batch: RenderBatch, graph: DeploymentGraph, failed: FailedInputs, context: RenderContext
+) -> RenderBatch:
+    """Drop the failures of undeployed targets, and the output that depends on a failed build."""
+    # Had it rendered, a target with Applications would have been an entry point.
+    possible_entries = {
+        target.id
+        for file, readers in failed.readers.items()
+        if graph.evidence and _APPLICATION.search(context.checkout.read_text(file) or "")
+        for target in readers
+        if not target.deployer and isinstance(target.spec, ChartSpec)
+    }
+
+    def is_optional(target: RenderTarget | UnresolvedTarget) -> bool:
+        if isinstance(target, RenderTarget) and (
+            target.id in possible_entries or target.is_configured
+        ):
+            return False
+        return graph.is_undeployed(target.route)
+
+    results = [*_withhold_dependents(batch.results, failed, context)]
+    statuses = (
+        *(TargetStatus(r.target.name, r.target.route, _describe_failure(r)) for r in results),
+        *(TargetStatus(item.name, item.route, item.message) for item in batch.unresolved),
+    )
+    ignored: list[RenderTarget | UnresolvedTarget] = [
+        *(result.target for result in results if result.failures and is_optional(result.target)),
+        *filter(is_optional, batch.unresolved),
+    ]
+    unresolved = tuple(item for item in batch.unresolved if not is_optional(item))
+    return batch._replace(
+        results=tuple(
+            result._replace(failures=()) if is_optional(result.target) else result
+            for result in results
+            if result.inputs or not is_optional(result.target)
+        ),
+        unresolved=unresolved,
+        failures=tuple(map(context.report_unresolved, unresolved)),
+        notices=(*batch.notices, *_report_ignored(ignored)),
+        graph=graph,
+        statuses=statuses,
+        raw_inputs={
+            file: UnreadReason.UNDEPLOYED
+            if all(map(is_optional, readers))
+            else UnreadReason.RAW_INPUT
+            for file, readers in failed.readers.items()
+        },
+    )
+
+
+def _withhold_dependents(
+    results: Iterable[RenderResult], failed: FailedInputs, context: RenderContext
+) -> Iterator[RenderResult]:
+    """Discard output that was rendered from the raw inputs of a failed build."""
+    for result in results:
+        target = result.target
+        if target.deployer:
+            parent = failed.patchers.get(target.file)
+            if parent and not parent.deployer and target.deployer != "HelmRelease":
+                parent = None  # An unused overlay must not hide an entry point that it includes.
+        else:
+            readers = () if target.is_configured else failed.readers.get(target.file, ())
+            parent = next((item for item in readers if item.deployer and not item.caveat), None)
+        if parent is None:
+            yield result
+        elif target.deployer or not result.errors:
+            error = RenderError(f"it is part of {parent.name}", target.file, target.line)
+            withheld = context.fail(target._replace(caveat="That target did not render"), error)
+            yield withheld._replace(inputs=result.inputs)
+
+
+def _describe_failure(result: RenderResult) -> str:
+    if result.errors:
+        return result.errors[0].message
+    return result.failures[0].message.replace(OBJECT, "it") if result.failures else ""
+
+
+def _report_ignored(targets: Sequence[RenderTarget | UnresolvedTarget]) -> Iterator[Notice]:
+    if targets:
+        names = join_truncated((target.name for target in targets), len(targets))
+        yield Notice(
+            f"{format_count(len(targets), 'undeployed target')} did not render: {names}. "
+            "See `qoslint clusters -v`.",
+            targets[0].file,
+        )

@@ -1,0 +1,375 @@
+"""Clusters from the deployment graph, undeployed targets and incomplete input."""
+
+import json
+
+import pytest
+
+from qoslint.core.findings import Severity
+from qoslint.core.schema import validate_json
+
+URL = "https://git.example/deploy"
+LOCAL = "server: https://kubernetes.default.svc"
+LIMITS = """\
+apiVersion: v1
+kind: LimitRange
+metadata: {name: limits, namespace: shop}
+spec: {limits: [{type: Container, max: {memory: 1Gi}}]}
+---
+"""
+BROKEN = "resources: [missing.yaml]\n"
+slow = pytest.mark.slow
+
+
+def pod(name, memory="2Gi", spec=""):
+    return f"""\
+apiVersion: v1
+kind: Pod
+metadata: {{name: {name}, namespace: shop}}
+spec:
+  containers: [{{name: c, image: i, resources: {{limits: {{cpu: 1, memory: "{memory}"}}}}}}]
+  {spec}
+---
+"""
+
+
+def app(name, path, destination=LOCAL, source="", spec=""):
+    return f"""\
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata: {{name: {name}, namespace: argocd}}
+spec:
+  source: {{repoURL: {URL}, path: "{path}", {source}}}
+  destination: {{{destination}, namespace: shop}}
+  {spec}
+---
+"""
+
+
+def secret(name, server):
+    return f"""\
+apiVersion: v1
+kind: Secret
+metadata: {{name: {name}-secret, labels: {{argocd.argoproj.io/secret-type: cluster}}}}
+stringData: {{name: {name}, server: "{server}"}}
+---
+"""
+
+
+def flux(name, path, spec=""):
+    return f"""\
+apiVersion: kustomize.toolkit.fluxcd.io/v1
+kind: Kustomization
+metadata: {{name: {name}, namespace: flux-system}}
+spec:
+  path: ./{path}
+  sourceRef: {{kind: GitRepository, name: flux-system}}
+  {spec}
+---
+"""
+
+
+def chart(template, **values):
+    return {
+        "chart/Chart.yaml": "apiVersion: v2\nname: chart\nversion: 1.0.0\n",
+        "chart/templates/all.yaml": template,
+        **{f"chart/values-{name}.yaml": text for name, text in values.items()},
+    }
+
+
+def list_pods(repository, *paths):
+    clusters = repository.facts(*paths)["clusters"]
+    return {item["name"]: " ".join(pod["name"] for pod in item["pods"]) for item in clusters}
+
+
+def list_rules(repository, *paths, severity=Severity.ERROR):
+    report = repository.check(*paths)
+    assert not report.failed_checks
+    return sorted({finding.rule for finding in report.findings if finding.severity is severity})
+
+
+PODS = {"a/pod.yaml": pod("a"), "b/pod.yaml": pod("b", "1Gi") + LIMITS}
+"""Pod a is rejected if it shares a cluster with b."""
+FLEET = {**PODS, "argo/apps.yaml": app("a", "a", "name: east") + app("b", "b", "name: west")}
+SPLIT = {"east": "a", "west": "b"}
+LAYOUTS = {
+    "destinations": FLEET,
+    "app of apps": {
+        **FLEET,
+        "root.yaml": app("root", "argo"),
+        "argo/self.yaml": app("root", "argo"),
+    },
+    "server URL": {
+        "argo.yaml": app("a", "a", "server: https://10.0.0.1:443/") + app("b", "b", "name: west"),
+        "secret.yaml": secret("east", "https://10.0.0.1"),
+    },
+    "named hub": {
+        "argo.yaml": app("a", "a") + app("b", "b", "name: west"),
+        "secret.yaml": secret("east", "https://kubernetes.default.svc"),
+    },
+    "spokes with their own Argo CD": {
+        "hub.yaml": app("one", "one", "name: east") + app("two", "two", "name: west"),
+        "one/app.yaml": app("web", "a"),
+        "two/app.yaml": app("web", "b", "name: in-cluster"),
+    },
+    "sibling roots": {"roots/east.yaml": app("root", "a"), "roots/west.yaml": app("root", "b")},
+    "cluster directories": {
+        "clusters/east/x.yaml": app("a", "a"),
+        "clusters/west/y.yaml": app("b", "b"),
+    },
+    "sample": {
+        **FLEET,
+        "docs/app.yaml": app("sample", "missing", "name: my-cluster"),
+        ".qoslint.yaml": f"remotes: {{{URL}: .}}",
+    },
+}
+RENDERED_LAYOUTS = {
+    "chart of apps": chart(app("web", "{{ .Values.path }}"), east="path: a", west="path: b"),
+    "Flux bootstrap": {
+        "k8s/east/flux/sync.yaml": flux("flux-system", "k8s/east/flux") + flux("web", "a"),
+        "k8s/west/flux/sync.yaml": flux("flux-system", "k8s/west/flux") + flux("web", "b"),
+    },
+    "Flux without bootstrap": {
+        "sites/east/x.yaml": flux("a", "a"),
+        "sites/west/y.yaml": flux("b", "b"),
+    },
+    "Flux regions": {
+        "clusters/prod/east/web.yaml": flux("web", "a"),
+        "clusters/prod/west/web.yaml": flux("web", "b"),
+    },
+    "Flux layers": {
+        "clusters/east/apps/web.yaml": flux("web", "a"),
+        "clusters/west/apps/web.yaml": flux("web", "b"),
+        "clusters/west/infra/more.yaml": flux("more", "b"),
+    },
+    "Flux hub": {
+        "clusters/east/all.yaml": flux("a", "a")
+        + flux("b", "b", "kubeConfig: {secretRef: {name: west-kubeconfig}}")
+    },
+}
+
+
+@pytest.mark.parametrize(
+    "layout", [*LAYOUTS, *(pytest.param(name, marks=slow) for name in RENDERED_LAYOUTS)]
+)
+def test_limit_range_stays_in_its_cluster(repository, layout):
+    repository.write(PODS | (LAYOUTS | RENDERED_LAYOUTS)[layout])
+    assert list_pods(repository) == SPLIT
+    assert list_rules(repository) == []
+
+
+@pytest.mark.parametrize(
+    "destinations", [(LOCAL, "name: in-cluster"), ("name: east", "server: https://10.0.0.1")]
+)
+def test_names_of_one_cluster_are_unified(repository, destinations):
+    apps = {
+        "x/app.yaml": app("a", "a", destinations[0]),
+        "y/app.yaml": app("b", "b", destinations[1]),
+    }
+    repository.write({**PODS, **apps, "secret.yaml": secret("east", "https://10.0.0.1")})
+    assert list_rules(repository) == ["QOS203"]
+
+
+@slow
+def test_shared_tenant_is_in_each_cluster_and_disabled_one_in_none(repository):
+    repository.write(
+        {
+            **PODS,
+            "clusters/east/tenants.yaml": flux("tenants", "tenants"),
+            "clusters/west/tenants.yaml": flux("tenants", "tenants"),
+            "clusters/west/pod.yaml": pod("c"),
+            "tenants/kustomization.yaml": "resources: [a/sync.yaml]",
+            "tenants/a/sync.yaml": flux("a", "a"),
+            "tenants/b/sync.yaml": flux("b", "b"),
+        }
+    )
+    assert list_pods(repository) == {"east": "a", "west": "a c", "not-deployed": "b"}
+
+
+def test_undeployed_directories_are_checked_in_isolation(repository):
+    repository.write({**FLEET, "old/all.yaml": LIMITS + pod("old"), "new/pod.yaml": pod("new")})
+    pods = (pod for cluster in repository.facts()["clusters"] for pod in cluster["pods"])
+    assert [pod["name"] for pod in pods if pod["admitted"] is False] == ["old"]
+
+
+@slow
+def test_undeployed_failure_counts_only_if_named(repository):
+    repository.write({**FLEET, "new/kustomization.yaml": BROKEN})
+    assert list_rules(repository) == []
+    assert not repository.check().coverage.gaps
+    assert list_rules(repository, ".", "new") == ["QOS901"]
+
+
+@slow
+def test_broken_chart_of_apps_is_an_error(repository):
+    repository.write(FLEET | chart(app("web", "{{ end }}")))
+    assert list_rules(repository) == ["QOS901"]
+
+
+@pytest.mark.parametrize(
+    ("clusters", "expected"),
+    [
+        ("{name: east}", SPLIT),
+        ("{name: prod, destination: east}", {"prod": "a", "west": "b"}),
+        ("{name: east, paths: [argo]}, {name: west, paths: [argo]}", SPLIT),
+        ("{name: rest, paths: [argo]}, {name: west}", {"rest": "a", "west": "b"}),
+        ("{name: all, paths: [argo]}", {"all": "a b"}),
+    ],
+)
+def test_configured_clusters(repository, clusters, expected):
+    repository.write({**FLEET, ".qoslint.yaml": f"clusters: [{clusters}]"})
+    assert list_pods(repository) == expected
+
+
+def test_context_applies_to_detected_cluster_in_partial_run(repository):
+    config = "clusters: [{name: east, context: [live]}]"
+    repository.write({**FLEET, "live/limits.yaml": LIMITS, ".qoslint.yaml": config})
+    assert list_rules(repository, "a") == ["QOS203"]
+
+
+def test_misspelled_cluster_is_reported(repository):
+    report = repository.write({**FLEET, ".qoslint.yaml": "clusters: [{name: easst}]"}).check()
+    assert any("did you mean 'east'" in notice.message for notice in report.notices)
+
+
+@slow
+@pytest.mark.parametrize(
+    "files",
+    [
+        {
+            "x/kustomization.yaml": "resources: [pod.yaml, missing.yaml]",
+            "x/pod.yaml": pod("x", "SIZE"),
+        },
+        {
+            **chart(pod("x", "SIZE")),
+            "app.yaml": app("x", "chart", source="helm: {valueFiles: [missing.yaml]}"),
+        },
+        {
+            "clusters/prod/apps.yaml": flux("apps", "apps", "patches: [{patch: nonsense}]"),
+            "apps/x/kustomization.yaml": "resources: [pod.yaml]",
+            "apps/x/pod.yaml": pod("x", "SIZE"),
+            "apps/y.yaml": flux("y", "y"),
+            "y/pod.yaml": pod("y", "SIZE"),
+        },
+    ],
+    ids=["overlay", "release", "parent"],
+)
+def test_inputs_of_failed_target_are_not_checked(repository, files):
+    assert {finding.rule for finding in repository.write(files).check().findings} == {"QOS901"}
+
+
+@slow
+def test_failed_target_may_define_the_missing_class(repository):
+    config = "clusters: [{name: east}, {name: west}]"
+    repository.write(
+        {**FLEET, ".qoslint.yaml": config, "a/pod.yaml": pod("a", spec="priorityClassName: x")}
+    )
+    repository.write({"c/kustomization.yaml": BROKEN, "argo/c.yaml": app("c", "c", "name: west")})
+    assert list_rules(repository) == ["QOS301", "QOS901"]
+    repository.write({"argo/c.yaml": app("c", "c", "name: east")})
+    assert list_rules(repository) == ["QOS901"]
+
+
+@pytest.mark.parametrize("spec", ["{replicas: 3}", "{template: {spec: {containers: [{name: c}]}}}"])
+@pytest.mark.parametrize(
+    ("option", "annotation", "expected"),
+    [
+        ("", "", ["QOS213"]),
+        ("ServerSideApply=true", "", []),
+        ("", "argocd.argoproj.io/sync-options: ServerSideApply=true", []),
+        ("", "kustomize.toolkit.fluxcd.io/ssa: merge", []),
+        (
+            "ServerSideApply=true",
+            "argocd.argoproj.io/sync-options: ServerSideApply=false",
+            ["QOS213"],
+        ),
+    ],
+)
+def test_partial_apply(repository, spec, option, annotation, expected):
+    metadata = f"{{name: x, annotations: {{{annotation}}}}}"
+    repository.write(
+        {
+            "app.yaml": app("x", "x", spec=f"syncPolicy: {{syncOptions: [{option}]}}"),
+            "x/x.yml": f"apiVersion: apps/v1\nkind: Deployment\nmetadata: {metadata}\nspec: {spec}",
+        }
+    )
+    assert list_rules(repository) == expected
+
+
+def test_whole_object_is_validated_despite_server_side_apply(repository):
+    application = app("x", "x", spec="syncPolicy: {syncOptions: [ServerSideApply=true]}")
+    repository.write({"app.yaml": application, "x/x.yaml": pod("x") + LIMITS})
+    assert list_rules(repository) == ["QOS203"]
+
+
+@pytest.mark.parametrize(
+    ("hook", "resources", "expected"),
+    [
+        ("test", "", []),
+        ("pre-install", "", ["QOS103"]),
+        ("test", "requests: {cpu: 2}, limits: {cpu: 1}", ["QOS201"]),
+    ],
+)
+def test_test_hook_gets_only_admission_findings(repository, hook, resources, expected):
+    text = f"""
+        apiVersion: v1
+        kind: Pod
+        metadata: {{name: x, annotations: {{helm.sh/hook: {hook}}}}}
+        spec: {{containers: [{{name: c, image: i, resources: {{{resources}}}}}]}}
+    """
+    assert [item.rule for item in repository.write({"x.yaml": text}).check().findings] == expected
+
+
+def test_fixtures_are_skipped_unless_named_included_or_deployed(repository):
+    repository.write({"tests/pod.yaml": pod("a"), "envs/test/pod.yaml": pod("b")})
+    assert list_pods(repository) == {"default": "b"}
+    assert list_pods(repository, "tests") == {"default": "a"}
+    assert list_pods(repository.write({".qoslint.yaml": "exclude: ['!tests/']"})) == {
+        "default": "a b"
+    }
+    repository.write({".qoslint.yaml": "{}", "app.yaml": app("a", "tests")})
+    assert list_pods(repository)["in-cluster"] == "a"
+
+
+OPTIONAL = pod("x", "{{ .Values.memory | default `1Gi` }}")
+REQUIRED = pod("x", "{{ required `set memory` .Values.memory }}")
+
+
+@slow
+@pytest.mark.parametrize(
+    ("files", "clusters"),
+    [
+        (chart(OPTIONAL, ha="memory: 2Gi"), ["default", "ha"]),
+        (chart(OPTIONAL, dev="memory: 2Gi", prod="memory: 3Gi"), ["dev", "prod"]),
+        (chart(REQUIRED, prod="memory: 2Gi", partial="other: 1"), ["default"]),
+        ({**chart(REQUIRED), "chart/ci/a-values.yaml": "memory: 2Gi"}, ["default"]),
+        ({**chart(OPTIONAL), "chart/ci/a-values.yaml": "memory: SIZE"}, ["default"]),
+        ({**chart(OPTIONAL, old="memory: SIZE"), "app.yaml": app("x", "chart")}, ["in-cluster"]),
+        (
+            {
+                **chart(OPTIONAL, prod="memory: 2Gi", other="memory: SIZE"),
+                ".qoslint.yaml": "clusters: [{name: dev, paths: [.]}, {name: prod, paths: [.]}]",
+            },
+            ["dev", "prod"],
+        ),
+    ],
+)
+def test_values_files_of_standalone_chart(repository, files, clusters):
+    assert list_pods(repository.write(files)) == dict.fromkeys(clusters, "x")
+    assert list_rules(repository) == []
+
+
+def test_clusters_command(run_command):
+    plugin = app("c", "a", "name: east", "plugin: {name: vault}")
+    files = {**FLEET, "argo/c.yaml": plugin, "old/pod.yaml": pod("old")}
+    assert run_command("clusters", files).splitlines()[:6] == [
+        "CLUSTER  WORKLOADS  RENDERED  UNCHECKED  EVIDENCE",
+        "east             1         1          1  destination of Application argocd/a",
+        "west             1         1          0  destination of Application argocd/b",
+        "",
+        "Unchecked: Application argocd/c",
+        "Not deployed: old/pod.yaml",
+    ]
+    assert "- Application argocd/c unchecked: " in run_command("clusters", files, "-v")
+    document = json.loads(run_command("clusters", files, "-o", "json"))
+    assert not [*validate_json(document, "clusters")]
+    assert "plugin" in document["clusters"][0]["targets"][1]["reason"]

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import re
 import textwrap
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from typing import TypeAlias
+from collections.abc import Iterable, Iterator, Mapping
 
 from qoslint.core.schema import Json
 from qoslint.core.text import format_count, join_with_and
@@ -73,13 +72,6 @@ def describe_memory_size(count: int) -> str:
     return f"{new_quantity(count, QuantityFormat.BINARY_SI).canonical()} of memory"
 
 
-def format_cpu_quota(quota: int, period: int) -> str:
-    """Format a CFS quota in microseconds: `0.5 CPU (50000 of each 100000 µs)`."""
-    hundred_thousandths, inexact = divmod(quota * 100_000, period)
-    cpus = format_decimal(*divmod(hundred_thousandths, 100_000), 5)
-    return f"{cpus}{'…' if inexact else ''} CPU ({quota} of each {period} µs)"
-
-
 def format_mebibytes(text: str) -> str:
     """Format a quantity in Mi, truncated to one decimal. Values below 1Mi are unchanged."""
     nanos = parse_quantity(text).nanos
@@ -90,9 +82,6 @@ def format_mebibytes(text: str) -> str:
     whole = format_decimal(tenths // 10, tenths % 10, 1)
     return f"{sign}{f'{tenths // 10}.{tenths % 10}' if rest else whole}Mi"
 
-
-ContainerLabeler: TypeAlias = Callable[[str], str]
-"""A function from a container name to its label, such as `init container 'setup'`."""
 
 _LINE_PREFIX = re.compile(r" *(?:[-*] |[0-9]+\. )?")
 """Indentation and an optional list marker."""
@@ -130,18 +119,6 @@ def format_file_line(at: Json) -> str:
     return f"{at['file']}:{at['line']}"
 
 
-def append_locations(parts: Iterable[tuple[str, Json | None]]) -> Iterator[str]:
-    """Append its location to each text, omitting a file name that repeats."""
-    file = None
-    for text, at in parts:
-        if at is None:
-            yield text
-        else:
-            location = format_file_line(at) if at["file"] != file else f"line {at['line']}"
-            yield append_parenthetical(text, location)
-            file = at["file"]
-
-
 def append_parenthetical(text: str, note: str) -> str:
     """Append `note` in parentheses, merging it into a trailing parenthetical."""
     if text.endswith(")") and " (" in text:
@@ -149,23 +126,7 @@ def append_parenthetical(text: str, note: str) -> str:
     return f"{text} ({note})"
 
 
-def format_workload_label(pod: Json) -> str:
-    """Return a label such as `Deployment shop/api`."""
-    return f"{pod['kind']} {pod['namespace']}/{pod['name']}"
-
-
 def format_container_label(name: str, type: str) -> str:
     """Return a label such as `sidecar 'proxy'` or `init container 'setup'`."""
     kind = {"init": "init container", "sidecar": "sidecar"}.get(type, "container")
     return f"{kind} '{name}'"
-
-
-def make_container_labeler(pod: Json) -> ContainerLabeler:
-    """Return a function that labels the containers of `pod` with their type."""
-    evaluation, authored = pod["result"]["verdict"], pod["authored"]
-    declared = authored["containers"] if authored else []
-    types = {
-        container["name"]: container["type"]
-        for container in (*(evaluation["containers"] if evaluation else ()), *declared)
-    }
-    return lambda name: format_container_label(name, types.get(name, ""))

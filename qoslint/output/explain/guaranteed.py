@@ -10,7 +10,8 @@ from qoslint.k8s.api.pod import CPU
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.k8s.kubelet.cgroups import MIN_QUOTA, QUOTA_PERIOD
 from qoslint.output.explain.labels import abridge, label_container
-from qoslint.output.prose import format_exact_amounts, format_file_line
+from qoslint.output.prose import format_file_line, format_mebibytes
+from qoslint.results.common import QuantitiesJson
 from qoslint.results.explain import PodExplanation
 from qoslint.results.guaranteed import GuaranteedJson, ProposalJson
 
@@ -33,10 +34,17 @@ def describe_guaranteed_edits(
         if (cost := proposal["cost"]) and cost["added"]:
             total = ""
             if verbose and cost["totalAdded"] and (pod["replicas"] or 0) > 1:
-                total = f" ({format_exact_amounts(cost['totalAdded'])} for {pod['replicas']} pods)"
-            yield f"  This reserves another {format_exact_amounts(cost['added'])} per pod{total}."
+                total = f" ({_format_cost(cost['totalAdded'])} for {pod['replicas']} pods)"
+            yield f"  This reserves another {_format_cost(cost['added'])} per pod{total}."
         if verbose and proposal["works"]:
             yield from dict.fromkeys(_describe_side_effects(pod, proposal))
+
+
+def _format_cost(added: QuantitiesJson) -> str:
+    return join_with_and(
+        f"{value} CPU" if name == CPU else f"{format_mebibytes(value)} of {name}"
+        for name, value in added.items()
+    )
 
 
 def _format_edits(pod: PodExplanation, proposal: ProposalJson) -> Iterator[str]:

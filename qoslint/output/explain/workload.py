@@ -97,7 +97,8 @@ def _describe_pod(pod: PodExplanation, verbose: bool) -> Iterator[Block]:
     yield from describe_unknowns(pod["result"], verbose)
     yield from describe_rejections(pod, verbose)
     if evaluation and pod["qos"]:
-        yield f"Why: {_explain_class(pod['qos'])}."
+        label = "Why" if pod["result"]["qosClass"] else "In the case shown"
+        yield f"{label}: {_explain_class(pod['qos'])}."
         yield from _tabulate_resources(pod, evaluation, pod["qos"], verbose)
         yield from _describe_memory_qos(pod, evaluation, verbose)
         if warnings := abridge(dict.fromkeys(_list_warnings(pod, evaluation, verbose)), verbose):

@@ -28,6 +28,7 @@ from qoslint.api.suppression_audit import (
 from qoslint.config.loader import Config
 from qoslint.core.findings import Coverage, FieldRef, Finding, Location, Notice, Report
 from qoslint.core.span import Span
+from qoslint.core.text import format_count
 from qoslint.engine.changes import (
     ChangedLineIndex,
     RevisionTexts,
@@ -235,11 +236,8 @@ def _collect_revision_texts(state: ProjectState | None) -> RevisionTexts:
 
 def _report_omitted_findings(count: int, base: RevisionInput) -> Iterator[Notice]:
     if count:
-        subject = "finding is" if count == 1 else "findings are"
-        yield Notice(
-            f"{count} {subject} not told, which the change since {base.revision.label} neither "
-            "causes nor touches."
-        )
+        findings = format_count(count, "existing finding")
+        yield Notice(f"{findings} hidden (unchanged since {base.revision.label}).")
 
 
 def _build_subjects(compared: ComparedRevisions, base: RevisionInput) -> ChangeSubjects:

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from qoslint.config.loader import Config
-from qoslint.core.findings import Coverage, Notice
+from qoslint.core.findings import Coverage, Notice, NoticeKind
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, evaluate_cluster
 from qoslint.model.admission.summary import compute_coverage
 from qoslint.model.clusters.cluster import assemble_clusters
@@ -64,12 +64,14 @@ def _report_missing_context(paths: Sequence[str], config: Config) -> Iterator[No
         if not config.context_paths:
             yield Notice(
                 "LimitRanges and PriorityClasses outside standard input were not read. Add their "
-                "paths after `-`, or configure `clusters`."
+                "paths after `-`, or configure `clusters`.",
+                kind=NoticeKind.ASSUMPTION,
             )
     elif not {".", ""} & {*paths, *config.context_paths}:
         yield Notice(
             "LimitRanges and PriorityClasses outside the given paths were not read. Configure "
-            "`clusters` to include them."
+            "`clusters` to include them.",
+            kind=NoticeKind.ASSUMPTION,
         )
 
 

@@ -181,6 +181,18 @@ class SuppressedFinding(NamedTuple):
 GAP_NOT_UNDERSTOOD = "file not understood"
 
 
+class NoticeKind(StrEnum):
+    """The kind of a notice, which decides whether `check` prints it without `-v`."""
+
+    INFO = "info"
+    UNCHECKED = "unchecked"
+    """A gap that `Coverage` does not count. Printed in every human-readable format."""
+    ASSUMPTION = "assumption"
+    """Only counted, except with `-v`."""
+    COVERAGE = "coverage"
+    """Omitted, because `Coverage.unchecked` has the same information."""
+
+
 class Notice(NamedTuple):
     """A message about a coverage gap or an assumption, reported apart from findings."""
 
@@ -189,6 +201,7 @@ class Notice(NamedTuple):
     line: int | None = None
     unread_count: int = 0
     """The number of files that this notice reports as not understood."""
+    kind: NoticeKind = NoticeKind.INFO
 
 
 class RuleInfo(NamedTuple):
@@ -208,6 +221,19 @@ class RuleInfo(NamedTuple):
     """A web page with further reading, if there is one."""
 
 
+class UncheckedGroup(NamedTuple):
+    """The targets, files or pods that were not checked for one cause."""
+
+    kind: str
+    """`target`, `file` or `pod`."""
+    cause: str
+    names: tuple[str, ...]
+    """One name per item; a name repeats if the item is in several clusters."""
+    remedy: str
+    rule: str = ""
+    """The code of the rule that reports each item, if any."""
+
+
 class Coverage(NamedTuple):
     """Counts of the checked and unchecked files, targets and workloads.
 
@@ -221,7 +247,7 @@ class Coverage(NamedTuple):
     objects: int
     workloads: int
     pods: Mapping[str, int]
-    """Pod counts by status: `Guaranteed`, `Burstable`, `BestEffort`, `refused`, `unknown`."""
+    """Pod counts by status: `Guaranteed`, `Burstable`, `BestEffort`, `rejected`, `unknown`."""
     other_kinds: Mapping[str, int]
     """Counts by kind of the objects that create no pods."""
     unassigned_files: tuple[str, ...] = ()
@@ -232,6 +258,8 @@ class Coverage(NamedTuple):
     """The number of charts, kustomizations and GitOps objects to render."""
     unrendered: Mapping[str, int] = MappingProxyType({})
     """Counts by reason of the targets that were not rendered."""
+    unchecked: tuple[UncheckedGroup, ...] = ()
+    """The items behind `gaps`, grouped by cause."""
 
     @property
     def gaps(self) -> Mapping[str, int]:

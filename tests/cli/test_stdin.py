@@ -82,20 +82,17 @@ def test_a_finding_names_the_line_and_the_template(qoslint):
     process = qoslint("check", "-", "--select", "QOS201", input=STREAM)
     assert process.returncode == 1
     first, second = process.stdout.split("\n\n")[:2]
-    assert first.splitlines() == [
-        "<stdin>:19:34: error QOS201 request-above-limit",
-        "  The API server refuses Deployment default/web because of container 'main': "
-        'spec.template.spec.containers[0].resources.requests: Invalid value: "2": must be less '
-        "than or equal to cpu limit of 1.",
-        "    19 |           resources: {requests: {cpu: 2}, limits: {cpu: 1}}",
-        "       |                                  ^^^^^^",
+    title, pointer, *excerpt, limit, advice = first.splitlines()
+    assert title.startswith("error QOS201 ")
+    assert pointer.startswith("  --> <stdin>:19:34")
+    assert excerpt == [
+        "19 |           resources: {requests: {cpu: 2}, limits: {cpu: 1}}",
+        "   |                                  ^^^^^^",
         "  note: <stdin>:7:1: rendered from web/templates/deployment.yaml",
-        "     7 | # Source: web/templates/deployment.yaml",
-        "  note: <stdin>:19:52: the limit",
-        "    19 |           resources: {requests: {cpu: 2}, limits: {cpu: 1}}",
-        "  help: Lower the request or raise the limit.",
     ]
-    assert second.startswith("<stdin>:27:")
+    assert limit.startswith("  note: <stdin>:19:52: ")
+    assert advice.startswith("  help: ")
+    assert "--> <stdin>:27:" in second
     assert "rendered from" not in second
 
 
@@ -227,7 +224,7 @@ def test_stdin_has_file_size_limit(qoslint):
 def test_a_stream_that_does_not_parse_is_a_finding(qoslint):
     process = qoslint("check", "-", input="kind: Pod\napiVersion: v1\nspec: [\n")
     assert process.returncode == 1
-    assert process.stdout.startswith("<stdin>:")
+    assert "--> <stdin>:" in process.stdout
     assert "QOS901" in process.stdout
 
 

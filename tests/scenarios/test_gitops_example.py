@@ -98,9 +98,9 @@ def test_conflicting_value_is_related_location(outputs):
 def test_finding_names_its_clusters(outputs):
     _, text = outputs
     [unknown] = [entry for entry in text.split("\n\n") if " QOS301 " in entry]
-    assert "\n  cluster: branch\n" in unknown
+    assert " (branch)\n" in unknown
     [shared] = [entry for entry in text.split("\n\n") if " QOS102 " in entry]
-    assert "\n  clusters: central, branch\n" in shared
+    assert " (central, branch)\n" in shared
 
 
 def test_summary_explains_unchecked_targets(outputs):
@@ -111,8 +111,7 @@ def test_summary_explains_unchecked_targets(outputs):
         "1 of 9 targets went unchecked for a source that is not in the repository (QOS902): "
         "HelmRelease flux-system/metrics."
     ]
-    assert "Targets           9: 8 rendered, 1 not rendered" in text
-    assert text.endswith("\nNot checked: 1 target not rendered.\n")
+    assert "Not checked: HelmRelease flux-system/metrics (remote source)" in text
 
 
 def read_source_line(finding):

@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
+import posixpath
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from qoslint.core.findings import ContainerScore, Coverage, PodSummary
+from qoslint.core.findings import ContainerScore, Coverage, PodSummary, UncheckedGroup
 from qoslint.k8s.api.pod import ContainerType
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.admission.pod_evaluation import PodEvaluation
 from qoslint.model.clusters.inventory import Inventory
 from qoslint.render.discovery.result import Discovery
+from qoslint.render.parsing import UnreadReason
+from qoslint.source.paths import PathSet
+from qoslint.source.worktree import SkipReason
 
-REJECTED = "refused"
+REJECTED = "rejected"
 UNKNOWN = "unknown"
 
 
@@ -57,7 +61,68 @@ def compute_coverage(
             entry.admitted is None and get_pod_status(entry) != UNKNOWN for entry in workloads
         ),
         other_kinds=dict(sorted(other_kinds.items())),
+        unchecked=tuple(
+            group
+            for group in (
+                *_group_unread_inputs(discovery),
+                *_group_unchecked_workloads(workloads, (item.object.file for item in unassigned)),
+            )
+            if group.names
+        ),
     )
+
+
+_PIPE_REMEDY = "Render it yourself and pipe the result to `qoslint check -`."
+_TARGET_CAUSES = {
+    UnreadReason.REMOTE: (
+        "remote source",
+        "Vendor the source, or map its URL to a local copy with `remotes:`.",
+        "QOS902",
+    ),
+    UnreadReason.RENDER_FAILED: ("rendering failed", "Fix the error reported as QOS901.", "QOS901"),
+    UnreadReason.UNSUPPORTED: ("unsupported feature", _PIPE_REMEDY, "QOS901"),
+}
+_FILE_REMEDIES: Mapping[str, str] = {
+    SkipReason.TEMPLATE: _PIPE_REMEDY,
+    SkipReason.SOPS: "Decrypt it and pipe the result to `qoslint check -`, or exclude it.",
+    UnreadReason.UNREFERENCED: "List it in the kustomization, or exclude it.",
+    UnreadReason.KUSTOMIZATION: "Include it in a kustomization that builds, or exclude it.",
+    UnreadReason.PATCH: "Use it in a kustomization that builds, or exclude it.",
+    UnreadReason.CHART_TEMPLATE: "Configure the chart's values under `charts:`, or exclude it.",
+}
+
+
+def _group_unread_inputs(discovery: Discovery) -> Iterator[UncheckedGroup]:
+    for reason in dict.fromkeys(target.reason for target in discovery.unrendered):
+        cause, remedy, rule = _TARGET_CAUSES.get(reason, (str(reason), _PIPE_REMEDY, ""))
+        names = tuple(target.name for target in discovery.unrendered if target.reason is reason)
+        yield UncheckedGroup("target", cause, names, remedy, rule)
+    # The templates and patches of a target that did not render are not a separate cause.
+    roots = (file for target in discovery.unrendered for file in target.files)
+    failed = PathSet.from_paths(posixpath.dirname(file) or "." for file in roots)
+    inputs = (UnreadReason.CHART_TEMPLATE, UnreadReason.KUSTOMIZATION, UnreadReason.PATCH)
+    for cause, files in discovery.not_understood.items():
+        names = tuple(file for file in files if not (cause in inputs and failed.contains(file)))
+        remedy = _FILE_REMEDIES.get(cause, "Fix the file, or skip it with --exclude.")
+        yield UncheckedGroup("file", cause, names, remedy)
+
+
+def _group_unchecked_workloads(
+    workloads: Sequence[EvaluatedWorkload], unassigned_files: Iterable[str]
+) -> Iterator[UncheckedGroup]:
+    files = tuple(dict.fromkeys(unassigned_files))
+    yield UncheckedGroup(
+        "file", "in no cluster", files, "Add it to a cluster's `paths`, or exclude it."
+    )
+    remedy = "Run `qoslint explain NAMESPACE/NAME` to see what is missing."
+    unknown = (item.label for item in workloads if get_pod_status(item) == UNKNOWN)
+    yield UncheckedGroup("pod", "QoS class unknown", tuple(unknown), remedy)
+    uncertain = (
+        item.label
+        for item in workloads
+        if item.admitted is None and get_pod_status(item) != UNKNOWN
+    )
+    yield UncheckedGroup("pod", "admission unknown", tuple(uncertain), remedy)
 
 
 def get_pod_status(evaluated: EvaluatedWorkload) -> str:

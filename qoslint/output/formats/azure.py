@@ -5,12 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from qoslint.core.findings import Finding, Report, Severity
-from qoslint.output.escaping import escape_hidden, sanitize_text
+from qoslint.output.escaping import escape_ci_commands, escape_hidden, sanitize_text
 from qoslint.output.formats.findings import (
     format_message_with_related,
     prepare_findings_by_severity,
 )
 from qoslint.output.formats.registry import SourceTextLookup
+from qoslint.output.formats.summary import (
+    format_unchecked_lines,
+    omit_summarized_findings,
+)
 from qoslint.output.style import Style
 
 # Azure has no level below warning.
@@ -22,9 +26,9 @@ _PROPERTY_ESCAPES = (*_DATA_ESCAPES, (";", "%3B"), ("]", "%5D"))
 
 def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     """Render one command per finding, most severe first."""
-    return "".join(
-        f"{_format_command(finding)}\n" for finding in prepare_findings_by_severity(report)
-    )
+    findings = prepare_findings_by_severity(omit_summarized_findings(report, style))
+    unchecked = map(escape_ci_commands, format_unchecked_lines(report))
+    return "".join(f"{line}\n" for line in (*map(_format_command, findings), *unchecked))
 
 
 def _format_command(finding: Finding) -> str:

@@ -10,14 +10,18 @@ from qoslint.output.formats.findings import (
     prepare_findings,
 )
 from qoslint.output.formats.registry import SourceTextLookup
+from qoslint.output.formats.summary import (
+    format_unchecked_lines,
+    omit_summarized_findings,
+)
 from qoslint.output.style import Style
 
 
 def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     """Render lines such as `apps/api.yaml:12:5: warning: QOS103 Pod shop/api runs as ...`."""
-    return escape_ci_commands(
-        "".join(f"{format_concise_line(finding)}\n" for finding in prepare_findings(report))
-    )
+    findings = prepare_findings(omit_summarized_findings(report, style))
+    lines = (*map(format_concise_line, findings), *format_unchecked_lines(report))
+    return escape_ci_commands("".join(f"{line}\n" for line in lines))
 
 
 def format_concise_line(finding: Finding) -> str:

@@ -185,6 +185,14 @@ def join_truncated(texts: Sequence[str], separator: str) -> str:
     return separator.join(texts[:_MAX_LISTED]) + (f" and {omitted} more" if omitted > 0 else "")
 
 
+def join_sentences(*sentences: str) -> str:
+    """Join sentences, adding a period between them where one is missing."""
+    *leading, last = sentences
+    return " ".join(
+        [*(text if text.endswith((".", "?")) else f"{text}." for text in leading), last]
+    )
+
+
 def describe_affected(objects: Sequence[str], clusters: Sequence[str]) -> Iterator[str]:
     """Yield sentences that list the clusters and, if there are several, the objects."""
     if len(objects) > 1:
@@ -196,21 +204,17 @@ def describe_affected(objects: Sequence[str], clusters: Sequence[str]) -> Iterat
 def format_message_with_help(finding: Finding) -> str:
     """Return the message and the finding's own help, for formats without a help field."""
     message = sanitize_text(finding.message)
-    if not finding.help:
-        return message
-    separator = " " if message.endswith((".", "?")) else ". "
-    return f"{message}{separator}Help: {sanitize_text(finding.help)}"
+    return (
+        join_sentences(message, f"Help: {sanitize_text(finding.help)}") if finding.help else message
+    )
 
 
 def format_message(finding: Finding) -> str:
     """Return the finding's message followed by its own help, objects and clusters."""
-    objects = [*map(sanitize_text, finding.objects)]
-    return " ".join(
-        [
-            format_message_with_help(finding),
-            *describe_affected(objects, [*map(sanitize_text, finding.clusters)]),
-        ]
+    objects, clusters = (
+        [*map(sanitize_text, names)] for names in (finding.objects, finding.clusters)
     )
+    return join_sentences(format_message_with_help(finding), *describe_affected(objects, clusters))
 
 
 def format_message_with_related(finding: Finding) -> str:
@@ -220,4 +224,4 @@ def format_message_with_related(finding: Finding) -> str:
         for note in finding.related
     ]
     suffix = [f"Related: {join_truncated(related, '; ')}."] if related else []
-    return " ".join([format_message(finding), *suffix])
+    return join_sentences(format_message(finding), *suffix)

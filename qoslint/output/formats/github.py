@@ -17,6 +17,10 @@ from qoslint.output.formats.findings import (
     prepare_findings_by_severity,
 )
 from qoslint.output.formats.registry import SourceTextLookup
+from qoslint.output.formats.summary import (
+    format_unchecked_lines,
+    omit_summarized_findings,
+)
 from qoslint.output.style import Style
 
 MAX_ANNOTATIONS = 10
@@ -30,7 +34,8 @@ def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     lines, rules = make_line_lookup(texts), {rule.code: rule for rule in report.rules}
     commands, overflow = [], []
     for _, group in groupby(
-        prepare_findings_by_severity(report), key=lambda finding: finding.severity
+        prepare_findings_by_severity(omit_summarized_findings(report, style)),
+        key=lambda finding: finding.severity,
     ):
         same_severity = list(group)
         commands += [
@@ -38,6 +43,8 @@ def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
             for finding in same_severity[:MAX_ANNOTATIONS]
         ]
         overflow += same_severity[MAX_ANNOTATIONS:]
+    if unchecked := "\n".join(format_unchecked_lines(report)):
+        commands.append(f"::notice title=qoslint coverage::{_escape_data(unchecked)}")
     return "".join(f"{line}\n" for line in (*commands, *_format_overflow_group(overflow)))
 
 

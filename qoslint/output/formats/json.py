@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from typing import TypeAlias
+from typing import TypedDict, cast
 
 from qoslint.core.findings import (
     Coverage,
@@ -29,17 +29,118 @@ from qoslint.output.style import Style
 SCHEMA_VERSION = 1
 """Incremented on incompatible changes."""
 
-_JsonObject: TypeAlias = dict[str, object]
+
+class _LocationJson(TypedDict):
+    file: str
+    line: int
+    column: int
+    endLine: int
+    endColumn: int
+    exact: bool
+
+
+class _RelatedJson(TypedDict):
+    message: str
+    at: _LocationJson
+
+
+class _FixJson(TypedDict):
+    at: _LocationJson
+    text: str
+
+
+class _FindingJson(TypedDict):
+    rule: str
+    name: str
+    severity: str
+    message: str
+    help: str
+    at: _LocationJson
+    objects: list[str]
+    clusters: list[str]
+    field: str
+    related: list[_RelatedJson]
+    fixes: list[_FixJson]
+    fingerprint: str
+
+
+class _ScoreJson(TypedDict):
+    container: str
+    oomScoreAdj: int
+
+
+class _PodJson(TypedDict):
+    cluster: str
+    namespace: str
+    kind: str
+    name: str
+    status: str
+    reason: str
+    classes: list[str]
+    priority: int | None
+    oomScoreAdj: dict[str, list[_ScoreJson]]
+
+
+class _UncheckedJson(TypedDict):
+    kind: str
+    cause: str
+    names: list[str]
+    remedy: str
+
+
+class _CoverageJson(TypedDict):
+    files: int
+    read: int
+    skipped: dict[str, int]
+    notUnderstood: dict[str, int]
+    objects: int
+    admissionUnknown: int
+    targets: int
+    unrendered: dict[str, int]
+    unassignedFiles: list[str]
+    unchecked: list[_UncheckedJson]
+    workloads: int
+    pods: dict[str, int]
+    otherKinds: dict[str, int]
+
+
+class _NoticeJson(TypedDict):
+    message: str
+    file: str | None
+    line: int | None
+
+
+class _RuleJson(TypedDict):
+    code: str
+    name: str
+    summary: str
+    help: str
+    severity: str
+    confidence: str
+    tags: list[str]
+
+
+class ReportDocument(TypedDict):
+    """The output of `qoslint check --format json`."""
+
+    schemaVersion: int
+    kubernetes: list[str]
+    findings: list[_FindingJson]
+    pods: list[_PodJson]
+    coverage: _CoverageJson
+    notices: list[_NoticeJson]
+    failedChecks: list[str]
+    rules: list[_RuleJson]
 
 
 class _VerbatimText(str):
     """Fix text, which must not be escaped. It is validated when the fix is built."""
 
 
-def build_report_document(report: Report) -> _JsonObject:
+def build_report_document(report: Report) -> ReportDocument:
     """Convert a report to JSON data. Every key is always present."""
     names = {rule.code: rule.name for rule in report.rules}
-    raw = {
+    raw: ReportDocument = {
         "schemaVersion": SCHEMA_VERSION,
         "kubernetes": list(report.kubernetes),
         "findings": [
@@ -52,7 +153,7 @@ def build_report_document(report: Report) -> _JsonObject:
         "failedChecks": list(report.failed_checks),
         "rules": [_serialize_rule(rule) for rule in report.rules],
     }
-    return {key: _escape_strings(value) for key, value in raw.items()}
+    return cast("ReportDocument", _escape_strings(raw))
 
 
 def _escape_strings(value: object) -> object:
@@ -65,7 +166,7 @@ def _escape_strings(value: object) -> object:
     return value
 
 
-def _serialize_finding(finding: Finding, names: Mapping[str, str]) -> _JsonObject:
+def _serialize_finding(finding: Finding, names: Mapping[str, str]) -> _FindingJson:
     return {
         "rule": finding.rule,
         "name": names.get(finding.rule, ""),
@@ -82,7 +183,7 @@ def _serialize_finding(finding: Finding, names: Mapping[str, str]) -> _JsonObjec
     }
 
 
-def _serialize_location(location: Location) -> _JsonObject:
+def _serialize_location(location: Location) -> _LocationJson:
     (line, column), (end_line, end_column) = location.span
     return {
         "file": location.file,
@@ -94,11 +195,11 @@ def _serialize_location(location: Location) -> _JsonObject:
     }
 
 
-def _serialize_related(related: RelatedLocation) -> _JsonObject:
+def _serialize_related(related: RelatedLocation) -> _RelatedJson:
     return {"message": related.message, "at": _serialize_location(related.location)}
 
 
-def _serialize_fix(replacement: Replacement) -> _JsonObject:
+def _serialize_fix(replacement: Replacement) -> _FixJson:
     file, span, text = replacement
     return {"at": _serialize_location(Location(file, span)), "text": _VerbatimText(text)}
 
@@ -107,13 +208,13 @@ def _pod_sort_key(pod: PodSummary) -> tuple[str, str, str, str]:
     return pod.cluster, pod.namespace, pod.kind, pod.name
 
 
-def _serialize_pod(pod: PodSummary) -> _JsonObject:
+def _serialize_pod(pod: PodSummary) -> _PodJson:
     return {
         "cluster": pod.cluster,
         "namespace": pod.namespace,
         "kind": pod.kind,
         "name": pod.name,
-        "became": pod.status,
+        "status": pod.status,
         "reason": pod.reason,
         "classes": list(pod.classes),
         "priority": pod.priority,
@@ -127,32 +228,36 @@ def _serialize_pod(pod: PodSummary) -> _JsonObject:
     }
 
 
-def _serialize_coverage(coverage: Coverage) -> _JsonObject:
+def _serialize_coverage(coverage: Coverage) -> _CoverageJson:
     return {
         "files": coverage.files,
         "read": coverage.read,
         "skipped": _sort_by_key(coverage.skipped),
         "notUnderstood": _sort_by_key(coverage.not_understood),
         "objects": coverage.objects,
-        "undecided": coverage.admission_unknown,
+        "admissionUnknown": coverage.admission_unknown,
         "targets": coverage.targets,
         "unrendered": _sort_by_key(coverage.unrendered),
-        "unjudged": list(coverage.unassigned_files),
+        "unassignedFiles": list(coverage.unassigned_files),
+        "unchecked": [
+            {"kind": item.kind, "cause": item.cause, "names": [*item.names], "remedy": item.remedy}
+            for item in coverage.unchecked
+        ],
         "workloads": coverage.workloads,
         "pods": _sort_by_key(coverage.pods),
         "otherKinds": _sort_by_key(coverage.other_kinds),
     }
 
 
-def _sort_by_key(counts: Mapping[str, int]) -> _JsonObject:
+def _sort_by_key(counts: Mapping[str, int]) -> dict[str, int]:
     return dict(sorted(counts.items()))
 
 
-def _serialize_notice(notice: Notice) -> _JsonObject:
+def _serialize_notice(notice: Notice) -> _NoticeJson:
     return {"message": notice.message, "file": notice.file, "line": notice.line}
 
 
-def _serialize_rule(rule: RuleInfo) -> _JsonObject:
+def _serialize_rule(rule: RuleInfo) -> _RuleJson:
     return {
         "code": rule.code,
         "name": rule.name,

@@ -19,36 +19,41 @@ from qoslint.output.formats.findings import (
     prepare_findings_by_severity,
 )
 from qoslint.output.formats.registry import SourceTextLookup
-from qoslint.output.formats.summary import format_conclusion, format_summary
-from qoslint.output.style import PLAIN_PALETTE, Style
+from qoslint.output.formats.summary import (
+    format_details,
+    format_summary,
+    omit_summarized_findings,
+)
+from qoslint.output.style import Style
 
 _MAX_TABLE_LENGTH = 45_000
-_MAX_SUMMARY_LENGTH = 10_000
+_MAX_SUMMARY_LENGTH = 6_000
 _MARKER = "<!-- qoslint -->"
 """Lets a bot find its previous comment."""
 
 
 def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     """Render the overall result, the findings (most severe first) and the coverage."""
-    return "\n".join(_format_report(report)) + "\n"
+    return "\n".join(_format_report(report, style)) + "\n"
 
 
-def _format_report(report: Report) -> Iterator[str]:
-    conclusion = [*format_conclusion(report, PLAIN_PALETTE)]
-    details = [*format_summary(report, PLAIN_PALETTE)][: -len(conclusion)]
+def _format_report(report: Report, style: Style) -> Iterator[str]:
+    style = style._replace(verbosity=max(style.verbosity, 0))
+    *summary, conclusion = (escape_markdown(str(line)) for line in format_summary(report, style))
     yield _MARKER
     yield "### qoslint"
     yield ""
-    yield from map(escape_markdown, conclusion)
+    yield f"**{conclusion}**"
     yield ""
-    yield from _format_table(report)
+    items = (f"  - {line.lstrip()}" if line.startswith(" ") else f"- {line}" for line in summary)
+    yield from take_fitting_lines(_MAX_SUMMARY_LENGTH, items)
+    yield ""
+    yield from _format_table(omit_summarized_findings(report, style))
     yield "<details><summary>What was checked</summary>"
     yield ""
     # Markdown is not interpreted inside <pre>.
     yield "<pre>"
-    yield from take_fitting_lines(
-        _MAX_SUMMARY_LENGTH, (html.escape(line) for line in details if line)
-    )
+    yield from take_fitting_lines(_MAX_SUMMARY_LENGTH, map(html.escape, format_details(report)))
     yield "</pre>"
     yield ""
     yield "</details>"
@@ -58,7 +63,7 @@ def _format_table(report: Report) -> Iterator[str]:
     if not report.findings:
         return
     names = {rule.code: rule.name for rule in report.rules}
-    yield "| Severity | Where | Rule | What |"
+    yield "| Severity | Location | Rule | Message |"
     yield "| --- | --- | --- | --- |"
     findings = prepare_findings_by_severity(report)
     rows = [

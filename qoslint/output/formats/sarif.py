@@ -25,6 +25,7 @@ from qoslint.output.formats.findings import (
     compute_line_hashes,
     describe_affected,
     format_message_with_help,
+    join_sentences,
     join_truncated,
     make_line_lookup,
     prepare_findings,
@@ -111,11 +112,12 @@ def _format_alert_message(
     findings: Sequence[Finding], related: Sequence[RelatedLocation], clusters: Sequence[str]
 ) -> str:
     messages = list(dict.fromkeys(map(format_message_with_help, findings)))
+    messages[:-1] = [join_sentences(message, "").rstrip() for message in messages[:-1]]
     names = list(dict.fromkeys(sanitize_text(name) for item in findings for name in item.objects))
     # Escape after joining: a link could start in one message and end in the next.
     sentences = [
         _escape_links(
-            " ".join([join_truncated(messages, " "), *describe_affected(names, clusters)])
+            join_sentences(join_truncated(messages, " "), *describe_affected(names, clusters))
         )
     ]
     if related:
@@ -124,7 +126,7 @@ def _format_alert_message(
             for number, item in enumerate(related, start=1)
         ]
         sentences.append(f"See {join_truncated(links, ', ')}.")
-    return " ".join(sentences)
+    return join_sentences(*sentences)
 
 
 def _escape_links(text: str) -> str:

@@ -1,149 +1,189 @@
-"""The summary of a check: notices, coverage and the overall result."""
+"""The summary of a check: pod counts, unchecked input, notices and the overall result."""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Mapping
 
-from qoslint.core.findings import GAP_NOT_UNDERSTOOD, Coverage, Notice, Report, Severity
+from qoslint.core.findings import GAP_NOT_UNDERSTOOD, Coverage, Notice, NoticeKind, Report, Severity
 from qoslint.core.text import format_count
+from qoslint.output.console import Cell, Role, join, styled
 from qoslint.output.escaping import sanitize_text
-from qoslint.output.style import Palette
+from qoslint.output.style import Style
 
-_POD_STATUSES = ("Guaranteed", "Burstable", "BestEffort", "refused", "unknown")
-_SUPPRESSION_LABELS = {
-    "annotation": "annotations",
-    "baseline": "the baseline",
-    "comment": "comments",
-    "exception": "exceptions of the settings",
+SEVERITY_ROLES: Mapping[Severity, Role] = {
+    Severity.ERROR: "error",
+    Severity.WARNING: "warning",
+    Severity.NOTE: "note",
 }
-_LABEL_WIDTH = 16
-_MAX_LISTED = 8
+_POD_STATUSES = ("Guaranteed", "Burstable", "BestEffort", "rejected", "unknown")
+_MAX_LISTED = 3
+_MAX_LISTED_KINDS = 8
 
 
-def format_summary(report: Report, palette: Palette) -> Iterator[str]:
-    """Yield notices, coverage statistics and failed checks, then the conclusion."""
-    yield from _format_notices(report, palette)
-    yield from _format_coverage(report)
-    yield ""
+def omit_summarized_findings(report: Report, style: Style) -> Report:
+    """Drop the per-target findings that `describe_unchecked` summarizes, except with `-v`.
+
+    Errors are always shown, and so are warnings as long as a cause has only a few.
+    """
+    findings = report.findings
+    for group in report.coverage.unchecked if style.verbosity <= 0 else ():
+        names = set(group.names)
+        covered = {
+            item
+            for item in findings
+            if item.rule == group.rule and not names.isdisjoint(item.objects)
+        }
+        warnings = sum(item.severity is Severity.WARNING for item in covered)
+        threshold = Severity.ERROR if warnings > _MAX_LISTED else Severity.WARNING
+        findings = tuple(
+            item for item in findings if item.severity >= threshold or item not in covered
+        )
+    return report._replace(findings=findings)
+
+
+def describe_unchecked(report: Report) -> Iterator[tuple[str, str]]:
+    """Yield one sanitized (description, remedy) pair per cause. The remedy may be empty."""
+    # With --since, the items that have findings are the ones that the change added.
+    reported = {name for finding in report.findings for name in finding.objects}
+    for group in report.coverage.unchecked:
+        if len(group.names) == 1:
+            text = f"{group.names[0]} ({group.cause})"
+        else:
+            names = sorted(dict.fromkeys(group.names), key=lambda name: name not in reported)
+            listed = ", ".join(names[:_MAX_LISTED]) + (", ..." if names[_MAX_LISTED:] else "")
+            text = f"{format_count(len(group.names), group.kind)} ({group.cause}): {listed}"
+        yield sanitize_text(text), group.remedy
+    notices = _select_notices(report, NoticeKind.UNCHECKED)
+    for notice in notices[:_MAX_LISTED]:
+        yield format_notice(notice), ""
+    if rest := notices[_MAX_LISTED:]:
+        yield f"{format_count(len(rest), 'more source')} (list: -v)", ""
+
+
+def format_unchecked_lines(report: Report) -> Iterator[str]:
+    """Yield one line per cause for formats without a summary; nothing if all was checked."""
+    for text, remedy in describe_unchecked(report):
+        yield f"Not checked: {text}{' - ' if remedy else ''}{remedy}"
+    if _is_incomplete(report) and not _count_checked_pods(report):
+        yield _describe_empty_run(report)
+
+
+def format_summary(report: Report, style: Style) -> Iterator[Cell]:
+    """Yield the closing lines of a report, ending with the overall result."""
+    if style.verbosity >= 0:
+        yield from _format_notices(report, style)
+        if pods := report.coverage.pods:
+            counts = ", ".join(f"{pods[key]} {key}" for key in _POD_STATUSES if pods.get(key))
+            total = format_count(sum(pods.values()), "pod")
+            yield join(f"{total}: {counts} ", styled("(list: qoslint pods)", "faint"))
+    for text, remedy in describe_unchecked(report):
+        yield join(styled("Not checked:", "warning"), f" {text}")
+        if remedy:
+            yield f"  help: {remedy}"
     for line in report.failed_checks:
-        yield palette.paint(palette.error, f"A check failed: {sanitize_text(line)}")
-    yield from format_conclusion(report, palette)
+        yield styled(f"A check failed: {sanitize_text(line)}", "error")
+    if style.verbosity >= 0 or not _count_checked_pods(report):
+        yield _format_conclusion(report, style)
 
 
-def _format_notices(report: Report, palette: Palette) -> Iterator[str]:
-    if not report.notices:
-        return
-    yield palette.paint(palette.strong, "Assumed, or not checked:")
+def _select_notices(report: Report, kind: NoticeKind) -> list[Notice]:
+    return [notice for notice in report.notices if notice.kind is kind]
+
+
+def _format_notices(report: Report, style: Style) -> Iterator[Cell]:
+    if style.verbosity == 0:  # with -v, `format_details` lists them all
+        for notice in _select_notices(report, NoticeKind.INFO)[:_MAX_LISTED]:
+            yield join(styled("note:", "note"), f" {format_notice(notice)}")
+
+
+def _is_incomplete(report: Report) -> bool:
+    return bool(
+        report.coverage.gaps
+        or report.failed_checks
+        or _select_notices(report, NoticeKind.UNCHECKED)
+    )
+
+
+def _count_checked_pods(report: Report) -> int:
+    return sum(count for status, count in report.coverage.pods.items() if status != "unknown")
+
+
+def _describe_empty_run(report: Report) -> str:
+    if _is_incomplete(report):
+        return f"No pods were checked: {describe_coverage_gaps(report.coverage) or 'see above'}"
+    return f"No pods were checked: no workloads in {format_count(report.coverage.files, 'file')}"
+
+
+def _format_conclusion(report: Report, style: Style) -> Cell:
+    severities = Counter(finding.severity for finding in report.findings)
+    text = ", ".join(format_count(severities[key], str(key)) for key in sorted(severities)[::-1])
+    role = SEVERITY_ROLES[max(severities, default=Severity.WARNING)]
+    if not _count_checked_pods(report):
+        text = ". ".join(filter(None, [_describe_empty_run(report), text]))
+    elif not text and _is_incomplete(report):
+        text = "No findings in what was checked"
+    elif not text:
+        text, role = "No findings", "good"
+    remarks = "; ".join(_format_remarks(report, style))
+    return join(styled(text, role), f" ({remarks})" if remarks else "")
+
+
+def _format_remarks(report: Report, style: Style) -> Iterator[str]:
+    if fixable := sum(bool(finding.fixes) for finding in report.findings):
+        yield f"{fixable} fixable with --fix"
+    if report.suppressed:
+        yield f"{len(report.suppressed)} suppressed"
+    hidden = {
+        "summarized finding": len(report.findings)
+        - len(omit_summarized_findings(report, style).findings),
+        "more notice": len(_select_notices(report, NoticeKind.INFO)[_MAX_LISTED:]),
+        "assumption": len(_select_notices(report, NoticeKind.ASSUMPTION)),
+    }
+    if style.verbosity <= 0 and any(hidden.values()):
+        yield "-v shows " + ", ".join(format_count(n, noun) for noun, n in hidden.items() if n)
+
+
+def format_details(report: Report) -> Iterator[str]:
+    """Yield the inventory of a run, every notice and the name of every unchecked item."""
+    coverage = report.coverage
+    skipped, unread = sum(coverage.skipped.values()), sum(coverage.not_understood.values())
+    rendered = coverage.targets - sum(coverage.unrendered.values())
+    entries = {
+        "Kubernetes": ", ".join(report.kubernetes),
+        "Workloads": str(coverage.workloads),
+        "Other objects": _format_counts(coverage.other_kinds),
+        "Files": f"{coverage.read} read, {unread} not understood, {skipped} skipped",
+        "  not understood": _format_counts(coverage.not_understood),
+        "  skipped": _format_counts(coverage.skipped),
+        "Targets": f"{rendered} of {coverage.targets} rendered" if coverage.targets else "",
+        "Rules": str(len(report.rules)),
+        "Suppressed": _format_counts(
+            Counter(f"by {item.suppressed_by}" for item in report.suppressed)
+        ),
+    }
+    yield from (f"{label}: {sanitize_text(text)}" for label, text in entries.items() if text)
     for notice in report.notices:
-        yield f"  - {format_notice(notice)}"
-    yield ""
+        if notice.kind is not NoticeKind.COVERAGE:
+            yield f"note: {format_notice(notice)}"
+    for group in coverage.unchecked:
+        if len(names := dict.fromkeys(group.names)) > _MAX_LISTED:
+            yield f"Unchecked {group.kind}s ({group.cause}):"
+            yield from (f"  - {sanitize_text(name)}" for name in names)
+
+
+def _format_counts(counts: Mapping[str, int]) -> str:
+    ordered = sorted(counts.items(), key=lambda item: (-item[1], item[0]))
+    shown = [f"{count} {name}" for name, count in ordered[:_MAX_LISTED_KINDS]]
+    if rest := ordered[_MAX_LISTED_KINDS:]:
+        shown.append(f"{sum(count for _, count in rest)} other")
+    return "; ".join(shown)
 
 
 def format_notice(notice: Notice) -> str:
     """Format a notice, prefixed with its file and line if it has them."""
     location = [str(part) for part in (notice.file, notice.line) if part is not None]
     return sanitize_text(": ".join(filter(None, [":".join(location), notice.message])))
-
-
-def _format_coverage(report: Report) -> Iterator[str]:
-    coverage = report.coverage
-    yield _format_entry("Kubernetes", ", ".join(map(sanitize_text, report.kubernetes)))
-    by_status = {key: coverage.pods.get(key, 0) for key in (*_POD_STATUSES, *sorted(coverage.pods))}
-    pods = f"{sum(by_status.values())} from {format_count(coverage.workloads, 'workload')}: "
-    yield _format_entry(
-        "Pods", pods + ", ".join(f"{n} {sanitize_text(key)}" for key, n in by_status.items())
-    )
-    yield _format_entry("Other objects", _format_counts(coverage.other_kinds))
-    yield _format_entry("Files", _format_file_counts(coverage))
-    yield from _format_reasons("not understood", coverage.not_understood)
-    yield from _format_reasons("skipped", coverage.skipped)
-    if coverage.targets:
-        failed = sum(coverage.unrendered.values())
-        details = f"{coverage.targets - failed} rendered, {failed} not rendered"
-        yield _format_entry("Targets", f"{coverage.targets}: {details}")
-        yield from _format_reasons("not rendered", coverage.unrendered)
-    yield _format_entry("Rules", f"{len(report.rules)} ran")
-    if report.suppressed:
-        by_source = Counter(suppressed.suppressed_by for suppressed in report.suppressed)
-        details = ", ".join(
-            f"{count} by {_SUPPRESSION_LABELS[source]}"
-            for source, count in sorted(by_source.items())
-        )
-        yield _format_entry(
-            "Accepted", f"{format_count(len(report.suppressed), 'finding')}: {details}"
-        )
-
-
-def _format_file_counts(coverage: Coverage) -> str:
-    skipped, failed = sum(coverage.skipped.values()), sum(coverage.not_understood.values())
-    return f"{coverage.files}: {coverage.read} read, {failed} not understood, {skipped} skipped"
-
-
-def _format_reasons(label: str, counts: Mapping[str, int]) -> Iterator[str]:
-    if counts:
-        yield _format_entry(f"  {label}", _format_counts(counts))
-
-
-def _format_counts(counts: Mapping[str, int]) -> str:
-    ordered = sorted(counts.items(), key=lambda item: (-item[1], item[0]))
-    shown = [f"{count} {sanitize_text(name)}" for name, count in ordered[:_MAX_LISTED]]
-    if rest := ordered[_MAX_LISTED:]:
-        shown.append(f"{sum(count for _, count in rest)} of {len(rest)} other kinds")
-    return "; ".join(shown) or "none"
-
-
-def _format_entry(label: str, text: str) -> str:
-    return f"{label:<{_LABEL_WIDTH}}  {text}"
-
-
-def format_conclusion(report: Report, palette: Palette) -> Iterator[str]:
-    """Yield the closing lines: the number of findings and any coverage gaps."""
-    gaps = _describe_all_gaps(report)
-    if report.findings:
-        worst = max(finding.severity for finding in report.findings)
-        total = (
-            f"{format_count(len(report.findings), 'finding')}: {_format_severity_counts(report)}."
-        )
-        if fixable := sum(bool(finding.fixes) for finding in report.findings):
-            total += f" {fixable} can be fixed with --fix."
-        yield palette.paint(palette.get_severity_color(worst), total)
-        if gaps:
-            yield palette.paint(palette.warning, f"Not checked: {gaps}.")
-    elif not report.coverage.workloads:
-        nothing = (
-            "Nothing was checked: no workload was found in "
-            f"{_describe_scanned_files(report.coverage)}."
-        )
-        yield palette.paint(palette.warning, nothing)
-    elif gaps:
-        yield palette.paint(
-            palette.warning, f"No findings, but not everything was checked: {gaps}."
-        )
-    else:
-        pods = format_count(sum(report.coverage.pods.values()), "pod")
-        yield palette.paint(palette.good, f"No findings: {pods} checked.")
-
-
-def _describe_scanned_files(coverage: Coverage) -> str:
-    return f"{format_count(coverage.files, 'file')}, {coverage.read} of them read"
-
-
-def _format_severity_counts(report: Report) -> str:
-    counts = [
-        (severity, sum(finding.severity is severity for finding in report.findings))
-        for severity in sorted(Severity, reverse=True)
-    ]
-    return ", ".join(format_count(count, str(severity)) for severity, count in counts if count)
-
-
-def _describe_all_gaps(report: Report) -> str:
-    failed = len(report.failed_checks)
-    gaps = [
-        describe_coverage_gaps(report.coverage),
-        _pluralize_phrase(failed, "check failed") if failed else "",
-    ]
-    return ", ".join(filter(None, gaps))
 
 
 def describe_coverage_gaps(coverage: Coverage, reported_unread: int = 0) -> str:
@@ -163,7 +203,7 @@ def describe_unread_files(unread: int) -> str:
     """Return a sentence warning that unread files are missing, or "" if there are none."""
     if not unread:
         return ""
-    return f" What is in {'it' if unread == 1 else 'them'} is missing from this answer."
+    return " The result may be incomplete."
 
 
 def _pluralize_phrase(count: int, phrase: str) -> str:

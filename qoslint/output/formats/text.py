@@ -1,26 +1,32 @@
-"""The `text` format: findings with source excerpts, the pod table and a summary."""
+"""The `text` format: findings with source excerpts, followed by a summary."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import replace
+from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
-from itertools import groupby
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
-from qoslint.core.findings import Finding, Location, PodSummary, RelatedLocation, Report, RuleInfo
+from qoslint.core.findings import Finding, Location, PodSummary, Report
 from qoslint.core.span import Span
 from qoslint.core.text import format_count
+from qoslint.output import console
+from qoslint.output.console import Block, Column, Role, Table, join, styled
 from qoslint.output.escaping import display_width, escape_ci_commands, escape_hidden, sanitize_text
 from qoslint.output.formats.findings import (
+    LineLookup,
     format_location,
-    has_multiple_clusters,
+    join_truncated,
     make_line_lookup,
-    sort_findings,
+    prepare_findings,
 )
 from qoslint.output.formats.registry import SourceTextLookup
-from qoslint.output.formats.summary import format_summary
-from qoslint.output.style import PLAIN_PALETTE, Palette, Style
+from qoslint.output.formats.summary import (
+    SEVERITY_ROLES,
+    format_details,
+    format_summary,
+    omit_summarized_findings,
+)
+from qoslint.output.style import Style
 
 _TAB = "    "
 _ELLIPSIS = "…"
@@ -95,251 +101,107 @@ def _escape_source(text: str) -> str:
     return escape_hidden(text.replace("\t", _TAB))
 
 
-MAX_TABLE_PODS = 20
-"""The table is omitted for more pods; `qoslint facts` lists them all."""
-
-_MAX_SUMMARIZED_CLUSTERS = 5
-
-_COLUMN_GAP = "  "
-_MAX_REASON_LENGTH = 100
-_MAX_NAMED_CONTAINERS = 3
-
-
-class _HighestOomScore(NamedTuple):
-    """The highest oom_score_adj of a node, and the (pod, container) pairs that have it."""
-
-    node: str
-    oom_score_adj: int
-    containers: tuple[tuple[PodSummary, str], ...]
-
-
-def format_pod_table(pods: Sequence[PodSummary], style: Style) -> Iterator[str]:
-    """Yield a pod table per cluster, and the highest oom_score_adj on each node."""
-    blocks = [
-        (cluster, tuple(group))
-        for cluster, group in groupby(
-            sorted(pods, key=lambda pod: pod.cluster), key=lambda pod: pod.cluster
-        )
-    ]
-    if len(pods) > MAX_TABLE_PODS:
-        yield f"{len(pods)} pods are too many for a table: `qoslint facts` prints them all."
-        scored = [block for block in blocks if any(pod.scores for pod in block[1])]
-        blocks = scored[:_MAX_SUMMARIZED_CLUSTERS]
-    for index, (cluster, group) in enumerate(blocks):
-        if index:
-            yield ""
-        if len(blocks) > 1:
-            yield style.palette.paint(style.palette.strong, f"cluster {sanitize_text(cluster)}")
-        nodes = dict.fromkeys(node for pod in group for node in pod.scores)
-        highest = [_find_highest_score(group, node) for node in nodes]
-        if len(pods) <= MAX_TABLE_PODS:
-            yield from _format_cluster_table(group, highest, style)
-            if highest:
-                yield ""
-        yield from map(_describe_highest_score, highest)
-    yield from _format_score_note(pods)
-
-
-def _format_score_note(pods: Sequence[PodSummary]) -> Iterator[str]:
-    if any(pod.scores for pod in pods):
-        yield ""
-        yield (
-            "Of processes that use the same amount of memory, the kernel kills the one with the "
-            "highest oom_score_adj first."
-        )
-    elif any(pod.status not in ("refused", "unknown") for pod in pods):
-        yield ""
-        yield (
-            "No node profile is known, so no oom_score_adj is shown: `qoslint nodes --presets` "
-            "lists those that `nodes` in the settings can name."
-        )
-
-
-def _find_highest_score(pods: Sequence[PodSummary], node: str) -> _HighestOomScore:
-    scores = [(pod, score) for pod in pods for score in pod.scores.get(node, ())]
-    top = max(score.oom_score_adj for _, score in scores)
-    containers = tuple(
-        (pod, score.container) for pod, score in scores if score.oom_score_adj == top
-    )
-    return _HighestOomScore(node, top, containers)
-
-
-def _describe_highest_score(highest: _HighestOomScore) -> str:
-    count = len(highest.containers)
-    names = [
-        f"{sanitize_text(name)} of {sanitize_text(_format_pod_name(pod))}"
-        for pod, name in highest.containers[:_MAX_NAMED_CONTAINERS]
-    ]
-    node, top = sanitize_text(highest.node), highest.oom_score_adj
-    if count == 1:
-        return f"On node {node}, container {names[0]} has the highest oom_score_adj, {top}."
-    more = f" and {count - _MAX_NAMED_CONTAINERS} more" if count > _MAX_NAMED_CONTAINERS else ""
-    listed = f"{', '.join(names)}{more}"
-    return f"On node {node}, {count} containers share the highest oom_score_adj, {top}: {listed}."
-
-
-def _format_pod_name(pod: PodSummary) -> str:
-    return f"{pod.namespace}/{pod.kind}/{pod.name}"
-
-
-def _format_cluster_table(
-    pods: Sequence[PodSummary], highest: Sequence[_HighestOomScore], style: Style
-) -> Iterator[str]:
-    rows = [
-        [
-            "pod",
-            "class",
-            "priority",
-            *(f"oom_score_adj on {sanitize_text(top.node)}" for top in highest),
-        ],
-        *(_build_pod_row(pod, highest) for pod in pods),
-    ]
-    widths = [
-        max(display_width(row[i]) for row in rows if i < len(row)) for i in range(len(rows[0]))
-    ]
-    # Drop node columns that do not fit. The summary below the table still covers them.
-    while len(widths) > 4 and sum(widths) + len(_COLUMN_GAP) * (len(widths) - 1) > style.width:
-        widths.pop()
-    colors = ["", *(_choose_status_color(pod, style.palette) for pod in pods)]
-    reasons = ["", *map(_format_pod_reason, pods)]
-    for row, color, reason in zip(rows, colors, reasons, strict=True):
-        cells = [
-            cell + " " * (columns - display_width(cell))
-            for cell, columns in zip(row, widths, strict=False)
-        ]
-        cells[1] = style.palette.paint(color, cells[1])
-        yield _COLUMN_GAP.join([*cells, reason]).rstrip()
-
-
-def _build_pod_row(pod: PodSummary, highest: Sequence[_HighestOomScore]) -> list[str]:
-    row = [sanitize_text(_format_pod_name(pod)), sanitize_text(pod.status)]
-    row.append("" if pod.priority is None else str(pod.priority))
-    return (
-        row
-        if _format_pod_reason(pod)
-        else [*row, *(_format_score_cell(pod, top) for top in highest)]
-    )
-
-
-def _format_score_cell(pod: PodSummary, highest: _HighestOomScore) -> str:
-    """Format the pod's highest oom_score_adj, marked if it is the highest on the node."""
-    scores = pod.scores.get(highest.node)
-    if not scores:
-        return "-"
-    top = max(score.oom_score_adj for score in scores)
-    names = [sanitize_text(score.container) for score in scores if score.oom_score_adj == top]
-    more = f" and {len(names) - 2} more" if len(names) > 2 else ""
-    mark = " <- tied" if len(highest.containers) > 1 else " <- highest"
-    return f"{top} {', '.join(names[:2])}{more}{mark if top == highest.oom_score_adj else ''}"
-
-
-def _format_pod_reason(pod: PodSummary) -> str:
-    text = sanitize_text(": ".join(filter(None, [" or ".join(pod.classes), pod.reason])))
-    return text if len(text) <= _MAX_REASON_LENGTH else f"{text[: _MAX_REASON_LENGTH - 1]}…"
-
-
-def _choose_status_color(pod: PodSummary, palette: Palette) -> str:
-    colors = {
-        "Guaranteed": palette.good,
-        "BestEffort": palette.warning,
-        "refused": palette.error,
-        "unknown": palette.warning,
-    }
-    return colors.get(pod.status, "")
-
-
-_SourceLineLookup: TypeAlias = Callable[[Location], str]
-"""A function from a location to its first source line, or "" if unavailable."""
-
-_GUTTER_WIDTH = 6
 _MIN_EXCERPT_WIDTH = 20
-_MAX_LISTED = 5
+_MAX_PIPED_EXCERPT_WIDTH = 500
+"""Only minified files have longer lines, which would be repeated for every finding."""
+_MAX_RELATED = 3
 
 
 def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     """Render the report for a terminal, ending with the overall result."""
-    lines = make_line_lookup(texts)
-
-    def get_line(location: Location) -> str:
-        return lines(location.file).line(location.span.start.line)
-
-    return escape_ci_commands("\n".join(_format_report(report, get_line, style)) + "\n")
+    blocks = _format_report(report, make_line_lookup(texts), style)
+    return escape_ci_commands(console.render(blocks, style))
 
 
-def _format_report(report: Report, get_line: _SourceLineLookup, style: Style) -> Iterator[str]:
-    rules = {rule.code: rule for rule in report.rules}
-    show_clusters = has_multiple_clusters(report)
-    for finding in sort_findings(report):
-        shown = finding if show_clusters else replace(finding, clusters=())
-        yield from _format_finding(shown, rules.get(finding.rule), get_line, style)
+def _format_report(report: Report, lines: LineLookup, style: Style) -> Iterator[Block]:
+    advice = {rule.code: rule.help for rule in report.rules}
+    for finding in prepare_findings(omit_summarized_findings(report, style)):
+        yield from _format_finding(finding, lines, style)
+        if text := finding.help or advice.get(finding.rule):
+            yield join("  ", styled("help:", "strong"), f" {sanitize_text(text)}")
         yield ""
-    if report.pods:
-        yield from format_pod_table(report.pods, style)
-        yield ""
-    yield from format_summary(report, style.palette)
+    if style.verbosity > 0:
+        if report.pods:
+            yield from (_build_pod_table(report.pods), "")
+        yield from (*format_details(report), "")
+    yield from format_summary(report, style)
 
 
-def _format_finding(
-    finding: Finding, rule: RuleInfo | None, get_line: _SourceLineLookup, style: Style
-) -> Iterator[str]:
-    palette = style.palette
-    severity = palette.paint(palette.get_severity_color(finding.severity), str(finding.severity))
-    location = palette.paint(palette.strong, f"{format_location(finding.location)}:")
-    name = f" {sanitize_text(rule.name)}" if rule else ""
-    yield f"{location} {severity} {sanitize_text(finding.rule)}{name}"
-    yield f"  {sanitize_text(finding.message)}"
-    yield from _format_source_excerpt(finding, get_line, style)
-    if len(finding.objects) > 1:
-        yield _format_name_list("objects", finding.objects)
-    if finding.clusters:
-        yield _format_name_list(
-            "clusters" if len(finding.clusters) > 1 else "cluster", finding.clusters
-        )
-    yield from _format_related_locations(finding.related, get_line, style)
-    if advice := finding.help or (rule.help if rule else ""):
-        yield f"  {palette.paint(palette.strong, 'help')}: {sanitize_text(advice)}"
-
-
-def _format_source_excerpt(
-    finding: Finding, get_line: _SourceLineLookup, style: Style
-) -> Iterator[str]:
-    palette, location = style.palette, finding.location
-    line = get_line(location)
-    if not line:
-        return
-    excerpt = build_excerpt(line, location.span, _compute_excerpt_width(style))
-    carets = palette.paint(palette.get_severity_color(finding.severity), "^" * excerpt.carets)
-    # A missing field is underlined at its nearest existing parent.
-    remark = (
-        "" if location.exact else f" {sanitize_text(finding.field) or 'the field'} is missing here"
+def _format_finding(finding: Finding, lines: LineLookup, style: Style) -> Iterator[Block]:
+    role, location = SEVERITY_ROLES[finding.severity], finding.location
+    yield join(
+        styled(f"{finding.severity} {finding.rule}", role),
+        " ",
+        styled(sanitize_text(finding.message), "strong"),
     )
-    yield _format_gutter(str(location.span.start.line), palette) + excerpt.text
-    yield _format_gutter("", palette) + " " * excerpt.indent + carets + remark
+    objects, clusters = (
+        sanitize_text(join_truncated(names, ", ")) for names in (finding.objects, finding.clusters)
+    )
+    if objects in finding.message or objects == location.file:
+        objects = ""
+    affected = f"{objects} ({clusters})".lstrip() if clusters else objects
+    # A location is never wrapped, so that terminals and editors can open it.
+    pointer = join(styled("  --> ", "faint"), format_location(location), wrap=False)
+    if (
+        affected
+        and style.is_terminal
+        and pointer.cell_len + 2 + display_width(affected) > style.width
+    ):
+        yield from (pointer, f"      {affected}")
+    else:
+        yield join(pointer, f"  {affected}", wrap=False)
+    # A missing field is underlined at its nearest existing parent.
+    remark = "" if location.exact else f" nearest source of {_shorten_field(finding.field)}"
+    yield from _format_source(location, lines, style, role, remark)
+    related = finding.related if style.verbosity > 0 else finding.related[:_MAX_RELATED]
+    for note in related:
+        text = f" {format_location(note.location)}: {sanitize_text(note.message)}"
+        yield join("  ", styled("note:", "note"), text)
+        if style.verbosity > 0:
+            yield from _format_source(note.location, lines, style, "note")
+    if omitted := len(finding.related) - len(related):
+        yield f"  and {format_count(omitted, 'more location')} (list: -v)"
 
 
-def _compute_excerpt_width(style: Style) -> int:
-    return max(_MIN_EXCERPT_WIDTH, style.width - len(_format_gutter("", PLAIN_PALETTE)))
+def _shorten_field(field: str) -> str:
+    return sanitize_text(field.rpartition("].")[2]) or "the object"
 
 
-def _format_gutter(number: str, palette: Palette) -> str:
-    return palette.paint(palette.faint, f"{number:>{_GUTTER_WIDTH}} |") + " "
+def _format_source(
+    location: Location, lines: LineLookup, style: Style, role: Role, remark: str = ""
+) -> Iterator[Block]:
+    number = location.span.start.line
+    if not (line := lines(location.file).line(number)):
+        return
+    gutter = f"{number:>2} | "
+    width = style.width - len(gutter) if style.is_terminal else _MAX_PIPED_EXCERPT_WIDTH
+    excerpt = build_excerpt(line, location.span, max(width, _MIN_EXCERPT_WIDTH))
+    yield join(styled(gutter, "faint"), excerpt.text, wrap=False)
+    yield join(
+        styled("| ".rjust(len(gutter)), "faint"),
+        " " * excerpt.indent,
+        styled("^" * excerpt.carets, role),
+        remark,
+        wrap=False,
+    )
 
 
-def _format_name_list(label: str, names: Sequence[str]) -> str:
-    omitted = len(names) - _MAX_LISTED
-    rest = f" and {omitted} more" if omitted > 0 else ""
-    return f"  {label}: {', '.join(map(sanitize_text, names[:_MAX_LISTED]))}{rest}"
-
-
-def _format_related_locations(
-    related: Sequence[RelatedLocation], get_line: _SourceLineLookup, style: Style
-) -> Iterator[str]:
-    palette = style.palette
-    for location, message in related[:_MAX_LISTED]:
-        note = palette.paint(palette.note, "note")
-        yield f"  {note}: {format_location(location)}: {sanitize_text(message)}"
-        if line := get_line(location):
-            excerpt = build_excerpt(line, location.span, _compute_excerpt_width(style))
-            yield _format_gutter(str(location.span.start.line), palette) + excerpt.text.rstrip()
-    if len(related) > _MAX_LISTED:
-        yield f"  and {format_count(len(related) - _MAX_LISTED, 'more place')}"
+def _build_pod_table(pods: Sequence[PodSummary]) -> Table:
+    rows = [
+        (
+            pod.cluster,
+            f"{pod.namespace}/{pod.kind}/{pod.name}",
+            " or ".join(pod.classes) or pod.status,
+            "-" if pod.priority is None else str(pod.priority),
+            pod.reason
+            or ", ".join(
+                f"{max(score.oom_score_adj for score in scores)} on {node}"
+                for node, scores in pod.scores.items()
+            ),
+        )
+        for pod in pods
+    ]
+    return Table(
+        ("CLUSTER", "WORKLOAD", "QOS", "PRIORITY", Column("OOM_SCORE_ADJ / REASON", shrink=1)),
+        [[*map(sanitize_text, row)] for row in rows],
+    )

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from types import MappingProxyType
 from typing import NamedTuple, TypeVar
 
-from qoslint.core.findings import Notice
+from qoslint.core.findings import Notice, NoticeKind
 from qoslint.render.discovery.graph import DeploymentGraph
 from qoslint.render.discovery.patches import PatchedObject
 from qoslint.render.gitops.objects import DEPLOYING_KINDS
@@ -74,6 +74,7 @@ def report_unsupported_tools(files: Iterable[str]) -> Iterator[Notice]:
                 f"qoslint does not run {tool}: what {directory or 'the root'}{others} {verb} is "
                 f"not checked. Pipe it in: `{command} ... | qoslint check -`.",
                 file,
+                kind=NoticeKind.UNCHECKED,
             )
 
 
@@ -227,7 +228,8 @@ class Discovery(NamedTuple):
         """Notices about assumptions and unchecked input."""
         return (
             *self.assumptions,
-            *_iter_coverage_notices(self),
+            *(item._replace(kind=NoticeKind.COVERAGE) for item in _iter_coverage_notices(self)),
+            *(() if self.target_count else _iter_gitops_notices(self.documents)),
             *report_unsupported_tools(
                 {*self._paths} - {*self.skipped.get(SkipReason.EXCLUDED, ())}
             ),
@@ -317,7 +319,10 @@ def _iter_encryption_notices(results: Iterable[RenderResult]) -> Iterator[Notice
         if encrypted and not result.unread:
             name, file, line = result.target.name, result.target.file, result.target.line
             yield Notice(
-                f"{name} has objects {SkipReason.SOPS}, which are not checked.", file, line
+                f"{name} has objects {SkipReason.SOPS}, which are not checked.",
+                file,
+                line,
+                kind=NoticeKind.UNCHECKED,
             )
 
 
@@ -360,8 +365,6 @@ def _iter_coverage_notices(discovery: Discovery) -> Iterator[Notice]:
             "without patches, namespaces, components and generators.",
             discovery.kustomizations[0],
         )
-    if not discovery.target_count:
-        yield from _iter_gitops_notices(discovery.documents)
     for reason, files in discovery.not_understood.items():
         if reason not in _REPORTED_ELSEWHERE:
             yield Notice(
@@ -378,7 +381,11 @@ def _iter_gitops_notices(documents: Iterable[Document]) -> Iterator[Notice]:
         kinds = Counter(get_kind(item.data) for item in deployers)
         listed = ", ".join(f"{count} {kind}" for kind, count in sorted(kinds.items()))
         path = deployers[0].source.path
-        yield Notice(f"What GitOps objects deploy is not rendered: {listed}.", path)
+        yield Notice(
+            f"What GitOps objects deploy is not rendered: {listed}.",
+            path,
+            kind=NoticeKind.UNCHECKED,
+        )
 
 
 def _format_count(number: int, noun: str) -> str:

@@ -108,7 +108,8 @@ def test_require_complete_fails_on_unparsed_file(qoslint, repository):
     )
     assert qoslint("check").returncode == 0
     result = qoslint("check", "--require-complete", "--format", "concise")
-    assert (result.returncode, result.stdout) == (1, "")
+    assert result.returncode == 1
+    assert result.stdout.startswith("Not checked: more.yaml")
     assert result.stderr == "qoslint: --require-complete: not checked: 1 file not understood.\n"
 
 

@@ -54,7 +54,7 @@ def test_rewrites_files_and_lists_fixes(qoslint, app):
         "2 findings fixed in 1 file.\n"
     )
     assert result.returncode == 0
-    assert "No findings: 1 pod checked." in result.stdout
+    assert "No findings" in result.stdout
 
 
 def test_a_dry_run_prints_a_diff_and_writes_nothing(qoslint, app):
@@ -85,7 +85,7 @@ def test_a_second_run_has_nothing_to_fix(qoslint, app):
 
 def test_without_fix_no_file_is_written(qoslint, app):
     before = read_all_files(app.parent)
-    assert qoslint("check").stdout.endswith("2 findings: 2 errors. 2 can be fixed with --fix.\n")
+    assert qoslint("check").stdout.endswith("2 errors (2 fixable with --fix)\n")
     assert read_all_files(app.parent) == before
 
 

@@ -239,13 +239,13 @@ def test_unparsed_file_is_reported_once(qoslint, shop):
     shop.write(TEMPLATE)
     lines = qoslint("explain", "web").stderr.splitlines()
     (line,) = (line for line in lines if "chart/a.yaml" in line)
-    assert line.endswith(" What is in it is missing from this answer.")
+    assert line.endswith(" The result may be incomplete.")
     assert not [line for line in lines if "not understood" in line]
 
 
 def test_unparsed_file_without_notice_is_counted(qoslint, shop):
     shop.write({**TEMPLATE, "broken.yaml": "apiVersion: v1\nkind: Pod\nspec: [\n"})
     assert (
-        "qoslint: not checked: 1 file not understood. What is in it is missing from this answer."
+        "qoslint: not checked: 1 file not understood. The result may be incomplete."
         in qoslint("explain", "web").stderr.splitlines()
     )

@@ -107,7 +107,7 @@ def test_plugin_rules_report_in_plugin_format(run):
 
 def test_plugin_format_combines_with_other_outputs(run, repository):
     result = run("check", "--output", "csv:found.csv", "--output", "text:-")
-    assert "WebApp default/shop is labeled critical and runs as Burstable" in result.stdout
+    assert "WebApp default/shop is labeled critical but is Burstable" in result.stdout
     assert (repository.root / "found.csv").read_text("utf-8").count("\n") > 2
 
 
@@ -129,7 +129,7 @@ def test_plugin_rules_are_configurable(run, repository):
 
 def test_config_can_use_plugin_node_profile(run, repository):
     repository.write({".qoslint.yaml": "nodes: [acme/large]\n"})
-    assert "acme/large" in run("check").stdout
+    assert "acme/large" in run("check", "-v").stdout
     repository.write({".qoslint.yaml": "nodes: [acme/larg]\n"})
     assert ", did you mean 'acme/large'?" in run("check").stderr
 

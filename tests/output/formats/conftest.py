@@ -14,6 +14,7 @@ from qoslint.core.findings import (
     Report,
     RuleInfo,
     Severity,
+    UncheckedGroup,
 )
 from qoslint.core.span import Position, Span
 
@@ -118,7 +119,7 @@ FINDINGS = (
 PODS = (
     PodSummary("prod", "shop", "CronJob", "report", "BestEffort", priority=0, scores={
         "small": (ContainerScore("report", 1000),), "large": (ContainerScore("report", 1000),)}),
-    PodSummary("prod", "shop", "Deployment", "api", "refused",
+    PodSummary("prod", "shop", "Deployment", "api", "rejected",
         reason="LimitRanger: maximum memory usage per Container is 1Gi"),
     PodSummary("prod", "shop", "Deployment", "cache", "Guaranteed", priority=1000, scores={
         "small": (ContainerScore("redis", -997), ContainerScore("exporter", -997))}),
@@ -138,8 +139,12 @@ COVERAGE = Coverage(
     not_understood={"Helm template, not rendered": 2},
     objects=11,
     workloads=5,
-    pods={"Burstable": 1, "Guaranteed": 1, "BestEffort": 1, "refused": 1, "unknown": 1},
+    pods={"Burstable": 1, "Guaranteed": 1, "BestEffort": 1, "rejected": 1, "unknown": 1},
     other_kinds={"Service": 4, "LimitRange": 1, "ConfigMap\x1b[2J": 1},
+    unchecked=(
+        UncheckedGroup("file", "template", ("a.yaml", HOSTILE_FILE), "Render it."),
+        UncheckedGroup("pod", "QoS class unknown", ("Deployment shop/api",), "Explain it."),
+    ),
 )
 
 NOTICES = (

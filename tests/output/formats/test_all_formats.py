@@ -73,7 +73,8 @@ def test_sarif_om_is_imported_for_sarif_only():
 GOLDENS = Path(__file__).parent / "goldens"
 GOLDEN_CASES = {
     "report.txt": ("text", PLAIN_STYLE),
-    "report-ansi-60.txt": ("text", Style(ANSI_PALETTE, 60)),
+    "report-ansi-60.txt": ("text", Style(ANSI_PALETTE, 60, is_terminal=True)),
+    "report-verbose.txt": ("text", Style(verbosity=1)),
     "report.json": ("json", PLAIN_STYLE),
     "report.sarif": ("sarif", PLAIN_STYLE),
     "report-concise.txt": ("concise", PLAIN_STYLE),

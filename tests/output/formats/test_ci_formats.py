@@ -16,7 +16,9 @@ def make_span(line, first, last):
 def keep_first_finding(report, **changes):
     """Return the report with only its first finding, modified, and no failed checks."""
     finding = dataclasses.replace(report.findings[0], **changes)
-    return report._replace(findings=(finding,), failed_checks=())
+    return report._replace(
+        findings=(finding,), failed_checks=(), coverage=report.coverage._replace(unchecked=())
+    )
 
 
 def test_github_annotation_ends_with_help_line(report, texts):
@@ -102,8 +104,9 @@ def test_junit_failed_check_is_an_error(report, texts):
 
 def test_markdown_lists_coverage_gaps(report, texts):
     printed = render_report("markdown", report, texts)
-    assert "Not checked: 2 files not understood, 1 pod unknown, 1 check failed.\n" in printed
-    assert "  - charts/a b/Chart.yaml:1: The chart was not rendered.\n" in printed
+    assert "- Not checked: 2 files (template): a.yaml" in printed
+    assert "- A check failed: QOS999" in printed
+    assert "- note: charts/a b/Chart.yaml:1: The chart was not rendered.\n" in printed
 
 
 def test_markdown_escapes_mentions(report, texts):

@@ -60,12 +60,20 @@ def parse_concise_line(line: str) -> ParsedFinding:
     return ParsedFinding(None, int(match[2]), match[3], None)
 
 
+def read_text(text: str):
+    assert not any(map(is_github_command, text.split("\n")))
+    pattern = r"^(?:error|warning|note) (QOS\d+).*\n  --> .*?:(\d+):\d+(?:  .*)?$"
+    for rule, line in re.findall(pattern, text, re.MULTILINE):
+        yield ParsedFinding(None, int(line), rule, None)
+
+
 def read_concise(text: str):
     lines = text.split("\n")
     assert lines.pop() == ""
     for line in lines:
         assert not is_github_command(line)
-        yield parse_concise_line(line)
+        if not line.startswith("Not checked: "):
+            yield parse_concise_line(line)
 
 
 def is_github_command(line: str) -> bool:
@@ -84,7 +92,7 @@ def read_github(text: str):
             continue
         command, message = line[2:].split("::", 1)
         name, _, encoded = command.partition(" ")
-        if name in ("group", "endgroup"):
+        if name in ("group", "endgroup") or encoded == "title=qoslint coverage":
             continue
         assert name in ("error", "warning", "notice")
         properties = dict(item.split("=", 1) for item in encoded.split(","))
@@ -103,6 +111,8 @@ def read_azure(text: str):
     lines = text.split("\n")
     assert lines.pop() == ""
     for line in lines:
+        if line.startswith("Not checked: ") and "##vso[" not in line:
+            continue
         # The agent finds the first `##vso[` anywhere in the line, then the next `]`.
         assert line.index("##vso[") == 0
         command, message = line.split("]", 1)
@@ -198,14 +208,6 @@ def read_json(text: str):
         yield ParsedFinding(item["at"]["file"], item["at"]["line"], item["rule"], item["message"])
 
 
-def read_text(text: str):
-    pattern = re.compile(r"\S.*?:(\d+):\d+: (?:error|warning|note) (QOS\d+) \S+")
-    for line in text.split("\n"):
-        assert not is_github_command(line)
-        if match := pattern.fullmatch(line):
-            yield ParsedFinding(None, int(match[1]), match[2], None)
-
-
 def read_markdown(text: str):
     assert len(text) <= 65_536
     tokens = MarkdownIt("commonmark", {"linkify": False}).enable("table").parse(text)
@@ -218,6 +220,7 @@ def read_markdown(text: str):
     ]
     assert {token.type for token in tokens} <= {
         *("html_block", "heading_open", "heading_close", "paragraph_open", "paragraph_close"),
+        *("bullet_list_open", "bullet_list_close", "list_item_open", "list_item_close"),
         *("inline", "table_open", "table_close", "thead_open", "thead_close", "tbody_open"),
         *("tbody_close", "tr_open", "tr_close", "th_open", "th_close", "td_open", "td_close"),
     }
@@ -382,7 +385,9 @@ def test_hostile_text_cannot_break_format(name, report, texts, file, message, ot
     if name in ("text", "concise"):
         # A file name can mimic the rest of its line, but cannot inject a command or a line.
         assert not any(map(is_github_command, printed.split("\n")))
-        assert name == "text" or printed.count("\n") == len(findings)
+        assert name == "text" or printed.count("\n") == len(findings) + len(
+            report.coverage.unchecked
+        )
         return
     parsed = [*READERS[name](printed)]
     assert sorted((item.line, item.rule) for item in parsed) == list_lines_and_rules(findings)

@@ -166,7 +166,7 @@ def test_link_spanning_two_messages_is_escaped(report, texts):
     second = dataclasses.replace(first, message="b](https://x)")
     log = json.loads(render_report("sarif", report._replace(findings=(first, second)), texts))
     [result] = log["runs"][0]["results"]
-    assert result["message"]["text"] == r"\[a b](https://x)"
+    assert result["message"]["text"] == r"\[a. b](https://x)"
 
 
 def test_precision_comes_from_confidence(log):

@@ -59,7 +59,7 @@ def test_omits_and_counts_existing_findings(history):
     history.commit({"new.yaml": BARE.replace("NAME", "new")})
     findings, report = check_since(history, "HEAD~1")
     assert findings == [("QOS103", "new.yaml", 8, ["Pod shop/new"])]
-    assert "1 finding is not told, which the change since HEAD~1 neither causes nor touches." in {
+    assert "1 existing finding hidden (unchanged since HEAD~1)." in {
         entry["message"] for entry in report["notices"]
     }
 
@@ -156,7 +156,7 @@ def test_writes_all_and_change_findings_to_separate_outputs(history):
     assert sorted(findings["changes.json"]) == changes
     assert findings["all.json"] == state
     assert sorted(findings["r.json"]) == [*changes, state[0]]
-    assert not [entry for entry in reports["all.json"]["notices"] if "not told" in entry["message"]]
+    assert not [entry for entry in reports["all.json"]["notices"] if "hidden" in entry["message"]]
     # Without --since, the report has all findings and no change findings.
     (history.root / ".qoslint.yaml").unlink()
     without_since = history.run("check", *options)

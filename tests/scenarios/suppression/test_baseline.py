@@ -291,5 +291,5 @@ def test_rejects_invalid_options(run_check, arguments, message):
 def test_summary_counts_suppressions_by_kind(run_check, repository):
     text = make_manifest().replace("- name: app", "- name: app # qoslint: ignore[QOS701] why")
     run_check({"a.yaml": text}, "--write-baseline", BASELINE)
-    result = CliRunner().invoke(cli, ["check", "--baseline", BASELINE])
-    assert "Accepted          2 findings: 1 by the baseline, 1 by comments" in result.stdout
+    result = CliRunner().invoke(cli, ["check", "--baseline", BASELINE, "-v"])
+    assert "Suppressed: 1 by baseline; 1 by comment" in result.stdout

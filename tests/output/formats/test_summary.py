@@ -1,0 +1,83 @@
+"""The summary of clean and incomplete runs in the human-readable formats."""
+
+from dataclasses import replace
+
+import pytest
+
+from qoslint.core.findings import Severity
+from qoslint.output.formats.registry import render_report
+from qoslint.output.style import Style
+
+HUMAN_FORMATS = ("text", "concise", "markdown", "github", "azure")
+POD = """
+apiVersion: v1
+kind: Pod
+metadata: {name: web, namespace: shop}
+spec: {containers: [{name: c, image: x, resources: {limits: {cpu: 1, memory: 1Gi}}}]}
+"""
+APPLICATION = """
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata: {name: NAME, namespace: argocd}
+spec:
+  destination: {name: in-cluster, namespace: shop}
+  source: {repoURL: "https://NAME.example", chart: NAME, targetRevision: 1.0.0}
+"""
+
+
+def render(report, name="text", verbosity=0):
+    return render_report(name, report, lambda _: None, Style(verbosity=verbosity))
+
+
+@pytest.fixture
+def remote_report(repository):
+    files = {f"app{n}.yaml": APPLICATION.replace("NAME", f"app{n}") for n in range(5)}
+    return repository.write(files).check()
+
+
+def test_clean_run_is_two_lines(repository):
+    report = repository.write({"pod.yaml": POD}).check()
+    assert render(report) == "1 pod: 1 Guaranteed (list: qoslint pods)\nNo findings\n"
+    assert render(report, verbosity=-1) == render(report, "concise") == ""
+
+
+def test_assumptions_are_counted_unless_verbose(repository):
+    report = repository.write({"a/pod.yaml": POD, "a/b.yaml": ""}).check("a/pod.yaml")
+    assert render(report).splitlines()[1:] == ["No findings (-v shows 1 assumption)"]
+    assert report.notices[0].message in render(report, verbosity=1)
+
+
+@pytest.mark.parametrize("name", HUMAN_FORMATS)
+def test_remote_charts_are_summarized_once(remote_report, name):
+    output = render(remote_report, name)
+    assert output.count("5 targets (remote source)") == output.count("remotes:") == 1
+    assert "No pods were checked" in (output if name == "markdown" else output.splitlines()[-1])
+    assert "QOS902" not in output
+    assert "No findings" not in output
+    assert render(remote_report, name, verbosity=1).count("QOS902") == 5
+
+
+@pytest.mark.parametrize(
+    ("severity", "count", "shown"),
+    [(Severity.ERROR, 5, 5), (Severity.WARNING, 3, 3), (Severity.WARNING, 4, 0)],
+)
+def test_errors_and_a_few_warnings_are_shown(remote_report, severity, count, shown):
+    findings = tuple(replace(item, severity=severity) for item in remote_report.findings[:count])
+    assert render(remote_report._replace(findings=findings)).count("QOS902") == shown
+
+
+@pytest.mark.parametrize("name", HUMAN_FORMATS)
+def test_file_in_no_cluster_is_named(repository, name):
+    files = {
+        ".qoslint.yaml": "clusters: [{name: prod, paths: [prod]}]",
+        "prod/pod.yaml": POD,
+        "extra/bad.yaml": POD.replace("web", "bad"),
+    }
+    output = render(repository.write(files).check(), name)
+    assert "Not checked: extra/bad.yaml (in no cluster)" in output
+
+
+def test_unsupported_tool_is_not_a_clean_run(repository):
+    report = repository.write({"pod.yaml": POD, "app.jsonnet": "{}"}).check()
+    assert render(report, "concise").startswith("Not checked: app.jsonnet")
+    assert render(report).endswith("No findings in what was checked\n")

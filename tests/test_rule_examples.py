@@ -24,8 +24,8 @@ EXAMPLES = [
     for page in PAGES
     for example in page.parse_examples()
 ]
-SECTIONS = ("What it finds", "Why it matters", "What to do", "Examples", "When to allow it")
-PITFALL_NOTE = re.compile(r"^### .+\n\nEasily got wrong: [^\n]+\n", re.MULTILINE)
+SECTIONS = ("What it does", "Why it matters", "How to fix", "Examples", "When to suppress")
+PITFALL_NOTE = re.compile(r"^### .+\n\nCommon mistake: [^\n]+\n", re.MULTILINE)
 
 
 @pytest.mark.parametrize("example", EXAMPLES)
@@ -63,7 +63,7 @@ class TestPage:
         assert PITFALL_NOTE.search(page.parse_sections()["Examples"])
 
     def test_the_advice_is_one_sentence_on_one_line(self, page: RulePage):
-        advice = extract_first_sentence(page.parse_sections()["What to do"])
+        advice = extract_first_sentence(page.parse_sections()["How to fix"])
         assert advice.endswith(".")
         assert "\n" not in advice
 

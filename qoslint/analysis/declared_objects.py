@@ -124,7 +124,7 @@ def iter_declared_values(
 def _build_values_object(document: Document) -> KubeObject:
     """Wrap values in an object named after their owner: `HelmRelease flux-system/metrics`."""
     rendered = document.source.rendered
-    assert rendered is not None, "values are merged from what states them"
+    assert rendered is not None, "values documents always come from a render target"
     kind, _, name = rendered.target.partition(" ")
     namespace, _, name = name.rpartition("/")
     data = document.data if isinstance(document.data, dict) else {}

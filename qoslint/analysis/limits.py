@@ -22,7 +22,6 @@ from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import explain_unknown_rank
 from qoslint.model.admission.pod_evaluation import PodEvaluation
 from qoslint.model.admission.wording import (
-    capitalize_first,
     describe_container,
     format_resource_name,
 )
@@ -32,7 +31,7 @@ from qoslint.model.nodes.kubelet import Kubelet
 class ResourceBounds(NamedTuple):
     """The request and limit of one resource in one block, after all defaults; None if missing.
 
-    `path` leads into the PodSpec; `owner` starts a sentence: `Container 'app'`.
+    `path` leads into the PodSpec; `owner` is a phrase such as `container 'app'`.
     """
 
     path: FieldPath
@@ -76,9 +75,7 @@ def _build_bounds(
     path: FieldPath, container: Container | None, resource: str, block: Resources
 ) -> ResourceBounds:
     request, limit = block.requests.get(resource), block.limits.get(resource)
-    return ResourceBounds(
-        path, capitalize_first(describe_container(container)), resource, request, limit
-    )
+    return ResourceBounds(path, describe_container(container), resource, request, limit)
 
 
 _HUNDRED = 100

@@ -17,7 +17,7 @@ from qoslint.analysis.expectations.context import (
 )
 from qoslint.analysis.expectations.counterexamples import PairUsages, find_pair_usages
 from qoslint.analysis.expectations.protected import can_exceed_request
-from qoslint.core.findings import FieldRef
+from qoslint.core.findings import OBJECT, FieldPart, FieldRef, Problem
 from qoslint.k8s.api.pod import MEMORY, is_critical_pod
 from qoslint.k8s.api.pod_resources import pod_requests
 from qoslint.k8s.api.qos import QOSClass
@@ -117,11 +117,27 @@ def _is_selector_compatible(
     return all(selector.get(label, value) == value for label, value in common_labels)
 
 
+def report_low_priority(evaluated: EvaluatedWorkload, consequence: str) -> Iterator[Problem]:
+    """Report a pod whose priority is known to be at most the default, unless it is rejected."""
+    effective = evaluated.effective
+    if effective is None or effective.admitted is False:
+        return
+    priority, default = effective.pod.priority, get_default_priority(effective.namespace_scope)
+    if priority is not None and priority <= default:
+        name = effective.authored.priority_class_name
+        source = f"PriorityClass {name}" if name else "no PriorityClass"
+        comparison = "the default" if priority == default else f"below the default {default}"
+        yield Problem(
+            evaluated.workload.field_ref(("priorityClassName",), FieldPart.KEY),
+            f"{OBJECT} has {source} (priority {priority}, {comparison}), {consequence}.",
+        )
+
+
 class Importance(NamedTuple):
     """Evidence in the manifests that a workload should not be evicted."""
 
-    reason: str
-    """A clause that follows "which", such as `is Guaranteed`; empty for a StatefulSet."""
+    label: str
+    """A suffix for the workload's name, such as ` (Guaranteed)`; empty for a StatefulSet."""
     strong: bool
     """Whether the evidence is state or priority rather than just the QoS class."""
 
@@ -140,9 +156,9 @@ def infer_importance(evaluated: EvaluatedWorkload) -> Importance | None:
         return Importance("", strong=True)
     priority = effective.pod.priority
     if priority is not None and priority > max(get_default_priority(effective.namespace_scope), 0):
-        return Importance(f"has priority {priority}", strong=True)
+        return Importance(f" (priority {priority})", strong=True)
     if effective.qos is QOSClass.GUARANTEED:
-        return Importance("is Guaranteed", strong=False)
+        return Importance(" (Guaranteed)", strong=False)
     return None
 
 

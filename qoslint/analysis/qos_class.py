@@ -196,12 +196,12 @@ class VersionedQOSClass(NamedTuple):
     first: KubernetesVersion
     last: KubernetesVersion
     reason: str
-    """Their handling of pod-level resources, as a clause that follows `where`."""
+    """Their handling of pod-level resources."""
 
     def __str__(self) -> str:
-        """Format as `Burstable on 1.31 to 1.33, where the pod-level block is dropped`."""
+        """Format as `Burstable on 1.31 to 1.33 (pod-level resources are dropped)`."""
         span = str(self.first) if self.first == self.last else f"{self.first} to {self.last}"
-        return f"{self.qos} on {span}, where {self.reason}"
+        return f"{self.qos} on {span} ({self.reason})"
 
     def is_near(self, version: KubernetesVersion) -> bool:
         """Return whether `version` is within one minor version of the range."""
@@ -229,15 +229,15 @@ def find_qos_on_other_versions(evaluation: PodEvaluation) -> Iterator[VersionedQ
 
 
 def describe_pod_level_handling(block: Resources, gates: Features) -> str:
-    """Describe how `gates` treat pod-level resources, as a clause that follows `where`."""
+    """Describe how `gates` treat pod-level resources."""
     if not gates.is_enabled("PodLevelResources"):
-        return "the pod-level block is dropped"
+        return "pod-level resources are dropped"
     if not is_pod_level_resources_set(block):
         fixed = gates.is_enabled("PodLevelResourcesFixKubeletQOSClass")
-        return "an empty block is ignored" if fixed else "even an empty block hides the containers"
+        return f"empty pod-level resources {'are ignored' if fixed else 'apply'}"
     if gates.is_enabled("PodLevelResourcesFixDefaulting"):
-        return "the pod-level block decides, filled in after the LimitRanges"
-    return "the pod-level block decides"
+        return "pod-level resources are defaulted after LimitRanges"
+    return "pod-level resources apply"
 
 
 def _compute_qos_on_version(

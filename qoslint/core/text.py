@@ -12,8 +12,11 @@ def join_with_and(parts: Iterable[str]) -> str:
     return f"{', '.join(rest)} and {last}" if rest else last
 
 
-def join_truncated(names: Iterable[str], count: int) -> str:
-    """Join the first few of `count` names: `a, b, c, d and 3 more`."""
+def join_truncated(names: Iterable[str], count: int | None = None) -> str:
+    """Join the first few names: `a, b, c, d and 3 more`. `count` is the total, if known."""
+    if count is None:
+        names = list(names)
+        count = len(names)
     shown = list(islice(names, _MAX_LISTED))
     omitted = count - len(shown)
     return join_with_and((*shown, f"{omitted} more")) if omitted > 0 else join_with_and(shown)

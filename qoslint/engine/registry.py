@@ -121,7 +121,7 @@ class Rule:
             code=page.code,
             name=page.name,
             summary=page.summary,
-            help=extract_first_sentence(sections.get("What to do", "")),
+            help=extract_first_sentence(sections.get("How to fix", "")),
             severity=self.severity,
             confidence=page.confidence,
             help_url=page.help_url,

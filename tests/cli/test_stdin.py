@@ -101,7 +101,10 @@ def test_json_has_template_as_related_location(qoslint):
     document = json.loads(process.stdout)
     assert list(validate_json(document, "report")) == []
     related = [[entry["message"] for entry in item["related"]] for item in document["findings"]]
-    assert related == [["rendered from web/templates/deployment.yaml", "the limit"], ["the limit"]]
+    assert related == [
+        ["rendered from web/templates/deployment.yaml", "limit set here"],
+        ["limit set here"],
+    ]
     assert document["coverage"]["files"] == 1
 
 

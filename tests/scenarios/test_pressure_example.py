@@ -212,13 +212,16 @@ def test_one_expectation_is_violated_and_one_satisfied(simulate_text):
     assert findings.keys() == {"QOS401", "QOS411"}
     assert findings["QOS401"]["objects"] == ["Deployment ingress/ingress-nginx"]
     assert findings["QOS401"]["message"] == (
-        "On node worker, Deployment ingress/ingress-nginx at 513Mi (request 256Mi, priority 1000) "
-        "is evicted before Deployment batch/batch-import at 2Gi (request 2Gi, priority -100), "
-        "though it shall outlive it: it uses more than it requests, and the other does not. That "
-        "is with DaemonSet monitoring/metrics-agent, Deployment shop/api and StatefulSet "
-        "shop/redis-cache at their requests, while daemons use 512Mi, which the profile states. "
-        "DaemonSet monitoring/log-shipper at 1 byte goes first and frees too little. (expect[0] of "
-        ".qoslint.yaml expects it.)"
+        "Deployment ingress/ingress-nginx at 513Mi (request 256Mi, priority 1000) is evicted "
+        "before Deployment batch/batch-import at 2Gi (request 2Gi, priority -100) on node "
+        "worker: it exceeds its request and the other does not. (Expected by expect[0] of "
+        ".qoslint.yaml.)"
+    )
+    assert findings["QOS401"]["help"] == (
+        "Set its requests equal to its limits. Other usage in this example: DaemonSet "
+        "monitoring/metrics-agent, Deployment shop/api and StatefulSet shop/redis-cache at their "
+        "requests; daemons at 512Mi (from the profile). Evicting DaemonSet "
+        "monitoring/log-shipper at 1 byte first does not free enough."
     )
     assert findings["QOS411"]["objects"] == ["Deployment shop/api"]
     assert [findings[code]["severity"] for code in sorted(findings)] == ["error", "note"]

@@ -34,15 +34,16 @@ from qoslint.model.admission.effective_pod import explain_unknown_rank
 from qoslint.model.clusters.expectations import ExpectedCondition
 from qoslint.model.manifests.selectors import PodSelector
 from qoslint.model.nodes.kubelet import Kubelet
-from qoslint.model.nodes.profile import NO_PROFILE_HELP
 
-NO_NODES_REASON = (
-    f"no node profile is known, and without one nobody can say who goes first: {NO_PROFILE_HELP}"
+NO_NODES = Undetermined(
+    "no node profile is configured",
+    "Add `nodes` to the cluster in .qoslint.yaml, for example `nodes: [eks/m5.large]`.",
 )
+NO_MATCH = Undetermined("the selector matches no pod in this cluster", "Correct the selector.")
 
 _ConditionT = TypeVar("_ConditionT", bound=ExpectedCondition)
 
-_CRITICAL_REASON = "it is never evicted: its priority or its kind makes it critical"
+_CRITICAL_REASON = "critical pods are never evicted"
 
 
 class NodePressure(NamedTuple):

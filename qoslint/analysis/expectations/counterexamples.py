@@ -182,17 +182,17 @@ def explain_pair_order(
 ) -> str:
     """Explain why `first` precedes `second`, as a clause about `it` and `the other`."""
     if second.critical:
-        return "the other is never evicted, as its priority or its kind makes it critical"
+        return "the other is critical and never evicted"
     ahead = exceeds_request(signal, usages.first, first.request.nanos)
     if ahead and not exceeds_request(signal, usages.second, second.request.nanos):
-        return "it uses more than it requests, and the other does not"
+        return "it exceeds its request and the other does not"
     if first.priority != second.priority:
-        return f"its priority {first.priority} is below the other's {second.priority}"
+        return "it has lower priority"
     if is_tie(first, second, usages, signal):
-        return "both rank alike, and either may go first"
+        return "they are tied"
     if signal_to_resource(signal) is StarvedResource.PIDS:
-        return "of equal priority, it has more processes"
-    return "of equal priority, its usage less its request is the larger"
+        return "it has more processes"
+    return "its usage minus its request is larger"
 
 
 class OrderQuery(NamedTuple):
@@ -387,20 +387,12 @@ def describe_node_counterexample(example: NodeCounterexample) -> Iterator[str]:
     ]
     if requesting := [example.members[i].evaluated.label for i in sorted(at_request - before)]:
         parts.insert(0, f"{join_with_and(requesting)} at {_REQUEST_PHRASES[len(requesting) > 1]}")
-    daemons = "which the profile states" if example.daemons_declared else "which no profile states"
-    outside = f"daemons use {format_exact_bytes(example.daemons)}, {daemons}"
-    yield (
-        f"That is with {join_with_and(parts)}, while {outside}."
-        if parts
-        else f"That is while {outside}."
-    )
+    source = "from the profile" if example.daemons_declared else "assumed"
+    parts.append(f"daemons at {format_exact_bytes(example.daemons)} ({source})")
+    yield f"Other usage in this example: {'; '.join(parts)}."
     first = [_describe_pod_usage(example, i) for i in others if i in before]
     if first:
-        verb = "goes" if len(first) == 1 else "go"
-        yield (
-            f"{join_with_and(first)} {verb} first and free{'s' if len(first) == 1 else ''} too "
-            "little."
-        )
+        yield f"Evicting {join_with_and(first)} first does not free enough."
 
 
 def _describe_pod_usage(example: NodeCounterexample, index: int) -> str:

@@ -34,6 +34,8 @@ class Violated(NamedTuple):
 
     reason: str
     """The counterexample, as a sentence with `OBJECT` in place of the workload."""
+    help: str = ""
+    """The fix, and the conditions needed to reproduce the counterexample."""
 
 
 class Undetermined(NamedTuple):
@@ -41,6 +43,7 @@ class Undetermined(NamedTuple):
 
     reason: str
     """The missing information, as a clause."""
+    help: str = ""
 
 
 ExpectationOutcome: TypeAlias = Satisfied | Violated | Undetermined
@@ -67,28 +70,26 @@ def report_expectations(results: Iterable[ExpectationResult]) -> Iterator[Proble
     """Yield a problem for each violated expectation and a note for each undetermined one."""
     for evaluated, expectation, outcome in results:
         match outcome:
-            case Violated(reason):
-                yield build_expectation_problem(evaluated, expectation, reason)
-            case Undetermined(reason):
-                clause = (
-                    f"Whether {OBJECT} {describe_expectation(expectation.condition)} is not "
-                    f"known: {reason}."
-                )
-                yield build_expectation_problem(evaluated, expectation, clause, Severity.NOTE)
+            case Violated(reason, fix):
+                yield build_expectation_problem(evaluated, expectation, reason)._replace(help=fix)
+            case Undetermined(reason, fix):
+                expected = describe_expectation(expectation.condition)
+                message = f"Cannot verify that {OBJECT} {expected}: {reason}."
+                problem = build_expectation_problem(evaluated, expectation, message)
+                yield problem._replace(severity=Severity.NOTE, help=fix)
 
 
 def build_expectation_problem(
-    evaluated: EvaluatedWorkload,
-    expectation: Expectation,
-    message: str,
-    severity: Severity | None = None,
+    evaluated: EvaluatedWorkload, expectation: Expectation, message: str
 ) -> Problem:
-    """Build a problem for an expectation, naming its origin unless it is an annotation."""
-    if expectation.ref is None:
-        message = f"{message} ({expectation.origin} expects it.)"
-    return Problem(
-        get_expectation_ref(evaluated, expectation), message, (), severity, evaluated.label
-    )
+    """Build a problem located at an expectation."""
+    ref = get_expectation_ref(evaluated, expectation)
+    return Problem(ref, message + describe_origin(expectation), object_label=evaluated.label)
+
+
+def describe_origin(expectation: Expectation) -> str:
+    """Return a message suffix with the origin of an expectation; empty for an annotation."""
+    return "" if expectation.ref else f" (Expected by {expectation.origin}.)"
 
 
 def get_expectation_ref(evaluated: EvaluatedWorkload, expectation: Expectation) -> FieldRef:
@@ -100,16 +101,16 @@ def describe_expectation(condition: ExpectedCondition) -> str:
     """Describe an expectation as a clause that follows the workload's name."""
     match condition:
         case ExpectQos(name):
-            return f"is {name}, as expected,"
+            return f"is {name}"
         case ExpectPriority(sign, value):
-            return f"has priority {sign}{value}, as expected,"
+            return f"has priority {sign}{value}"
         case ExpectFits(nodes):
-            return f"fits on {join_with_and(nodes)}, as expected,"
+            return f"fits on {join_with_and(nodes)}"
         case ExpectOutlives():
-            return "outlives what it is expected to outlive"
+            return "outlives the selected pods"
         case ExpectKilledAfter():
-            return "is killed after what is expected to be killed first"
+            return "is OOM-killed after the selected pods"
         case ExpectProtected():
-            return "is protected from eviction for memory, as expected,"
+            return "is protected from memory eviction"
         case InvalidExpectation(key):
-            return f"is as {key} says"
+            return f"satisfies {key}"

@@ -11,7 +11,7 @@ from qoslint.analysis.eviction.population import (
     get_exclusion_reason,
 )
 from qoslint.analysis.expectations.context import (
-    NO_NODES_REASON,
+    NO_NODES,
     build_placement_context,
     evaluate_expectations,
 )
@@ -22,9 +22,9 @@ from qoslint.analysis.expectations.evaluation import (
     Undetermined,
     Violated,
 )
-from qoslint.core.errors import format_suggestion
+from qoslint.core.errors import format_suggestion_sentence
 from qoslint.core.findings import OBJECT
-from qoslint.core.text import format_count, join_truncated, join_with_and
+from qoslint.core.text import format_count, join_truncated
 from qoslint.k8s.api.pod_resources import pod_requests
 from qoslint.k8s.api.quantity import ZERO, Quantity
 from qoslint.k8s.kubelet.allocatable import PODS
@@ -49,7 +49,7 @@ def evaluate_fits(cluster: EvaluatedCluster) -> Iterator[ExpectationResult]:
         kubelet = cluster.kubelets[index]
         name = kubelet.node.name
         if reason := get_exclusion_reason(kubelet, *member):
-            return f"{OBJECT} shall fit on node {name}, which does not take it: {reason}."
+            return f"{OBJECT} should fit on node {name} but cannot be scheduled there: {reason}."
         neighbors = list_daemons(index, member)
         requests = pod_requests(member.evaluation.effective.pod, kubelet.features)
         for excess in find_request_excesses((member, *neighbors), kubelet):
@@ -61,20 +61,16 @@ def evaluate_fits(cluster: EvaluatedCluster) -> Iterator[ExpectationResult]:
 
     def evaluate(member: NodePod, condition: ExpectFits) -> ExpectationOutcome:
         if not profiles:
-            return Undetermined(NO_NODES_REASON)
+            return NO_NODES
         for name in condition.nodes:
             if name in profiles and (reason := find_violation(member, profiles[name])):
                 return Violated(reason)
         missing = [name for name in condition.nodes if name not in profiles]
         if missing:
-            hint = format_suggestion(missing[0], profiles)
+            hint = format_suggestion_sentence(missing[0], profiles).strip()
             clause = f"cluster {cluster.cluster.name} has no node profile {missing[0]!r}"
-            return Undetermined(
-                f"{clause}{hint or f', but {join_truncated(profiles, len(profiles))}'}"
-            )
-        is_single = len(condition.nodes) == 1
-        phrase = "has room for it beside its" if is_single else "have room for it beside their"
-        return Satisfied(f"{join_with_and(condition.nodes)} {phrase} DaemonSets")
+            return Undetermined(clause, hint or f"Use a known profile: {join_truncated(profiles)}.")
+        return Satisfied("its requests and those of the DaemonSets are within allocatable")
 
     yield from evaluate_expectations(cluster, context, ExpectFits, evaluate)
 
@@ -84,11 +80,10 @@ def _describe_violation(
 ) -> str:
     resource = excess.resource
     request_phrase = (
-        f"requests {request.canonical()} of {resource}" if request.nanos else "is one pod"
+        f"requests {request.canonical()} of {resource}" if request.nanos else "needs 1 pod slot"
     )
-    daemon_phrase = f" beside {format_count(daemon_sets, 'DaemonSet')}" if daemon_sets else ""
+    daemon_phrase = f" with {format_count(daemon_sets, 'DaemonSet')}" if daemon_sets else ""
     return (
-        f"{OBJECT} {request_phrase}, and does not fit on node {node}{daemon_phrase}: together "
-        f"that is {excess.requested_text} of {excess.allocatable_text} that is allocatable, and "
-        "the pods stay Pending there."
+        f"{OBJECT} {request_phrase} and does not fit on node {node}{daemon_phrase}: "
+        f"{excess.requested_text} needed, {excess.allocatable_text} allocatable."
     )

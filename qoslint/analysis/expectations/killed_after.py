@@ -12,7 +12,8 @@ from typing import NamedTuple
 
 from qoslint.analysis.eviction.population import NodePod
 from qoslint.analysis.expectations.context import (
-    NO_NODES_REASON,
+    NO_MATCH,
+    NO_NODES,
     build_placement_context,
     evaluate_expectations,
 )
@@ -99,9 +100,9 @@ def evaluate_killed_after(cluster: EvaluatedCluster) -> Iterator[ExpectationResu
     def evaluate(member: NodePod, condition: ExpectKilledAfter) -> ExpectationOutcome:
         others, unknown = context.select(condition.pods)
         if not others and not unknown:
-            return Undetermined("what shall be killed before it selects no pod of this cluster")
+            return NO_MATCH
         if not cluster.kubelets:
-            return Undetermined(NO_NODES_REASON)
+            return NO_NODES
         undecided = None
         pod, names = member.evaluation.effective.pod, []
         for index, kubelet in enumerate(cluster.kubelets):
@@ -115,9 +116,7 @@ def evaluate_killed_after(cluster: EvaluatedCluster) -> Iterator[ExpectationResu
         if undecided:
             return Undetermined(_describe_overlap(undecided))
         if unknown:
-            return Undetermined(
-                f"what some of them are is not known ({join_truncated(unknown, len(unknown))})"
-            )
+            return Undetermined(f"some selected pods are unknown ({join_truncated(unknown)})")
         return Satisfied(_describe_proof(len(others), names))
 
     yield from evaluate_expectations(cluster, context, ExpectKilledAfter, evaluate)
@@ -146,11 +145,9 @@ def _describe_violation(comparison: ScoreComparison) -> str:
     highest, (scores, member) = comparison.scores.highest, comparison.rival
     other = member.evaluated.label
     return (
-        f"On node {comparison.node}, container {highest.container!r} of {OBJECT} has oom_score_adj "
-        f"{highest.score}, and no container of {other} more than {scores.highest.score} "
-        f"({scores.highest.container!r}): when the node is out of memory, the kernel kills "
-        f"{OBJECT} before {other}, which shall go first, unless that uses "
-        f"{highest.score - scores.highest.score} thousandths of the node's memory and swap more."
+        f"{OBJECT} can be OOM-killed before {other} on node {comparison.node}: oom_score_adj "
+        f"{highest.score} ({highest.container!r}) is above {scores.highest.score} "
+        f"({scores.highest.container!r})."
     )
 
 
@@ -161,16 +158,15 @@ def _describe_overlap(comparison: ScoreComparison) -> str:
     if scores.highest.score > scores.lowest.score:
         rival_scores += f" to {scores.highest.score} ({scores.highest.container!r})"
     return (
-        f"on node {comparison.node} its container {highest.container!r} has oom_score_adj "
-        f"{highest.score}, and {other} has {rival_scores}, so that what each of them uses decides"
+        f"the order depends on usage, with oom_score_adj {highest.score} ({highest.container!r}) "
+        f"against {rival_scores} for {other} on node {comparison.node}"
     )
 
 
 def _describe_proof(others: int, nodes: list[str]) -> str:
     if not nodes:
-        return "no Linux node takes it"
+        return "it cannot run on any Linux node"
     return (
-        f"on {join_truncated(nodes, len(nodes))} each of its containers has a lower oom_score_adj "
-        f"than each of {format_count(others, 'workload')} that may run beside it and shall go "
-        "first"
+        f"it has a lower oom_score_adj than {format_count(others, 'workload')} on "
+        f"{join_truncated(nodes)}"
     )

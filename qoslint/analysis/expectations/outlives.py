@@ -10,7 +10,8 @@ from typing import NamedTuple
 from qoslint.analysis.eviction.population import NodePod
 from qoslint.analysis.eviction.usage import EvictionCandidate
 from qoslint.analysis.expectations.context import (
-    NO_NODES_REASON,
+    NO_MATCH,
+    NO_NODES,
     NodePressure,
     build_placement_context,
     evaluate_expectations,
@@ -143,11 +144,11 @@ def evaluate_outlives(cluster: EvaluatedCluster) -> Iterator[ExpectationResult]:
     def evaluate(member: NodePod, condition: ExpectOutlives) -> ExpectationOutcome:
         others, unknown = context.select(condition.pods)
         if not others and not unknown:
-            return Undetermined("what it shall outlive selects no pod of this cluster")
+            return NO_MATCH
         if critical := explain_never_evicted(member):
             return Satisfied(critical)
         if not cluster.kubelets:
-            return Undetermined(NO_NODES_REASON)
+            return NO_NODES
         schedulable = [
             i for i in range(len(cluster.kubelets)) if id(member.evaluated) in context.pods_on(i)
         ]
@@ -162,15 +163,11 @@ def evaluate_outlives(cluster: EvaluatedCluster) -> Iterator[ExpectationResult]:
             if context.pressure_on(index, signal).pressure.capacity is None:
                 unmeasured.append(f"{signal} of node {cluster.kubelets[index].node.name}")
             elif result := find_violation(member, condition, index, signal):
-                return Violated(_describe_violation(result))
+                return _describe_violation(result)
         if unknown:
-            return Undetermined(
-                f"what some of them are is not known ({join_truncated(unknown, len(unknown))})"
-            )
+            return Undetermined(f"some selected pods are unknown ({join_truncated(unknown)})")
         if unmeasured:
-            return Undetermined(
-                f"capacity is not known for {join_truncated(unmeasured, len(unmeasured))}"
-            )
+            return Undetermined(f"the capacity is unknown for {join_truncated(unmeasured)}")
         return Satisfied(
             _describe_proof(len(others), [cluster.kubelets[index] for index, _ in node_signals])
         )
@@ -185,37 +182,35 @@ def _iter_distinct_signals(condition: ExpectOutlives, kubelet: Kubelet) -> Itera
         yield from watching[: _FILESYSTEM_COUNTS[kubelet.node.filesystems]]
 
 
-def _describe_violation(violation: OrderViolation) -> str:
+def _describe_violation(violation: OrderViolation) -> Violated:
     node_pressure, candidate, (member, other), usages, known_to_share, node_example = violation
     signal = node_pressure.signal
     if node_example:
-        used = node_example.pair_usages
-        return (
-            f"On node {node_pressure.kubelet.node.name}, {OBJECT} at "
-            f"{_describe_usage(candidate, used.first, signal)} is evicted before "
-            f"{member.evaluated.label} at {_describe_usage(other, used.second, signal)}, though "
-            f"it shall outlive it: {explain_pair_order(candidate, other, used, signal)}. "
-            f"{' '.join(describe_node_counterexample(node_example))}"
-        )
-    # Avoid "is evicted": a pod within its request may never be evicted.
-    verb = "may go" if is_tie(candidate, other, usages, signal) else "goes"
-    caveat = "" if known_to_share else "if the scheduler puts both on one such node, "
-    return (
-        f"On node {node_pressure.kubelet.node.name}, {caveat}{OBJECT} at "
-        f"{_describe_usage(candidate, usages.first, signal)} {verb} before "
-        f"{member.evaluated.label} at {_describe_usage(other, usages.second, signal)}, though it "
-        f"shall outlive it: {explain_pair_order(candidate, other, usages, signal)}. That is the "
-        f"order of these two; {_describe_other_pods(usages)}"
+        usages, verb, place = node_example.pair_usages, "is evicted", "on"
+        details = " ".join(describe_node_counterexample(node_example))
+    else:
+        # Avoid "is evicted": a pod within its request may never be evicted.
+        verb = "can rank" if is_tie(candidate, other, usages, signal) else "ranks"
+        place = "on" if known_to_share else "if they share"
+        details = "Other pods may be evicted before both."
+        if usages.others:
+            details = "Other pods must use enough to meet a threshold, and may be evicted first."
+    return Violated(
+        f"{OBJECT} at {_describe_usage(candidate, usages.first, signal)} {verb} before "
+        f"{member.evaluated.label} at {_describe_usage(other, usages.second, signal)} {place} "
+        f"node {node_pressure.kubelet.node.name}: "
+        f"{explain_pair_order(candidate, other, usages, signal)}.",
+        f"{_suggest_fix(violation)} {details}",
     )
 
 
-def _describe_other_pods(usages: PairUsages) -> str:
-    if not usages.others:
-        return "what else runs there and ranks before both goes first."
-    return (
-        "a threshold is met once all else on the node uses enough, and what of that ranks before "
-        "both goes first."
-    )
+def _suggest_fix(violation: OrderViolation) -> str:
+    candidate, (member, other) = violation.candidate, violation.rival
+    if other.critical:
+        return f"Exclude {member.evaluated.label} from the expectation."
+    if candidate.priority > other.priority:
+        return "Set its requests equal to its limits."
+    return f"Raise its priority above {other.priority} and keep it within its requests."
 
 
 def _describe_usage(candidate: EvictionCandidate, usage: int, signal: Signal) -> str:
@@ -230,9 +225,7 @@ def _describe_usage(candidate: EvictionCandidate, usage: int, signal: Signal) ->
 def _describe_proof(others: int, kubelets: list[Kubelet]) -> str:
     names = list(dict.fromkeys(kubelet.node.name for kubelet in kubelets))
     if not names:
-        return "no node that takes it has a threshold for that"
+        return "no eligible node has a matching eviction threshold"
     return (
-        f"on {join_truncated(names, len(names))} it goes after each of "
-        f"{format_count(others, 'workload')} that it shall outlive, even if it uses the most and "
-        "they the least that a node with both can show"
+        f"it ranks after {format_count(others, 'workload')} at any usage on {join_truncated(names)}"
     )

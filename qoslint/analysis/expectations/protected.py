@@ -23,7 +23,7 @@ from qoslint.analysis.eviction.population import (
 )
 from qoslint.analysis.eviction.usage import EvictionCandidate, PressureRange
 from qoslint.analysis.expectations.context import (
-    NO_NODES_REASON,
+    NO_NODES,
     NodePressure,
     build_placement_context,
     evaluate_expectations,
@@ -73,41 +73,33 @@ class _MemoryBudget(NamedTuple):
         return self.capacity - self.pods - self.daemons
 
 
-def describe_excessive_reclaim(kubelet: Kubelet) -> str:
-    """Describe a threshold that can evict although all usage is requested or reserved.
-
-    Return "" if there is none.
-    """
+def find_excessive_reclaim(kubelet: Kubelet) -> Violated | None:
+    """Return a violation if a threshold can evict although all usage is requested or reserved."""
     for budget in _iter_memory_budgets(kubelet):
         if budget.reclaim_target > budget.remaining:
-            return (
-                f"On node {kubelet.node.name}, the kubelet evicts until "
-                f"{_format_nanos(budget.reclaim_target)} of {budget.signal} are left, its minimum "
-                "reclaim included, and pods within their requests and daemons within their "
-                f"reservation leave {_format_nanos(budget.remaining)}: {OBJECT} may be evicted "
-                "although it stays within its request."
+            return Violated(
+                f"{OBJECT} can be evicted within its request: node {kubelet.node.name} evicts "
+                f"until {budget.signal} is {_format_nanos(budget.reclaim_target)}, but requests "
+                f"and reservations leave {_format_nanos(budget.remaining)}.",
+                "Lower the node's soft memory threshold or evictionMinimumReclaim.",
             )
-    return ""
+    return None
 
 
 def describe_memory_headroom(population: Population, kubelet: Kubelet) -> str:
     """Describe the memory that remains when all pods stay within their requests."""
     budget = next(entry for entry in _iter_memory_budgets(kubelet) if entry.signal is Signal.MEMORY)
-    pods, requests = (
-        budget.pods,
-        f"at most {_format_nanos(budget.pods)} together, which is allocatable",
-    )
+    pods, requests = budget.pods, f"at most {_format_nanos(budget.pods)}"
     if population.kind is PopulationKind.ALL:
         index = [*get_allocatable(kubelet)].index(MEMORY)
         total = sum(get_request_vector(entry, kubelet)[index] for entry in population.members)
         if total <= budget.pods:
-            pods, requests = total, f"{_format_nanos(total)} together"
+            pods, requests = total, _format_nanos(total)
     return (
-        f"If all pods stay within their requests ({requests}) and daemons use no more than "
-        f"{_format_nanos(budget.daemons)}, at least "
-        f"{_format_nanos(budget.capacity - pods - budget.daemons)} of "
-        f"{_format_nanos(budget.capacity)} is left, and the kubelet evicts nobody while "
-        f"{_format_nanos(budget.reclaim_target)} is."
+        f"Pod requests ({requests}) and daemons (assumed at most {_format_nanos(budget.daemons)}) "
+        f"leave {_format_nanos(budget.capacity - pods - budget.daemons)} of "
+        f"{_format_nanos(budget.capacity)}, and eviction stops at "
+        f"{_format_nanos(budget.reclaim_target)}"
     )
 
 
@@ -169,7 +161,7 @@ def evaluate_protected(cluster: EvaluatedCluster) -> Iterator[ExpectationResult]
             if entry.admitted is not False and id(entry) not in context.known
         ]
 
-    def find_violation(member: NodePod, index: int) -> str:
+    def find_violation(member: NodePod, index: int) -> Violated | None:
         node_pressure = context.pressure_on(index, _SIGNAL)
         subject = node_pressure.to_candidate(member.evaluation.effective.pod)
         known = context.population_on(index).known
@@ -180,26 +172,24 @@ def evaluate_protected(cluster: EvaluatedCluster) -> Iterator[ExpectationResult]
                 reason := _describe_critical_excess(subject, other, candidate, node_pressure, known)
             ):
                 return reason
-        return describe_excessive_reclaim(node_pressure.kubelet)
+        return find_excessive_reclaim(node_pressure.kubelet)
 
     def evaluate(member: NodePod, _: ExpectProtected) -> ExpectationOutcome:
         if critical := explain_never_evicted(member):
             return Satisfied(critical)
         if not cluster.kubelets:
-            return Undetermined(NO_NODES_REASON)
+            return NO_NODES
         proven_nodes: list[int] = []
         for index in range(len(cluster.kubelets)):
             evicts = context.pressure_on(index, _SIGNAL).pressure.thresholds
             if evicts and id(member.evaluated) in context.pods_on(index):
-                if reason := find_violation(member, index):
-                    return Violated(reason)
+                if violation := find_violation(member, index):
+                    return violation
                 proven_nodes.append(index)
         if not proven_nodes:
-            return Satisfied("no node that takes it has a threshold for memory")
+            return Satisfied("no eligible node has a memory eviction threshold")
         if others := list_unknown():
-            return Undetermined(
-                f"what others are is not known ({join_truncated(others, len(others))})"
-            )
+            return Undetermined(f"some other pods are unknown ({join_truncated(others)})")
         return Satisfied(" ".join(describe_proof(member, proven_nodes)))
 
     def describe_proof(member: NodePod, proven_nodes: list[int]) -> Iterator[str]:
@@ -210,23 +200,16 @@ def evaluate_protected(cluster: EvaluatedCluster) -> Iterator[ExpectationResult]
             .to_candidate(member.evaluation.effective.pod)
             .request
         )
-        yield (
-            f"on {kubelet.node.name} it cannot use more than the {request.canonical()} that it "
-            "requests."
-        )
+        yield f"it cannot exceed its {request.canonical()} request on {kubelet.node.name}."
         if any(
             is_critical_pod(entry.evaluation.effective.pod)
             for entry in context.pods_on(first).values()
         ):
-            yield "Nor can any critical pod there, which the kubelet never evicts."
+            yield "No critical pod can exceed its request either."
         yield describe_memory_headroom(context.population_on(first), kubelet)
-        yield (
-            "So while daemons keep to that, some other pod is above its request whenever the "
-            "kubelet evicts, and goes before it"
-        )
         if others:
             names = [cluster.kubelets[index].node.name for index in others]
-            yield f"(and so on {join_truncated(names, len(names))})"
+            yield f"(also verified on {join_truncated(names)})"
 
     yield from evaluate_expectations(cluster, context, ExpectProtected, evaluate)
 
@@ -236,16 +219,17 @@ def can_exceed_request(candidate: EvictionCandidate) -> bool:
     return candidate.usage.hi * NANOS_PER_UNIT > candidate.request.nanos
 
 
-def _describe_own_excess(subject: EvictionCandidate, node_pressure: NodePressure) -> str:
-    """Describe how the pod can exceed its request, or return "" if that is infeasible."""
+def _describe_own_excess(
+    subject: EvictionCandidate, node_pressure: NodePressure
+) -> Violated | None:
+    """Describe how the pod can exceed its request, or return None if that is infeasible."""
     usages = find_excess_usages(subject, 0, node_pressure.pressure.pressure_range)
     if usages is None:
-        return ""
-    return (
-        f"On node {node_pressure.kubelet.node.name}, {OBJECT} may use "
-        f"{_format_memory(usages.first)}, more than the {subject.request.canonical()} that it "
-        f"requests{_describe_other_pods(usages)}: it then goes before every pod that stays within "
-        "its request."
+        return None
+    return Violated(
+        f"{OBJECT} is not protected from eviction on node {node_pressure.kubelet.node.name}: it "
+        f"can use {_format_memory(usages.first)} but requests {subject.request.canonical()}.",
+        f"Set its memory requests equal to its limits.{_describe_other_pods(usages)}",
     )
 
 
@@ -255,29 +239,26 @@ def _describe_critical_excess(
     exceeding: EvictionCandidate,
     node_pressure: NodePressure,
     known_to_share: bool,
-) -> str:
-    """Describe how a critical pod can get `subject` evicted, or return "" if infeasible."""
+) -> Violated | None:
+    """Describe how a critical pod can get `subject` evicted, or return None if infeasible."""
     requested = get_usage_at_request(subject, _SIGNAL)
     usages = find_excess_usages(exceeding, requested, node_pressure.pressure.pressure_range)
     if usages is None:
-        return ""
-    caveat = "" if known_to_share else "if the scheduler puts both on one such node, "
-    return (
-        f"On node {node_pressure.kubelet.node.name}, {caveat}{other.evaluated.label} is never "
-        f"evicted and may use {_format_memory(usages.first)}, more than the "
-        f"{exceeding.request.canonical()} that it requests{_describe_other_pods(usages)}: "
-        f"{OBJECT} at {_format_memory(requested)} may be evicted for that, although it stays "
-        "within its request."
+        return None
+    place = "on" if known_to_share else "if they share"
+    return Violated(
+        f"Critical {other.evaluated.label} can use {_format_memory(usages.first)} (request "
+        f"{exceeding.request.canonical()}) and get {OBJECT} evicted at "
+        f"{_format_memory(requested)} {place} node {node_pressure.kubelet.node.name}.",
+        f"Set the memory requests of {other.evaluated.label} equal to its "
+        f"limits.{_describe_other_pods(usages)}",
     )
 
 
 def _describe_other_pods(usages: PairUsages) -> str:
     if not usages.others:
         return ""
-    return (
-        f", while all other pods that share it use {_format_memory(usages.others)}, the least "
-        "with which a threshold is met"
-    )
+    return f" In this example, eviction starts when other pods use {_format_memory(usages.others)}."
 
 
 def _format_memory(usage: int) -> str:

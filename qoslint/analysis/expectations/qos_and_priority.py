@@ -23,7 +23,10 @@ from qoslint.model.admission.effective_pod import (
     explain_unknown_rank,
 )
 from qoslint.model.admission.pod_evaluation import find_default_sources
-from qoslint.model.admission.wording import describe_container, describe_obstacle
+from qoslint.model.admission.wording import (
+    describe_container,
+    describe_obstacles,
+)
 from qoslint.model.clusters.expectations import ExpectPriority
 from qoslint.model.manifests.workloads import UNKNOWN_KIND
 
@@ -35,7 +38,7 @@ class QOSMismatch(NamedTuple):
 
     proven: bool
     reason: str
-    """The actual class and its cause, as a clause after `is expected to be Guaranteed`."""
+    """The actual class and its cause, as a clause: `it is Burstable: ...`."""
     related: tuple[RelatedField, ...] = ()
     """The blocking `resources` fields and the sources of their defaults."""
 
@@ -60,7 +63,7 @@ def find_qos_mismatch(evaluated: EvaluatedWorkload, expected: QOSClass) -> QOSMi
     reasons = tuple(find_qos_blockers(effective, expected))
     return QOSMismatch(
         proven=True,
-        reason=f"it is {actual}, since {format_qos_blockers(reasons)}",
+        reason=f"it is {actual}: {format_qos_blockers(reasons)}",
         related=tuple(_iter_related(evaluated, effective, reasons)),
     )
 
@@ -69,8 +72,8 @@ def _describe_dependency(effective: EffectivePod) -> str:
     uncertain = effective.injection.unknown
     if uncertain:
         names = join_with_and(dict.fromkeys(injection.mutator for injection in uncertain))
-        return f"depending on what {names} {'does' if len(uncertain) == 1 else 'do'} to the pods"
-    return "depending on an order that Kubernetes leaves undefined"
+        return f"depending on changes by {names}"
+    return "depending on the admission order"
 
 
 class QOSBlocker(NamedTuple):
@@ -88,14 +91,14 @@ def find_qos_blockers(effective: EffectivePod, expected: QOSClass) -> Iterator[Q
             all_obstacles = find_guaranteed_obstacles(effective.pod, features)
             for path, group in groupby(all_obstacles, key=lambda obstacle: obstacle.path):
                 blocked = tuple(group)
-                phrases = join_with_and(map(describe_obstacle, blocked))
+                phrases = describe_obstacles(blocked)
                 yield QOSBlocker(path, f"{describe_container(blocked[0].container)} has {phrases}")
         case QOSClass.BEST_EFFORT:
             for block in iter_qos_blocks(effective.pod, features):
                 yield from _find_nonzero_amounts(block)
         case QOSClass.BURSTABLE if QOSClass.BEST_EFFORT in effective.possible_classes:
             *_, last = iter_qos_blocks(effective.pod, features)  # not an init container
-            yield QOSBlocker(last.path, "nothing has a CPU or memory request or limit above zero")
+            yield QOSBlocker(last.path, "no CPU or memory is requested")
         case QOSClass.BURSTABLE:
             yield QOSBlocker((), "all CPU and memory requests equal their limits")
 
@@ -111,16 +114,14 @@ def _explain_unknown_qos(evaluated: EvaluatedWorkload) -> str:
     """Return why the QoS class is unknown as a clause, or "" if it is known."""
     effective, workload = evaluated.effective, evaluated.workload
     if effective is None:
-        return f"it depends on what is not known: {', '.join(evaluated.unresolved_inputs)}"
-    clause = f"it is {' or '.join(effective.possible_classes)} as the template stands"
+        return f"it depends on unknown input ({', '.join(evaluated.unresolved_inputs)})"
+    clause = f"the template is {' or '.join(effective.possible_classes)}"
     if workload.operator_changes:
         return f"{clause}, but {workload.operator_changes}"
     if UNKNOWN_KIND in workload.tags:
-        return (
-            f"{clause}, but what the controller of a {workload.object.kind} makes of it is unknown"
-        )
+        return f"{clause}, but the {workload.object.kind} controller may change its pods"
     if len(effective.possible_classes) == 1 and evaluated.qos is None:
-        return f"it depends on what is not known: {', '.join(evaluated.unknowns)}"
+        return f"it depends on unknown input ({', '.join(evaluated.unknowns)})"
     return ""
 
 
@@ -161,17 +162,14 @@ def _compare_priority(
 ) -> ExpectationOutcome:
     if uncertainty := explain_unknown_rank(evaluated):
         return Undetermined(uncertainty)
-    assert evaluated.effective is not None, "what the pods are is known"
+    assert evaluated.effective is not None
     pod = evaluated.effective.pod
     priority = pod.priority or 0
-    source = (
-        f"of PriorityClass {pod.priority_class_name}"
-        if pod.priority_class_name
-        else ("since it names no PriorityClass and none is the default")
-    )
+    name = pod.priority_class_name
+    source = f"PriorityClass {name}" if name else "no PriorityClass"
     if condition.is_satisfied_by(priority):
-        return Satisfied(f"its priority is {priority}, {source}")
+        return Satisfied(f"its priority is {priority} ({source})")
     return Violated(
-        f"{OBJECT} shall have priority {condition.operator}{condition.value}, and has {priority}, "
-        f"{source}."
+        f"{OBJECT} should have priority {condition.operator}{condition.value} but has {priority} "
+        f"({source})."
     )

@@ -39,7 +39,7 @@ def check_cluster(evaluated: EvaluatedCluster) -> Iterator[Problem]:
 def _report_rejected_default(scope: LimitRangeProbe, default: RejectedDefault) -> Problem:
     rejection, steps = default.rejection, default.steps
     sources = [
-        f"{name} fills in {describe_defaults(list(group))}"
+        f"{name} sets default {describe_defaults(list(group))}"
         for name, group in groupby(steps, _get_step_source)
     ]
     related = list(_iter_related(steps))
@@ -48,18 +48,15 @@ def _report_rejected_default(scope: LimitRangeProbe, default: RejectedDefault) -
         rejecter = format_cause(rejection.cause, scope.namespace_scope, scope.namespace)
         related.append(
             RelatedField(
-                locate_cause(rejection.cause, scope.namespace_scope), f"{rejecter} refuses it"
+                locate_cause(rejection.cause, scope.namespace_scope), f"rejected by {rejecter}"
             )
         )
-    rejects_own_default = all(step.actor == rejecter for step in steps)
-    rejection_clause = (
-        " and refuses that itself" if rejects_own_default else f", which {rejecter} refuses"
-    )
-    pods = "A pod of one container" if default.is_below_pod_minimum else "A pod with a container"
+    if all(step.actor == rejecter for step in steps):
+        rejecter = "it"
+    pods = " in single-container pods" if default.is_below_pod_minimum else ""
     return Problem(
         related[0].ref,
-        f"{join_with_and(sources)}{rejection_clause}: {rejection.message}. {pods} that states "
-        "none of it cannot be created.",
+        f"{join_with_and(sources)}, which {rejecter} rejects{pods}: {rejection.message}.",
         tuple(related),
         Severity.WARNING if default.is_below_pod_minimum else None,
     )
@@ -77,17 +74,14 @@ def _check_conflicting_defaults(scope: LimitRangeProbe) -> Iterator[Problem]:
         for (field, name), conflicting in conflicts.items()
     ]
     rejected = next((outcome for outcome in scope.outcomes if outcome.rejections), None)
-    consequence = "Two pods of one workload can get different values."
+    consequence = ""
     if rejected:
-        consequence = (
-            f"If {describe_admission_order(rejected, scope.namespace_scope)}, a pod with a "
-            f"container that states none of it is refused: {rejected.rejections[0].message}."
-        )
+        order = describe_admission_order(rejected, scope.namespace_scope)
+        consequence = f" If {order}, pods are rejected: {rejected.rejections[0].message}."
     related = tuple(_iter_related(steps))
     yield Problem(
         related[0].ref,
-        f"{first} and {other} fill in {join_truncated(values, len(values))}, and Kubernetes "
-        f"applies them in no defined order. {consequence}",
+        f"{first} and {other} have conflicting defaults: {join_truncated(values)}.{consequence}",
         related,
         None if rejected else Severity.WARNING,
     )
@@ -100,7 +94,7 @@ def _get_step_source(step: AdmissionStep) -> str:
 def _iter_related(steps: list[AdmissionStep] | tuple[AdmissionStep, ...]) -> Iterator[RelatedField]:
     for step in steps:
         if step.cause:
-            yield RelatedField(step.cause, f"{step.actor} fills in {describe_defaults([step])}")
+            yield RelatedField(step.cause, f"{step.actor} sets default {describe_defaults([step])}")
 
 
 def _move_to_checked_object(problem: Problem, checked: Mapping[ObjectId, str]) -> Iterator[Problem]:

@@ -7,15 +7,9 @@ from itertools import groupby
 
 from qoslint.analysis.limit_ranges import probe_limit_ranges
 from qoslint.core.findings import FieldPart, FieldRef, Problem
-from qoslint.core.text import join_truncated, join_with_and
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.steps import AdmissionStep
-from qoslint.model.admission.wording import format_resource_name
-
-_CONSEQUENCE = {
-    "max": "as much as any may have, and is held to it",
-    "min": "as little as any may have",
-}
+from qoslint.model.admission.wording import describe_defaults
 
 
 def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
@@ -33,20 +27,17 @@ def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
         for ref, group in groupby(steps, key=_get_bound_ref):
             requests = [step for step in group if step.path[-2] == "requests"]
             if requests and ref.object in checked:
-                names = [format_resource_name(str(step.path[-1])) for step in requests]
-                amounts = [f"{step.path[-1]} {step.after}" for step in requests]
                 limit_range, bound = requests[0].actor, str(ref.path[-1])
                 yield Problem(
                     ref,
-                    f"{limit_range} has a {bound} and no default for {join_with_and(names)}, so "
-                    "the API server makes it the default: every container that states nothing "
-                    f"reserves {join_truncated(amounts, len(amounts))}, {_CONSEQUENCE[bound]}.",
+                    f"{limit_range} has no default, so its {bound} becomes the default request: "
+                    f"{describe_defaults(requests)}.",
                     object_label=limit_range,
                 )
 
 
 def _is_implied(step: AdmissionStep) -> bool:
-    return step.cause is not None and step.cause.path[-2] in _CONSEQUENCE
+    return step.cause is not None and step.cause.path[-2] in ("max", "min")
 
 
 def _get_bound_ref(step: AdmissionStep) -> FieldRef:

@@ -28,5 +28,5 @@ def check_object(declared: DeclaredObject) -> Iterator[Problem]:
     for error in authored or errors:
         yield Problem(
             declared.object.field_ref(error.path),
-            f"The API server refuses {OBJECT}, so it has no effect: {error.message.rstrip('.')}.",
+            f"The API server rejects {OBJECT}: {error.message.rstrip('.')}.",
         )

@@ -4,31 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.core.findings import OBJECT, Problem
+from qoslint.analysis.rejections import report_rejection
+from qoslint.core.findings import Problem
 from qoslint.core.span import FieldPath
 from qoslint.k8s.api.pod import is_hugepage
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.admission.rejections import RejectionReason, drop_defaulted_request_rejections
 from qoslint.model.admission.steps import AdmissionStep
-from qoslint.model.admission.wording import format_container_clause, locate_defaults
 
 
 def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
     """Report each huge page rejection, with the LimitRange fields that supplied the values."""
     for rejection in drop_defaulted_request_rejections(evaluated.rejections, evaluated.workload):
         if rejection.reason is RejectionReason.HUGEPAGES:
-            subject = OBJECT if evaluated.effective is None else evaluated.pods_phrase
-            owner = format_container_clause(evaluated.workload, rejection.path)
-            default_sources = locate_defaults(
-                _iter_hugepage_defaults(
-                    evaluated, rejection.path[len(evaluated.workload.spec_path) :]
-                )
-            )
-            yield Problem(
-                evaluated.workload.object.field_ref(rejection.path),
-                f"The API server refuses {subject}{owner}: {rejection.message}.",
-                related=tuple(default_sources),
-            )
+            path = rejection.path[len(evaluated.workload.spec_path) :]
+            defaults = _iter_hugepage_defaults(evaluated, path)
+            yield report_rejection(evaluated, rejection, defaults)
 
 
 def _iter_hugepage_defaults(

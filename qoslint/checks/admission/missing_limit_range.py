@@ -26,11 +26,7 @@ def check_namespace(namespace: EvaluatedNamespace, options: RuleOptions) -> Iter
         return
     ref = _find_namespace_ref(namespace)
     if ref:
-        yield Problem(
-            ref,
-            f"Namespace {name} has no LimitRange: a container that states no requests "
-            "and limits gets none, and nothing bounds what others state.",
-        )
+        yield Problem(ref, f"Namespace {name} has no LimitRange.")
 
 
 def _find_namespace_ref(namespace: EvaluatedNamespace) -> FieldRef | None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 
+from qoslint.analysis.rejections import report_rejection
 from qoslint.core.findings import OBJECT, FieldPart, Problem, Severity
 from qoslint.core.text import join_with_and
 from qoslint.k8s.api.admission_outcome import AdmissionStage
@@ -13,7 +14,6 @@ from qoslint.model.admission.rejections import RejectionReason
 from qoslint.model.admission.steps import AdmissionStep
 from qoslint.model.admission.wording import (
     describe_defaults,
-    format_container_clause,
     locate_defaults,
 )
 
@@ -23,32 +23,18 @@ def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
     defaults = tuple(_iter_container_defaults(evaluated.effective)) if evaluated.effective else ()
     for rejection in evaluated.rejections:
         if rejection.reason is RejectionReason.POD_LEVEL:
-            subject = OBJECT if evaluated.effective is None else evaluated.pods_phrase
-            owner = format_container_clause(evaluated.workload, rejection.path)
-            resource_defaults = [step for step in defaults if step.path[-1] == rejection.path[-1]]
-            yield Problem(
-                evaluated.workload.object.field_ref(rejection.path),
-                f"The API server refuses {subject}{owner}: {rejection.message}."
-                f"{f' {_describe_defaults(resource_defaults)}.' if resource_defaults else ''}",
-                related=tuple(locate_defaults(resource_defaults)),
-                severity=Severity.ERROR,
-            )
+            steps = (step for step in defaults if step.path[-1] == rejection.path[-1])
+            yield report_rejection(evaluated, rejection, steps)._replace(severity=Severity.ERROR)
     if defaults and evaluated.effective and evaluated.admitted is not False:
         limits = [step for step in defaults if step.path[-2] == "limits"]
         pod_requests = list(_iter_derived_pod_requests(evaluated.effective))
-        if limits:
-            consequence = "so each is held to its own, even while others leave theirs unused"
-        elif pod_requests:
-            consequence = (
-                f"whose sum becomes what the pod requests: {describe_defaults(pod_requests)}"
-            )
-        else:
-            consequence = "which reserves nothing more, for the pod level decides what is reserved"
+        consequence = ""
+        if pod_requests and not limits:
+            consequence = f", so the pod gets {describe_defaults(pod_requests)}"
         yield Problem(
             evaluated.workload.field_ref(("resources",), FieldPart.KEY),
-            f"{OBJECT} states its resources for the pod as a whole, and "
-            f"{_describe_defaults(limits or defaults)} for single containers, {consequence}. The "
-            "class goes by the pod level alone.",
+            f"{OBJECT} has pod-level resources, but {_describe_defaults(limits or defaults)} per "
+            f"container{consequence}.",
             related=tuple(locate_defaults(defaults)),
             severity=None if limits else Severity.NOTE,
         )
@@ -77,5 +63,6 @@ def _iter_container_defaults(effective: EffectivePod) -> Iterator[AdmissionStep]
 def _describe_defaults(steps: Sequence[AdmissionStep]) -> str:
     groups = groupby(steps, key=lambda step: step.actor)
     return join_with_and(
-        f"{limit_range} fills in {describe_defaults(list(group))}" for limit_range, group in groups
+        f"{limit_range} sets default {describe_defaults(list(group))}"
+        for limit_range, group in groups
     )

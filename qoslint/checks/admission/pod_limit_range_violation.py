@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from operator import attrgetter
 
-from qoslint.core.findings import Problem, RelatedField
+from qoslint.analysis.rejections import report_rejection
+from qoslint.core.findings import Problem
 from qoslint.core.text import join_truncated
 from qoslint.k8s.admission.limit_ranges import compute_limit_range_totals
 from qoslint.k8s.api.pod import CPU, MEMORY, Pod, ResourceList, Resources
@@ -15,7 +16,6 @@ from qoslint.model.admission.rejections import RejectionReason, WorkloadRejectio
 from qoslint.model.admission.wording import (
     describe_container,
     format_resource_name,
-    locate_defaults,
 )
 
 
@@ -25,13 +25,9 @@ def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
         if rejection.reason is RejectionReason.POD_LIMIT_RANGE and rejection.cause:
             name = str(rejection.cause.path[-1])
             steps = evaluated.effective.steps if evaluated.effective else ()
-            default_sources = locate_defaults(step for step in steps if step.path[-1] == name)
-            yield Problem(
-                evaluated.workload.object.field_ref(rejection.path),
-                f"{rejection.cause_name} refuses {evaluated.pods_phrase}: {rejection.message}."
-                f"{_describe_totals(evaluated, rejection, name)}",
-                related=(RelatedField(rejection.cause, rejection.cause_name), *default_sources),
-            )
+            defaults = (step for step in steps if step.path[-1] == name)
+            problem = report_rejection(evaluated, rejection, defaults)
+            yield problem._replace(help=_describe_totals(evaluated, rejection, name))
 
 
 def _describe_totals(evaluated: EvaluatedWorkload, rejection: WorkloadRejection, name: str) -> str:
@@ -45,13 +41,13 @@ def _describe_totals(evaluated: EvaluatedWorkload, rejection: WorkloadRejection,
         _describe_total(pod, field, name, total)
         for field, total in zip(("requests", "limits"), totals, strict=True)
     )
-    return f" Its {format_resource_name(name)} {requests}, and its {limits}."
+    return f"Adjust the pod's {format_resource_name(name)}: {requests}; {limits}."
 
 
 def _describe_total(pod: Pod, field: str, name: str, total: ResourceList) -> str:
     get_resources: Callable[[Resources], ResourceList] = attrgetter(field)
     if name not in total:
-        return f"{field} are given by no container"
+        return f"{field} are not set"
     if pod.resources and name in (CPU, MEMORY) and name in get_resources(pod.resources):
         return f"{field} are {total[name]} at pod level"
     parts = [
@@ -59,4 +55,4 @@ def _describe_total(pod: Pod, field: str, name: str, total: ResourceList) -> str
         for container in find_peak_containers(pod, name, get_resources)
         if name in get_resources(container.resources)
     ]
-    return f"{field} add up to {total[name]} ({join_truncated(parts, len(parts))})"
+    return f"{field} total {total[name]} ({join_truncated(parts)})"

@@ -5,15 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.core.findings import HERE, OBJECT, FieldPart, FieldRef, Problem, Severity
-from qoslint.k8s.api.qos import QOSClass
 from qoslint.model.admission.pod_evaluation import (
     PodEvaluation,
     find_default_sources,
     find_limit_range_qos_change,
 )
 from qoslint.model.admission.wording import describe_defaults
-
-_WEAKEST_FIRST = (QOSClass.BEST_EFFORT, QOSClass.BURSTABLE, QOSClass.GUARANTEED)
 
 
 def check_pod(evaluation: PodEvaluation) -> Iterator[Problem]:
@@ -24,18 +21,18 @@ def check_pod(evaluation: PodEvaluation) -> Iterator[Problem]:
     change = find_limit_range_qos_change(evaluation)
     if change is None or change.steps_from_max:
         return
-    weaker = _WEAKEST_FIRST.index(evaluation.qos) < _WEAKEST_FIRST.index(change.before)
+    weaker = evaluation.qos.is_weaker_than(change.before)
     limit_range, container_path = change.steps[0].actor, change.steps[0].path[:2]
     container_steps = [
         step
         for step in change.steps
         if step.actor == limit_range and step.path[:2] == container_path
     ]
-    suffix = "" if len(container_steps) == len(change.steps) else ", among other things"
+    suffix = "" if len(container_steps) == len(change.steps) else ", among others"
     yield Problem(
         FieldRef(HERE, (*container_path, "resources"), FieldPart.KEY),
-        f"{OBJECT} is {change.before} as written and runs as {evaluation.qos}: "
-        f"{limit_range} fills in {describe_defaults(container_steps)}{suffix}.",
+        f"{OBJECT} is {evaluation.qos} instead of {change.before}: {limit_range} sets default "
+        f"{describe_defaults(container_steps)}{suffix}.",
         related=tuple(find_default_sources(evaluation.effective, container_path)),
         severity=Severity.WARNING if weaker else None,
     )

@@ -20,11 +20,14 @@ def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
             owner = format_container_clause(evaluated.workload, rejection.path)
             name = format_resource_name(str(rejection.path[-1]))
             step = _find_limit_step(evaluated, rejection.path)
-            source = f"{step.actor} fills in {step.after}" if step else "a default is filled in"
+            source = f" {step.after} from {step.actor}" if step else ""
             yield Problem(
                 evaluated.workload.object.field_ref(rejection.path),
-                f"The API server refuses {evaluated.pods_phrase}{owner}: it requests {name} "
-                f"{request} and sets no limit, so {source}, which is less{rejection.condition}.",
+                f"The API server rejects {evaluated.pods_phrase}{owner}: "
+                f"{name} request {request} exceeds the default limit{source}{rejection.condition}.",
+                help=(
+                    f"Set limits.{rejection.path[-1]} to at least {request}, or lower the request."
+                ),
                 related=(RelatedField(step.cause, step.actor),) if step and step.cause else (),
             )
 

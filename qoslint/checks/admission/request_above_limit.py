@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.core.findings import OBJECT, Problem, RelatedField
+from qoslint.analysis.rejections import report_rejection
+from qoslint.core.findings import Problem, RelatedField
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.admission.rejections import RejectionReason
-from qoslint.model.admission.wording import format_container_clause
 
 
 def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
@@ -16,9 +16,5 @@ def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
         if rejection.reason is RejectionReason.REQUEST_ABOVE_LIMIT:
             *block, _, resource = rejection.path
             limit = evaluated.workload.object.field_ref((*block, "limits", resource))
-            owner = format_container_clause(evaluated.workload, rejection.path)
-            yield Problem(
-                evaluated.workload.object.field_ref(rejection.path),
-                f"The API server refuses {OBJECT}{owner}: {rejection.message}.",
-                related=(RelatedField(limit, "the limit"),),
-            )
+            problem = report_rejection(evaluated, rejection)
+            yield problem._replace(related=(RelatedField(limit, "limit set here"),))

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.core.errors import format_suggestion_sentence
-from qoslint.core.findings import OBJECT, FieldRef, Problem, Severity
+from qoslint.analysis.rejections import report_missing_class
+from qoslint.core.findings import Problem, Severity
 from qoslint.k8s.admission.runtime_classes import RUNTIME_CLASS_KIND
-from qoslint.model.admission.effective_pod import EffectivePod, EvaluatedWorkload
-from qoslint.model.admission.rejections import RejectionReason
+from qoslint.model.admission.effective_pod import EvaluatedWorkload
 
 
 def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
@@ -16,28 +15,12 @@ def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
     if evaluated.effective is None:
         return
     name = evaluated.effective.authored.runtime_class_name or ""
-    for rejection in evaluated.rejections:
-        if rejection.reason is RejectionReason.NO_RUNTIME_CLASS:
-            yield Problem(
-                _get_class_ref(evaluated),
-                f"The API server refuses {evaluated.pods_phrase}: no RuntimeClass {name!r} exists."
-                f"{format_suggestion_sentence(name, _iter_class_names(evaluated.effective))}",
-                severity=Severity.ERROR,
-            )
-    for unknown in evaluated.effective.primary_outcome.unknowns:
-        if unknown.kind == RUNTIME_CLASS_KIND:
-            yield Problem(
-                _get_class_ref(evaluated),
-                f"RuntimeClass {name!r} is not in the repository, so the overhead of {OBJECT} is "
-                "unknown. The class does not depend on it; what is reserved, counted by quotas and "
-                "compared in an eviction does. A cluster without the class refuses the pods."
-                f"{format_suggestion_sentence(name, _iter_class_names(evaluated.effective))}",
-            )
-
-
-def _get_class_ref(evaluated: EvaluatedWorkload) -> FieldRef:
-    return evaluated.workload.field_ref(("runtimeClassName",))
-
-
-def _iter_class_names(effective: EffectivePod) -> Iterator[str]:
-    return (obj.name for obj in effective.namespace_scope.runtime_classes)
+    known = [obj.name for obj in evaluated.effective.namespace_scope.runtime_classes]
+    yield from report_missing_class(
+        evaluated,
+        RUNTIME_CLASS_KIND,
+        name,
+        known,
+        unknown_severity=None,
+        rejected_severity=Severity.ERROR,
+    )

@@ -19,7 +19,7 @@ def check_repository(clusters: tuple[EvaluatedCluster, ...]) -> Iterator[Problem
     for cluster in clusters:
         checked = frozenset(cluster.cluster.objects).difference(used)
         for namespace, scope_objects in cluster.cluster.iter_certain_scopes():
-            for obj in checked.intersection(scope_objects.limit_ranges):
+            for obj in filter(checked.__contains__, scope_objects.limit_ranges):
                 about = f"LimitRange {namespace}/{obj.name}"
                 in_namespace = obj in cluster.cluster.get_scope(namespace).limit_ranges
                 reason = _describe_reason(namespace if in_namespace else "")
@@ -32,8 +32,7 @@ def check_repository(clusters: tuple[EvaluatedCluster, ...]) -> Iterator[Problem
 
 def _describe_reason(namespace: str) -> str:
     if namespace:
-        return f"decides about no pod: nothing that was read makes pods in namespace {namespace}."
+        return f"is unused: no workload was found in namespace {namespace}."
     return (
-        "names no namespace, and nothing in its folder or below makes pods without naming one: "
-        "which pods it decides about is not known."
+        "has no namespace, and no workload without a namespace was found in or below its directory."
     )

@@ -34,13 +34,13 @@ def check_pod(evaluation: PodEvaluation, options: RuleOptions) -> Iterator[Probl
     bound = find_loosest_bounds(evaluation, MEMORY)
     if request.nanos == 0 or within_ratio or bound is None:
         return
-    usage = "all memory of its node"
+    usage = "all of the node's memory"
     if max_bytes is not None:
         times = format_decimal(options["max-ratio"])
-        usage = f"{usage_to_quantity(Signal.MEMORY, max_bytes)}, more than {times} times as much"
+        usage = f"{usage_to_quantity(Signal.MEMORY, max_bytes)}, over {times} times as much"
     yield Problem(
         FieldRef(HERE, (*bound.path, "limits", MEMORY)),
-        f"{OBJECT} has priority {pod.priority}, requests {request.canonical()} of memory and may "
-        f"use {usage}, most by {bound.owner[:1].lower()}{bound.owner[1:]}: of pods with its "
-        "priority that exceed their requests, the one that is furthest above goes first.",
+        f"{OBJECT} (priority {pod.priority}) requests {request.canonical()} of memory but can use "
+        f"{usage}.",
+        help=f"Set the memory request and limit of {bound.owner} closer together.",
     )

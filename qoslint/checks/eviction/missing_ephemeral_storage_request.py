@@ -8,22 +8,20 @@ from qoslint.analysis.declared_objects import RuleOptions
 from qoslint.analysis.priorities import infer_importance
 from qoslint.analysis.volumes import find_scratch_disks
 from qoslint.core.findings import OBJECT, Problem, RelatedField, Severity
-from qoslint.core.text import format_count, join_truncated
-from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, is_critical_pod
+from qoslint.core.text import join_truncated
+from qoslint.k8s.api.pod import EPHEMERAL_STORAGE
 from qoslint.k8s.api.pod_resources import aggregate_container_requests, compute_eviction_requests
 from qoslint.model.admission.effective_pod import EffectivePod, EvaluatedWorkload
 
 
 def check_workload(evaluated: EvaluatedWorkload, options: RuleOptions) -> Iterator[Problem]:
     """Report an evictable pod that writes to a disk emptyDir without a storage request."""
-    effective = evaluated.effective
+    effective = evaluated.evictable
     if effective is None or not effective.pod.volumes:
         return
     if effective.qos is None or evaluated.workload.operator_changes:
         return
     pod, significance = effective.pod, infer_importance(evaluated)
-    if effective.admitted is False or is_critical_pod(pod):
-        return
     if significance is None and options["pods"] != "all":
         return
     if compute_eviction_requests(pod, effective.namespace_scope.scope.features)[
@@ -33,21 +31,16 @@ def check_workload(evaluated: EvaluatedWorkload, options: RuleOptions) -> Iterat
     disks = list(find_scratch_disks(evaluated))
     if not disks:
         return
-    importance_clause = (
-        f", which {significance.reason}," if significance and significance.reason else ""
-    )
-    names = join_truncated((repr(disk.volume.name) for disk in disks), len(disks))
-    volumes = format_count(len(disks), "emptyDir volume").partition(" ")[2]
+    names = join_truncated(repr(disk.volume.name) for disk in disks)
     yield Problem(
         evaluated.workload.field_ref(
             (*disks[0].writer, "resources", "requests", EPHEMERAL_STORAGE)
         ),
-        f"{OBJECT}{importance_clause} writes to {volumes} {names} on the disk of its node and "
-        f"{_describe_missing_request(effective)}. When that disk runs low, any byte that the pod "
-        "uses of it puts the pod into the group that is evicted first; its class, "
-        f"{effective.qos}, counts for nothing, and its priority only inside that group.",
+        f"{OBJECT}{significance.label if significance else ''} writes to emptyDir {names} but "
+        f"{_describe_missing_request(effective)}, so it is among the first evicted under disk "
+        "pressure.",
         related=tuple(
-            RelatedField(evaluated.workload.field_ref(disk.path), "the volume on disk")
+            RelatedField(evaluated.workload.field_ref(disk.path), "disk-backed volume")
             for disk in disks
         ),
         severity=Severity.WARNING if significance and significance.strong else None,
@@ -57,8 +50,5 @@ def check_workload(evaluated: EvaluatedWorkload, options: RuleOptions) -> Iterat
 def _describe_missing_request(effective: EffectivePod) -> str:
     request = aggregate_container_requests(effective.pod).get(EPHEMERAL_STORAGE)
     if request is not None and request.nanos:
-        return (
-            f"has pod-level resources, for which the kubelet overlooks the {request} of "
-            f"{EPHEMERAL_STORAGE} that its containers request"
-        )
+        return f"pod-level resources hide its {request} {EPHEMERAL_STORAGE} request"
     return f"requests no {EPHEMERAL_STORAGE}"

@@ -24,12 +24,10 @@ def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
         )
         yield Problem(
             evaluated.field_ref((*bound.path, "requests", MEMORY) if bound else ()),
-            f"{OBJECT} has priority {candidate.priority} and requests "
-            f"{candidate.request.canonical()} of memory. At "
-            f"{format_signal_usage(witness.first, Signal.MEMORY)} it goes, when a node {node} "
-            "that they share runs low on memory, before the pods of "
-            f"{format_count(count, 'workload')} of lower priority which cannot use more than they "
-            f"request: {join_truncated(names, count)}. Whether a pod exceeds its request is "
-            "compared before its priority.",
+            f"{OBJECT} (priority {candidate.priority}, memory request "
+            f"{candidate.request.canonical()}) at "
+            f"{format_signal_usage(witness.first, Signal.MEMORY)} on node {node} is evicted "
+            f"before {format_count(count, 'lower-priority workload')}: "
+            f"{join_truncated(names, count)}.",
             object_label=evaluated.label,
         )

@@ -35,7 +35,7 @@ def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
     for evaluated, expectation, result in chain(workload_results, *node_results):
         if isinstance(result, Satisfied):
             message = (
-                f"{OBJECT} {describe_expectation(expectation.condition).rstrip(',')}: "
+                f"{OBJECT} {describe_expectation(expectation.condition)}, as expected: "
                 f"{result.reason}."
             )
             yield build_expectation_problem(evaluated, expectation, message)

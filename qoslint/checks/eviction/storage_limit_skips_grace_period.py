@@ -7,29 +7,26 @@ from collections.abc import Iterator
 from qoslint.analysis.declared_objects import RuleOptions
 from qoslint.analysis.volumes import find_scratch_disks
 from qoslint.core.findings import OBJECT, Problem
-from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, FieldPath, is_critical_pod
+from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, FieldPath
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 
 
 def check_workload(evaluated: EvaluatedWorkload, options: RuleOptions) -> Iterator[Problem]:
     """Report the first storage limit of a StatefulSet or a pod with a long grace period."""
-    effective = evaluated.effective
-    if effective is None or effective.admitted is False or is_critical_pod(effective.pod):
+    effective = evaluated.evictable
+    if effective is None:
         return
     grace = effective.pod.termination_grace_period_seconds or 0
     if grace > options["grace-period"]:
-        skipped = f"the {grace} seconds of its terminationGracePeriodSeconds and its preStop hooks"
+        skipped = f"its {grace}s grace period"
     elif evaluated.workload.object.kind == "StatefulSet":
-        skipped = (
-            "its terminationGracePeriodSeconds and preStop hooks, though it is meant for state"
-        )
+        skipped = "its grace period"
     else:
         return
     for path, limit in _iter_storage_limits(evaluated):
         yield Problem(
             evaluated.field_ref(path),
-            f"{OBJECT} is evicted when it exceeds {limit}, on a node with room to spare too, and "
-            f"then has 1 second to end: {skipped} do not count.",
+            f"{OBJECT} gets 1s to stop instead of {skipped} if it exceeds {limit}.",
         )
         return
 

@@ -8,8 +8,7 @@ from qoslint.analysis.declared_objects import RuleOptions
 from qoslint.analysis.expectations.context import build_placement_context
 from qoslint.analysis.priorities import infer_importance
 from qoslint.core.findings import OBJECT, Problem, Severity
-from qoslint.core.text import format_count, join_truncated
-from qoslint.k8s.api.pod import is_critical_pod
+from qoslint.core.text import join_truncated
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.nodes.kubelet import Kubelet
@@ -41,18 +40,13 @@ def check_cluster(cluster: EvaluatedCluster, options: RuleOptions) -> Iterator[P
             ):
                 nodes_by_reason.setdefault(reason, []).append(cluster.kubelets[index].node.name)
         if nodes_by_reason:
-            importance_clause = (
-                f", which {significance.reason}," if significance and significance.reason else ""
-            )
             nodes = "; ".join(
-                f"on {join_truncated(names, len(names))} {reason}"
-                for reason, names in nodes_by_reason.items()
+                f"{reason} on {join_truncated(names)}" for reason, names in nodes_by_reason.items()
             )
             yield Problem(
                 evaluated.field_ref((_FIELD,)),
-                f"{OBJECT}{importance_clause} asks for {requested} seconds to stop. When it is "
-                f"evicted it does not get them: {nodes}. What it does after that on SIGTERM or in "
-                "a preStop hook is lost.",
+                f"{OBJECT}{significance.label if significance else ''} has a {requested}s grace "
+                f"period, but eviction allows {nodes}.",
                 severity=None if significance and significance.strong else Severity.NOTE,
                 object_label=evaluated.label,
             )
@@ -60,8 +54,8 @@ def check_cluster(cluster: EvaluatedCluster, options: RuleOptions) -> Iterator[P
 
 def _get_requested_grace(evaluated: EvaluatedWorkload) -> int:
     """Return the grace period in seconds, or 0 if the pod cannot be evicted."""
-    effective = evaluated.effective
-    if effective is None or effective.admitted is False or is_critical_pod(effective.pod):
+    effective = evaluated.evictable
+    if effective is None:
         return 0
     return effective.pod.termination_grace_period_seconds or 0
 
@@ -72,11 +66,7 @@ def _get_max_eviction_grace(kubelet: Kubelet) -> tuple[int | None, str]:
     if not thresholds:
         return None, ""
     if all(threshold.is_hard for threshold in thresholds):
-        return 1, "all eviction thresholds are hard, and a hard one leaves 1 second"
+        return 1, "1s (only hard thresholds)"
     configured = kubelet.configuration.eviction_max_pod_grace_period
     max_seconds = max(1, configured)
-    description = f"{format_count(max_seconds, 'second')} (evictionMaxPodGracePeriod {configured})"
-    return (
-        max_seconds,
-        f"a soft eviction threshold leaves at most {description}, and a hard one 1 second",
-    )
+    return max_seconds, f"at most {max_seconds}s (evictionMaxPodGracePeriod {configured})"

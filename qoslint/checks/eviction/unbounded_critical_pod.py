@@ -29,17 +29,14 @@ def check_pod(evaluation: PodEvaluation) -> Iterator[Problem]:
     first, *others = unlimited
     oom_clause = ""
     if is_node_critical_pod(pod) and pod.os != "windows":
-        oom_clause = (
-            f", and the kernel to kill them first (oom_score_adj {GUARANTEED_OOM_SCORE_ADJ})"
-        )
+        oom_clause = f", oom_score_adj {GUARANTEED_OOM_SCORE_ADJ}"
     yield Problem(
         FieldRef(HERE, _get_limit_path(first)),
-        f"{first.owner} of {OBJECT} has no memory limit, and its priority {pod.priority} keeps the "
-        "pod from eviction: if it leaks, nothing stops it before the node is out of memory, and "
-        f"the kubelet has only the other pods to evict{oom_clause}.",
+        f"{OBJECT} cannot be evicted (priority {pod.priority}{oom_clause}), and {first.owner} has "
+        "no memory limit.",
         related=tuple(
             RelatedField(
-                FieldRef(HERE, _get_limit_path(bound)), f"{bound.owner} has no memory limit either"
+                FieldRef(HERE, _get_limit_path(bound)), f"{bound.owner} also has no memory limit"
             )
             for bound in others
         ),

@@ -8,7 +8,7 @@ from qoslint.analysis.declared_objects import RuleOptions
 from qoslint.analysis.priorities import infer_importance
 from qoslint.analysis.volumes import ScratchDisk, find_scratch_disks
 from qoslint.core.findings import OBJECT, Problem
-from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, is_critical_pod
+from qoslint.k8s.api.pod import EPHEMERAL_STORAGE
 from qoslint.k8s.api.pod_resources import pod_limits
 from qoslint.k8s.api.quantity import Quantity
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
@@ -16,12 +16,10 @@ from qoslint.model.admission.effective_pod import EvaluatedWorkload
 
 def check_workload(evaluated: EvaluatedWorkload, options: RuleOptions) -> Iterator[Problem]:
     """Report each writable disk emptyDir that has no limit or an unreachable sizeLimit."""
-    effective = evaluated.effective
+    effective = evaluated.evictable
     if effective is None or not effective.pod.volumes:
         return
     if effective.qos is None or evaluated.workload.operator_changes:
-        return
-    if effective.admitted is False or is_critical_pod(effective.pod):
         return
     limit = pod_limits(effective.pod, effective.namespace_scope.scope.features).get(
         EPHEMERAL_STORAGE
@@ -41,9 +39,8 @@ def check_workload(evaluated: EvaluatedWorkload, options: RuleOptions) -> Iterat
 
 def _describe_unbounded(disk: ScratchDisk) -> str:
     return (
-        f"Volume {disk.volume.name!r} of {OBJECT} is on the disk of its node and has no sizeLimit, "
-        f"and no container has a limit of {EPHEMERAL_STORAGE}: what is written to it may fill the "
-        "disk, and then this pod and its neighbours are evicted."
+        f"Volume {disk.volume.name!r} of {OBJECT} can fill the node's disk: it has no sizeLimit "
+        f"and the pod has no {EPHEMERAL_STORAGE} limit."
     )
 
 
@@ -52,7 +49,6 @@ def _describe_oversized(disk: ScratchDisk, size: Quantity, limit: Quantity | Non
     if limit is None or limit.nanos >= size.nanos:
         return ""
     return (
-        f"Volume {disk.volume.name!r} of {OBJECT} has the sizeLimit {size}. What it holds counts "
-        f"for the limits of {EPHEMERAL_STORAGE} of the containers too, which are {limit} in all: "
-        "the pod is evicted before the volume is full."
+        f"Volume {disk.volume.name!r} of {OBJECT} has sizeLimit {size}, but the pod is evicted at "
+        f"its {EPHEMERAL_STORAGE} limit of {limit}."
     )

@@ -23,22 +23,22 @@ def check_object(declared: DeclaredObject) -> Iterator[Problem]:
         if kind == "limits" and request and _is_above(request, limit):
             yield Problem(
                 declared.object.field_ref(request.path, FieldPart.VALUE),
-                f"The values of {OBJECT} state a {format_resource_name(request.resource)} request "
+                f"The values of {OBJECT} set a {format_resource_name(request.resource)} request "
                 f"of {request.value} above the limit of {limit.value} in "
-                f"{format_field_path(tuple(block))}: the API server refuses a container that gets "
-                "both.",
+                f"{format_field_path(tuple(block))}.",
+                help="Lower the request or raise the limit.",
                 related=(
                     RelatedField(
-                        declared.object.field_ref(limit.path, FieldPart.VALUE), "the limit"
+                        declared.object.field_ref(limit.path, FieldPart.VALUE), "limit set here"
                     ),
                 ),
             )
     for entry in declared.unknown_classes:
         yield Problem(
             declared.object.field_ref(entry.path, FieldPart.VALUE),
-            f"The values of {OBJECT} name PriorityClass {entry.name!r}, which is not in the files "
-            "of the cluster: unless the chart brings it along, the API server refuses the pods "
-            f"that name it.{format_suggestion_sentence(entry.name, entry.known)}",
+            f"The values of {OBJECT} use PriorityClass {entry.name!r}, which does not exist "
+            "unless the chart creates it.",
+            help=format_suggestion_sentence(entry.name, entry.known).strip(),
         )
 
 

@@ -15,27 +15,28 @@ _EXAMPLES = {
 
 def check_suppression(evaluated: EvaluatedSuppression) -> Iterator[Problem]:
     """Report the most serious defect of a suppression, if it has any."""
-    if message := _describe_defect(evaluated):
-        yield Problem(FieldRef(HERE, ()), message)
+    message, fix = _describe_defect(evaluated)
+    if message:
+        yield Problem(FieldRef(HERE, ()), f"Suppression {evaluated.form} {message}", help=fix)
 
 
-def _describe_defect(evaluated: EvaluatedSuppression) -> str:
+def _describe_defect(evaluated: EvaluatedSuppression) -> tuple[str, str]:
+    """Return the defect and its fix; both are empty for a valid suppression."""
     form, (code, reason, until) = evaluated.form, evaluated.suppression
     if not code:
-        return f"This {form} accepts nothing, for it names no rule: write {_EXAMPLES[form]}."
+        return "has no rule code.", f"Write {_EXAMPLES[form]}."
     if evaluated.unknown_code_hint is not None:
-        suggestion = evaluated.unknown_code_hint or "."
-        return f"This {form} accepts nothing, for there is no rule {code}{suggestion}"
+        return f"has unknown rule {code}{evaluated.unknown_code_hint or '.'}", ""
     if evaluated.unsuppressible:
-        return f"This {form} accepts nothing, for no {form} accepts what {code} finds."
+        return f"has no effect: {code} cannot be suppressed this way.", "Remove it."
     if evaluated.strict:
-        return f"This {form} accepts nothing, for {code} is strict by the settings."
+        return f"has no effect: {code} is configured as strict.", "Remove it and fix the finding."
     if until and evaluated.suppression.last_day is None:
-        return f"This {form} accepts nothing, for {until!r} is no date such as 2027-06-30."
+        return f"has invalid date {until!r}.", "Use the format YYYY-MM-DD."
     if evaluated.expired:
-        return f"This {form} for {code} counted until {until}: what it accepted is told again."
+        return f"for {code} expired on {until}.", "Fix the finding or extend the date."
     if evaluated.used is False:
-        return f"This {form} accepts nothing: {code} finds nothing here."
+        return f"for {code} is unused.", "Remove it."
     if not reason:
-        return f"This {form} for {code} gives no reason: nobody will know whether it still holds."
-    return ""
+        return f"for {code} has no reason.", "Add the reason why the finding is acceptable."
+    return "", ""

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from qoslint.core.findings import OBJECT, Problem
 from qoslint.core.text import join_with_and
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
-from qoslint.model.manifests.objects import Fields, as_mapping, iter_authored_containers
+from qoslint.model.manifests.objects import as_mapping, iter_authored_containers
 
 _BLOCKS = ("requests", "limits")
 
@@ -25,17 +25,5 @@ def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
                 # Point at a leaf, which the source map can trace to a key in the Helm values.
                 workload.field_ref((*path, misplaced[0], first)),
                 f"{join_with_and(misplaced).capitalize()} of container {container.get('name')!r} "
-                f"of {OBJECT} take no effect: they stand beside `resources` instead of in it, "
-                f"{_describe_effective_resources(container)}.",
+                f"of {OBJECT} have no effect because they are outside `resources`.",
             )
-
-
-def _describe_effective_resources(container: Fields) -> str:
-    effective_blocks = [
-        block for block in _BLOCKS if as_mapping(as_mapping(container.get("resources")).get(block))
-    ]
-    return (
-        f"which alone states {join_with_and(effective_blocks)}"
-        if effective_blocks
-        else "and that states none"
-    )

@@ -8,12 +8,12 @@ from qoslint.core.findings import OBJECT, Problem
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 
 _LIMIT_RANGE_ORDER_MESSAGE = (
-    f"The LimitRanges of the namespace of {OBJECT} disagree in more ways than are tried; the "
-    "results of the other orders are unknown."
+    f"Admission of {OBJECT} is only partly checked: its conflicting LimitRanges have too many "
+    "possible orders."
 )
 _POD_LEVEL_MESSAGE = (
-    f"The pod-level requests of {OBJECT} exceed the limits of its containers; which pod-level "
-    "limit Kubernetes 1.37 then fills in is unknown."
+    f"The default pod-level limit of {OBJECT} on Kubernetes 1.37 is unknown: pod-level requests "
+    "exceed the container limits."
 )
 _MESSAGES = {"LimitRange": _LIMIT_RANGE_ORDER_MESSAGE, "PodLevelResources": _POD_LEVEL_MESSAGE}
 

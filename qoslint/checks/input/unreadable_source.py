@@ -24,4 +24,4 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
     if document.reason in _SEVERITY:
         yield Problem(ref, f"{document.message}.", severity=_SEVERITY[document.reason])
     elif document.reason is None:
-        yield Problem(ref, f"This document cannot be read: {document.message}.")
+        yield Problem(ref, f"Cannot parse this document: {document.message}.")

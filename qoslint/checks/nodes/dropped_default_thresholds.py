@@ -35,11 +35,10 @@ def check_node(node: NodeConfiguration) -> Iterator[Problem]:
     merging = node.configuration is not None and node.configuration.merge_default_eviction_settings
     signals = join_with_and(f"{signal} ({value})" for signal, value in dropped.items())
     ignored = (
-        f" Kubernetes {node.features.version} does not know {_MERGE_FIELD}." if merging else ""
+        f" Kubernetes {node.features.version} does not support {_MERGE_FIELD}." if merging else ""
     )
     yield Problem(
         node.field_ref("evictionHard"),
-        f"evictionHard of {OBJECT} leaves out signals, which then lose their default threshold: "
-        f"{signals}. The kubelet does not evict when one of them runs out.{ignored}",
+        f"evictionHard of {OBJECT} disables the defaults that it omits: {signals}.{ignored}",
         edits=node.build_restore_edits(dropped),
     )

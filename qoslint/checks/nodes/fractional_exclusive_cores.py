@@ -34,8 +34,8 @@ def check_pod(evaluation: PodEvaluation) -> Iterator[Problem]:
             yield Problem(
                 FieldRef(HERE, (*path, "resources", "limits", CPU)),
                 f"Container {container.name!r} of {OBJECT} requests "
-                f"{container.resources.requests[CPU]} CPU: the static CPU manager of node {node} "
-                "gives exclusive cores for whole numbers only, so it gets none.",
+                f"{container.resources.requests[CPU]} CPU, not a whole number, so it gets no "
+                f"exclusive cores on node {node}.",
             )
 
 

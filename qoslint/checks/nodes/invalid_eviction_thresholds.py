@@ -16,7 +16,7 @@ def check_node(node: NodeConfiguration) -> Iterator[Problem]:
     for rejection in node.rejections:
         yield Problem(
             rejection.ref,
-            f"No kubelet of Kubernetes {version} starts with {OBJECT}: {rejection.message}",
+            f"Kubelet {version} fails to start with {OBJECT}: {rejection.message}",
         )
     if not node.rejections:
         yield from _check_high_percentages(node)
@@ -31,8 +31,8 @@ def _check_high_percentages(node: NodeConfiguration) -> Iterator[Problem]:
             text = node.get_declared_threshold(field, signal)
             yield Problem(
                 node.field_ref(field, signal),
-                f"{field} of {OBJECT} is met when less than {text} of {signal} is left, and not "
-                "when that much is used: a node in ordinary use is under pressure all the time.",
+                f"{field} of {OBJECT} evicts pods as soon as {signal} falls below {text}.",
+                help="Set the percentage that must stay free, not the percentage used.",
                 severity=Severity.WARNING,
             )
 
@@ -44,8 +44,9 @@ def _check_soft_thresholds(node: NodeConfiguration) -> Iterator[Problem]:
                 node.field_ref("evictionSoft", pair.soft.signal),
                 "The soft threshold "
                 f"{node.get_declared_threshold('evictionSoft', pair.soft.signal)} for "
-                f"{pair.soft.signal} of {OBJECT} is not above the hard one, {pair.hard_text}: the "
-                "hard one is met first, and evicts without the grace of the soft one.",
+                f"{pair.soft.signal} of {OBJECT} has no effect: the hard threshold "
+                f"{pair.hard_text} is met first.",
+                help="Set the soft threshold above the hard threshold.",
                 severity=Severity.WARNING,
             )
 

@@ -48,7 +48,6 @@ def check_node(node: NodeConfiguration) -> Iterator[Problem]:
             node.field_ref(field, threshold.signal)
             if is_written
             else node.field_ref(_HIGH_THRESHOLD_FIELD),
-            f"{OBJECT} collects unused images when their disk is {gc_percent}% full, and is under "
-            f"disk pressure before that, when less than {text} of {threshold.signal} is left: the "
-            "node is tainted, and pods may be evicted.",
+            f"{OBJECT} reaches disk pressure ({threshold.signal} below {text}) before image "
+            f"garbage collection starts at {gc_percent}% usage.",
         )

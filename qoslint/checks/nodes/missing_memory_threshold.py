@@ -23,14 +23,10 @@ def check_node(node: NodeConfiguration) -> Iterator[Problem]:
     ref = node.field_ref(
         "evictionHard", *([Signal.MEMORY] if Signal.MEMORY in eviction_hard else [])
     )
-    reason = (
-        f"switches {Signal.MEMORY} off"
-        if Signal.MEMORY in eviction_hard
-        else f"has no {Signal.MEMORY}, and with any entry the defaults no longer apply"
-    )
+    verb = "disables" if Signal.MEMORY in eviction_hard else "omits"
     yield Problem(
         ref,
-        f"evictionHard of {OBJECT} {reason}: the kubelet never evicts for memory. When memory runs "
-        "out, the kernel kills by oom_score_adj and size, whatever the priorities of pods.",
+        f"evictionHard of {OBJECT} {verb} {Signal.MEMORY}, so the kubelet never evicts pods under "
+        "memory pressure.",
         edits=node.build_restore_edits([Signal.MEMORY]),
     )

@@ -8,8 +8,6 @@ from qoslint.analysis.kubelet_drift import KubeletDrift, find_kubelet_drift
 from qoslint.core.findings import OBJECT, Problem, RelatedField
 from qoslint.model.nodes.configuration import NodeConfiguration
 
-_MAX_SHOWN = 4
-
 
 def check_node(node: NodeConfiguration) -> Iterator[Problem]:
     """Report how a kubelet configuration differs from the closest node profile."""
@@ -19,21 +17,16 @@ def check_node(node: NodeConfiguration) -> Iterator[Problem]:
     comparisons = [(item.node.name, list(find_kubelet_drift(node, item))) for item in node.profiles]
     nearest, differing = min(comparisons, key=lambda item: len(item[1]))
     if differing:
-        descriptions = [_describe_difference(item) for item in differing]
-        hidden = len(descriptions) - _MAX_SHOWN
-        shown = [*descriptions[:_MAX_SHOWN], *([f"and {hidden} more differ"] if hidden > 0 else ())]
-        single_profile = len(comparisons) == 1
-        profile = (
-            f"Node profile {nearest}" if single_profile else f"The nearest node profile, {nearest},"
-        )
+        closest = "" if len(comparisons) == 1 else "the closest "
+        more = f" (and {len(differing) - 1} more)" if differing[1:] else ""
         yield Problem(
             differing[0].ref,
-            f"{profile} is not configured as {OBJECT}: {'; '.join(shown)}. What is computed for "
-            "these nodes, from scores to who is evicted first, holds for others.",
+            f"{OBJECT} differs from {closest}node profile {nearest}: "
+            f"{_describe_difference(differing[0])}{more}.",
             tuple(RelatedField(item.ref, _describe_difference(item)) for item in differing[1:]),
         )
 
 
 def _describe_difference(difference: KubeletDrift) -> str:
     field, file_value, profile_value = difference.field, difference.file, difference.profile
-    return f"{field} is {file_value or 'not set'} here and {profile_value or 'not set'} there"
+    return f"{field} is {file_value or 'unset'} here but {profile_value or 'unset'} in the profile"

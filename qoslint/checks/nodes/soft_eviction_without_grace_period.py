@@ -27,9 +27,8 @@ def check_node(node: NodeConfiguration) -> Iterator[Problem]:
     description = (
         f"{_FIELD} of {OBJECT} is {seconds}" if is_written else f"{OBJECT} sets no {_FIELD}"
     )
-    negative_note = " A negative value does not leave pods their own grace." if seconds < 0 else ""
     yield Problem(
         node.field_ref(_FIELD if is_written else "evictionSoft"),
-        f"{description}: pods that are evicted for the soft threshold of "
-        f"{join_with_and(soft_signals)} get one second to stop, as for a hard one.{negative_note}",
+        f"{description}, so soft evictions for {join_with_and(soft_signals)} give pods only 1s to "
+        "stop.",
     )

@@ -33,6 +33,6 @@ def check_pod(evaluation: PodEvaluation) -> Iterator[Problem]:
         field = ("requests", MEMORY) if reason in _CONTAINER_LEVEL_REASONS else ()
         yield Problem(
             FieldRef(HERE, (*path, "resources", *field)),
-            f"Container {container.name!r} of {OBJECT} may not swap, for {reason}. It only runs on "
-            f"nodes with {LIMITED_SWAP}, such as {kubelets[0].node.name}.",
+            f"Container {container.name!r} of {OBJECT} cannot use {LIMITED_SWAP} on node "
+            f"{kubelets[0].node.name} because {reason}.",
         )

@@ -27,21 +27,19 @@ def check_node(node: NodeConfiguration) -> Iterator[Problem]:
         reservations = [name for name in ("systemReserved", "kubeReserved") if name in node.fields]
         yield Problem(
             node.field_ref(reservations[0]) if reservations else node.ref,
-            f"{OBJECT} reserves no memory for the system and the kubelet: all of it but the hard "
-            "eviction threshold is promised to pods, and when the daemons need theirs the kernel "
-            "kills on the whole machine.",
+            f"{OBJECT} reserves no memory for the system and the kubelet.",
         )
     elif _PODS not in config.enforce_node_allocatable:
         yield Problem(
             node.field_ref(_ENFORCE_FIELD),
-            f"{_ENFORCE_FIELD} of {OBJECT} leaves {_PODS} out: memory is reserved, but pods "
-            "together are not kept from using it.",
+            f"{_ENFORCE_FIELD} of {OBJECT} omits {_PODS}, so pods can use the reserved memory.",
+            help=f"Add `{_PODS}` to {_ENFORCE_FIELD}.",
         )
     for field, enforcement in _CGROUPS:
         enforcement_keys = {enforcement, f"{enforcement}-compressible"}
         if field in node.fields and enforcement_keys.isdisjoint(config.enforce_node_allocatable):
             yield Problem(
                 node.field_ref(field),
-                f"{field} of {OBJECT} has no effect: {_ENFORCE_FIELD} does not name "
-                f"{enforcement}, so the cgroup is not limited to what is reserved.",
+                f"{field} of {OBJECT} has no effect: {_ENFORCE_FIELD} omits {enforcement}.",
+                help=f"Add `{enforcement}` to {_ENFORCE_FIELD}, or remove {field}.",
             )

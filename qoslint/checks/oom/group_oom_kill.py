@@ -9,7 +9,7 @@ from qoslint.core.findings import HERE, OBJECT, FieldRef, Problem
 from qoslint.k8s.api.pod import MEMORY, ContainerType
 from qoslint.k8s.kubelet.cgroups import get_container_limit
 from qoslint.model.admission.pod_evaluation import PodEvaluation
-from qoslint.model.admission.wording import capitalize_first, describe_container
+from qoslint.model.admission.wording import describe_container
 from qoslint.model.manifests.selectors import matches_any_wildcard
 from qoslint.model.nodes.kubelet import Kubelet
 
@@ -28,9 +28,8 @@ def check_pod(evaluation: PodEvaluation, options: RuleOptions) -> Iterator[Probl
         if running and limit.nanos and matches_any_wildcard(container.image, options["images"]):
             yield Problem(
                 FieldRef(HERE, (*path, "resources", "limits", MEMORY)),
-                f"{capitalize_first(describe_container(container))} of {OBJECT} runs several "
-                f"processes in {limit} of memory. {nodes} the kernel kills all of them when one "
-                f"asks for more, as nothing sets {_SETTING}.",
+                f"{nodes}, all processes in {describe_container(container)} of {OBJECT} are "
+                f"killed together at its memory limit {limit}.",
             )
 
 

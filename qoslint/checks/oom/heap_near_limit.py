@@ -11,7 +11,7 @@ from qoslint.k8s.api.pod import MEMORY
 from qoslint.k8s.kubelet.cgroups import get_container_limit
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.admission.pod_evaluation import find_default_sources
-from qoslint.model.admission.wording import capitalize_first, describe_container
+from qoslint.model.admission.wording import describe_container
 from qoslint.model.manifests.objects import iter_authored_containers
 
 
@@ -32,10 +32,8 @@ def check_workload(evaluated: EvaluatedWorkload, options: RuleOptions) -> Iterat
         if limit and size * 100 >= limit * options["percent"]:
             yield Problem(
                 evaluated.workload.field_ref((*authored, *bound.path)),
-                f"{capitalize_first(describe_container(containers[path]))} of {OBJECT} lets its "
-                f"heap grow to {size * 100 // limit} % of its memory limit {quantity} "
-                f"({bound.setting}). It needs memory beside the heap, so the kernel kills it "
-                "where the runtime would have collected garbage.",
+                f"The heap of {describe_container(containers[path])} of {OBJECT} can grow to "
+                f"{size * 100 // limit}% of its memory limit {quantity} ({bound.setting}).",
                 related=tuple(
                     find_default_sources(effective, (*path, "resources", "limits", MEMORY))
                 ),

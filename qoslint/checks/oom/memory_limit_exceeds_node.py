@@ -42,23 +42,21 @@ def _build_problem(excess: UnreachableLimit, bound: ResourceBounds, message: str
 
 def _describe_single_limit(excess: UnreachableLimit, bound: ResourceBounds) -> str:
     return (
-        f"{bound.owner} of {OBJECT} has a memory limit of {bound.limit}. "
-        f"{_describe_node_memory(excess)}: the limit never stops a leak. The kubelet evicts pods, "
-        "or the kernel kills, and not always this one."
+        f"The memory limit {bound.limit} of {bound.owner} of {OBJECT} exceeds "
+        f"{_describe_node_memory(excess)}."
     )
 
 
 def _describe_limit_sum(excess: UnreachableLimit, total: int) -> str:
-    parts = [f"{bound.owner[:1].lower()}{bound.owner[1:]} {bound.limit}" for bound in excess.bounds]
+    parts = [f"{bound.owner} {bound.limit}" for bound in excess.bounds]
     total_text = new_quantity(total, QuantityFormat.BINARY_SI).canonical()
     return (
-        f"The memory limits of {OBJECT} add up to {total_text} "
-        f"({join_truncated(parts, len(parts))}). {_describe_node_memory(excess)}: within their "
-        "own limits the containers can take the whole node."
+        f"The memory limits of {OBJECT} total {total_text} ({join_truncated(parts)}), more than "
+        f"{_describe_node_memory(excess)}."
     )
 
 
 def _describe_node_memory(excess: UnreachableLimit) -> str:
     name = excess.kubelet.node.name
-    node = f"node {name}" if excess.is_only_profile else f"node {name}, the largest that takes it,"
-    return f"On {node} all pods together can use {excess.usable_text} before memory is short"
+    node = "node" if excess.is_only_profile else "the largest eligible node,"
+    return f"the {excess.usable_text} usable on {node} {name}"

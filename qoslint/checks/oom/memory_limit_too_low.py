@@ -28,8 +28,7 @@ def check_pod(evaluation: PodEvaluation, options: RuleOptions) -> Iterator[Probl
             field: FieldPath = (*owner, "resources", "limits", MEMORY)
             yield Problem(
                 FieldRef(HERE, field, FieldPart.VALUE),
-                f"Container {container.name!r} of {OBJECT} has the memory limit {limit}. Below "
-                f"{floor} the kernel kills the runtime that sets the container up, so it never "
-                "starts.",
+                f"Container {container.name!r} of {OBJECT} has memory limit {limit}, below the "
+                f"{floor} needed to start a container.",
                 related=tuple(find_default_sources(evaluation.effective, field)),
             )

@@ -23,13 +23,14 @@ def check_pod(evaluation: PodEvaluation, options: RuleOptions) -> Iterator[Probl
     if pairs:
         worst, best = max(pairs, key=lambda pair: pair[0].score - pair[1].score)
         requests = worst.container.resources.requests
-        request = f"requests {requests[MEMORY]}" if MEMORY in requests else "requests no memory"
+        current = requests.get(MEMORY, "not set")
         yield Problem(
             FieldRef(HERE, (*worst.path, "resources", "requests", MEMORY)),
-            f"Container {worst.container.name!r} of {OBJECT} {request} and has oom_score_adj "
-            f"{worst.score} on node {worst.kubelet.node.name}, container {best.container.name!r} "
-            f"has {best.score}: out of memory, the kernel kills the sidecar first, and the pod "
-            "with it stops working.",
+            f"Sidecar {worst.container.name!r} of {OBJECT} has oom_score_adj {worst.score} on "
+            f"node {worst.kubelet.node.name}, so it can be OOM-killed before "
+            f"{best.container.name!r} ({best.score}).",
+            help=f"Raise the sidecar's memory request (currently {current}), or make the pod "
+            "Guaranteed.",
         )
 
 

@@ -41,7 +41,7 @@ def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
                 evaluated.workload.field_ref(
                     ("volumes", index, "emptyDir", "sizeLimit" if bounded else "medium")
                 ),
-                f"Volume {volume.name!r} of {OBJECT} is in memory{message}",
+                f"Memory-backed volume {volume.name!r} of {OBJECT} {message}.",
             )
 
 
@@ -59,15 +59,9 @@ def _get_memory_limits(
 def _describe_unbounded(limits: list[tuple[str, Quantity]]) -> str:
     for name, limit in limits:
         if limit.nanos == 0:
-            return (
-                f" and has no sizeLimit, and container {name!r}, which writes to it, has no memory "
-                "limit: the files may take all memory that the node has for pods."
-            )
+            return f"has no sizeLimit, and container {name!r} writes to it without a memory limit"
     name, limit = min(limits, key=lambda entry: entry[1].nanos)
-    return (
-        f" and has no sizeLimit. Its files count as memory of the container that writes them: "
-        f"{name!r} is killed when they and its own memory exceed its limit {limit}."
-    )
+    return f"has no sizeLimit and counts toward the {limit} memory limit of container {name!r}"
 
 
 def _describe_oversized(size: Quantity | None, limits: list[tuple[str, Quantity]]) -> str:
@@ -75,7 +69,4 @@ def _describe_oversized(size: Quantity | None, limits: list[tuple[str, Quantity]
     name, limit = max(limits, key=lambda entry: entry[1].nanos)
     if size is None or any(entry.nanos == 0 or entry.nanos > size.nanos for _, entry in limits):
         return ""
-    return (
-        f", sizeLimit {size}. Its files count as memory of the container that writes them: "
-        f"{name!r} has the limit {limit} and is killed before the volume is full."
-    )
+    return f"has sizeLimit {size}, but container {name!r} is OOM-killed at its limit {limit}"

@@ -18,15 +18,14 @@ def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
     for batch_class in find_batch_classes(cluster):
         if batch_class.preemption_policy == PREEMPT_LOWER_PRIORITY and batch_class.outranked:
             jobs = batch_class.jobs
-            job_names = join_truncated((job.label for job in jobs), len(jobs))
+            job_names = join_truncated(job.label for job in jobs)
             victim_names = join_truncated(
                 (victim.label for victim in batch_class.victims), batch_class.outranked
             )
             yield Problem(
                 refs.get(batch_class.name, batch_class.ref),
-                f"PriorityClass {batch_class.name} ({batch_class.priority}) is that of "
-                f"{format_count(len(jobs), 'batch workload')} ({job_names}) and no other. It is "
-                f"above {format_count(batch_class.outranked, 'serving workload')} "
-                f"({victim_names}), whose pods are preempted when a batch pod finds no room.",
+                f"PriorityClass {batch_class.name} ({batch_class.priority}) lets {job_names} "
+                f"preempt {format_count(batch_class.outranked, 'serving workload')}: "
+                f"{victim_names}.",
                 object_label=f"{PRIORITY_CLASS_KIND} {batch_class.name}",
             )

@@ -37,10 +37,7 @@ def _check_global_defaults(cluster: EvaluatedCluster) -> Iterator[Problem]:
         if definition.record.global_default and definition is not winner
     ]
     checked = frozenset(cluster.cluster.objects)
-    if len(default_indexes) > 1:
-        outcome = "which one counts is not defined"
-    else:
-        outcome = f"{winner.record.name} counts, for its value is the lowest"
+    outcome = "either may apply" if len(default_indexes) > 1 else f"{winner.record.name} applies"
     # If all other defaults are context, the winner is the only one the user can edit.
     reported = [definition for definition in losers if definition.object in checked]
     if not reported and winner.object in checked:
@@ -49,9 +46,9 @@ def _check_global_defaults(cluster: EvaluatedCluster) -> Iterator[Problem]:
         other = losers[0] if definition is winner else winner
         yield Problem(
             definition.object.field_ref(("globalDefault",)),
-            f"PriorityClass {definition.record.name} ({definition.record.value}) and PriorityClass "
-            f"{other.record.name} ({other.record.value}) are both globalDefault. The API server "
-            f"refuses to create a second one; in a cluster that has both, {outcome}.",
+            f"PriorityClasses {definition.record.name} ({definition.record.value}) and "
+            f"{other.record.name} ({other.record.value}) are both globalDefault. The second is "
+            f"rejected; if both exist, {outcome}.",
             related=(
                 RelatedField(other.object.field_ref(("globalDefault",)), "the other default"),
             ),
@@ -70,16 +67,10 @@ def _check_duplicate_definitions(definitions: Sequence[KubeObject]) -> Iterator[
     *others, record = records
     for other, obj in zip(others, earlier, strict=True):
         for field, path, immutable in _iter_differences(other, record):
-            consequence = (
-                "cannot be changed once the class exists, so the API server refuses the one that "
-                "comes second"
-                if immutable
-                else "is that of the one that is applied last"
-            )
+            consequence = "the second is rejected" if immutable else "the last one applied wins"
             yield Problem(
                 last.field_ref(path),
-                f"PriorityClass {last.name} is defined twice in one cluster, with {field}. "
-                f"The field {consequence}.",
+                f"PriorityClass {last.name} is defined twice, with {field}: {consequence}.",
                 related=(RelatedField(obj.field_ref(path), "the other definition"),),
                 severity=None if immutable else Severity.WARNING,
                 object_label=f"{PRIORITY_CLASS_KIND} {last.name}",

@@ -28,14 +28,13 @@ def check_cluster(cluster: EvaluatedCluster, options: RuleOptions) -> Iterator[P
         if preempts and record.value >= max(options["threshold"], highest) and obj in checked:
             lower = (name for name in names if name != record.name)
             victims = (
-                f"the pods of {join_truncated(lower, len(names) - 1)}"
+                f"pods of {join_truncated(lower, len(names) - 1)}"
                 if len(names) > 1
-                else "every older pod, which has 0"
+                else "existing pods with priority 0"
             )
             yield Problem(
                 obj.field_ref(("value",)),
-                f"PriorityClass {record.name} gives every pod without a class priority "
-                f"{record.value}, and no class but the system's is above it: each of them may "
-                f"preempt {victims}.",
+                f"Default PriorityClass {record.name} ({record.value}) is the highest: any pod "
+                f"without a class can preempt {victims}.",
                 object_label=f"{PRIORITY_CLASS_KIND} {record.name}",
             )

@@ -26,10 +26,8 @@ def check_workload(evaluated: EvaluatedWorkload, options: RuleOptions) -> Iterat
         return
     yield Problem(
         evaluated.workload.field_ref(("priorityClassName",)),
-        f"{OBJECT} uses {name} outside the namespaces of the system: its priority "
-        f"{SYSTEM_PRIORITY_CLASSES[name].value} preempts every pod with a class of your own, no "
-        "kubelet evicts it however much it uses, and a cluster that reserves the class by quota "
-        "refuses it.",
+        f"{OBJECT} uses {name} (priority {SYSTEM_PRIORITY_CLASSES[name].value}) outside the "
+        "system namespaces.",
         severity=Severity.NOTE if obj.kind == "DaemonSet" else None,
     )
 

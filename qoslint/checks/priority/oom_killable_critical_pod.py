@@ -10,13 +10,11 @@ from qoslint.core.findings import HERE, OBJECT, FieldRef, Problem
 from qoslint.k8s.api.pod import (
     MEMORY,
     SYSTEM_CRITICAL_PRIORITY,
-    SYSTEM_NODE_CRITICAL,
     Pod,
     is_node_critical_pod,
 )
 from qoslint.k8s.api.qos import QOSClass
 from qoslint.k8s.api.quantity import ZERO
-from qoslint.k8s.kubelet.oom import GUARANTEED_OOM_SCORE_ADJ
 from qoslint.model.admission.pod_evaluation import PodEvaluation
 
 _SCORE_WITHOUT_REQUEST = 999
@@ -33,9 +31,7 @@ def check_pod(evaluation: PodEvaluation, options: RuleOptions) -> Iterator[Probl
     ):
         yield Problem(
             FieldRef(HERE, ("priorityClassName",)),
-            f"{pod.priority_class_name} keeps {OBJECT} from eviction by the kubelet, not from the "
-            f"kernel when the node is out of memory: {worst}, as for any Burstable pod. Only "
-            f"{SYSTEM_NODE_CRITICAL} or the class Guaranteed gives {GUARANTEED_OOM_SCORE_ADJ}.",
+            f"{OBJECT} is protected from eviction but not from the OOM killer: {worst}.",
         )
 
 

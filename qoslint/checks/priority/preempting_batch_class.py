@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.analysis.priorities import find_batch_classes
 from qoslint.core.findings import Problem
-from qoslint.core.text import format_count, join_truncated
+from qoslint.core.text import join_truncated
 from qoslint.k8s.api.priority import (
     PREEMPT_LOWER_PRIORITY,
     PRIORITY_CLASS_KIND,
@@ -26,15 +26,10 @@ def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
             batch_class.priority > default and batch_class.name not in SYSTEM_PRIORITY_CLASSES
         )
         if preempts and above_default and not batch_class.outranked:
-            job_names = join_truncated(
-                (job.label for job in batch_class.jobs), len(batch_class.jobs)
-            )
+            job_names = join_truncated(job.label for job in batch_class.jobs)
             yield Problem(
                 refs.get(batch_class.name, batch_class.ref),
-                f"PriorityClass {batch_class.name} ({batch_class.priority}) is that of "
-                f"{format_count(len(batch_class.jobs), 'batch workload')} ({job_names}) and no "
-                f"other, and preempts every pod that names no class ({default}). With "
-                "preemptionPolicy Never its pods go ahead of others in the queue without killing "
-                "any.",
+                f"PriorityClass {batch_class.name} ({batch_class.priority}) lets {job_names} "
+                f"preempt any pod with the default priority ({default}).",
                 object_label=f"{PRIORITY_CLASS_KIND} {batch_class.name}",
             )

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 
 from qoslint.core.findings import Problem, RelatedField
-from qoslint.core.text import format_count, join_truncated
+from qoslint.core.text import join_truncated
 from qoslint.k8s.api.priority import PRIORITY_CLASS_KIND
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
@@ -37,15 +37,13 @@ def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
             if (order := _get_install_order(evaluated.workload.object)) and order < class_order
         ]
         if early:
-            names = join_truncated((evaluated.label for evaluated in early), len(early))
+            names = join_truncated(evaluated.label for evaluated in early)
             yield Problem(
                 obj.field_ref(("metadata", "name")),
-                f"PriorityClass {record.name} is created after "
-                f"{format_count(len(early), 'workload')} that "
-                f"{'names' if len(early) == 1 else 'name'} it ({names}), by hooks or sync waves. "
-                "Until it exists their pods are refused, and the release waits for them first.",
+                f"Hooks or sync waves create PriorityClass {record.name} after {names}, whose "
+                "pods are rejected until it exists.",
                 related=(
-                    RelatedField(early[0].workload.field_ref(("priorityClassName",)), "named here"),
+                    RelatedField(early[0].workload.field_ref(("priorityClassName",)), "used here"),
                 ),
                 object_label=f"{PRIORITY_CLASS_KIND} {record.name}",
             )

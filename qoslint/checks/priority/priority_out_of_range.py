@@ -15,8 +15,6 @@ from qoslint.k8s.api.priority import (
 from qoslint.model.admission.rejections import is_reserved_priority
 from qoslint.model.clusters.scopes import is_scope_object
 
-_REJECTION_CONSEQUENCE = "so it does not exist, and the pods that name it are refused too"
-
 
 def check_object(declared: DeclaredObject, options: RuleOptions) -> Iterator[Problem]:
     """Report reserved names and values and, as a note, a global default below `cutoff`."""
@@ -24,14 +22,12 @@ def check_object(declared: DeclaredObject, options: RuleOptions) -> Iterator[Pro
     if obj.kind != PRIORITY_CLASS_KIND or not is_scope_object(obj):
         return
     for error in filter(is_reserved_priority, declared.errors):
+        reason = error.message
         if error.path == ("value",):
-            message = (
-                f"The API server refuses {OBJECT}, {_REJECTION_CONSEQUENCE}: its value "
-                f"{obj.data['value']} is above {HIGHEST_USER_DEFINABLE_PRIORITY}, the highest of "
-                "a class of your own."
+            reason = (
+                f"value {obj.data['value']} exceeds the maximum {HIGHEST_USER_DEFINABLE_PRIORITY}"
             )
-        else:
-            message = f"The API server refuses {OBJECT}, {_REJECTION_CONSEQUENCE}: {error.message}."
+        message = f"The API server rejects {OBJECT}: {reason}."
         yield Problem(obj.field_ref(error.path, FieldPart.VALUE), message)
     if not declared.errors:
         yield from _check_autoscaler_cutoff(declared, options["cutoff"])
@@ -45,8 +41,8 @@ def _check_autoscaler_cutoff(declared: DeclaredObject, cutoff: int) -> Iterator[
     if record.global_default and record.value < cutoff:
         yield Problem(
             declared.object.field_ref(("value",), FieldPart.VALUE),
-            f"{OBJECT} gives every pod without a class priority {record.value}. Below {cutoff} the "
-            "cluster autoscaler takes pods for expendable: it adds no node for them and removes "
-            "nodes under them.",
+            f"{OBJECT} sets the default priority to {record.value}, but Cluster Autoscaler adds "
+            f"no nodes for pods below {cutoff}.",
+            help=f"Raise the value to at least {cutoff}, or remove globalDefault.",
             severity=Severity.NOTE,
         )

@@ -28,9 +28,9 @@ def check_workload(evaluated: EvaluatedWorkload, options: RuleOptions) -> Iterat
     if static or _matches_path(obj.file, options["paths"]):
         yield Problem(
             evaluated.workload.field_ref(("priorityClassName",)),
-            f"{OBJECT} is a static pod, and the kubelet looks up no PriorityClass: {name} means "
-            f"{value} to the API server and 0 to the kubelet, which goes by it when it shuts the "
-            "node down and ranks pods for eviction.",
+            f"{OBJECT} is a static pod, so the kubelet ignores PriorityClass {name} and uses "
+            f"priority 0 instead of {value}.",
+            help=f"Set `priority: {value}` in the pod spec.",
         )
 
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.core.errors import correct_typo, format_suggestion_sentence
-from qoslint.core.findings import OBJECT, Edit, FieldRef, Problem, SetField, Severity
+from qoslint.analysis.rejections import report_missing_class
+from qoslint.core.errors import correct_typo
+from qoslint.core.findings import Problem, SetField, Severity
 from qoslint.k8s.api.priority import PRIORITY_CLASS_KIND
-from qoslint.model.admission.effective_pod import EffectivePod, EvaluatedWorkload
-from qoslint.model.admission.rejections import RejectionReason
+from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.clusters.cluster import list_priority_class_names
 
 
@@ -17,36 +17,15 @@ def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
     if evaluated.effective is None:
         return
     name = evaluated.effective.authored.priority_class_name
-    for rejection in evaluated.rejections:
-        if rejection.reason is RejectionReason.NO_PRIORITY_CLASS:
-            ref = _get_class_ref(evaluated)
-            yield Problem(
-                ref,
-                f"The API server refuses {evaluated.pods_phrase}: no PriorityClass {name!r} exists."
-                + format_suggestion_sentence(
-                    name, list_priority_class_names(evaluated.effective.namespace_scope)
-                ),
-                edits=tuple(_build_edits(ref, name, evaluated.effective)),
-            )
-    for unknown in evaluated.effective.primary_outcome.unknowns:
-        if unknown.kind == PRIORITY_CLASS_KIND:
-            yield Problem(
-                _get_class_ref(evaluated),
-                f"PriorityClass {name!r} is not in the repository, so the priority of {OBJECT} "
-                "is unknown; a cluster that lacks it refuses the pods."
-                + format_suggestion_sentence(
-                    name, list_priority_class_names(evaluated.effective.namespace_scope)
-                ),
-                severity=Severity.WARNING,
-            )
-
-
-def _get_class_ref(evaluated: EvaluatedWorkload) -> FieldRef:
-    return evaluated.workload.field_ref(("priorityClassName",))
-
-
-def _build_edits(ref: FieldRef, name: str, effective: EffectivePod) -> Iterator[Edit]:
-    """Fix an obvious typo. This is safe only if all classes of the cluster are known."""
-    correction = correct_typo(name, list_priority_class_names(effective.namespace_scope))
-    if correction is not None:
-        yield SetField(ref, correction)
+    known = list_priority_class_names(evaluated.effective.namespace_scope)
+    for problem in report_missing_class(
+        evaluated,
+        PRIORITY_CLASS_KIND,
+        name,
+        known,
+        unknown_severity=Severity.WARNING,
+        rejected_severity=None,
+    ):
+        # Correcting a typo is safe only if all classes of the cluster are known.
+        correction = correct_typo(name, known) if problem.severity is None else None
+        yield problem._replace(edits=(SetField(problem.ref, correction),) if correction else ())

@@ -27,8 +27,7 @@ def check_pod(evaluation: PodEvaluation) -> Iterator[Problem]:
     ]
     yield Problem(
         FieldRef(HERE, (*container, "resources"), FieldPart.KEY),
-        f"{OBJECT} is {change.before} as written and Guaranteed by accident: {first.actor} has a "
-        f"max without a default, so that it fills in {describe_defaults(container_steps)}. Every "
-        "replica reserves that much, until somebody edits the LimitRange.",
+        f"{OBJECT} is Guaranteed instead of {change.before} because the max of {first.actor} sets "
+        f"{describe_defaults(container_steps)}.",
         related=tuple(find_default_sources(evaluation.effective, container)),
     )

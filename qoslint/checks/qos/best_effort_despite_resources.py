@@ -10,7 +10,10 @@ from qoslint.core.text import join_with_and
 from qoslint.k8s.api.pod import is_node_critical_pod
 from qoslint.k8s.api.qos import QOSClass
 from qoslint.model.admission.pod_evaluation import PodEvaluation
-from qoslint.model.admission.wording import describe_best_effort_risk, describe_container
+from qoslint.model.admission.wording import (
+    describe_best_effort,
+    describe_container,
+)
 
 
 def check_pod(evaluation: PodEvaluation) -> Iterator[Problem]:
@@ -25,8 +28,7 @@ def check_pod(evaluation: PodEvaluation) -> Iterator[Problem]:
         ]
         yield Problem(
             FieldRef(HERE, first.path),
-            f"{OBJECT} runs as BestEffort although {describe_container(first.container)} asks for "
-            f"{join_with_and(descriptions)}: only CPU and memory count for the class, and neither "
-            f"is above zero anywhere. {describe_best_effort_risk(pod)}",
+            f"{OBJECT} is {describe_best_effort(pod)}: {describe_container(first.container)} "
+            f"requests {join_with_and(descriptions)} but no CPU or memory.",
             severity=Severity.NOTE if is_node_critical_pod(pod) else None,
         )

@@ -10,7 +10,7 @@ from qoslint.core.span import FieldPath
 from qoslint.k8s.api.pod import is_node_critical_pod
 from qoslint.k8s.api.qos import QOSClass
 from qoslint.model.admission.pod_evaluation import PodEvaluation
-from qoslint.model.admission.wording import describe_best_effort_risk
+from qoslint.model.admission.wording import describe_best_effort
 
 
 def check_pod(evaluation: PodEvaluation) -> Iterator[Problem]:
@@ -22,8 +22,7 @@ def check_pod(evaluation: PodEvaluation) -> Iterator[Problem]:
         pod = evaluation.effective.pod
         yield Problem(
             FieldRef(HERE, _get_resources_path(evaluation), FieldPart.KEY),
-            f"{OBJECT} runs as BestEffort: {_describe_reason(evaluation)}. "
-            f"{describe_best_effort_risk(pod)}",
+            f"{OBJECT} is {describe_best_effort(pod)}: {_describe_reason(evaluation)}.",
             severity=Severity.NOTE if is_node_critical_pod(pod) else None,
         )
 
@@ -36,5 +35,5 @@ def _get_resources_path(evaluation: PodEvaluation) -> FieldPath:
 
 def _describe_reason(evaluation: PodEvaluation) -> str:
     if evaluation.uses_pod_level_resources:
-        return "its pod-level resources hide the containers and name no CPU or memory above zero"
-    return "no container has a CPU or memory request or limit above zero"
+        return "its pod-level resources set no CPU or memory and override the containers"
+    return "no container requests CPU or memory"

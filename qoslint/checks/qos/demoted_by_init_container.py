@@ -6,9 +6,11 @@ from collections.abc import Iterator
 from itertools import groupby
 
 from qoslint.core.findings import HERE, OBJECT, FieldPart, FieldRef, Problem
-from qoslint.core.text import join_with_and
 from qoslint.model.admission.pod_evaluation import PodEvaluation, find_default_sources
-from qoslint.model.admission.wording import capitalize_first, describe_container, describe_obstacle
+from qoslint.model.admission.wording import (
+    describe_container,
+    describe_obstacles,
+)
 
 
 def check_pod(evaluation: PodEvaluation) -> Iterator[Problem]:
@@ -23,8 +25,7 @@ def check_pod(evaluation: PodEvaluation) -> Iterator[Problem]:
         obstacles = tuple(group)
         yield Problem(
             FieldRef(HERE, path, FieldPart.KEY),
-            f"{capitalize_first(describe_container(obstacles[0].container))} keeps {OBJECT} from "
-            f"being Guaranteed: it has {join_with_and(map(describe_obstacle, obstacles))}. The "
-            f"pod is Burstable{consequence}.",
+            f"{OBJECT} is Burstable{consequence}, not Guaranteed: "
+            f"{describe_container(obstacles[0].container)} has {describe_obstacles(obstacles)}.",
             related=tuple(find_default_sources(evaluation.effective, path)),
         )

@@ -8,7 +8,7 @@ from qoslint.analysis.qos_class import InjectedDemotion, find_injected_demotions
 from qoslint.core.findings import OBJECT, Problem
 from qoslint.core.text import join_with_and
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
-from qoslint.model.admission.wording import describe_obstacle
+from qoslint.model.admission.wording import describe_obstacles
 
 
 def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
@@ -20,9 +20,9 @@ def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
         injector_demotions = [demotion for demotion in demotions if demotion.active is injection]
         yield Problem(
             evaluated.trigger_ref(injection.trigger),
-            f"{OBJECT} is Guaranteed as written and runs as Burstable: {injection.injector.name} "
-            f"adds {join_with_and(_describe_containers(injector_demotions))}. "
-            f"{_suggest_fix(injector_demotions)}",
+            f"{OBJECT} is Burstable, not Guaranteed: {injection.injector.name} injects "
+            f"{join_with_and(_describe_containers(injector_demotions))}.",
+            help=_suggest_fix(injector_demotions),
         )
 
 
@@ -30,7 +30,7 @@ def _describe_containers(demotions: list[InjectedDemotion]) -> Iterator[str]:
     """Describe the containers, grouping those with the same obstacles."""
     names_by_obstacles: dict[str, list[str]] = {}
     for demotion in demotions:
-        obstacles = join_with_and(map(describe_obstacle, demotion.obstacles))
+        obstacles = describe_obstacles(demotion.obstacles)
         names_by_obstacles.setdefault(obstacles, []).append(repr(demotion.container.name))
     for obstacles, names in names_by_obstacles.items():
         noun = "container" if len(names) == 1 else "containers"
@@ -40,5 +40,5 @@ def _describe_containers(demotions: list[InjectedDemotion]) -> Iterator[str]:
 def _suggest_fix(demotions: list[InjectedDemotion]) -> str:
     keys = dict.fromkeys(key for demotion in demotions for key in demotion.annotations)
     if not keys:
-        return "No annotation sets its size; the injector's own configuration has to."
-    return f"Annotations that set sizes: {', '.join(keys)}."
+        return "Set equal requests and limits in the injector's configuration."
+    return f"Set equal requests and limits with these annotations: {', '.join(keys)}."

@@ -7,8 +7,9 @@ from collections.abc import Iterator
 from qoslint.analysis.qos_class import find_significant_zeros
 from qoslint.core.findings import HERE, OBJECT, FieldRef, Problem, RelatedField
 from qoslint.core.text import join_with_and
+from qoslint.k8s.api.qos import QOSClass
 from qoslint.model.admission.pod_evaluation import PodEvaluation
-from qoslint.model.admission.wording import capitalize_first, describe_container
+from qoslint.model.admission.wording import describe_container
 
 
 def check_pod(evaluation: PodEvaluation) -> Iterator[Problem]:
@@ -18,25 +19,17 @@ def check_pod(evaluation: PodEvaluation) -> Iterator[Problem]:
         return
     first = zeros[0]
     container_zeros = [zero for zero in zeros if zero.container is first.container]
-    if qos_without_zeros is None:
-        explanation = (
-            f"A limit of 0 is no limit: {OBJECT} is {evaluation.qos}, and Guaranteed only with "
-            "limits above zero"
-        )
-    else:
-        explanation = (
-            "A zero counts for nothing, yet keeps the limit or a LimitRange's default from "
-            f"taking its place: {OBJECT} is {evaluation.qos}, and {qos_without_zeros} without the "
-            "zeros"
-        )
+    fix = "Remove the zeros." if qos_without_zeros else "Set limits above 0; 0 means no limit."
     yield Problem(
         FieldRef(HERE, first.path),
-        f"{capitalize_first(describe_container(first.container))} states "
-        f"{join_with_and(zero.description for zero in container_zeros)}. {explanation}.",
+        f"{OBJECT} is {evaluation.qos}, not {qos_without_zeros or QOSClass.GUARANTEED}: "
+        f"{describe_container(first.container)} sets "
+        f"{join_with_and(zero.description for zero in container_zeros)}.",
+        help=fix,
         related=tuple(
             RelatedField(
                 FieldRef(HERE, zero.path),
-                f"{describe_container(zero.container)} states {zero.description}",
+                f"{describe_container(zero.container)} sets {zero.description}",
             )
             for zero in zeros[1:]
         ),

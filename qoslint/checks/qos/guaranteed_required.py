@@ -25,10 +25,10 @@ def check_workload(evaluated: EvaluatedWorkload, options: RuleOptions) -> Iterat
         return
     ref = mismatch.related[0].ref if mismatch.related else evaluated.workload.field_ref()
     if mismatch.proven:
-        message = f"{OBJECT} must be Guaranteed, as all pods {policy}, but {mismatch.reason}."
+        message = f"{OBJECT} must be Guaranteed like all pods {policy}, but {mismatch.reason}."
     else:
         message = (
-            f"Whether {OBJECT} is Guaranteed, as all pods {policy} must be, is not known: "
+            f"Cannot verify that {OBJECT} is Guaranteed, as required for pods {policy}: "
             f"{mismatch.reason}."
         )
     yield Problem(
@@ -45,7 +45,7 @@ def _describe_conditions(options: RuleOptions) -> Iterator[str]:
     if labels := options["labels"]:
         yield f"with label {' and '.join(labels)}"
     if options["minimum-priority"] is not None:
-        yield f"of priority {options['minimum-priority']} or more"
+        yield f"with priority {options['minimum-priority']} or higher"
 
 
 def _evaluate_conditions(evaluated: EvaluatedWorkload, options: RuleOptions) -> Iterator[bool]:

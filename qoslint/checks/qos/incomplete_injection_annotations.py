@@ -8,7 +8,10 @@ from qoslint.analysis.qos_class import InjectedDemotion, find_injected_demotions
 from qoslint.core.findings import OBJECT, Problem
 from qoslint.core.text import join_with_and
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
-from qoslint.model.admission.wording import describe_obstacle, format_resource_name
+from qoslint.model.admission.wording import (
+    describe_obstacles,
+    format_resource_name,
+)
 from qoslint.model.injection.webhooks import AppliedInjector, InjectionTrigger
 
 
@@ -21,9 +24,9 @@ def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
         injector = demotion.active.injector.name
         yield Problem(
             evaluated.trigger_ref(_find_annotation(evaluated, demotion.active)),
-            f"{_describe_annotations(demotion)}, but container {demotion.container.name!r} that "
-            f"{injector} adds has {join_with_and(map(describe_obstacle, demotion.obstacles))}, so "
-            f"{OBJECT} is Burstable instead of Guaranteed. {_suggest_fix(demotion)}",
+            f"{OBJECT} is Burstable despite its annotations: {injector} injects container "
+            f"{demotion.container.name!r} with {describe_obstacles(demotion.obstacles)}.",
+            help=_suggest_fix(demotion),
         )
 
 
@@ -36,20 +39,11 @@ def _find_annotation(evaluated: EvaluatedWorkload, injection: AppliedInjector) -
     return injection.trigger if key is None else InjectionTrigger(("annotations", key))
 
 
-def _describe_annotations(demotion: InjectedDemotion) -> str:
-    keys = sorted(demotion.active.size_annotations)
-    if not keys:
-        return "Annotations set other sizes"
-    verb = "sets" if len(keys) == 1 else "set"
-    noun = "Annotation" if len(keys) == 1 else "Annotations"
-    return f"{noun} {join_with_and(keys)} {verb} sizes"
-
-
 def _suggest_fix(demotion: InjectedDemotion) -> str:
     missing = [key for key in demotion.annotations if key not in demotion.active.size_annotations]
     unset = join_with_and(map(format_resource_name, demotion.unset)) if demotion.unset else ""
     if unset:
-        return f"No annotation sets its {unset}; the injector's own configuration has to."
+        return f"Set {unset} in the injector's configuration; no annotation controls it."
     if missing:
-        return f"Missing: {', '.join(missing)}."
-    return "Requests and limits must be equal."
+        return f"Add the missing annotations: {', '.join(missing)}."
+    return "Set the request and limit annotations to equal values."

@@ -17,9 +17,8 @@ def check_pod(evaluation: PodEvaluation) -> Iterator[Problem]:
     if evaluation.requests_no_memory and not find_significant_zeros(evaluation)[0]:
         yield Problem(
             FieldRef(HERE, _get_request_path(evaluation)),
-            f"{OBJECT} is Burstable and {_describe_missing_request(evaluation)}: when a node runs "
-            "low on memory, any memory that it uses is above its request, and it is in the first "
-            f"group to be evicted, as if it were BestEffort{_describe_oom_score(evaluation)}.",
+            f"{OBJECT} {_describe_missing_request(evaluation)}, so it is evicted like a "
+            f"BestEffort pod{_describe_oom_score(evaluation)}.",
         )
 
 
@@ -38,13 +37,11 @@ def _get_request_path(evaluation: PodEvaluation) -> FieldPath:
 
 def _describe_missing_request(evaluation: PodEvaluation) -> str:
     if _is_request_hidden(evaluation):
-        return (
-            "has pod-level resources without a memory request, which hide those of its containers"
-        )
-    return "requests CPU, but no memory"
+        return "has pod-level resources without a memory request"
+    return "requests CPU but no memory"
 
 
 def _describe_oom_score(evaluation: PodEvaluation) -> str:
     if _is_request_hidden(evaluation) or evaluation.effective.pod.os == "windows":
         return ""
-    return ", and every container has oom_score_adj 999, where 1000 is killed first"
+    return " and has oom_score_adj 999"

@@ -9,7 +9,7 @@ from qoslint.core.findings import HERE, OBJECT, FieldRef, Problem
 from qoslint.k8s.api.pod import CPU
 from qoslint.k8s.api.qos import GuaranteedObstacle, QOSClass
 from qoslint.model.admission.pod_evaluation import PodEvaluation, find_default_sources
-from qoslint.model.admission.wording import capitalize_first, describe_container, describe_obstacle
+from qoslint.model.admission.wording import describe_container, describe_obstacle
 
 
 def check_pod(evaluation: PodEvaluation) -> Iterator[Problem]:
@@ -29,9 +29,8 @@ def check_pod(evaluation: PodEvaluation) -> Iterator[Problem]:
     if not zeros and not evaluation.is_demoted_by_init and not _is_cpu_burst(evaluation, obstacle):
         yield Problem(
             FieldRef(HERE, (*obstacle.path, *_get_obstacle_path(obstacle))),
-            f"{capitalize_first(describe_container(obstacle.container))} has "
-            f"{describe_obstacle(obstacle)}; that alone makes {OBJECT} Burstable instead of "
-            f"Guaranteed{evaluation.worst_score_clause}.",
+            f"{OBJECT} is Burstable{evaluation.worst_score_clause}, not Guaranteed: "
+            f"{describe_container(obstacle.container)} has {describe_obstacle(obstacle)}.",
             related=tuple(find_default_sources(evaluation.effective, obstacle.path)),
         )
 

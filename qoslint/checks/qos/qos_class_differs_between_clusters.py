@@ -12,15 +12,11 @@ from qoslint.k8s.api.qos import QOSClass
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 
-_STRONGEST_FIRST = (QOSClass.GUARANTEED, QOSClass.BURSTABLE, QOSClass.BEST_EFFORT)
-
 
 def check_repository(clusters: tuple[EvaluatedCluster, ...]) -> Iterator[Problem]:
     """Report each such workload once, in the first cluster with its weakest QoS class."""
     for group in find_counterparts(clusters):
-        grouped = {
-            qos: [workload for workload in group if workload.qos is qos] for qos in _STRONGEST_FIRST
-        }
+        grouped = {qos: [workload for workload in group if workload.qos is qos] for qos in QOSClass}
         by_class = {qos: workloads for qos, workloads in grouped.items() if workloads}
         if len(by_class) > 1:
             yield _build_problem(by_class)
@@ -52,4 +48,4 @@ def _build_problem(by_class: Mapping[QOSClass, Sequence[EvaluatedWorkload]]) -> 
 
 
 def _format_clusters(workloads: Sequence[EvaluatedWorkload]) -> str:
-    return join_truncated((workload.cluster for workload in workloads), len(workloads))
+    return join_truncated(workload.cluster for workload in workloads)

@@ -10,7 +10,7 @@ from qoslint.k8s.kubelet.oom import get_container_oom_score_adjust
 from qoslint.model.admission.pod_evaluation import PodEvaluation
 from qoslint.model.nodes.kubelet import Kubelet
 
-_MODES = {ContainerType.SIDECAR: "native sidecar", ContainerType.CONTAINER: "ordinary container"}
+_MODES = {ContainerType.SIDECAR: "native sidecar", ContainerType.CONTAINER: "regular container"}
 
 
 def check_pod(evaluation: PodEvaluation) -> Iterator[Problem]:
@@ -30,10 +30,10 @@ def check_pod(evaluation: PodEvaluation) -> Iterator[Problem]:
             if score != other_score:
                 yield Problem(
                     FieldRef(HERE, path, FieldPart.KEY),
-                    f"Container {container.name!r}, which {injector} adds to {OBJECT}, has "
-                    f"oom_score_adj {score} as {_MODES[container.type]} on node "
-                    f"{kubelet.node.name} (Kubernetes {kubelet.node.version}), and would have "
-                    f"{other_score} as {_MODES[other.type]}.",
+                    f"Container {container.name!r} ({injector}) of {OBJECT} has oom_score_adj "
+                    f"{score} as a {_MODES[container.type]} but {other_score} as a "
+                    f"{_MODES[other.type]} on node {kubelet.node.name} (Kubernetes "
+                    f"{kubelet.node.version}).",
                 )
 
 

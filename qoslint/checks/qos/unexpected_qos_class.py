@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.analysis.expectations.evaluation import describe_origin
 from qoslint.analysis.expectations.qos_and_priority import find_qos_mismatch
 from qoslint.core.errors import find_closest_match
-from qoslint.core.findings import OBJECT, FieldPart, Problem, Severity
-from qoslint.core.text import join_with_and
+from qoslint.core.findings import OBJECT, FieldPart, FieldRef, Problem, Severity
 from qoslint.k8s.api.qos import QOSClass
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.clusters.expectations import EXPECT_QOS, ExpectQos
@@ -26,23 +26,27 @@ def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
             expectation.ref or evaluated.workload.field_ref((), FieldPart.KEY),
         )
         if value not in _CLASSES.values():
-            yield Problem(ref, f"{EXPECT_QOS} of {OBJECT} is {_describe_invalid_class(value)}")
+            yield _report_invalid_class(ref, value)
             continue
         mismatch = find_qos_mismatch(evaluated, QOSClass(value))
         if mismatch is None:
             continue
         if mismatch.proven:
-            message = f"{OBJECT} is expected to be {value}, but {mismatch.reason}."
+            message = f"{OBJECT} should be {value}, but {mismatch.reason}."
         else:
-            message = f"Whether {OBJECT} is {value}, as expected, is not known: {mismatch.reason}."
-        if expectation.ref is None:
-            message = f"{message} ({expectation.origin} expects it.)"
+            message = f"Cannot verify that {OBJECT} is {value}: {mismatch.reason}."
+        message += describe_origin(expectation)
         severity = None if mismatch.proven else Severity.NOTE
         yield Problem(ref, message, mismatch.related, severity)
 
 
-def _describe_invalid_class(value: str) -> str:
+def _report_invalid_class(ref: FieldRef, value: str) -> Problem:
     shown = value if len(value) <= _MAX_VALUE_LENGTH else f"{value[:_MAX_VALUE_LENGTH]}..."
     suggestion = find_closest_match(value.lower(), _CLASSES)
-    hint = f" Did you mean {_CLASSES[suggestion]}?" if suggestion else ""
-    return f"{shown!r}, which is none of {join_with_and(QOSClass)}.{hint}"
+    return Problem(
+        ref,
+        f"{EXPECT_QOS} of {OBJECT} is {shown!r}, which is not a QoS class.",
+        help=f"Did you mean {_CLASSES[suggestion]}?"
+        if suggestion
+        else "Use Guaranteed, Burstable or BestEffort.",
+    )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.core.findings import Problem
+from qoslint.core.findings import OBJECT, Problem
 from qoslint.model.admission.effective_pod import EffectivePod, EvaluatedWorkload
 from qoslint.model.injection.webhooks import UnknownMutation
 
@@ -17,8 +17,8 @@ def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
     for mutation in effective.injection.unknown:
         yield Problem(
             evaluated.trigger_ref(mutation.trigger),
-            f"{mutation.mutator} {_describe_effect(mutation)} {evaluated.pods_phrase}, and "
-            f"{mutation.reason}: {_describe_outcome(effective)}.",
+            f"{mutation.mutator} {_describe_effect(mutation)} {OBJECT} "
+            f"({_describe_outcome(effective)}): {mutation.reason}.",
         )
 
 
@@ -27,8 +27,5 @@ def _describe_effect(mutation: UnknownMutation) -> str:
 
 
 def _describe_outcome(effective: EffectivePod) -> str:
-    names = [str(qos) for qos in effective.possible_classes]
-    qos_clause = f"the class is {' or '.join(names)}"
-    if effective.admitted is None:
-        return f"{qos_clause}, and whether the pods are admitted is unknown"
-    return f"{qos_clause}, and the sizes are only those of the containers written here"
+    unknown = "admission" if effective.admitted is None else "total resources"
+    return f"{' or '.join(effective.possible_classes)}, {unknown} unknown"

@@ -18,6 +18,5 @@ def check_object(declared: DeclaredObject) -> Iterator[Problem]:
             yield Problem(
                 declared.object.field_ref(authored.path, FieldPart.VALUE),
                 f"{format_field_path(authored.path[-2:])} of {OBJECT} is {authored.value}, which "
-                f"is {quantity.value():,} cores: the suffix is one of bytes. Is it an amount of "
-                "memory?",
+                f"is {quantity.value():,} cores.",
             )

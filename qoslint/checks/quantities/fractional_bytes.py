@@ -25,9 +25,9 @@ def check_object(declared: DeclaredObject) -> Iterator[Problem]:
             yield Problem(
                 declared.object.field_ref(authored.path, FieldPart.VALUE),
                 f"{format_field_path(authored.path[-2:])} of {OBJECT} is {authored.value}, which "
-                "is no whole number of bytes: Kubernetes stores "
-                f"{quantity.round_up_milli().canonical()} and counts {quantity.value()} bytes. "
-                f"The next amount in whole units is {_format_rounded_up(quantity)}.",
+                "is not a whole number of bytes and is stored as "
+                f"{quantity.round_up_milli().canonical()} ({quantity.value()} bytes).",
+                help=f"Round it up to {_format_rounded_up(quantity)}.",
             )
 
 

@@ -19,12 +19,8 @@ def check_object(declared: DeclaredObject) -> Iterator[Problem]:
             number, unit = match[1], match[2].lower()
             yield Problem(
                 declared.object.field_ref(size.path, FieldPart.VALUE),
-                f"{format_field_path(size.path)} of {OBJECT} is {size.text}, which is a quantity "
-                "of Kubernetes: this field is read by a JVM, which refuses that suffix, so "
-                f"nothing starts.{_suggest_jvm_size(number, unit)}",
+                f"{format_field_path(size.path)} of {OBJECT} is {size.text}, which is not a valid "
+                "JVM size.",
+                # The JVM also rejects fractions.
+                help=f"Use {number}{unit}." if number.isdecimal() else "",
             )
-
-
-def _suggest_jvm_size(number: str, unit: str) -> str:
-    """Suggest the equivalent JVM size; empty for fractions, which the JVM rejects."""
-    return f" Write {number}{unit}, which is as much." if number.isdecimal() else ""

@@ -26,12 +26,11 @@ def check_object(declared: DeclaredObject) -> Iterator[Problem]:
     for authored in declared.invalid:
         ref = declared.object.field_ref(authored.path, FieldPart.VALUE)
         suggestion = _suggest_quantity(authored.value)
-        hint = f" Did you mean {suggestion}?" if suggestion else ""
         yield Problem(
             ref,
             f"{format_field_path(authored.path[-2:])} of {OBJECT} is "
-            f"{_format_value(authored.value)}, which is no quantity, so the API server refuses "
-            f"the whole object.{hint}",
+            f"{_format_value(authored.value)}, which is not a valid quantity.",
+            help=f"Did you mean {suggestion}?" if suggestion else "",
             edits=(SetField(ref, suggestion),)
             if suggestion and _is_safe_fix(authored, suggestion)
             else (),

@@ -30,13 +30,12 @@ def check_object(declared: DeclaredObject) -> Iterator[Problem]:
             request_bytes, limit_bytes = _get_bytes(request), _get_bytes(limit)
             yield Problem(
                 declared.object.field_ref(limit.path, FieldPart.VALUE),
-                f"requests.{limit.resource} of {OBJECT} is {request.value} ({request_bytes:,} "
-                f"bytes) and limits.{limit.resource} is {limit.value} ({limit_bytes:,} bytes): "
-                "one suffix counts in 1024s and the other in 1000s, so "
-                f"{_describe_gap(request_bytes, limit_bytes)}.",
+                f"{OBJECT} mixes binary and decimal suffixes: {limit.resource} request "
+                f"{request.value} is {_describe_gap(request_bytes, limit_bytes)} its limit "
+                f"{limit.value}.",
                 related=(
                     RelatedField(
-                        declared.object.field_ref(request.path, FieldPart.VALUE), "the request"
+                        declared.object.field_ref(request.path, FieldPart.VALUE), "request set here"
                     ),
                 ),
             )
@@ -55,6 +54,6 @@ def _get_bytes(authored: AuthoredQuantity) -> int:
 
 
 def _describe_gap(request: int, limit: int) -> str:
-    if request > limit:
-        return f"the request is {request - limit:,} bytes above the limit"
-    return f"the limit is {limit - request:,} bytes above the request"
+    if request == limit:
+        return "equal to"
+    return f"{abs(request - limit):,} bytes {'above' if request > limit else 'below'}"

@@ -24,6 +24,5 @@ def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
     ):
         yield Problem(
             obj.field_ref(_PATH, FieldPart.VALUE),
-            f"The status of {OBJECT} says {status_qos}, and its spec makes it {qos}. The API "
-            "server ignores the status of a manifest and computes the class from the spec.",
+            f"status.qosClass of {OBJECT} is {status_qos}, but its spec makes it {qos}.",
         )

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from qoslint.analysis.declared_objects import DeclaredObject, RuleOptions
 from qoslint.core.findings import OBJECT, Edit, FieldPart, FieldRef, Problem, SetField
 from qoslint.core.span import format_field_path
+from qoslint.core.text import format_count
 from qoslint.k8s.api.quantity import Quantity, quantity_from_json
 
 # Longer numbers may be real byte counts that a program printed in millibytes.
@@ -27,7 +28,8 @@ def check_object(declared: DeclaredObject, options: RuleOptions) -> Iterator[Pro
             yield Problem(
                 ref,
                 f"{format_field_path(authored.path[-2:])} of {OBJECT} is {authored.value}, which "
-                f"is {_describe_bytes(quantity)}.{_suggest_suffix(authored.value)}",
+                f"{_describe_bytes(quantity)}.",
+                help=_suggest_suffix(authored.value),
                 # With `cpu: 100Mi` in the same block, the two values are probably swapped.
                 edits=()
                 if authored.path[:-1] in swapped
@@ -45,16 +47,11 @@ def _build_edits(ref: FieldRef, value: object, floor: Quantity) -> Iterator[Edit
 
 def _describe_bytes(quantity: Quantity) -> str:
     rounded = quantity.value()
-    unit = "byte" if rounded == 1 else "bytes"
-    exact = quantity.nanos == rounded * 10**9
-    return (
-        f"{rounded} {unit}"
-        if exact
-        else f"a fraction that Kubernetes rounds up to {rounded} {unit}"
-    )
+    verb = "is" if quantity.nanos == rounded * 10**9 else "rounds up to"
+    return f"{verb} {format_count(rounded, 'byte')}"
 
 
 def _suggest_suffix(value: object) -> str:
     """Suggest `Mi` for an integer with no suffix or with `m`; otherwise return ""."""
     digits = str(value).removesuffix("m")
-    return f" Did you mean {digits}Mi?" if digits.isdecimal() else ""
+    return f"Did you mean {digits}Mi?" if digits.isdecimal() else ""

@@ -30,21 +30,13 @@ def check_object(declared: DeclaredObject, options: RuleOptions) -> Iterator[Pro
             yield Problem(
                 declared.object.field_ref(authored.path, FieldPart.VALUE),
                 f"{format_field_path(authored.path[-2:])} of {OBJECT} is {authored.value}, which "
-                f"is {quantity.value():,} cores; few nodes have so "
-                f"many.{_suggest_fix(authored, quantity)}",
+                f"is {quantity.value():,} cores.",
+                help=_suggest_fix(authored),
             )
 
 
-def _suggest_fix(authored: AuthoredQuantity, quantity: Quantity) -> str:
-    if str(authored.value).isdecimal():
-        return f" Did you mean {authored.value}m, {_format_millicores_as_cores(quantity)}?"
-    return " Is it an amount of memory?" if str(authored.value)[-1:] in "kMGTPE" else ""
-
-
-def _format_millicores_as_cores(quantity: Quantity) -> str:
-    """Read the number as millicores and format it in cores: 500 gives `0.5 cores`."""
-    millicores = quantity.value()
-    if millicores == 1000:
-        return "1 core"
-    whole, rest = divmod(millicores, 1000)
-    return f"{whole}{f'.{rest:03}'.rstrip('0') if rest else ''} cores"
+def _suggest_fix(authored: AuthoredQuantity) -> str:
+    text = str(authored.value)
+    if text.isdecimal():
+        return f"Did you mean {text}m?"
+    return "Check whether CPU and memory are swapped." if text[-1:] in "kMGTPE" else ""

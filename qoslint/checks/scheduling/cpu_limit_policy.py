@@ -15,18 +15,19 @@ from qoslint.model.admission.pod_evaluation import PodEvaluation, find_default_s
 def check_pod(evaluation: PodEvaluation, options: RuleOptions) -> Iterator[Problem]:
     """Report each long-running container that violates the `cpu-limits` option."""
     policy = options["cpu-limits"]
-    guaranteed = evaluation.qos is QOSClass.GUARANTEED
-    forbidden = policy == "forbidden" or (policy == "guaranteed-only" and not guaranteed)
     if policy == "ignore":
         return
+    guaranteed = evaluation.qos is QOSClass.GUARANTEED
+    forbidden = policy == "forbidden" or (policy == "guaranteed-only" and not guaranteed)
     for bound in iter_resource_bounds(evaluation, CPU):
         limit = bound.limit if bound.limit is not None and bound.limit.nanos else None
         if forbidden and limit is not None:
-            qualifier = " in a pod that is not Guaranteed" if policy == "guaranteed-only" else ""
+            alternative = ", or make the pod Guaranteed" if policy == "guaranteed-only" else ""
             yield Problem(
                 FieldRef(HERE, (*bound.path, "limits", CPU)),
-                f"{bound.owner} of {OBJECT} has a CPU limit of {limit}{qualifier}, against the "
-                f"policy `cpu-limits: {policy}`.",
+                f"{OBJECT} violates `cpu-limits: {policy}`: {bound.owner} has a CPU limit of "
+                f"{limit}.",
+                help=f"Remove the CPU limit{alternative}.",
                 related=tuple(
                     find_default_sources(evaluation.effective, (*bound.path, "limits", CPU))
                 ),
@@ -34,6 +35,6 @@ def check_pod(evaluation: PodEvaluation, options: RuleOptions) -> Iterator[Probl
         elif policy == "required" and limit is None:
             yield Problem(
                 FieldRef(HERE, (*bound.path, "limits", CPU)),
-                f"{bound.owner} of {OBJECT} has no CPU limit, against the policy "
-                "`cpu-limits: required`.",
+                f"{OBJECT} violates `cpu-limits: required`: {bound.owner} has no CPU limit.",
+                help="Set a CPU limit.",
             )

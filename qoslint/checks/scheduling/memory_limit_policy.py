@@ -21,8 +21,7 @@ def check_pod(evaluation: PodEvaluation, options: RuleOptions) -> Iterator[Probl
             path = (*bound.path, "limits", MEMORY)
             yield Problem(
                 FieldRef(HERE, path),
-                f"{bound.owner} of {OBJECT} has {violation}, against the policy "
-                f"`memory-limits: {policy}`.",
+                f"{OBJECT} violates `memory-limits: {policy}`: {bound.owner} has {violation}.",
                 related=tuple(find_default_sources(evaluation.effective, path)),
             )
 

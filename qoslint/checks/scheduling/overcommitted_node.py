@@ -11,6 +11,7 @@ from qoslint.core.text import format_count
 from qoslint.k8s.api.pod import MEMORY
 from qoslint.k8s.api.quantity import Quantity
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.model.admission.wording import format_decimal
 
 
 def check_cluster(cluster: EvaluatedCluster, options: RuleOptions) -> Iterator[Problem]:
@@ -24,23 +25,21 @@ def check_cluster(cluster: EvaluatedCluster, options: RuleOptions) -> Iterator[P
             member, bound = widest
             yield Problem(
                 member.evaluated.field_ref((*bound.path, "limits", MEMORY)),
-                f"{_describe_overcommit(overcommit, max_ratio)} The widest gap is here: "
-                f"{bound.owner[:1].lower()}{bound.owner[1:]} of {member.evaluated.label} requests "
-                f"{bound.request or 'nothing'} and may use {bound.limit}.",
+                _describe_overcommit(overcommit, max_ratio),
+                help=(
+                    f"Narrow the largest gap first: {bound.owner} of {member.evaluated.label} has "
+                    f"request {bound.request or 0} and limit {bound.limit}."
+                ),
                 object_label=f"node profile {overcommit.kubelet.node.name}",
             )
 
 
 def _describe_overcommit(overcommit: Overcommit, max_ratio: Quantity) -> str:
     pods = format_count(len(overcommit.members), "pod")
-    subject = f"its {pods}" if overcommit.declared else f"{pods} that may share one node"
-    unlimited_note = (
-        f" {overcommit.unlimited} of them have a container without any."
-        if overcommit.unlimited
-        else ""
-    )
+    placement = "on" if overcommit.declared else "that can share"
+    unlimited = f" ({overcommit.unlimited} unlimited)" if overcommit.unlimited else ""
     return (
-        f"On node {overcommit.kubelet.node.name} the memory limits of {subject} add up to "
-        f"{overcommit.limits.canonical()}, {overcommit.percent}% of what is allocatable and more "
-        f"than {max_ratio} times as much.{unlimited_note}"
+        f"The memory limits of {pods}{unlimited} {placement} node {overcommit.kubelet.node.name} "
+        f"total {overcommit.limits.canonical()}, {overcommit.percent}% of allocatable (max-ratio "
+        f"{format_decimal(max_ratio)})."
     )

@@ -63,9 +63,10 @@ def _check_bounds(autoscaler: VerticalAutoscaler) -> Iterator[Problem]:
             if name in max_allowed and max_allowed[name].nanos < min_allowed.nanos:
                 yield Problem(
                     autoscaler.object.field_ref((*policy.path, "maxAllowed", name)),
-                    f"The webhook of the autoscaler refuses {OBJECT}: maxAllowed.{name} "
+                    f"The VPA webhook rejects {OBJECT}: maxAllowed.{name} "
                     f"{max_allowed[name]} is below minAllowed.{name} {min_allowed}.",
                     severity=Severity.ERROR,
+                    help="Raise maxAllowed or lower minAllowed.",
                 )
 
 
@@ -87,19 +88,19 @@ def _check_qos_change(
     if evaluation.qos is QOSClass.BEST_EFFORT and resized:
         yield Problem(
             autoscaler.object.field_ref(("spec", "targetRef")),
-            f"{OBJECT} gives the pods of {evaluated.label} requests when they are created, so that "
-            "they run as Burstable and not as "
-            f"BestEffort.{_describe_in_place_fallback(autoscaler)}",
+            f"{OBJECT} makes {evaluated.label} Burstable instead of BestEffort by adding "
+            f"requests.{_describe_in_place_fallback(autoscaler)}",
             related,
             Severity.NOTE,
+            help="Set requests in the pod template.",
         )
     for container, policy in resized:
         if evaluation.qos is QOSClass.GUARANTEED and _can_request_below_limit(container, policy):
             yield Problem(
                 autoscaler.object.field_ref((*policy.path, "controlledValues")),
-                f"{OBJECT} sets the requests of container {container.name!r} of {evaluated.label} "
-                "and leaves its limits, so that pods which are Guaranteed as written run as "
-                f"Burstable.{_describe_in_place_fallback(autoscaler)}",
+                f"{OBJECT} makes {evaluated.label} Burstable instead of Guaranteed by changing "
+                "only the requests of container "
+                f"{container.name!r}.{_describe_in_place_fallback(autoscaler)}",
                 related,
             )
             return
@@ -115,9 +116,4 @@ def _can_request_below_limit(container: Container, policy: ContainerPolicy) -> b
 
 
 def _describe_in_place_fallback(autoscaler: VerticalAutoscaler) -> str:
-    if autoscaler.mode != VPA_IN_PLACE:
-        return ""
-    return (
-        " Kubernetes refuses to resize a running pod into another class, so the autoscaler evicts "
-        "it instead."
-    )
+    return " Pods are evicted, not resized in place." if autoscaler.mode == VPA_IN_PLACE else ""

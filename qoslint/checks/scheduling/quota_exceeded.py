@@ -14,7 +14,6 @@ from qoslint.analysis.quotas import (
 )
 from qoslint.core.findings import OBJECT, Problem, RelatedField
 from qoslint.core.text import format_count, join_truncated, join_with_and
-from qoslint.k8s.kubelet.allocatable import PODS
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 
 
@@ -36,11 +35,7 @@ def _report_exceeded_quota(
     load: QuotaLoad, name: str, shortfalls: tuple[QuotaShortfall, ...], checked: bool
 ) -> Problem:
     first = shortfalls[0]
-    totals = join_with_and(
-        f"{_format_amount(shortfall.needed_text, shortfall.key)} where {shortfall.hard_text} are "
-        "allowed"
-        for shortfall in shortfalls
-    )
+    totals = join_with_and(map(_describe_shortfall, shortfalls))
     shares = sorted(load.shares, key=lambda share: -share.compute_usage(first.key))
     breakdown = [
         _describe_share(share, first.key) for share in shares if share.compute_usage(first.key)
@@ -51,17 +46,16 @@ def _report_exceeded_quota(
         ref = load.object.field_ref(("spec", "hard", first.key))
     return Problem(
         ref,
-        f"{name} has no room for its pods: together they need {totals}. That is "
-        f"{join_truncated(breakdown, len(breakdown))}; the API server refuses those that come "
-        "last.",
+        f"{name} is too small: its workloads need {totals}.",
         () if not checked else (RelatedField(largest.workload.field_ref(), largest.label),),
         object_label=name if checked else largest.label,
+        help=f"Raise the quota or reduce {first.key}: {join_truncated(breakdown)}.",
     )
 
 
 def _describe_share(share: QuotaShare, key: str) -> str:
     per_pod = format_quota_amount(share.usage[key].nanos, key)
-    return f"{share.pods} times {per_pod} for {share.evaluated.label}"
+    return f"{share.pods} x {per_pod} for {share.evaluated.label}"
 
 
 def _report_blocked_scaling(
@@ -79,11 +73,12 @@ def _report_blocked_scaling(
     )
     return Problem(
         ref,
-        f"{label} may ask for {format_count(scaler.max_replicas or 0, 'pod')} of "
-        f"{evaluated.label}, and {name} has room for {blocked.max_pods}: "
-        f"{_describe_shortfall(blocked)}. The API server refuses the others.",
+        f"{label} cannot scale {evaluated.label} to "
+        f"{format_count(scaler.max_replicas or 0, 'pod')}: {name} would need "
+        f"{_describe_shortfall(blocked.shortfall)}.",
         (_build_quota_related(load, name, blocked),),
         object_label=label if is_checked else evaluated.label,
+        help=f"Raise the quota, or lower the maximum replicas to {blocked.max_pods}.",
     )
 
 
@@ -91,24 +86,16 @@ def _report_stalled_rollout(load: QuotaLoad, name: str, blocked: BlockedWorkload
     share = blocked.share
     return Problem(
         share.evaluated.workload.object.field_ref(("spec", "replicas")),
-        f"A rollout of {OBJECT} stalls: none of its {format_count(share.pods, 'pod')} may be "
-        f"missing, so a new one must run beside them, and {name} has no room for it: "
-        f"{_describe_shortfall(blocked)}.",
+        f"A rollout of {OBJECT} stalls: with 1 surge pod, {name} would need "
+        f"{_describe_shortfall(blocked.shortfall)}.",
         (_build_quota_related(load, name, blocked),),
         object_label=share.evaluated.label,
+        help="Raise the quota, or set maxUnavailable to at least 1.",
     )
 
 
-def _describe_shortfall(blocked: BlockedWorkload) -> str:
-    shortfall = blocked.shortfall
-    return (
-        f"it allows {_format_amount(shortfall.hard_text, shortfall.key)}, and "
-        f"{shortfall.needed_text} would be needed"
-    )
-
-
-def _format_amount(amount: str, key: str) -> str:
-    return f"{amount} {key}" if key == PODS else f"{amount} of {key}"
+def _describe_shortfall(shortfall: QuotaShortfall) -> str:
+    return f"{shortfall.needed_text} {shortfall.key} ({shortfall.hard_text} allowed)"
 
 
 def _build_quota_related(load: QuotaLoad, name: str, blocked: BlockedWorkload) -> RelatedField:

@@ -50,7 +50,7 @@ def _infer_from_declared_qos(
     declared_qos = compute_qos_without_limit_ranges(evaluation)
     if declared_qos is not None and declared_qos is not evaluation.qos:
         path = (*evaluated.workload.spec_path, "containers")
-        explanation = f"a LimitRange makes it {evaluation.qos}, and it is {declared_qos} as written"
+        explanation = f"a LimitRange changes it from {declared_qos} to {evaluation.qos}"
         yield _ApparentPod(evaluation.effective.pod, declared_qos, path, explanation)
 
 
@@ -63,7 +63,7 @@ def _infer_from_job_deadline(
     obj = evaluated.workload.object
     seconds = get_at_path(obj.data, path) if obj.group == "batch" else None
     if isinstance(seconds, int) and pod.active_deadline_seconds is None:
-        explanation = "activeDeadlineSeconds of a Job is not that of its pods, which have none"
+        explanation = "pods do not inherit a Job's activeDeadlineSeconds"
         apparent_pod = pod._replace(active_deadline_seconds=seconds)
         yield _ApparentPod(apparent_pod, evaluation.qos, path, explanation)
 
@@ -79,7 +79,7 @@ def _compare_quotas(
     if mismatched:
         yield Problem(
             evaluated.workload.object.field_ref(apparent.path),
-            f"{OBJECT} counts {_format_quotas(actual)}, and its manifest suggests "
+            f"{OBJECT} matches {_format_quotas(actual)} instead of "
             f"{_format_quotas(expected)}: {apparent.explanation}.",
             related=tuple(
                 RelatedField(quota.field_ref(("spec",)), f"ResourceQuota {quota.name}")
@@ -96,8 +96,5 @@ def _find_matching_quotas(evaluation: PodEvaluation, pod: Pod, qos: QOSClass) ->
 
 
 def _format_quotas(quotas: list[KubeObject]) -> str:
-    return (
-        f"in ResourceQuota {join_truncated((obj.name for obj in quotas), len(quotas))}"
-        if quotas
-        else "in no ResourceQuota"
-    )
+    names = join_truncated(obj.name for obj in quotas)
+    return f"ResourceQuota {names}" if quotas else "no ResourceQuota"

@@ -34,26 +34,21 @@ def _build_message(unschedulable: UnschedulableWorkload) -> str:
     clauses = [
         _describe_allocatable(first),
         *(_describe_next_shortage(shortage, first) for shortage in rest),
-        *(f"node {name} does not take it, for {reason}" for name, reason in unschedulable.excluded),
+        *(f"node {name} is excluded because {reason}" for name, reason in unschedulable.excluded),
     ]
     hidden = len(clauses) - _MAX_SHOWN
     shown = (
-        [*clauses[:_MAX_SHOWN], f"nor on {format_count(hidden, 'more profile')}"]
+        [*clauses[:_MAX_SHOWN], f"and {format_count(hidden, 'more profile')}"]
         if hidden > 0
         else clauses
     )
-    no_daemon_sets = not any(shortage.daemon_count for shortage in unschedulable.shortages)
-    suffix = "" if no_daemon_sets else ", or those of a DaemonSet do"
-    return (
-        f"{OBJECT} {_describe_request(first)}, and fits on no declared node: {'; '.join(shown)}. "
-        f"Its pods stay Pending{suffix}."
-    )
+    return f"{OBJECT} {_describe_request(first)} and fits on no node: {'; '.join(shown)}."
 
 
 def _describe_request(shortage: NodeShortage) -> str:
     resource = shortage.excess.resource
     if resource == PODS:
-        return "is one more pod"
+        return "needs 1 pod slot"
     return f"requests {shortage.request_text} of {format_resource_name(resource)}"
 
 
@@ -70,8 +65,5 @@ def _describe_allocatable(shortage: NodeShortage) -> str:
     clause = f"node {kubelet.node.name} has {qualifier}{excess.allocatable_text} allocatable"
     if not shortage.daemon_count:
         return clause
-    singular = shortage.daemon_count == 1
-    return (
-        f"{clause}, of which {format_count(shortage.daemon_count, 'DaemonSet')} that it cannot "
-        f"preempt {'requests' if singular else 'request'} {shortage.daemon_requests_text}"
-    )
+    daemon_sets = format_count(shortage.daemon_count, "DaemonSet")
+    return f"{clause}, minus {shortage.daemon_requests_text} for {daemon_sets}"

@@ -24,6 +24,11 @@ class QOSClass(StrEnum):
     BURSTABLE = "Burstable"
     BEST_EFFORT = "BestEffort"
 
+    def is_weaker_than(self, other: QOSClass) -> bool:
+        """Return whether this class comes after `other`; members are listed strongest first."""
+        order = list(QOSClass)
+        return order.index(self) > order.index(other)
+
 
 def compute_pod_qos(pod: Pod, features: Features) -> QOSClass:
     """Return the QoS class of a defaulted pod (`qos.go ComputePodQOS`; GetPodQOS before v1.29).

@@ -10,7 +10,7 @@ from qoslint.core.span import FieldPath, get_at_path
 from qoslint.core.text import join_truncated
 from qoslint.k8s.admission.chain import admit_pod
 from qoslint.k8s.api.admission_outcome import AdmissionOutcome
-from qoslint.k8s.api.pod import Pod
+from qoslint.k8s.api.pod import Pod, is_critical_pod
 from qoslint.k8s.api.qos import QOSClass
 from qoslint.model.admission.rejections import WorkloadRejection
 from qoslint.model.admission.steps import AdmissionStep, build_admission_step
@@ -173,9 +173,17 @@ class EvaluatedWorkload:
         return self.workload.object.field_ref((*metadata, *trigger.field))
 
     @property
+    def evictable(self) -> EffectivePod | None:
+        """The effective pod, or None if it is unknown, rejected or critical."""
+        effective = self.effective
+        if effective is None or effective.admitted is False or is_critical_pod(effective.pod):
+            return None
+        return effective
+
+    @property
     def pods_phrase(self) -> str:
         """A phrase for the pods in a message, with `OBJECT` for the workload's name."""
-        return OBJECT if self.workload.object.kind == "Pod" else f"every pod of {OBJECT}"
+        return OBJECT if self.workload.object.kind == "Pod" else f"pods of {OBJECT}"
 
     @property
     def label(self) -> str:
@@ -206,16 +214,16 @@ def explain_unknown_rank(evaluated: EvaluatedWorkload) -> str:
     """Return a clause on why the eviction rank is unknown, or an empty string."""
     effective, workload = evaluated.effective, evaluated.workload
     if effective is None or evaluated.qos is None:
-        return f"it depends on what is not known: {', '.join(evaluated.unknowns)}"
+        return f"it depends on unknown input ({', '.join(evaluated.unknowns)})"
     if workload.operator_changes:
         return workload.operator_changes
     if UNKNOWN_KIND in workload.tags:
-        return f"what the controller of a {workload.object.kind} makes of its pods is unknown"
+        return f"the {workload.object.kind} controller may change its pods"
     missing_classes = [
         unknown.name
         for unknown in effective.primary_outcome.unknowns
         if unknown.kind == "PriorityClass"
     ]
     if missing_classes:
-        return f"PriorityClass {join_truncated(missing_classes, len(missing_classes))} is not known"
+        return f"PriorityClass {join_truncated(missing_classes)} was not found"
     return ""

@@ -192,7 +192,7 @@ def _find_injected_container(path: FieldPath, outcome: AdmissionOutcome) -> str:
 
 
 _BLOCKING_SCOPE_KINDS = ("LimitRange", "ResourceQuota")
-_AMBIGUOUS_NAMESPACE = "the namespace, which decides the class and is not the one in the file"
+_AMBIGUOUS_NAMESPACE = "target namespace"
 
 
 def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
@@ -276,6 +276,6 @@ def _find_unresolved_inputs(workload: Workload, namespace_scope: NamespaceScope)
     if PARTIAL_APPLY in workload.tags:
         yield "the existing object that server-side apply patches"
     if PATCHED in workload.tags:
-        yield "resources that a kustomize patch changes"
+        yield "resources changed by a Kustomize patch"
     if workload.is_custom and not workload.pod_spec.get("containers"):
-        yield "containers that the controller adds"
+        yield "containers added by the controller"

@@ -29,7 +29,7 @@ from qoslint.k8s.api.qos import (
     find_guaranteed_obstacles,
     uses_pod_level_qos,
 )
-from qoslint.k8s.kubelet.oom import GUARANTEED_OOM_SCORE_ADJ, get_container_oom_score_adjust
+from qoslint.k8s.kubelet.oom import get_container_oom_score_adjust
 from qoslint.model.admission.effective_pod import EffectivePod
 from qoslint.model.admission.steps import AdmissionStep
 from qoslint.model.admission.wording import locate_defaults
@@ -90,10 +90,7 @@ class PodEvaluation:
         if not scored or is_node_critical_pod(pod):
             return ""
         score, name, node = max(scored, key=itemgetter(0))
-        return (
-            f", with oom_score_adj up to {score} (container {name!r} on node {node}) "
-            f"instead of {GUARANTEED_OOM_SCORE_ADJ}"
-        )
+        return f" (oom_score_adj {score} for {name!r} on node {node})"
 
     def iter_running_scores(self) -> Iterator[ContainerOomScore]:
         """Yield the scores of regular containers and sidecars, grouped by node."""

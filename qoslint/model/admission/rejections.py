@@ -28,18 +28,18 @@ _POD_LEVEL_MESSAGES = ("aggregate container", "pod limits of")
 class RejectionReason(StrEnum):
     """The category of a rejection. Each is reported by one rule."""
 
-    QUANTITY = "a quantity that cannot be read"
-    REQUEST_ABOVE_LIMIT = "a request above its limit"
-    REQUEST_ABOVE_DEFAULT_LIMIT = "a request above the limit that a LimitRange fills in"
-    LIMIT_RANGE = "a container outside what a LimitRange allows"
-    POD_LIMIT_RANGE = "a pod whose sum is outside what a LimitRange allows"
-    POD_LEVEL = "containers that exceed the pod-level resources"
-    HUGEPAGES = "huge pages that cannot be had"
-    INJECTED = "what an injector does to the pod"
-    QUOTA_REQUIRED_FIELD = "a field that a ResourceQuota demands"
-    NO_PRIORITY_CLASS = "a PriorityClass that does not exist"
-    NO_RUNTIME_CLASS = "a RuntimeClass that does not exist"
-    OTHER = "another rule of the API server"
+    QUANTITY = "invalid quantity"
+    REQUEST_ABOVE_LIMIT = "request above limit"
+    REQUEST_ABOVE_DEFAULT_LIMIT = "request above default limit"
+    LIMIT_RANGE = "container violates LimitRange"
+    POD_LIMIT_RANGE = "pod violates LimitRange"
+    POD_LEVEL = "containers exceed pod-level resources"
+    HUGEPAGES = "invalid huge pages"
+    INJECTED = "invalid after injection"
+    QUOTA_REQUIRED_FIELD = "missing field required by ResourceQuota"
+    NO_PRIORITY_CLASS = "PriorityClass not found"
+    NO_RUNTIME_CLASS = "RuntimeClass not found"
+    OTHER = "other API server error"
 
 
 @dataclass(frozen=True, slots=True)

@@ -170,7 +170,7 @@ def explain_status(evaluated: EvaluatedWorkload) -> str:
     if evaluated.rejections:
         first = evaluated.rejections[0]
         return f"{first.stage}: {first.message}"
-    return ", ".join(evaluated.unknowns) or "depends on an order that Kubernetes does not define"
+    return ", ".join(evaluated.unknowns) or "depends on the admission order"
 
 
 def _group_scores_by_node(evaluation: PodEvaluation) -> Mapping[str, tuple[ContainerScore, ...]]:

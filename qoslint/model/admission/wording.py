@@ -7,7 +7,7 @@ from itertools import groupby
 
 from qoslint.core.findings import RelatedField
 from qoslint.core.span import FieldPath, get_at_path
-from qoslint.core.text import format_count, join_truncated
+from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.k8s.api.pod import (
     CPU,
     Container,
@@ -79,26 +79,23 @@ def describe_obstacle(obstacle: GuaranteedObstacle) -> str:
     return f"{name} request {obstacle.request} below its limit {obstacle.limit}"
 
 
-def describe_best_effort_risk(pod: Pod) -> str:
-    """Return a sentence on how memory pressure affects a BestEffort pod."""
+def describe_obstacles(obstacles: Iterable[GuaranteedObstacle]) -> str:
+    """Join the phrases for the obstacles of one container."""
+    return join_with_and(map(describe_obstacle, obstacles))
+
+
+def describe_best_effort(pod: Pod) -> str:
+    """Return `BestEffort` with its consequences for this pod in parentheses."""
     if is_node_critical_pod(pod):
-        return (
-            "As system-node-critical it is not evicted and its containers keep oom_score_adj -997, "
-            "but nothing reserves or bounds what it uses."
-        )
-    killed = (
-        "of processes that use the same amount of memory, the kernel kills one of this pod first "
-        "(oom_score_adj 1000)"
-    )
-    if is_critical_pod(pod):
-        return f"Its priority {pod.priority} keeps it from eviction, yet {killed}."
-    return f"It is in the first group to be evicted when a node runs low on memory, and, {killed}."
+        return "BestEffort (never evicted, oom_score_adj -997)"
+    eviction = "never evicted" if is_critical_pod(pod) else "among the first evicted"
+    return f"BestEffort ({eviction}, oom_score_adj 1000)"
 
 
 def describe_defaults(steps: Sequence[AdmissionStep]) -> str:
     """List the distinct values set by steps: `requests.cpu 100m and limits.cpu 500m`."""
     values = dict.fromkeys(f"{step.field} {step.after}" for step in steps)
-    return join_truncated(values, len(values))
+    return join_truncated(values)
 
 
 def locate_defaults(steps: Iterable[AdmissionStep]) -> Iterator[RelatedField]:
@@ -106,13 +103,13 @@ def locate_defaults(steps: Iterable[AdmissionStep]) -> Iterator[RelatedField]:
     for actor, group in groupby(steps, key=lambda step: step.actor):
         actor_steps = list(group)
         if cause := actor_steps[0].cause:
-            yield RelatedField(cause, f"{actor} fills in {describe_defaults(actor_steps)}")
+            yield RelatedField(cause, f"{actor} sets default {describe_defaults(actor_steps)}")
 
 
 def format_container_clause(workload: Workload, path: FieldPath) -> str:
-    """Return ` because of container 'app'`, or nothing if `path` is not in a container."""
+    """Return ` (container 'app')`, or nothing if `path` is not in a container."""
     subpath = path[len(workload.spec_path) :]
     if len(subpath) < 2 or subpath[0] not in CONTAINER_LISTS:
         return ""
     name = get_at_path(workload.pod_spec, (*subpath[:2], "name"))
-    return f" because of container {name!r}"
+    return f" (container {name!r})"

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
-from qoslint.analysis.expectations.protected import describe_excessive_reclaim
+from qoslint.analysis.expectations.protected import find_excessive_reclaim
 from qoslint.core.findings import FieldRef, ObjectId
 from qoslint.k8s.api.features import KubernetesVersion, resolve_features
 from qoslint.k8s.api.pod import MEMORY
@@ -69,7 +69,7 @@ def iter_met_thresholds(node, pods, daemons, before):
 @given(kubelets(), st.data())
 @pytest.mark.slow
 def test_protected_pod_is_never_the_victim(node, data):
-    assume(not describe_excessive_reclaim(node))
+    assume(not find_excessive_reclaim(node))
     allocatable = node.resources.allocatable.allocatable[MEMORY].value() // MI
     requests = data.draw(st.lists(st.integers(0, 5), min_size=1, max_size=4))
     assume(sum(requests) <= allocatable)
@@ -113,4 +113,4 @@ def test_excessive_reclaim_is_reported_iff_threshold_stays_met(node):
     pods = resources.allocatable.allocatable[MEMORY].value()
     memory = [threshold for threshold in resources.thresholds if threshold.signal in MEMORY_SIGNALS]
     met = list(iter_met_thresholds(node, pods, get_daemon_reservation(node), memory))
-    assert bool(describe_excessive_reclaim(node)) == bool(met)
+    assert bool(find_excessive_reclaim(node)) == bool(met)

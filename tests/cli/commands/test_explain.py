@@ -188,7 +188,7 @@ def test_a_rule_page_is_readable_text(qoslint, tmp_path, name):
     result = qoslint("explain", name)
     assert (result.returncode, result.stderr) == (0, "")
     assert result.stdout.startswith("QOS103 best-effort-pod: warning, preset default")
-    assert "\nWhat it finds\n" in result.stdout
+    assert "\nWhat it does\n" in result.stdout
     assert "\n    apiVersion: v1\n" in result.stdout
     legend = "\nExamples\n\n# ~ QOS103 marks the reported line.\n\n"
     assert result.stdout.count(legend) == 1
@@ -229,7 +229,7 @@ def test_rules_json_matches_schema(qoslint, tmp_path):
     ]
     single_result = json.loads(qoslint("explain", "QOS103", "--format", "json").stdout)
     assert list(validate_json(single_result, "rules")) == []
-    assert single_result["rules"][0]["text"].startswith("# Best-effort pod\n")
+    assert single_result["rules"][0]["text"].startswith("# BestEffort pod\n")
 
 
 TEMPLATE = {"chart/a.yaml": "kind: Pod\nspec:\n{{ if .more }}\n  a: b\n{{ end }}\n"}

@@ -35,9 +35,7 @@ def list_classes(repository, spec=INFERRED_SPEC):
     clusters, _ = repository.assemble(spec)
     (evaluated,) = admit_workloads(clusters["default"])
     if evaluated.unresolved_inputs:
-        assert evaluated.unresolved_inputs == (
-            "the namespace, which decides the class and is not the one in the file",
-        )
+        assert evaluated.unresolved_inputs == ("target namespace",)
         return None
     return list(map(str, evaluated.effective.possible_classes))
 

@@ -54,7 +54,7 @@ def make_rule(code: str, name: str, severity: Severity, confidence: str = "certa
         severity,
         confidence,
         ("admission",),
-        f"## What it finds\n\nWhat `{name}` says\x07.\n\n## What to do\n\nWhat it asks for.",
+        f"## What it does\n\nWhat `{name}` says\x07.\n\n## How to fix\n\nWhat it asks for.",
     )
 
 

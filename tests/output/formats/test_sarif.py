@@ -269,7 +269,7 @@ def test_help_contains_rule_page(log):
     rule = log["runs"][0]["tool"]["driver"]["rules"][0]
     assert rule["help"]["text"] == "Do what best-effort asks for."
     assert rule["help"]["markdown"] == (
-        "## What it finds\n\nWhat `best-effort` says\\x07.\n\n## What to do\n\nWhat it asks for."
+        "## What it does\n\nWhat `best-effort` says\\x07.\n\n## How to fix\n\nWhat it asks for."
     )
     assert rule["name"] == "BestEffort"
 

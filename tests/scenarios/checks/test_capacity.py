@@ -2,6 +2,8 @@
 
 import pytest
 
+from tests.scenarios.message_helpers import format_with_help
+
 CONFIG = """
 clusters:
   - name: prod
@@ -38,7 +40,7 @@ def run_check(repository):
         repository.write({".qoslint.yaml": config, "app.yaml": "---\n".join(texts), **files})
         report = repository.check()
         assert report.failed_checks == ()
-        return [(finding.rule, finding.message) for finding in report.findings]
+        return [(finding.rule, format_with_help(finding)) for finding in report.findings]
 
     return check
 
@@ -105,7 +107,7 @@ class TestNodes:
         agent = make_workload("agent", "DaemonSet", requests="cpu: 10m")
         ((code, message),) = run_check(node, make_pod("a", requests="cpu: 10m"), agent)
         assert code == "QOS801"
-        assert "is one more pod, and fits on no declared node: node n4 has 1 allocatable" in message
+        assert "needs 1 pod slot and fits on no node: node n4 has 1 allocatable" in message
 
     def test_skips_pod_with_node_name(self, run_check):
         named = make_pod("a", "  nodeName: n4-1\n", requests="cpu: 100")
@@ -185,11 +187,12 @@ class TestQuotas:
         assert get_codes(run_check("[]", pods, app, hpa % 5)) == []
         ((code, message),) = run_check("[]", pods, app, hpa % 6)
         assert code == "QOS803"
-        assert "HorizontalPodAutoscaler shop/a may ask for 6 pods" in message
-        assert "has room for 5: it allows 5 pods, and 6 would be needed" in message
+        assert "HorizontalPodAutoscaler shop/a cannot scale Deployment shop/a to 6 pods" in message
+        assert "ResourceQuota shop/team would need 6 pods (5 allowed)." in message
+        assert "lower the maximum replicas to 5." in message
         keda = scaler % ("keda.sh/v1alpha1", "ScaledObject", "minReplicaCount: 1")
         ((_, message),) = run_check("[]", pods, app, keda)
-        assert "ScaledObject shop/a may ask for 100 pods" in message
+        assert "ScaledObject shop/a cannot scale Deployment shop/a to 100 pods" in message
 
     def test_skips_vertically_autoscaled_workload(self, run_check):
         app = make_workload("a", fields="  replicas: 2\n", requests="cpu: 1")
@@ -233,7 +236,7 @@ class TestProfiles:
         other = nodes.replace("pods: 50", "pods: 30")
         ((code, message),) = run_check(other % "workers", pool)
         assert code == "QOS609"
-        assert "maxPods is 50 here and 30 there" in message
+        assert "maxPods is 50 here but 30 in the profile" in message
 
     def test_ignores_kubelet_config_outside_cluster(self, run_check):
         config = (

@@ -29,7 +29,7 @@ def test_reports_weakest_class_with_reason(repository):
     (message,) = collect_messages(repository, make_pod(memory="1Gi"), make_pod())
     assert message == (
         "Pod shop/app is Burstable in one and BestEffort in two. "
-        "In two, nothing has a CPU or memory request or limit above zero."
+        "In two, no CPU or memory is requested."
     )
 
 

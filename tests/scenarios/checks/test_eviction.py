@@ -2,6 +2,8 @@
 
 import pytest
 
+from tests.scenarios.message_helpers import format_with_help
+
 NODE = '{name: n16, capacity: {cpu: "4", memory: 16Gi}}'
 CLASSES = "".join(
     f"apiVersion: scheduling.k8s.io/v1\nkind: PriorityClass\nmetadata: {{name: {name}}}\n"
@@ -43,7 +45,7 @@ def check_rule(repository):
         )
         report = repository.write({".qoslint.yaml": config, "all.yaml": CLASSES + text}).check()
         assert not report.failed_checks
-        return [(str(finding.severity), finding.message) for finding in report.findings]
+        return [(str(finding.severity), format_with_help(finding)) for finding in report.findings]
 
     return check
 
@@ -56,10 +58,8 @@ def test_exceeding_request_outweighs_priority(check_rule):
     assert check_rule("QOS402", GOLD + REPORT) == [
         (
             "warning",
-            "Pod shop/shop has priority 1000000 and requests 100Mi of memory. At 4Gi it goes, "
-            "when a node n16 that they share runs low on memory, before the pods of 1 workload of "
-            "lower priority which cannot use more than they request: Pod shop/report (0). Whether "
-            "a pod exceeds its request is compared before its priority.",
+            "Pod shop/shop (priority 1000000, memory request 100Mi) at 4Gi on node n16 is "
+            "evicted before 1 lower-priority workload: Pod shop/report (0).",
         )
     ]
 
@@ -70,16 +70,16 @@ def test_inversion_lists_first_lower_priority_pods(check_rule):
         for number, name in enumerate(("silver", "silver", "low", "silver", "silver"))
     )
     ((_, message),) = check_rule("QOS402", GOLD + REPORT + others)
-    assert "the pods of 6 workloads of lower priority" in message
+    assert "before 6 lower-priority workloads" in message
     assert (
-        "request: Pod shop/report-2 (-10), Pod shop/report (0), Pod shop/report-0 (1000), "
+        "workloads: Pod shop/report-2 (-10), Pod shop/report (0), Pod shop/report-0 (1000), "
         "Pod shop/report-1 (1000) and 2 more."
     ) in message
 
 
 def test_inversion_without_limit_uses_minimal_excess(check_rule):
     ((_, message),) = check_rule("QOS402", GOLD.replace(", limits: {memory: 4Gi}", "") + REPORT)
-    assert "At 101Mi it goes, when a node n16 that they share" in message
+    assert "at 101Mi on node n16 is evicted" in message
 
 
 @pytest.mark.parametrize(
@@ -128,9 +128,8 @@ def test_sidecar_request_ignored_by_old_kubelet_is_not_inversion(check_rule):
 def test_burst_ratio_applies_to_whole_pod(check_rule):
     ((_, message),) = check_rule("QOS403", GOLD)
     assert message == (
-        "Pod shop/shop has priority 1000000, requests 100Mi of memory and may use 4Gi, more than 2 "
-        "times as much, most by container 'a': of pods with its priority that exceed their "
-        "requests, the one that is furthest above goes first."
+        "Pod shop/shop (priority 1000000) requests 100Mi of memory but can use 4Gi, over 2 times "
+        "as much. help: Set the memory request and limit of container 'a' closer together."
     )
     assert check_rule("QOS403", GOLD.replace("4Gi", "200Mi")) == []
     assert len(check_rule("QOS403", GOLD.replace("4Gi", "201Mi"))) == 1
@@ -141,19 +140,16 @@ def test_burst_ratio_can_be_fractional(check_rule):
     options = ", options: {QOS403: {max-ratio: '1.5'}}"
     assert check_rule("QOS403", GOLD.replace("4Gi", "150Mi"), rules=options) == []
     ((_, message),) = check_rule("QOS403", GOLD.replace("4Gi", "151Mi"), rules=options)
-    assert "may use 151Mi, more than 1.5 times as much" in message
+    assert "can use 151Mi, over 1.5 times as much" in message
 
 
 def test_reports_important_pod_without_priority(check_rule):
     ((_, message),) = check_rule("QOS304", make_workload("db", kind="StatefulSet"))
-    assert message.startswith(
-        "StatefulSet shop/db names no PriorityClass and has priority 0, that of any pod that names "
-        "none: it preempts none of them"
-    )
+    assert message.startswith("StatefulSet shop/db has no PriorityClass (priority 0, the default)")
     ((_, message),) = check_rule(
         "QOS304", make_workload("db", kind="StatefulSet", priorityClassName="low")
     )
-    assert "names PriorityClass low and has priority -10, less than any pod that" in message
+    assert "has PriorityClass low (priority -10, below the default 0)" in message
 
 
 @pytest.mark.parametrize(
@@ -178,8 +174,7 @@ def test_node_name_causes_eviction_loop(check_rule):
     )
     assert severity == "note"
     assert message.startswith(
-        "StatefulSet shop/db sets nodeName, which binds its pods to node worker-1 without asking "
-        "the scheduler."
+        "StatefulSet shop/db sets nodeName worker-1: under disk or PID pressure"
     )
 
 
@@ -188,17 +183,17 @@ def test_node_name_causes_eviction_loop(check_rule):
     [
         (
             make_workload("a", kind="Deployment", tolerations=DISK_TOLERATION % "NoSchedule"),
-            ["the taint node.kube"],
+            ["tolerates node.kubernetes.io/disk-pressure:"],
         ),
         (make_workload("a", kind="Deployment", tolerations=DISK_TOLERATION % "NoExecute"), []),
         (
             make_workload("a", kind="Deployment", tolerations="[{operator: Exists}]"),
-            ["every taint, node.kub"],
+            ["tolerates every taint:"],
         ),
         (make_workload("a", kind="DaemonSet", tolerations="[{operator: Exists}]"), []),
         (
             make_workload("a", kind="DaemonSet", tolerations=DISK_TOLERATION % "NoSchedule"),
-            ["as all DaemonSets do"],
+            ["the kubelet still evicts"],
         ),
         (
             make_workload(
@@ -245,11 +240,8 @@ def test_grace_period_message_groups_nodes(check_rule):
     assert check_rule("QOS409", SLOW, nodes=nodes) == [
         (
             "warning",
-            "StatefulSet shop/db asks for 600 seconds to stop. When it is evicted it does not get "
-            "them: on n16 and n32 all eviction thresholds are hard, and a hard one leaves 1 "
-            "second; on soft a soft eviction threshold leaves at most 60 seconds "
-            "(evictionMaxPodGracePeriod 60), and a hard one 1 second. What it does after that on "
-            "SIGTERM or in a preStop hook is lost.",
+            "StatefulSet shop/db has a 600s grace period, but eviction allows 1s (only hard "
+            "thresholds) on n16 and n32; at most 60s (evictionMaxPodGracePeriod 60) on soft.",
         )
     ]
 
@@ -258,10 +250,10 @@ def test_grace_period_message_groups_nodes(check_rule):
     ("grace", "max_grace", "expected"),
     [
         ("1m", 600, None),
-        ("1m", 599, "at most 599 seconds"),
-        ("1m", 0, "at most 1 second (evictionMaxPodGracePeriod 0)"),
-        ("1m", -1, "at most 1 second (evictionMaxPodGracePeriod -1)"),
-        ("0s", 600, "all eviction thresholds are hard"),  # zero grace means hard
+        ("1m", 599, "at most 599s"),
+        ("1m", 0, "at most 1s (evictionMaxPodGracePeriod 0)"),
+        ("1m", -1, "at most 1s (evictionMaxPodGracePeriod -1)"),
+        ("0s", 600, "1s (only hard thresholds)"),  # zero grace means hard
     ],
 )
 def test_kubelet_caps_soft_eviction_grace_period(check_rule, grace, max_grace, expected):

@@ -2,6 +2,8 @@
 
 import pytest
 
+from tests.scenarios.message_helpers import format_with_help
+
 NODE = '{name: n16, capacity: {cpu: "8", memory: 16Gi}}'
 
 
@@ -43,7 +45,7 @@ def check_expectations(repository):
         report = repository.write(files).check()
         assert not report.failed_checks
         return [
-            (finding.rule, str(finding.severity), finding.message)
+            (finding.rule, str(finding.severity), format_with_help(finding))
             for finding in report.findings
             if finding.rule in codes
         ]
@@ -58,11 +60,10 @@ def test_counterexample_names_node_usage_and_sort_key(check_expectations):
         (
             "QOS401",
             "error",
-            "On node n16, if the scheduler puts both on one such node, "
-            "Pod shop/api at 900Mi (request 512Mi, priority 0) goes before Pod "
-            "batch/import at 2Gi (request 2Gi, priority 0), though it shall outlive it: it uses "
-            "more than it requests, and the other does not. That is the order of these two; what "
-            "else runs there and ranks before both goes first.",
+            "Pod shop/api at 900Mi (request 512Mi, priority 0) ranks before Pod batch/import at "
+            "2Gi (request 2Gi, priority 0) if they share node n16: it exceeds its request and "
+            "the other does not. help: Raise its priority above 0 and keep it within its "
+            "requests. Other pods may be evicted before both.",
         )
     ]
 
@@ -79,7 +80,7 @@ def test_counterexample_must_fit_on_node(check_expectations):
     text += make_pod("import", namespace="batch", request="12Gi", limit="20Gi", priority="high")
     # `import` is evicted first only above its 12Gi request; below that, `api` is.
     ((_, _, message),) = check_expectations(text)
-    assert "its priority 0 is below the other's 1000" in message
+    assert "it has lower priority. help: Raise its priority above 1000" in message
 
 
 def test_ignores_pods_too_large_to_share_node(check_expectations):
@@ -93,8 +94,8 @@ def test_tied_pods_can_be_evicted_in_either_order(check_expectations):
     # A pod uses at least one byte, which here is its whole request.
     text += make_pod("import", namespace="batch", request="1")
     ((_, _, message),) = check_expectations(text)
-    assert "may go before" in message
-    assert "both rank alike, and either may go first" in message
+    assert "can rank before" in message
+    assert "they are tied" in message
 
 
 def test_no_memory_threshold_means_no_violation(check_expectations):
@@ -112,11 +113,8 @@ def test_assumed_placement_reports_pairwise_order(check_expectations):
     ((_, _, message),) = check_expectations(
         text + make_pod("import", namespace="batch", limit="2Gi"), nodes=node
     )
-    assert "goes before Pod batch/import at 2Gi" in message
-    assert (
-        "That is the order of these two; a threshold is met once all else on the node uses enough, "
-        "and what of that ranks before both goes first."
-    ) in message
+    assert "ranks before Pod batch/import at 2Gi" in message
+    assert ("Other pods must use enough to meet a threshold, and may be evicted first.") in message
 
 
 @pytest.mark.parametrize("placement", ["count: 1", "pods: [{namespace: '*'}]"])
@@ -125,11 +123,11 @@ def test_known_placement_gives_unconditional_message(check_expectations, placeme
     text = make_pod("api", request="512Mi", limit="900Mi", annotations=OUTLIVES)
     text += make_pod("import", namespace="batch", limit="2Gi")
     ((_, _, message),) = check_expectations(text, nodes=node)
-    assert message.startswith("On node n16, Pod shop/api at 513Mi")
-    assert "is evicted before Pod batch/import at 2Gi" in message
-    assert "That is while daemons use 13723Mi + 1 byte, which no profile states." in message
+    assert message.startswith("Pod shop/api at 513Mi")
+    assert "is evicted before Pod batch/import at 2Gi (request 2Gi, priority 0) on node" in message
+    assert "Other usage in this example: daemons at 13723Mi + 1 byte (assumed)." in message
     ((_, _, message),) = check_expectations(text, nodes=node.replace(placement, "count: 2"))
-    assert message.startswith("On node n16, if the scheduler puts both on one such node, Pod ")
+    assert "if they share node n16:" in message
 
 
 class TestProtectedPodProof:
@@ -150,23 +148,23 @@ class TestProtectedPodProof:
         message = self.get_proof(
             check_expectations, self.PROTECTED + make_pod("b", request="2Gi"), nodes=self.NODE
         )
-        assert "on n8 it cannot use more than the 1Gi that it requests." in message
+        assert "it cannot exceed its 1Gi request on n8." in message
         assert (
-            "If all pods stay within their requests (3Gi together) and daemons use no more than "
-            "1Gi, at least 4Gi of 8Gi is left, and the kubelet evicts nobody while 100Mi is."
+            "Pod requests (3Gi) and daemons (assumed at most 1Gi) leave 4Gi of 8Gi, and eviction "
+            "stops at 100Mi."
         ) in message
         assert "critical" not in message
 
     def test_assumed_placement_is_bounded_by_allocatable(self, check_expectations):
         node = self.NODE.replace("count: 1, ", "")
         message = self.get_proof(check_expectations, self.PROTECTED, nodes=node)
-        assert "(at most 7068Mi together, which is allocatable)" in message
-        assert "at least 100Mi of 8Gi is left" in message
+        assert "(at most 7068Mi)" in message
+        assert "leave 100Mi of 8Gi" in message
 
     def test_mentions_critical_pods_if_present(self, check_expectations):
         critical = make_pod("c", limit="1Gi", priority="system-node-critical")
         message = self.get_proof(check_expectations, self.PROTECTED + critical, nodes=self.NODE)
-        assert "Nor can any critical pod there, which the kubelet never evicts." in message
+        assert "No critical pod can exceed its request either." in message
 
 
 def test_supports_pid_signal(check_expectations):
@@ -178,7 +176,7 @@ def test_supports_pid_signal(check_expectations):
     text = make_pod("api", limit="1Gi") + make_pod("import", limit="2Gi")
     ((_, _, message),) = check_expectations(text, nodes=node, config=config)
     assert "Pod shop/api at 999 processes (priority 0)" in message
-    assert message.endswith("(expect[0] of .qoslint.yaml expects it.)")
+    assert "(Expected by expect[0] of .qoslint.yaml.)" in message
 
 
 def test_unknown_filesystem_size_is_a_note(check_expectations):
@@ -187,13 +185,13 @@ def test_unknown_filesystem_size_is_a_note(check_expectations):
         make_pod("api") + make_pod("import"), config=config
     )
     assert severity == "note"
-    assert "capacity is not known for nodefs.available of node n16" in message
+    assert "capacity is unknown for nodefs.available of node n16" in message
 
 
 def test_reports_selector_without_matches(check_expectations):
     ((_, severity, message),) = check_expectations(make_pod("api", annotations=OUTLIVES))
     assert severity == "note"
-    assert "selects no pod" in message
+    assert "matches no pod" in message
 
 
 def test_unmatched_config_expectation_gives_notice(repository):
@@ -213,7 +211,7 @@ def test_unknown_pod_is_a_note(check_expectations):
         text + make_pod("import", namespace="batch", request="'${MEMORY}'")
     )
     assert severity == "note"
-    assert "Pod batch/import: it depends on what is not known" in message
+    assert "Pod batch/import: it depends on unknown input" in message
 
 
 def test_skips_rejected_pod(check_expectations):
@@ -256,15 +254,15 @@ def test_unknown_node_profile_suggests_closest_name(check_expectations):
         make_pod("api", annotations={"expect-fits": "n61"})
     )
     assert (rule, severity) == ("QOS809", "note")
-    assert "did you mean 'n16'?" in message
+    assert "help: Did you mean 'n16'?" in message
 
 
 def test_fits_violation_gives_amounts(check_expectations):
     text = make_pod("api", request="16Gi", annotations={"expect-fits": "n16"})
     ((_, _, message),) = check_expectations(text)
     assert message == (
-        "Pod shop/api requests 16Gi of memory, and does not fit on node n16: together that is 16Gi "
-        "of 16284Mi that is allocatable, and the pods stay Pending there."
+        "Pod shop/api requests 16Gi of memory and does not fit on node n16: 16Gi needed, 16284Mi "
+        "allocatable."
     )
 
 
@@ -274,7 +272,7 @@ def test_satisfied_expectation_gives_proof_when_enabled(check_expectations):
     text += make_pod("import", namespace="batch")
     ((_, severity, message),) = check_expectations(text, config=config, codes=("QOS401", "QOS411"))
     assert severity == "note"
-    assert "on n16 it goes after each of 1 workload that it shall outlive" in message
+    assert "it ranks after 1 workload at any usage on n16" in message
 
 
 KILLED_AFTER = {"expect-killed-after": "namespace=batch"}
@@ -291,10 +289,8 @@ def test_oom_order_violation_gives_both_scores(check_expectations):
         (
             "QOS502",
             "error",
-            "On node n16, container 'a' of Pod shop/api has oom_score_adj 969, and no container of "
-            "Pod batch/import more than 875 ('a'): when the node is out of memory, the kernel "
-            "kills Pod shop/api before Pod batch/import, which shall go first, unless that uses 94 "
-            "thousandths of the node's memory and swap more.",
+            "Pod shop/api can be OOM-killed before Pod batch/import on node n16: oom_score_adj "
+            "969 ('a') is above 875 ('a').",
         )
     ]
 
@@ -304,8 +300,8 @@ def test_equal_oom_scores_are_a_note(check_expectations):
     text += make_pod("import", namespace="batch", request="512Mi")
     ((_, severity, message),) = check_oom_order(check_expectations, text)
     assert severity == "note"
-    assert "container 'a' has oom_score_adj 969, and Pod batch/import has 969 ('a')" in message
-    assert "what each of them uses decides" in message
+    assert "oom_score_adj 969 ('a') against 969 ('a') for Pod batch/import" in message
+    assert "the order depends on usage" in message
 
 
 @pytest.mark.parametrize(
@@ -346,7 +342,7 @@ def test_compares_all_sizes_of_approximate_node(check_expectations):
     text = make_pod("api", request="64Mi", limit="1Gi", annotations=KILLED_AFTER)
     text += make_pod("import", namespace="batch", request="32Mi", limit="1Gi")
     ((_, severity, message),) = check_oom_order(check_expectations, text, nodes=node)
-    assert (severity, "has 999 ('a')" in message) == ("note", True)
+    assert (severity, "against 999 ('a')" in message) == ("note", True)
     assert check_oom_order(check_expectations, text, nodes=node.replace("900Gi", "2Gi")) == []
 
 
@@ -364,7 +360,7 @@ def test_skips_oom_order_on_windows(check_expectations):
 def test_oom_order_is_unknown_without_nodes_or_victims(check_expectations):
     text = make_pod("api", request="512Mi", annotations=KILLED_AFTER)
     ((_, _, no_pods),) = check_oom_order(check_expectations, text)
-    assert "selects no pod of this cluster" in no_pods
+    assert "matches no pod in this cluster" in no_pods
     text += make_pod("import", namespace="batch", request="2Gi")
     ((_, _, no_nodes),) = check_oom_order(check_expectations, text, nodes="")
-    assert "no node profile is known" in no_nodes
+    assert "no node profile is configured" in no_nodes

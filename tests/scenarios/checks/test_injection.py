@@ -60,9 +60,9 @@ def test_reports_defaults_at_manifest_container(repository):
     assert finding.location.span.start.line == 9
     assert finding.field == "spec.initContainers[0].resources"
     assert finding.message == (
-        "Pod default/app is Burstable as written and runs as Guaranteed: LimitRange "
-        "default/defaults fills in requests.cpu 100m, requests.memory 64Mi, limits.cpu 100m "
-        "and limits.memory 64Mi, among other things."
+        "Pod default/app is Guaranteed instead of Burstable: LimitRange default/defaults sets "
+        "default requests.cpu 100m, requests.memory 64Mi, limits.cpu 100m and limits.memory "
+        "64Mi, among others."
     )
 
 
@@ -74,7 +74,9 @@ def test_reports_manifest_init_container_despite_injection(repository):
     repository.write({".qoslint.yaml": config, "a.yaml": manifest})
     (finding,) = repository.check().findings
     assert (finding.rule, finding.location.span.start.line) == ("QOS102", 8)
-    assert finding.message.startswith("Init container 'migrate' keeps Pod default/app from being")
+    assert finding.message.startswith(
+        "Pod default/app is Burstable, not Guaranteed: init container 'migrate'"
+    )
 
 
 def test_attributes_injected_container_to_injector(repository):
@@ -84,9 +86,12 @@ def test_attributes_injected_container_to_injector(repository):
     (finding,) = repository.check().findings
     assert finding.rule == "QOS151"
     assert finding.message == (
-        "Pod default/app is Guaranteed as written and runs as Burstable: istio adds containers "
+        "Pod default/app is Burstable, not Guaranteed: istio injects containers "
         "'istio-init' and 'istio-proxy' with CPU request 100m below its limit 2 and memory request "
-        "128Mi below its limit 1Gi. Annotations that set sizes: sidecar.istio.io/proxyCPU, "
+        "128Mi below its limit 1Gi."
+    )
+    assert finding.help == (
+        "Set equal requests and limits with these annotations: sidecar.istio.io/proxyCPU, "
         "sidecar.istio.io/proxyCPULimit, sidecar.istio.io/proxyMemory, "
         "sidecar.istio.io/proxyMemoryLimit."
     )
@@ -120,9 +125,8 @@ def test_reports_mutating_policy_at_its_definition(repository):
     (finding,) = [finding for finding in repository.check().findings if finding.rule == "QOS152"]
     assert (finding.location.file, finding.location.span.start.line) == ("p.yaml", 8)
     assert finding.message == (
-        "ClusterPolicy add may change Pod default/app, and its rule 'r' mutates pod resources, "
-        "containers or priority: the class is BestEffort or Burstable or Guaranteed, and whether "
-        "the pods are admitted is unknown."
+        "ClusterPolicy add may change Pod default/app (BestEffort or Burstable or Guaranteed, "
+        "admission unknown): its rule 'r' mutates pod resources, containers or priority."
     )
 
 
@@ -157,7 +161,7 @@ def test_violated_expectation_names_injected_container(repository):
     )
     repository.write({".qoslint.yaml": "rules: {select: [QOS101]}\n", "a.yaml": manifest})
     (finding,) = repository.check().findings
-    assert "depending on what Istio does to the pods" in finding.message
+    assert "depending on changes by Istio" in finding.message
     repository.write({".qoslint.yaml": "rules: {select: [QOS101]}\ninjectors: [istio]\n"})
     (finding,) = repository.check().findings
     assert "container 'istio-proxy' has CPU request 100m below its limit 2" in finding.message

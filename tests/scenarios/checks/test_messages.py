@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from qoslint.cli.main import cli
+from tests.scenarios.message_helpers import format_with_help
 
 POD = """
 apiVersion: v1
@@ -25,17 +26,17 @@ spec: {{limits: [{{type: Container, {item}}}]}}
 
 def collect_messages(repository, text, rule):
     report = repository.write({"app.yaml": text}).check()
-    return [finding.message for finding in report.findings if finding.rule == rule]
+    return [format_with_help(finding) for finding in report.findings if finding.rule == rule]
 
 
 @pytest.mark.parametrize(
     ("quantity", "hint"),
     [
-        ('"100 m"', " Did you mean 100m?"),
-        ("5 Gi", " Did you mean 5Gi?"),
-        ("8GB", " Did you mean 8G?"),
-        ("512mi", " Did you mean 512Mi?"),
-        ("1K", " Did you mean 1k?"),
+        ('"100 m"', " help: Did you mean 100m?"),
+        ("5 Gi", " help: Did you mean 5Gi?"),
+        ("8GB", " help: Did you mean 8G?"),
+        ("512mi", " help: Did you mean 512Mi?"),
+        ("1K", " help: Did you mean 1k?"),
         ("much", ""),
         ("{a: b}", ""),
     ],
@@ -43,21 +44,21 @@ def collect_messages(repository, text, rule):
 def test_suggestion_preserves_amount(repository, quantity, hint):
     text = POD.format(resources=f"{{requests: {{memory: {quantity}}}}}")
     (message,) = collect_messages(repository, text, "QOS702")
-    assert message.endswith(f"so the API server refuses the whole object.{hint}")
+    assert message.endswith(f"which is not a valid quantity.{hint}")
 
 
 @pytest.mark.parametrize(
     ("quantity", "expected"),
     [
-        ("500m", "is 500m, which is a fraction that Kubernetes rounds up to 1 byte."),
-        ("512", "is 512, which is 512 bytes. Did you mean 512Mi?"),
-        ("0.5", "is 0.5, which is a fraction that Kubernetes rounds up to 1 byte."),
+        ("500m", "is 500m, which rounds up to 1 byte."),
+        ("512", "is 512, which is 512 bytes. help: Did you mean 512Mi?"),
+        ("0.5", "is 0.5, which rounds up to 1 byte."),
     ],
 )
 def test_tiny_memory_is_quoted_as_written(repository, quantity, expected):
     text = POD.format(resources=f"{{requests: {{memory: {quantity}}}}}")
     (message,) = collect_messages(repository, text, "QOS701")
-    hint = " Did you mean 500Mi?" if quantity == "500m" else ""
+    hint = " help: Did you mean 500Mi?" if quantity == "500m" else ""
     assert message == f"requests.memory of Pod default/p {expected}{hint}"
 
 
@@ -70,6 +71,16 @@ def test_larger_extended_resource_default_is_not_reported_as_lower(repository):
     assert "must be equal to x.y/gpu limit of 4" in message
 
 
+@pytest.mark.parametrize(
+    ("limit", "gap"),
+    [("1024k", "equal to"), ("1025k", "1,000 bytes below"), ("1M", "24,000 bytes above")],
+)
+def test_mixed_suffixes_compare_amounts(repository, limit, gap):
+    text = POD.format(resources=f"{{requests: {{memory: 1000Ki}}, limits: {{memory: {limit}}}}}")
+    (message,) = collect_messages(repository, text, "QOS703")
+    assert message.endswith(f"memory request 1000Ki is {gap} its limit {limit}.")
+
+
 def test_attributes_defaults_to_their_limit_range(repository):
     text = (
         POD.format(resources="{}")
@@ -78,8 +89,8 @@ def test_attributes_defaults_to_their_limit_range(repository):
     )
     (message,) = collect_messages(repository, text, "QOS205")
     assert message == (
-        "Pod default/p is BestEffort as written and runs as Burstable: LimitRange default/a fills "
-        "in requests.cpu 100m, among other things."
+        "Pod default/p is Burstable instead of BestEffort: LimitRange default/a sets default "
+        "requests.cpu 100m, among others."
     )
 
 
@@ -171,9 +182,9 @@ def test_pod_total_lists_only_concurrent_containers(repository):
     )
     (message,) = collect_messages(repository, text, "QOS207")
     assert message == (
-        "LimitRange default/pods refuses Pod default/p: maximum memory usage per Pod is 1Gi, but "
-        "limit is 2049Mi. Its memory requests add up to 2049Mi (init container 'init' 2Gi and "
-        "sidecar 'side' 1Mi), and its limits add up to 2049Mi (init container 'init' 2Gi and "
+        "LimitRange default/pods rejects Pod default/p: maximum memory usage per Pod is 1Gi, but "
+        "limit is 2049Mi. help: Adjust the pod's memory: requests total 2049Mi (init container "
+        "'init' 2Gi and sidecar 'side' 1Mi); limits total 2049Mi (init container 'init' 2Gi and "
         "sidecar 'side' 1Mi)."
     )
 
@@ -184,7 +195,6 @@ def test_conflicting_defaults_list_every_value(repository):
     )
     (message,) = collect_messages(repository, text, "QOS204")
     assert message == (
-        "LimitRange default/a and LimitRange default/b fill in requests.cpu 1 or 2 and limits.cpu "
-        "1 or 2, and Kubernetes applies them in no defined order. Two pods of one workload can get "
-        "different values."
+        "LimitRange default/a and LimitRange default/b have conflicting defaults: requests.cpu 1 "
+        "or 2 and limits.cpu 1 or 2."
     )

@@ -8,6 +8,7 @@ import random
 import pytest
 
 from tests.conftest import Repository
+from tests.scenarios.message_helpers import format_with_help
 
 POD_COUNT = 400
 AMOUNTS = ("0", "100m", "1")
@@ -105,7 +106,7 @@ CONTAINERS = "containers: [{name: app, image: x, resources: {limits: {cpu: 1, me
 def collect_messages(repository, text, config="", rule="QOS101"):
     report = repository.write({"app.yaml": text, ".qoslint.yaml": config}).check()
     assert report.failed_checks == ()
-    return [(str(f.severity), f.message) for f in report.findings if f.rule == rule]
+    return [(str(f.severity), format_with_help(f)) for f in report.findings if f.rule == rule]
 
 
 def make_pod_expecting(expected, spec=CONTAINERS, api="v1", kind="Pod"):
@@ -115,16 +116,16 @@ def make_pod_expecting(expected, spec=CONTAINERS, api="v1", kind="Pod"):
 @pytest.mark.parametrize(
     ("value", "hint"),
     [
-        ("BURSTABLE", " Did you mean Burstable?"),
-        ("best-effort", " Did you mean BestEffort?"),
-        ('"Guaranteed "', " Did you mean Guaranteed?"),
-        ("first", ""),
+        ("BURSTABLE", "Did you mean Burstable?"),
+        ("best-effort", "Did you mean BestEffort?"),
+        ('"Guaranteed "', "Did you mean Guaranteed?"),
+        ("first", "Use Guaranteed, Burstable or BestEffort."),
     ],
 )
 def test_invalid_class_suggests_closest_name(repository, value, hint):
     ((severity, message),) = collect_messages(repository, make_pod_expecting(value))
     assert severity == "error"
-    assert message.endswith(f", which is none of Guaranteed, Burstable and BestEffort.{hint}")
+    assert message.endswith(f", which is not a QoS class. help: {hint}")
 
 
 @pytest.mark.parametrize("value", ["x" * 10_000, '"\\e[31mred"'])
@@ -143,7 +144,7 @@ def test_checks_both_workload_and_template_annotations(repository):
     ((severity, message),) = collect_messages(repository, text)
     assert severity == "error"
     assert message == (
-        "Deployment default/p is expected to be Burstable, but it is Guaranteed, since all CPU and "
+        "Deployment default/p should be Burstable, but it is Guaranteed: all CPU and "
         "memory requests equal their limits."
     )
 
@@ -170,18 +171,17 @@ UNKNOWN_CASES = {
         make_pod_expecting("Guaranteed", NO_CPU)
         + LIMIT_RANGE.format(name="a", cpu=1)
         + LIMIT_RANGE.format(name="b", cpu=2),
-        "it is Burstable or Guaranteed, depending on an order that Kubernetes leaves undefined.",
+        "it is Burstable or Guaranteed, depending on the admission order.",
     ),
     "a placeholder": (
         make_pod_expecting("Guaranteed", NO_CPU.replace("1Gi", '"${MEMORY}"')),
-        "it depends on what is not known: placeholder in containers[0].resources.limits.memory.",
+        "it depends on unknown input (placeholder in containers[0].resources.limits.memory).",
     ),
     "a controller": (
         make_pod_expecting(
             "Guaranteed", f"template: {{spec: {{{CONTAINERS}}}}}", "acme.io/v1", "Gadget"
         ),
-        "it is Guaranteed as the template stands, but what the controller of a Gadget makes of it "
-        "is unknown.",
+        "the template is Guaranteed, but the Gadget controller may change its pods.",
     ),
 }
 
@@ -191,8 +191,8 @@ def test_unknown_class_is_a_note(repository, case_name):
     text, reason = UNKNOWN_CASES[case_name]
     ((severity, message),) = collect_messages(repository, text)
     assert severity == "note"
-    assert message.startswith("Whether ")
-    assert message.endswith(f"is Guaranteed, as expected, is not known: {reason}")
+    assert message.startswith("Cannot verify that ")
+    assert message.endswith(f"is Guaranteed: {reason}")
 
 
 def test_ignores_placeholder_expectation(repository):
@@ -204,7 +204,7 @@ def test_mismatch_in_every_limit_range_order_is_an_error(repository):
     text += LIMIT_RANGE.format(name="b", cpu=2)
     ((severity, message),) = collect_messages(repository, text)
     assert severity == "error"
-    assert "but it is Burstable or Guaranteed, since container 'app' has requests.cpu 1" in message
+    assert "but it is Burstable or Guaranteed: container 'app' has requests.cpu 1" in message
 
 
 POD_LEVEL = """
@@ -233,7 +233,7 @@ def test_reported_classes_match_each_version(repository, block, version):
         minor = int(version[2:])
         near = {f"1.{minor - 1}", f"1.{minor + 1}"} & {*others}
         assert severity == ("warning" if near else "note")
-        assert f": {classes[version]} on {version}, where " in message
+        assert f"is {classes[version]} on Kubernetes {version} (" in message
         assert {classes[other] for other in others} <= {*message.split()}
 
 
@@ -242,8 +242,7 @@ def test_message_mentions_feature_gates(repository):
     ((severity, message),) = collect_messages(repository, POD_LEVEL % BLOCKS[1], config, "QOS107")
     assert severity == "warning"
     assert message == (
-        "The class of Pod default/p depends on the version of Kubernetes: Burstable on 1.36 with "
-        "the feature gates of this cluster, where the pod-level block is dropped; Guaranteed on "
-        "1.34 to 1.36, where the pod-level block decides; Guaranteed on 1.37, where the pod-level "
-        "block decides, filled in after the LimitRanges."
+        "Pod default/p is Burstable on Kubernetes 1.36 with this cluster's feature gates "
+        "(pod-level resources are dropped) but Guaranteed on 1.34 to 1.36 (pod-level resources "
+        "apply) and Guaranteed on 1.37 (pod-level resources are defaulted after LimitRanges)."
     )

@@ -58,8 +58,8 @@ Injection by istio added (api.yaml:13): changes 1 workload
     container 'istio-init': none → init
     container 'istio-proxy': none → container
     oom_score_adj of container 'app' on node n16: -997 → 938
-    expectation (is Guaranteed): kept → broken: it is Burstable, since init container 'istio-init'
-    has CPU request 100m below its limit 2 and memory request 128Mi below its limit 1Gi; container
+    expectation (is Guaranteed): kept → broken: it is Burstable: init container 'istio-init' has CPU
+    request 100m below its limit 2 and memory request 128Mi below its limit 1Gi; container
     'istio-proxy' has CPU request 100m below its limit 2 and memory request 128Mi below its limit
     1Gi
     running pods: the rollout replaces them; no resize in place: Pod QOS Class may not change as a

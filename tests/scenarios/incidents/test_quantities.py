@@ -54,18 +54,18 @@ def check_resources(repository):
 @pytest.mark.parametrize("block", ["requests", "limits"])
 def test_500m_of_memory_is_half_a_byte(check_resources, block, source):
     findings = check_resources(f"{{{block}: {{memory: 500m}}}}")
-    assert "Did you mean 500Mi?" in findings["QOS701"].message, source
+    assert "Did you mean 500Mi?" in findings["QOS701"].help, source
 
 
 def test_decimal_limit_below_binary_request_deploy_sourcegraph_587(check_resources):
     findings = check_resources("{requests: {memory: 2Gi}, limits: {memory: 2G}}")
     assert {"QOS201", "QOS703"} <= set(findings)
-    assert "147,483,648 bytes above the limit" in findings["QOS703"].message
+    assert "147,483,648 bytes above its limit" in findings["QOS703"].message
 
 
 def test_reports_stored_fractional_bytes_neon_is_data_processing_1369(check_resources):
     findings = check_resources("{requests: {memory: 1.1Gi}}", preset="pedantic")
-    assert "Kubernetes stores 1181116006400m" in findings["QOS704"].message
+    assert "stored as 1181116006400m" in findings["QOS704"].message
     assert "QOS704" not in check_resources("{requests: {memory: 1.1Gi}}")
 
 
@@ -98,7 +98,7 @@ def test_init_container_lacks_field_required_by_quota(check_resources, source):
 def test_resize_that_changes_qos_class_evicts(check_resources, source):
     in_place = AUTOSCALER.format(mode="InPlaceOrRecreate", values="RequestsAndLimits")
     findings = check_resources("{}", in_place)
-    assert "evicts it instead" in findings["QOS806"].message, source
+    assert "evicted, not resized in place" in findings["QOS806"].message, source
     assert "QOS806" not in check_resources(GUARANTEED, in_place)
 
 

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import pytest
 
+from tests.scenarios.message_helpers import format_with_help
+
 LIMIT_RANGE = """
 apiVersion: v1
 kind: LimitRange
@@ -63,7 +65,7 @@ def get_codes(report):
 
 
 def get_messages(report, rule):
-    return [finding.message for finding in report.findings if finding.rule == rule]
+    return [format_with_help(finding) for finding in report.findings if finding.rule == rule]
 
 
 def test_limit_range_defaults_prevent_best_effort_finding(run_check):
@@ -99,7 +101,7 @@ def test_pod_limit_range_bounds_totals_without_defaults(run_check):
     (message,) = get_messages(run_check(bound + make_pod()), "QOS207")
     assert "No limit is specified" in message
     (message,) = get_messages(run_check(bound + make_pod("{limits: {memory: 2Gi}}")), "QOS207")
-    assert "limits add up to 2Gi (container 'app' 2Gi)" in message
+    assert "limits total 2Gi (container 'app' 2Gi)" in message
 
 
 @pytest.mark.parametrize(
@@ -180,9 +182,9 @@ def test_message_names_init_container_and_oom_score(run_check):
     """ytsaurus/ytsaurus-k8s-operator#835 and UKGovernmentBEIS/inspect_k8s_sandbox#120."""
     report = run_check(make_pod(EQUAL, extra=INITS), NODE)
     (message,) = get_messages(report, "QOS102")
-    assert "Init container 'init'" in message
+    assert "init container 'init'" in message
     assert "no memory limit" in message
-    assert "instead of -997" in message
+    assert "oom_score_adj 999 for 'init' on node n16" in message
 
 
 def test_report_lists_qos_class_of_every_pod(run_check):

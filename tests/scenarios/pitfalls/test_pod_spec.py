@@ -127,7 +127,7 @@ def test_complete_cluster_rejects_mistyped_priority_class(check_case, repository
     assert (pod["admitted"], pod["qosClass"]) == (False, None)
     (finding,) = repository.check().findings
     assert str(finding.severity) == "error"
-    assert "Did you mean 'system-cluster-critical'?" in finding.message
+    assert "Did you mean 'system-cluster-critical'?" in finding.help
 
 
 def test_incomplete_cluster_leaves_priority_unknown(check_case, repository):
@@ -137,7 +137,7 @@ def test_incomplete_cluster_leaves_priority_unknown(check_case, repository):
     assert get_oom_scores(pod) == {"app": 997}
     (finding,) = repository.check().findings
     assert str(finding.severity) == "warning"
-    assert "Did you mean 'system-cluster-critical'?" in finding.message
+    assert "Did you mean 'system-cluster-critical'?" in finding.help
 
 
 @pytest.mark.parametrize(

@@ -25,9 +25,9 @@ def test_strict_rule_cannot_be_suppressed(repository):
     assert rules.count(("QOS701", "a.yaml")) == 2
     messages = [finding.message for finding in report.findings if finding.rule == "QOS903"]
     assert messages == [
-        "This exception accepts nothing, for QOS701 is strict by the settings.",
-        "This annotation accepts nothing, for QOS701 is strict by the settings.",
-        "This comment accepts nothing, for QOS701 is strict by the settings.",
+        "Suppression exception has no effect: QOS701 is configured as strict.",
+        "Suppression annotation has no effect: QOS701 is configured as strict.",
+        "Suppression comment has no effect: QOS701 is configured as strict.",
     ]
     assert report.suppressed == ()
 
@@ -80,10 +80,10 @@ def make_exception_config(**overrides):
     [
         ({}, ""),
         ({"container": "app"}, ""),
-        ({"container": "gone"}, "This exception accepts nothing: QOS701 finds nothing here."),
-        ({"object": "shop/Deployment/gone"}, "accepts nothing: QOS701 finds nothing here."),
-        ({"rule": "QOS903"}, "accepts nothing, for no exception accepts what QOS903 finds."),
-        ({"expires": "2020-01-31"}, "counted until 2020-01-31: what it accepted is told again."),
+        ({"container": "gone"}, "Suppression exception for QOS701 is unused."),
+        ({"object": "shop/Deployment/gone"}, "for QOS701 is unused."),
+        ({"rule": "QOS903"}, "has no effect: QOS903 cannot be suppressed this way."),
+        ({"expires": "2020-01-31"}, "expired on 2020-01-31."),
         ({"expires": "9999-01-31"}, ""),
     ],
 )

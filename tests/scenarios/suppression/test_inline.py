@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.scenarios.message_helpers import format_with_help
 from tests.scenarios.suppression_helpers import (
     CONFIG,
     IGNORE_COMMENT,
@@ -86,20 +87,20 @@ def test_recognizes_comment_after_block_scalar_indicator(check_files):
 @pytest.mark.parametrize(
     ("comment", "message"),
     [
-        ("ignore[QOS7O1] why", "there is no rule QOS7O1, did you mean 'QOS701'?"),
-        ("ignore[QOS999] why", "there is no rule QOS999"),
-        ("ignore[] why", "it names no rule: write `# qoslint: ignore[QOS103] the reason`."),
-        ("ignore why", "it names no rule"),
-        ("disable=QOS701", "it names no rule"),
-        ("ignore[QOS701] until 2020-01-31 why", "counted until 2020-01-31"),
-        ("ignore[QOS701] until tomorrow", "'tomorrow' is no date such as 2027-06-30"),
+        ("ignore[QOS7O1] why", "unknown rule QOS7O1, did you mean 'QOS701'?"),
+        ("ignore[QOS999] why", "unknown rule QOS999"),
+        ("ignore[] why", "has no rule code. help: Write `# qoslint: ignore[QOS103] the reason`."),
+        ("ignore why", "has no rule code"),
+        ("disable=QOS701", "has no rule code"),
+        ("ignore[QOS701] until 2020-01-31 why", "expired on 2020-01-31"),
+        ("ignore[QOS701] until tomorrow", "invalid date 'tomorrow'"),
     ],
 )
 def test_invalid_comment_is_reported_and_does_not_apply(repository, comment, message):
     text = make_deployment(container=f" # qoslint: {comment}")
     report = repository.write({**CONFIG, "a.yaml": text}).check()
     assert [finding.rule for finding in report.findings] == ["QOS903", "QOS701", "QOS701"]
-    assert message in report.findings[0].message
+    assert message in format_with_help(report.findings[0])
 
 
 @pytest.mark.parametrize(
@@ -143,7 +144,7 @@ def test_checks_each_code_separately(repository):
     (reported,) = [finding for finding in report.findings if finding.rule == "QOS903"]
     assert (
         reported.message
-        == "This comment accepts nothing, for no comment accepts what QOS903 finds."
+        == "Suppression comment has no effect: QOS903 cannot be suppressed this way."
     )
 
 
@@ -209,13 +210,13 @@ def test_annotation_covers_object_or_container(repository, position, key, remain
 @pytest.mark.parametrize(
     ("value", "suppressed", "message"),
     [
-        ("QOS701, QOS702 why", 2, "accepts nothing: QOS702 finds nothing here"),
-        ("QOS701 QOS702: why", 2, "accepts nothing: QOS702 finds nothing here"),
-        ("QOS701", 2, "gives no reason"),
-        ("QOS711 why", 0, "there is no rule QOS711"),
-        ("QOS701 until 2020-01-31 why", 0, "counted until 2020-01-31"),
-        ("because", 0, "there is no rule BECAUSE"),
-        ("'!'", 0, "names no rule: write `QOS103 the reason`"),
+        ("QOS701, QOS702 why", 2, "for QOS702 is unused"),
+        ("QOS701 QOS702: why", 2, "for QOS702 is unused"),
+        ("QOS701", 2, "has no reason"),
+        ("QOS711 why", 0, "unknown rule QOS711"),
+        ("QOS701 until 2020-01-31 why", 0, "expired on 2020-01-31"),
+        ("because", 0, "unknown rule BECAUSE"),
+        ("'!'", 0, "has no rule code. help: Write `QOS103 the reason`"),
     ],
 )
 def test_reports_invalid_annotation(repository, value, suppressed, message):
@@ -226,7 +227,7 @@ def test_reports_invalid_annotation(repository, value, suppressed, message):
     assert len(report.suppressed) == suppressed
     (reported,) = [finding for finding in report.findings if finding.rule == "QOS903"]
     assert (reported.location.file, reported.location.span.start.line) == ("a.yaml", 6)
-    assert message in reported.message
+    assert message in format_with_help(reported)
 
 
 def test_each_annotation_line_is_a_suppression(check_files):

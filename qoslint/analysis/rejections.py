@@ -1,0 +1,80 @@
+"""Problems for workloads and pods that the API server rejects."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator
+
+from qoslint.core.errors import format_suggestion_sentence
+from qoslint.core.findings import OBJECT, Problem, RelatedField, Severity
+from qoslint.k8s.admission.runtime_classes import RUNTIME_CLASS_KIND
+from qoslint.k8s.api.admission_outcome import AdmissionStage
+from qoslint.k8s.api.priority import PRIORITY_CLASS_KIND
+from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.model.admission.rejections import RejectionReason, WorkloadRejection
+from qoslint.model.admission.steps import AdmissionStep
+from qoslint.model.admission.wording import format_container_clause, locate_defaults
+
+_CLASS_REFERENCES = {
+    PRIORITY_CLASS_KIND: ("priorityClassName", "priority", RejectionReason.NO_PRIORITY_CLASS),
+    RUNTIME_CLASS_KIND: ("runtimeClassName", "overhead", RejectionReason.NO_RUNTIME_CLASS),
+}
+"""By kind: the PodSpec field that names it, the field that it sets and its rejection."""
+
+
+def report_rejection(
+    evaluated: EvaluatedWorkload,
+    rejection: WorkloadRejection,
+    defaults: Iterable[AdmissionStep] = (),
+) -> Problem:
+    """Quote a rejection at its field, with its cause and `defaults` as related locations."""
+    subject = OBJECT if evaluated.effective is None else evaluated.pods_phrase
+    container = format_container_clause(evaluated.workload, rejection.path)
+    return Problem(
+        evaluated.workload.object.field_ref(rejection.path),
+        f"{describe_rejecter(rejection)} rejects {subject}{container}: "
+        f"{rejection.message.rstrip('.')}.",
+        related=(*locate_rejection_cause(rejection), *locate_defaults(defaults)),
+    )
+
+
+def describe_rejecter(rejection: WorkloadRejection) -> str:
+    """Name the LimitRange or ResourceQuota that rejects a pod, or else the API server."""
+    by_object = rejection.stage in (AdmissionStage.LIMIT_RANGER, AdmissionStage.RESOURCE_QUOTA)
+    return rejection.cause_name if by_object and rejection.cause else "The API server"
+
+
+def locate_rejection_cause(rejection: WorkloadRejection) -> tuple[RelatedField, ...]:
+    """Return the field of another object that causes the rejection, if there is one."""
+    return (RelatedField(rejection.cause, rejection.cause_name),) if rejection.cause else ()
+
+
+def report_missing_class(
+    evaluated: EvaluatedWorkload,
+    kind: str,
+    name: str,
+    known: Collection[str],
+    *,
+    unknown_severity: Severity | None,
+    rejected_severity: Severity | None,
+) -> Iterator[Problem]:
+    """Report a reference to a PriorityClass or RuntimeClass that was not found.
+
+    The pod is rejected in a complete cluster; elsewhere the result is unknown. A severity of None
+    means the rule's own.
+    """
+    field, effect, reason = _CLASS_REFERENCES[kind]
+    unknowns = evaluated.effective.primary_outcome.unknowns if evaluated.effective else ()
+    if any(rejection.reason is reason for rejection in evaluated.rejections):
+        severity = rejected_severity
+        message = f"The API server rejects {evaluated.pods_phrase}: {kind} {name!r} does not exist."
+    elif any(unknown.kind == kind for unknown in unknowns):
+        severity = unknown_severity
+        message = (
+            f"{kind} {name!r} is not in the repository, so the {effect} of {OBJECT} is unknown."
+        )
+    else:
+        return
+    suggestion = format_suggestion_sentence(name, known).strip()
+    yield Problem(
+        evaluated.workload.field_ref((field,)), message, severity=severity, help=suggestion
+    )

@@ -10,6 +10,7 @@ from qoslint.core.schema import Json
 from qoslint.core.text import format_count, join_with_and
 from qoslint.k8s.api.quantity import QuantityError, QuantityFormat, new_quantity, parse_quantity
 from qoslint.output.escaping import sanitize_text
+from qoslint.results.common import LocationJson
 
 BYTE_RESOURCES = ("memory", "ephemeral-storage")
 
@@ -114,7 +115,7 @@ def wrap_lines(lines: Iterable[str], width: int) -> Iterator[str]:
         ) or [""]
 
 
-def format_file_line(at: Json) -> str:
+def format_file_line(at: LocationJson) -> str:
     """Format a JSON location as `apps/api.yaml:12`."""
     return f"{at['file']}:{at['line']}"
 

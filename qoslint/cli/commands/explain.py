@@ -48,7 +48,7 @@ from qoslint.results.eviction_message import build_evicted_document, parse_evict
 @click.option(
     "--evicted",
     metavar="MESSAGE",
-    help="Explain an eviction message from `kubectl describe pod`. With WORKLOAD, compare it "
+    help="Explain an eviction message or a kernel OOM line. With WORKLOAD, compare it "
     "with the manifests.",
 )
 @signal_option

@@ -197,13 +197,13 @@ class Output(NamedTuple):
         self,
         document: _Document,
         render: Callable[[_Document, Style], str],
-        render_markdown: Callable[[_Document], str] | None = None,
+        render_markdown: Callable[[_Document, Style], str] | None = None,
     ) -> None:
         """Print a document as JSON, Markdown or text."""
         if self.format == "json":
             write_output(dump_json(document))
         elif self.format == "markdown" and render_markdown:
-            write_output(render_markdown(document))
+            print_text(render_markdown(document, self.style))
         else:
             print_text(render(document, self.style))
 

@@ -37,7 +37,7 @@ _THEME = Theme(
 )
 _GAP = "  "
 _MIN_WIDTH = 12
-_HANGING_INDENT = re.compile(r" *(?:[-*] |[0-9]+\. |help: |note: )?")
+_HANGING_INDENT = re.compile(r" *(?:[-*>] |[0-9]+\. |help: |note: )?")
 
 
 @dataclass(frozen=True)

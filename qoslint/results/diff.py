@@ -22,6 +22,7 @@ from qoslint.analysis.diff.records import (
     WorkloadChange,
 )
 from qoslint.analysis.eviction.node_ranking import format_qualified_name
+from qoslint.analysis.expectations.evaluation import describe_expectation
 from qoslint.core.findings import OBJECT, Location
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.results.common import (
@@ -56,9 +57,12 @@ class ValueChangeJson(TypedDict):
     after: PropertyValue
 
 
-class EditJson(ValueChangeJson):
+class EditJson(TypedDict):
     """A changed manifest field. `field` is empty if the whole object was added or deleted."""
 
+    field: str
+    before: str | None
+    after: str | None
     at: RevisionLocationJson
 
 
@@ -185,17 +189,14 @@ class ComparedRevision(NamedTuple):
     @property
     def label(self) -> str:
         """The name of a base revision in messages."""
-        return format_base_name(self.name, self.commit or "")
+        if self.commit and COMMIT_ID.fullmatch(self.name):
+            return f"the base {self.commit[:SHORT_ID_LENGTH]}"
+        return self.name
 
 
 WORK_TREE = ComparedRevision("", None)
-_COMMIT_ID = re.compile(r"[0-9a-f]{7,64}")
-_SHORT_ID_LENGTH = 12
-
-
-def format_base_name(name: str, commit: str) -> str:
-    """Return `name`, or `the base COMMIT` if it is only a commit ID."""
-    return f"the base {commit[:_SHORT_ID_LENGTH]}" if _COMMIT_ID.fullmatch(name) else name
+COMMIT_ID = re.compile(r"[0-9a-f]{7,64}")
+SHORT_ID_LENGTH = 12
 
 
 def build_diff_document(
@@ -310,9 +311,9 @@ def _serialize_expectation(
     change: ExpectationChange, subject: EvaluatedWorkload
 ) -> ExpectationChangeJson:
     return {
-        "description": change.description,
-        "before": change.before or None,
-        "after": change.after,
+        "description": describe_expectation(change.condition),
+        "before": str(change.before) if change.before else None,
+        "after": str(change.after),
         "reason": change.reason.replace(OBJECT, subject.label),
     }
 

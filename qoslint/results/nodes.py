@@ -331,10 +331,10 @@ def build_nodes_document(
     profiles = list(_group_profiles(clusters))
     known = list(dict.fromkeys(kubelet.node.name for _, kubelet, _ in profiles))
     if not known:
-        raise UsageError(f"no node profile is known: {NO_PROFILE_HELP}")
+        raise UsageError(f"no node profiles are configured: {NO_PROFILE_HELP}")
     for name in selected:
         if name not in known:
-            raise UsageError(f"there is no node profile {name!r}{format_suggestion(name, known)}")
+            raise UsageError(f"unknown node profile {name!r}{format_suggestion(name, known)}")
     return {
         "schemaVersion": _SCHEMA_VERSION,
         "nodes": [
@@ -376,7 +376,7 @@ def build_presets_document(
     """
     for name in selected:
         if name not in presets:
-            raise UsageError(f"there is no preset {name!r}{format_suggestion(name, presets)}")
+            raise UsageError(f"unknown preset {name!r}{format_suggestion(name, presets)}")
     providers = {provider["name"]: provider for provider in load_providers()}
     return {
         "schemaVersion": _SCHEMA_VERSION,

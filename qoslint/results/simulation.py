@@ -213,33 +213,32 @@ def describe_assumptions(simulation: Simulation) -> Iterator[str]:
     yield from _describe_processes(simulation)
     if simulation.kubelet.node.approximate:
         yield (
-            f"Nodes of the profile {simulation.kubelet.node.name} differ: this one has the least "
-            "memory that such a node has."
+            f"Machines of profile {simulation.kubelet.node.name} vary; the minimum memory is used."
         )
     yield from _describe_ties(simulation)
-    yield "Evicted pods use their memory until the grace that they get has passed."
-    yield from _describe_replacements(simulation)
     yield (
-        "Only memory is played: disk, inodes and processes are taken to suffice. Active page cache "
-        "counts as used, as the kubelet counts it."
+        "Evicted pods keep their memory until their grace period ends. The next kubelet pass "
+        "follows after 10 s; a real kubelet continues after cleanup, within 30 s."
     )
+    yield from _describe_replacements(simulation)
+    yield ("Only memory is simulated. Active page cache counts as usage.")
 
 
 def _describe_scenario(simulation: Simulation) -> str:
-    steady = "unless they are said to grow" if any(simulation.growths) else "the whole time"
+    steady = "unless --ramp applies" if any(simulation.growths) else "throughout"
     match simulation.scenario:
         case "requests":
-            return f"Pods use their memory requests {steady}; those that request none, one byte."
+            return f"Pods use their memory requests (1 byte if unset) {steady}."
         case "peak":
-            return f"Pods use all memory that their limits or the node allow, {steady}."
+            return f"Pods use the maximum that their limits and the node allow {steady}."
         case "usage":
-            return f"Pods use the most that was measured {steady}."
+            return f"Pods use their measured maximum {steady}."
         case leak:
             leaking = leak.removeprefix("leak:")
-            others = "the most that was measured" if simulation.measured else "their requests"
+            others = "their measured maximum" if simulation.measured else "their requests"
             return (
-                f"{leaking} uses all memory that its limits or the node allow, from the start; the "
-                f"other pods use {others} {steady}."
+                f"{leaking} starts at the maximum that its limits and the node allow. Other pods "
+                f"use {others} {steady}."
             )
 
 
@@ -250,10 +249,7 @@ def _describe_unmeasured(simulation: Simulation) -> Iterator[str]:
         if index not in simulation.measured and simulation.growths[index] is None
     ]
     if simulation.scenario not in ("peak", "requests") and simulation.measured and missing:
-        yield (
-            "Not measured, and taken to use what they request: "
-            f"{join_truncated(missing, len(missing))}."
-        )
+        yield (f"Unmeasured pods use their requests: {join_truncated(missing, len(missing))}.")
 
 
 def _describe_capped_growth(simulation: Simulation) -> Iterator[str]:
@@ -267,8 +263,8 @@ def _describe_capped_growth(simulation: Simulation) -> Iterator[str]:
             target = next(e.memory.target for e in pod.containers if e.name == growth.container)
         if target < growth.ramp.target:
             yield (
-                f"{growth.workload} grows to the memory limit of its container and no further: "
-                "there the kernel kills it in its own cgroup, whatever the node has left."
+                f"{growth.workload} stops growing at its container's memory limit. A real "
+                "container would be OOM-killed there."
             )
 
 
@@ -277,8 +273,7 @@ def _describe_container_split(simulation: Simulation) -> Iterator[str]:
     multi_container = [name for name, pod in pairs if len(pod.containers) > 1]
     if multi_container:
         yield (
-            "What a pod uses is shared out among its containers as measured, else as they "
-            "request, within their limits: "
+            "Pod usage is split among containers by measured usage, or else by request: "
             f"{join_truncated(multi_container, len(multi_container))}."
         )
 
@@ -286,29 +281,22 @@ def _describe_container_split(simulation: Simulation) -> Iterator[str]:
 def _describe_population(simulation: Simulation) -> Iterator[str]:
     population = simulation.population
     if not population.known:
-        unfit = "" if population.fits else ", though the scheduler would not put all of them there"
-        yield (
-            "It is not known which pods share the node: one pod of each workload that may run on "
-            f"it is taken to{unfit}."
-        )
+        unfit = "" if population.fits else ", although their requests do not fit"
+        yield (f"One pod of each eligible workload shares the node{unfit}.")
     for exclusion in population.excluded[:_MAX_LISTED]:
         yield f"{exclusion.evaluated.label} has no pod on the node: {exclusion.reason}."
     if len(population.excluded) > _MAX_LISTED:
         more = format_count(len(population.excluded) - _MAX_LISTED, "more workload")
-        yield f"The same is so of {more}."
+        yield f"Also not on the node: {more}."
 
 
 def _describe_processes(simulation: Simulation) -> Iterator[str]:
     if not simulation.daemons_declared:
-        yield (
-            "What runs outside of pods uses no memory, since neither the profile (`daemons`) nor "
-            "--daemons says how much."
-        )
+        yield ("System daemons use no memory. Set --daemons, or daemons in the node profile.")
     if any(isinstance(step, OOMKill) for step in simulation.steps):
         yield (
-            "To the kernel each container is one process, and so is what runs outside of pods, "
-            "with oom_score_adj 0; the kubelet and the container runtime have -999 themselves. "
-            "Each is judged by all that it would use in that second."
+            "Each container is one process. System daemons are one process with oom_score_adj 0 "
+            "(the real kubelet and container runtime have -999)."
         )
 
 
@@ -330,10 +318,9 @@ def _describe_replacements(simulation: Simulation) -> Iterator[str]:
             (returning if comes_back else blocked).append(simulation.names[index])
     if returning:
         yield (
-            f"What replaces {join_truncated(returning, len(returning))} is not played. In a "
-            "cluster it can be back on this node within seconds, and use memory again: it "
-            "tolerates the taint of MemoryPressure, as all pods of DaemonSets do, and then the "
-            "kubelet admits it, even as BestEffort."
+            f"Replacement pods are not simulated for {join_truncated(returning, len(returning))}. "
+            "They can return within seconds because the memory-pressure taint does not block "
+            "them."
         )
     if blocked:
         burstable = any(
@@ -343,9 +330,9 @@ def _describe_replacements(simulation: Simulation) -> Iterator[str]:
         )
         duration = format_duration(simulation.config.pressure_transition_period)
         yield (
-            f"What replaces {join_truncated(blocked, len(blocked))} is not played. The scheduler "
-            f"keeps it off this node while that has the taint of MemoryPressure, until {duration} "
-            f"after a threshold was met the last time.{_describe_toleration_plugin(burstable)}"
+            f"Replacement pods are not simulated for {join_truncated(blocked, len(blocked))}. The "
+            f"memory-pressure taint blocks them until {duration} after the pressure "
+            f"ends.{_describe_toleration_plugin(burstable)}"
         )
 
 
@@ -354,8 +341,8 @@ def _describe_toleration_plugin(burstable: bool) -> str:
     if not burstable:
         return ""
     return (
-        " Where the API server runs the admission plugin PodTolerationRestriction, which is off by "
-        "default, pods that are not BestEffort tolerate that taint and may come back."
+        " With the PodTolerationRestriction admission plugin (off by default), it blocks only "
+        "BestEffort pods."
     )
 
 
@@ -373,12 +360,12 @@ def _describe_ties(simulation: Simulation) -> Iterator[str]:
         if isinstance(step, OOMKill):
             first, *others = step.candidates or (None,)
             if first and others and others[0] and others[0].badness == first.badness:
-                yield "Of several processes that are equally bad, the first by name is shown."
+                yield "Ties in OOM badness are broken by name."
                 return
         elif len(step.result.reclaims) > 1 or any(len(e.victims) > 1 for e in step.result.reclaims):
             yield (
-                "Where several pods tie, or several thresholds are met, the kubelet takes any of "
-                "them; the first by name is taken here, and what follows may differ."
+                "Ties between pods or thresholds are broken by name. A real kubelet can pick any "
+                "of them."
             )
             return
 

@@ -192,7 +192,7 @@ def test_chart_at_root_is_not_rendered(qoslint, repository):
     [
         (["facts", "-"], '"file": "<stdin>"'),
         (["explain", "-v", "web", "-"], "<stdin>:19"),
-        (["rank", "-"], "no node"),
+        (["rank", "-"], "requires a node profile"),
     ],
 )
 def test_other_commands_read_stdin(qoslint, arguments, expected):

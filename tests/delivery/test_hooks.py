@@ -203,7 +203,8 @@ def test_reports_effect_of_deleted_limit_range(hooked_repo):
     committed, output = hooked_repo.commit()
     assert committed
     assert (
-        "QOS001 Pod shop/web becomes BestEffort from Guaranteed: LimitRange shop/limits" in output
+        "QOS001 Pod shop/web changes from Guaranteed to BestEffort: LimitRange shop/limits"
+        in output
     )
 
 

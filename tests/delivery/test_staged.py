@@ -75,7 +75,7 @@ def test_reports_effect_of_staged_deletion(clone, run_check):
     clone.git("rm", "--quiet", "limits.yaml")
     status, output = run_check("--staged", "--fail-on", "warning")
     assert status == 1
-    assert "QOS001 Pod shop/web becomes BestEffort from Guaranteed" in output
+    assert "QOS001 Pod shop/web changes from Guaranteed to BestEffort" in output
 
 
 def test_all_staged_files_are_new_before_first_commit(clone, run_check):

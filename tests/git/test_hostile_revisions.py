@@ -195,7 +195,7 @@ def test_git_inside_repository_is_not_run(trapped, monkeypatch):
     trapped.commit({"api.yaml": POD, "bin/git": "#!/bin/sh\ntouch started\n"})
     (trapped.root / "bin/git").chmod(0o755)
     monkeypatch.setenv("PATH", f"{trapped.root / 'bin'}{os.pathsep}{os.environ['PATH']}")
-    assert "stay as they are in 1 workload" in run_diff("HEAD")
+    assert "or eviction changes in 1 workload" in run_diff("HEAD")
     assert not (trapped.root / "started").exists()
 
 
@@ -232,7 +232,7 @@ def test_unsafe_tree_entries_are_not_extracted(trapped, name, tmp_path):
     tree = trapped.git("mktree", stdin=entries.encode())
     commit = trapped.git("commit-tree", tree, "-p", "HEAD", "-m", "escape")
     output = run_diff("HEAD", commit)
-    assert "stay as they are in 1 workload; nothing else is compared." in " ".join(output.split())
+    assert "or eviction changes in 1 workload" in " ".join(output.split())
     assert list(tmp_path.rglob("escaped.yaml")) == []
 
 
@@ -268,7 +268,7 @@ def test_ten_thousand_files_are_compared(trapped):
             % 7
         }
     )
-    assert "1 workload changed, 9999 unchanged." in run_diff("HEAD~1", "HEAD")
+    assert ", 9999 unchanged" in run_diff("HEAD~1", "HEAD")
 
 
 @pytest.mark.slow
@@ -289,7 +289,7 @@ def test_ignored_subcharts_exist_in_both_revisions(trapped):
         path = trapped.root / name
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(content, "utf-8")
-    assert "stay as they are in 2 workloads;" in " ".join(run_diff("HEAD").split())
+    assert "or eviction changes in 2 workloads" in " ".join(run_diff("HEAD").split())
 
 
 KUBELET = "containerLogMaxFiles: 3\n"

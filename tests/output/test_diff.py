@@ -1,5 +1,7 @@
 """Output of `qoslint diff`, including large documents and untrusted names."""
 
+import re
+
 import pytest
 
 from qoslint.output.commands.diff import render_diff, render_diff_markdown
@@ -22,7 +24,7 @@ def make_difference(field, container=None, kind=None, before="1Gi", after="2Gi")
     }
 
 
-def make_workload(name, causes=(0,), differences=None, change_type="kept", file="a.yaml"):
+def make_workload(name, causes=(0,), differences=None, change_type="retained", file="a.yaml"):
     return {
         "cluster": "prod",
         "namespace": "shop",
@@ -72,26 +74,26 @@ def test_markdown_lists_workloads_and_causes():
     assert render_diff_markdown(make_document([make_workload("api")])) == (
         """\
 <!-- qoslint diff -->
-### From main (0123456789ab) to the work tree
+### 1 workload changed (1 with a new QoS class), 3 unchanged
 
-**1 workload changed, 3 unchanged.**
-
-| workload | what changes | where |
+| Workload | Change | Location |
 |---|---|---|
-| Deployment shop/api | class: 1Gi → 2Gi | a.yaml:1 |
+| Deployment shop/api | QoS class: 1Gi → 2Gi | a.yaml:1 |
 
 **Causes**
 
-- PriorityClass low changed (base.yaml:1): changes 1 workload; value: 1 → none (base.yaml:1)
+- PriorityClass low changed (base.yaml:1); value: 1 → none
+
+Compared main (0123456789ab) with the working tree.
 """
     )
 
 
 def test_markdown_without_changes_has_no_table():
-    assert render_diff_markdown(make_document([], causes=0)).splitlines()[2:] == [
+    assert render_diff_markdown(make_document([], causes=0)).splitlines()[1:] == [
+        "### No QoS, admission, resource or eviction changes in 3 workloads",
         "",
-        "**Class, admission, priority, resources, scores and order of eviction stay as they are in "
-        "3 workloads; nothing else is compared.**",
+        "Compared main (0123456789ab) with the working tree.",
     ]
 
 
@@ -123,15 +125,15 @@ def test_markdown_fits_comment_and_counts_omissions():
     shown = len(extract_rows(page))
     assert 10 < shown < 100
     assert len(page) < MAX_MARKDOWN_LENGTH
-    assert f"\n{200 - shown} more workloads not shown here.\n" in page
-    assert page.endswith("- and 100 more\n")
+    assert f"\n{200 - shown} more not shown.\n" in page
+    assert "\n- and 100 more\n" in page
 
 
 def test_large_workload_does_not_hide_others():
     large = make_workload("a", differences=[make_difference(f"field-{n}") for n in range(5000)])
     page = render_diff_markdown(make_document([large, make_workload("b")]))
     assert len(extract_rows(page)) == 2
-    assert extract_rows(page)[0].endswith(" more changes | a.yaml:1 |")
+    assert extract_rows(page)[1].endswith(" more | a.yaml:1 |")
 
 
 def test_containers_are_labeled_by_type():
@@ -150,14 +152,24 @@ def test_containers_are_labeled_by_type():
     ]
 
 
-def test_truncated_workloads_appear_under_next_cause():
+def test_workloads_with_several_causes_are_listed_once():
+    names = [f"w{number:03}" for number in range(160)]
     text = render_diff(
-        make_document([make_workload(f"w{n:03}", [0, 1]) for n in range(160)], 2), PLAIN_STYLE
+        make_document([make_workload(name, [0, 1]) for name in names], 2), PLAIN_STYLE
     )
-    first, second = (part.splitlines() for part in text.split("\n\n")[1:3])
-    assert [line for line in first if line.startswith("  and")] == ["  and 110 more"]
-    entries = [line.split()[1] for line in (*first, *second) if line.endswith("a.yaml:1")]
-    assert entries == [f"shop/w{n:03}" for n in range(100)]
-    above = [line.split()[1].rstrip(":") for line in second if line.endswith(": see above")]
-    assert above == [f"shop/w{n:03}" for n in range(50)]
-    assert "  and 60 more" in second
+    assert re.findall(r"shop/(\w+)", text) == names
+    assert text.count("affects 160 workloads") == 2
+
+
+@pytest.mark.parametrize("render", [render_diff, render_diff_markdown])
+def test_qos_class_change_comes_first(render):
+    minor = make_workload("a", differences=[make_difference("requests.memory", "app")])
+    text = render(make_document([minor, make_workload("z", [1])], 2), PLAIN_STYLE)
+    assert re.findall(r"shop/(\w+)", text) == ["z", "a"]
+
+
+def test_oom_score_is_hidden_unless_it_is_the_only_change():
+    score = make_difference("oomScoreAdj", "app")
+    for differences, shown in (([score], True), ([make_difference("qosClass"), score], False)):
+        document = make_document([make_workload("a", differences=differences)])
+        assert ("oom_score_adj" in render_diff(document, PLAIN_STYLE)) is shown

@@ -8,10 +8,14 @@ from typing import Literal, Union, get_args, get_origin, get_type_hints, is_type
 import pytest
 
 from qoslint.output.commands.rules import RulesDocument
+from qoslint.results.diff import DiffDocument
 from qoslint.results.doctor import DoctorDocument
 from qoslint.results.eviction_message import EvictedDocument
 from qoslint.results.explain import ExplainDocument
 from qoslint.results.facts import FactsDocument
+from qoslint.results.nodes import NodesDocument
+from qoslint.results.ranking import RankDocument
+from qoslint.results.simulation import SimulationDocument
 
 SCHEMAS = Path(__file__).parents[2] / "schemas"
 JSON_TYPES = {
@@ -53,7 +57,10 @@ def flatten_schema(schema, file, path=""):
     for value in [schema["const"]] if "const" in schema else schema.get("enum", ()):
         yield path, JSON_TYPES[type(value)]
     children = [
-        *(("", child) for child in (*schema.get("oneOf", ()), schema.get("then"))),
+        *(
+            ("", child)
+            for child in (*schema.get("oneOf", ()), schema.get("then"), schema.get("else"))
+        ),
         *(("/*", schema.get(key)) for key in ("items", "additionalProperties")),
         *((f"/{key}", child) for key, child in schema.get("properties", {}).items()),
     ]
@@ -65,6 +72,10 @@ def flatten_schema(schema, file, path=""):
 @pytest.mark.parametrize(
     ("name", "hint"),
     [
+        ("changes", DiffDocument),
+        ("node-list", NodesDocument),
+        ("ranking", RankDocument),
+        ("simulation", SimulationDocument),
         ("doctor", DoctorDocument),
         ("evicted", EvictedDocument),
         ("explain", ExplainDocument),

@@ -1,6 +1,7 @@
 """Simulation and ranking of `examples/pressure`, through the CLI."""
 
 import json
+import re
 import shutil
 from pathlib import Path
 
@@ -9,6 +10,8 @@ from click.testing import CliRunner
 
 from qoslint.cli.main import cli
 from qoslint.core.schema import validate_json
+from qoslint.output.commands.rank import render_rankings
+from qoslint.output.style import Style
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "pressure"
 API = "shop/Deployment/api"
@@ -30,7 +33,7 @@ def simulate_text(tmp_path, monkeypatch):
         text = (EXAMPLE / classes).read_text("utf-8")
         assert "value: 0 " in text
         classes.write_text(text.replace("value: 0 ", f"value: {api_priority} "), "utf-8")
-        result = CliRunner().invoke(cli, ["simulate", "--usage", "usage.yaml", *arguments])
+        result = CliRunner().invoke(cli, ["simulate", "-v", "--usage", "usage.yaml", *arguments])
         assert result.exit_code == 0, result.output
         return result.stdout
 
@@ -88,9 +91,12 @@ def test_daemons_at_1400mi_evict_log_shipper(simulate_json, simulate_text):
         "Container log-shipper was using 300Mi, request is 0, has larger consumption of memory. "
     )
     text = simulate_text("--daemons", "512Mi..1400Mi@10Mi/s")
-    assert "90 s  daemons 1400Mi; 34Mi available < 100Mi: MemoryPressure" in text
-    assert "334Mi available (threshold 100Mi): still MemoryPressure" in text
-    assert f"Evicted: {SHIPPER}, which gets 1 s to end." in text
+    assert (
+        "90 s: 34Mi available, daemons 1400Mi, MemoryPressure\n  memory.available 34Mi < 100Mi"
+        in text
+    )
+    assert "334Mi available, daemons 1400Mi, MemoryPressure" in text
+    assert "Evicted monitoring/log-shipper with a grace period of 1 s." in text
 
 
 def test_daemons_at_2000mi_evict_ingress_before_batch(simulate_json):
@@ -122,15 +128,15 @@ def test_sudden_growth_triggers_oom_killer(simulate_json, simulate_text):
     assert (kill["by"], kill["second"], kill["used"]) == ("kernel", 1, "7922Mi")
     assert get_pod_name(document, kill["oomCandidates"][0]["pod"]) == INGRESS
     text = " ".join(simulate_text("--daemons", "512Mi..2600Mi").split())
-    assert "so the kernel acts first" in text
-    assert "A request counts through oom_score_adj alone" in text
-    killed = f"ingress-nginx of {INGRESS}, log-shipper of {SHIPPER} and metrics-agent of {METRICS}"
-    assert f"Killed by the kernel: {killed}. That frees 1480Mi where 1166Mi is missing" in text
-    assert "then 314Mi is free and the rest stays." in text
+    assert "Memory ran out before the kubelet could free it." in text
+    assert "depends only on usage and oom_score_adj" in text
+    killed = re.findall(r"/(\S+) OOM-killed at 1 s", text)
+    assert "7922Mi needed of 6756Mi" in text
+    assert "Killing the first 3 frees 1480Mi and leaves 314Mi available." in text
     assert (kill["killed"], kill["available"]) == (3, "314Mi")
-    assert f"Innocent, in pods within their requests: metrics-agent of {METRICS}." in text
-    assert f"The kubelet evicted nobody: at 1 s the kernel kills {killed}" in text
-    assert f"Still there then: {BATCH}, {API} and {REDIS}." in text
+    assert "metrics-agent OOM-killed at 1 s (oom_score_adj 925, within request)" in text
+    assert killed == ["ingress-nginx", "log-shipper", "metrics-agent"]
+    assert "Still running: batch/batch-import, shop/api and shop/redis-cache" in text
     above = {entry["process"]: entry["exceedsRequest"] for entry in kill["oomCandidates"]}
     assert above == {
         "ingress-nginx": True,
@@ -141,7 +147,7 @@ def test_sudden_growth_triggers_oom_killer(simulate_json, simulate_text):
         "redis-cache": False,
         "api": False,
     }
-    assert "above request request 1 ingress-nginx" in text
+    assert "BADNESS 1 ingress/ingress-nginx" in text
 
 
 @pytest.mark.slow
@@ -150,7 +156,7 @@ def test_growth_faster_than_monitoring_can_trigger_oom_killer(simulate_json, sim
     assert {outcomes[rate] for rate in range(1, 10)} == {"kubelet"}
     assert {outcomes[rate] for rate in range(10, 21)} == {"kubelet", "kernel"}
     text = " ".join(simulate_text("--daemons", "512Mi..2600Mi@12Mi/s").split())
-    assert "Growth of up to 9.0Mi/s in all (100Mi in 10 + 1 s: until the kubelet evicts," in text
+    assert "Growth above 9.0Mi/s (100Mi in 10 + 1 s)" in text
     assert "evictionMonitoringPeriod" in text
     node = simulate_json("2600Mi@12Mi/s")["node"]
     assert [entry["maxSafeGrowth"] for entry in node["thresholds"]] == [str(100 * 2**20 // 11)] * 2
@@ -162,33 +168,33 @@ def test_terminating_pod_still_uses_memory(simulate_json, simulate_text):
     assert (kill["by"], kill["second"], kill["used"]) == ("kernel", 11, "6824Mi")
     assert list_evicted(document) == [SHIPPER]
     text = " ".join(simulate_text("--daemons", "512Mi..2600Mi@90Mi/s").split())
-    assert "The pod that was evicted has not ended yet, so the kernel acts first." in text
-    assert f"log-shipper of {SHIPPER} (evicted, not ended yet)" in text
+    assert "Memory ran out before the kubelet could free it." in text
+    assert "monitoring/log-shipper (terminating)" in text
 
 
 @pytest.mark.slow
 def test_reports_daemon_usage_that_triggers_oom_killer(simulate_json, simulate_text):
     text = " ".join(simulate_text("--daemons", "512Mi..2600Mi").split())
-    assert "there is room for 1434Mi outside of pods" in text
+    assert "memory runs out when daemons exceed 1434Mi" in text
     assert simulate_json("2600Mi")["daemonHeadroom"] == "1434Mi"
     assert simulate_json("1435Mi")["outcome"]["by"] == "kernel"
     for peak in ("1400Mi", "1434Mi"):
         document = simulate_json(peak)
         assert (document["outcome"]["by"], list_evicted(document)) == ("kubelet", [SHIPPER])
-    assert "room for" not in simulate_text("--daemons", "512Mi")
+    assert "memory runs out" not in simulate_text("--daemons", "512Mi")
 
 
 def test_lists_survivors_and_replacement_pods(simulate_text):
     text = " ".join(simulate_text("--daemons", "512Mi..1400Mi@10Mi/s").split())
-    assert f"{BATCH}, {INGRESS}, {METRICS}, {API} and {REDIS} survive" in text
     assert (
-        f"What replaces {SHIPPER} is not played. In a cluster it can be back on this node within "
-        "seconds, and use memory again: it tolerates the taint of MemoryPressure"
-    ) in text
+        "Still running: batch/batch-import, ingress/ingress-nginx, monitoring/metrics-agent, "
+        "shop/api and 1 more" in text
+    )
+    assert (f"not simulated for {SHIPPER}. They can return within seconds") in text
     text = " ".join(simulate_text("--daemons", "512Mi..2000Mi@10Mi/s").split())
-    assert f"What replaces {INGRESS} is not played. The scheduler keeps it off this node" in text
-    assert "until 5m0s after a threshold was met the last time. Where the API server runs" in text
-    assert "PodTolerationRestriction, which is off by default, pods that are not BestEffort" in text
+    assert f"not simulated for {INGRESS}. The memory-pressure taint blocks them" in text
+    assert "until 5m0s after the pressure ends" in text
+    assert "PodTolerationRestriction admission plugin (off by default)" in text
 
 
 def test_leak_exceeds_measured_usage(simulate_json, simulate_text):
@@ -247,10 +253,7 @@ def test_reports_daemon_usage_that_triggers_first_eviction(simulate_text, simula
     result = CliRunner().invoke(
         cli, ["rank", "--scenario", "usage", "--usage", "usage.yaml", "--color", "never"]
     )
-    assert (
-        "If something else takes the rest, such as daemons above 1334Mi, pods go in"
-        in result.output
-    )
+    assert "when system daemons exceed 1334Mi" in result.output
     assert list_evicted(simulate_json("1334Mi@5Mi/s")) == []
     assert list_evicted(simulate_json("1335Mi@5Mi/s")) == [SHIPPER]
 
@@ -258,13 +261,29 @@ def test_reports_daemon_usage_that_triggers_first_eviction(simulate_text, simula
 def test_rank_explains_leak_scenario(simulate_text):
     arguments = ["rank", "--scenario", "leak:ingress-nginx", "--usage", "usage.yaml"]
     result = CliRunner().invoke(cli, arguments)
-    assert "Of the pod that leaks, what was measured is not its most" in result.output
-    assert "Of the pod that leaks" not in CliRunner().invoke(cli, ["rank"]).output
+    assert "ingress-nginx at its maximum, every other pod at its measured usage" in result.output
+    assert "every other pod" not in CliRunner().invoke(cli, ["rank"]).output
 
 
 def test_assumed_placement_is_mentioned_first(simulate_text):
     config = Path(".qoslint.yaml")
     config.write_text(config.read_text("utf-8").replace("count: 1", "count: 2"), "utf-8")
     text = " ".join(simulate_text("--daemons", "512Mi").split())
-    before, _ = text.split("Played:")
-    assert "as if all shared one node, which is only assumed" in before
+    before, _ = text.split("Assumptions")
+    assert "Assumes that one pod of each eligible workload shares the node" in before
+
+
+def test_rank_fits_a_small_terminal():
+    document = json.loads(CliRunner().invoke(cli, ["rank", str(EXAMPLE), "-o", "json"]).stdout)
+    lines = render_rankings(document, Style(width=80, is_terminal=True)).splitlines()
+    assert lines[1:4] == [
+        "#  WORKLOAD                  QOS         PRIO  REQUEST  OVER REQUEST  RANGE",
+        "1  batch/batch-import        Burstable   -100  2Gi      +4.1Gi        1..4",
+        "2  monitoring/log-shipper    BestEffort     0  -        +6.1Gi        1..2",
+    ]
+    assert len(lines) <= 20
+
+
+def test_simulation_opens_with_the_first_eviction(simulate_text):
+    text = simulate_text("--daemons", "512Mi..1400Mi@5Mi/s")
+    assert text.startswith("monitoring/log-shipper evicted at 170 s")

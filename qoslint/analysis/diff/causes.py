@@ -163,7 +163,7 @@ def build_object_cause(
 ) -> ChangeCause:
     """Build the cause for an added, deleted or changed object, ignoring its metadata."""
     if after is None:
-        assert before is not None, "it is at one of the revisions"
+        assert before is not None
         ref = RevisionRef(
             RevisionSide.BASE, before.field_ref(("metadata", "name"), FieldPart.VALUE)
         )

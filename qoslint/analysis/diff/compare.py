@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 from qoslint.analysis.diff.causes import MatchedWorkload, create_scope_differ, find_change_causes
 from qoslint.analysis.diff.matching import ClusterPair, WorkloadPair, pair_clusters, pair_workloads
@@ -19,6 +19,7 @@ from qoslint.analysis.diff.properties import (
 from qoslint.analysis.diff.records import (
     Comparison,
     ExpectationChange,
+    ExpectationState,
     NodeChange,
     PropertyChange,
     ResizeAssessment,
@@ -29,7 +30,6 @@ from qoslint.analysis.expectations.evaluation import (
     ExpectationResult,
     Satisfied,
     Violated,
-    describe_expectation,
     has_expectations,
 )
 from qoslint.analysis.expectations.fits import evaluate_fits
@@ -60,7 +60,7 @@ from qoslint.model.clusters.expectations import (
 from qoslint.model.manifests.objects import CONTAINER_LISTS, Fields, as_list, as_mapping
 
 _RESIZABLE_FIELDS = ("resources",)
-_ROLLING_KINDS = ("Deployment", "StatefulSet", "DaemonSet")
+ROLLING_KINDS = ("Deployment", "StatefulSet", "DaemonSet")
 
 
 def assess_resize(matched: MatchedWorkload) -> ResizeAssessment | None:
@@ -79,7 +79,7 @@ def assess_resize(matched: MatchedWorkload) -> ResizeAssessment | None:
     if obstacles:
         return ResizeAssessment(rollout, tuple(obstacles))
     lowered = [describe_container(container) for container in find_lowered_memory_limits(old, new)]
-    remark = f"the memory limit of {join_with_and(lowered)} falls only while less than it is in use"
+    remark = f"the memory limit of {join_with_and(lowered)} is lowered only if usage is below it"
     restarts = tuple(
         describe_container(container) for container in find_restarted_containers(old, new)
     )
@@ -89,10 +89,28 @@ def assess_resize(matched: MatchedWorkload) -> ResizeAssessment | None:
 def _is_rolled_out(matched: MatchedWorkload) -> bool:
     """Return whether the template changed and the controller replaces pods for that."""
     workload = matched.after.workload
-    strategy = as_mapping(as_mapping(workload.object.data.get("spec")).get("updateStrategy"))
     before = matched.before.workload
     changed = (before.pod_spec, before.pod_metadata) != (workload.pod_spec, workload.pod_metadata)
-    return changed and workload.object.kind in _ROLLING_KINDS and strategy.get("type") != "OnDelete"
+    return (
+        changed
+        and workload.object.kind in ROLLING_KINDS
+        and not find_rollout_blocker(matched.after)
+    )
+
+
+def find_rollout_blocker(
+    evaluated: EvaluatedWorkload,
+) -> Literal["paused", "OnDelete", "partition"] | None:
+    """Return the setting that stops a controller from replacing all pods, if there is one."""
+    obj = evaluated.workload.object
+    spec = as_mapping(obj.data.get("spec"))
+    strategy = as_mapping(spec.get("updateStrategy"))
+    if obj.kind == "Deployment":
+        return "paused" if spec.get("paused") is True else None
+    if strategy.get("type") == "OnDelete":
+        return "OnDelete"
+    partition = as_mapping(strategy.get("rollingUpdate")).get("partition")
+    return "partition" if obj.kind == "StatefulSet" and partition else None
 
 
 def _get_resources(pod: Pod) -> object:
@@ -124,16 +142,10 @@ def _iter_non_resource_fields(spec: Fields) -> Iterator[tuple[str, object]]:
             yield key, value
 
 
-SATISFIED = "kept"
-VIOLATED = "broken"
-UNKNOWN = "unknown"
-REJECTED = "refused"
-
-
 class ExpectationStatus(NamedTuple):
     """The state of an expectation in one revision, with its reason."""
 
-    state: str
+    state: ExpectationState
     reason: str
 
 
@@ -153,7 +165,7 @@ def compute_statuses(cluster: EvaluatedCluster | None) -> ExpectationStatuses:
                 )
             elif not isinstance(expectation.condition, InvalidExpectation):
                 statuses[evaluated, expectation.condition] = ExpectationStatus(
-                    REJECTED, "the pods are refused"
+                    ExpectationState.REJECTED, "the pods are rejected"
                 )
     statuses.update(
         ((result.evaluated, result.expectation.condition), _to_status(result))
@@ -176,22 +188,24 @@ def _evaluate_all(cluster: EvaluatedCluster) -> Iterator[ExpectationResult]:
 def _to_status(result: ExpectationResult) -> ExpectationStatus:
     match result.outcome:
         case Satisfied(reason):
-            return ExpectationStatus(SATISFIED, reason)
+            return ExpectationStatus(ExpectationState.SATISFIED, reason)
         case Violated(reason):
-            return ExpectationStatus(VIOLATED, reason)
+            return ExpectationStatus(ExpectationState.VIOLATED, reason)
         case undetermined:
-            return ExpectationStatus(UNKNOWN, undetermined.reason)
+            return ExpectationStatus(ExpectationState.UNKNOWN, undetermined.reason)
 
 
 def _compute_qos_status(evaluated: EvaluatedWorkload, condition: ExpectQos) -> ExpectationStatus:
     if condition.name not in list(QOSClass):
-        return ExpectationStatus(UNKNOWN, f"{condition.name!r} is no class")
+        return ExpectationStatus(ExpectationState.UNKNOWN, f"{condition.name!r} is not a QoS class")
     if evaluated.admitted is False:
-        return ExpectationStatus(REJECTED, "the pods are refused")
+        return ExpectationStatus(ExpectationState.REJECTED, "the pods are rejected")
     mismatch = find_qos_mismatch(evaluated, QOSClass(condition.name))
     if mismatch is None:
-        return ExpectationStatus(SATISFIED, f"it is {condition.name}")
-    return ExpectationStatus(VIOLATED if mismatch.proven else UNKNOWN, mismatch.reason)
+        return ExpectationStatus(ExpectationState.SATISFIED, f"it is {condition.name}")
+    return ExpectationStatus(
+        ExpectationState.VIOLATED if mismatch.proven else ExpectationState.UNKNOWN, mismatch.reason
+    )
 
 
 def diff_expectations(
@@ -205,9 +219,8 @@ def diff_expectations(
         current = new.get((after, condition))
         previous = old.get((before, condition)) if before else None
         if current and (previous is None or previous.state != current.state):
-            state = previous.state if previous else ""
-            clause = describe_expectation(condition).removesuffix(", as expected,")
-            yield ExpectationChange(clause, state, current.state, current.reason)
+            state = previous.state if previous else None
+            yield ExpectationChange(condition, state, current.state, current.reason)
 
 
 def compare_clusters(
@@ -256,8 +269,8 @@ def _compare_pairs(
                 pair.change_type, before, after, cluster, expectations=expectation_changes
             )
             continue
-        assert clusters.before, "a workload of both is in a cluster of both"
-        assert clusters.after, "likewise"
+        assert clusters.before
+        assert clusters.after
         matched = MatchedWorkload(before, after, clusters.before, clusters.after)
         differences = difference_cache.get(matched)
         if (

@@ -29,7 +29,7 @@ class ClusterPair(NamedTuple):
     def latest(self) -> EvaluatedCluster:
         """The head cluster, or the base cluster if it was removed."""
         cluster = self.after or self.before
-        assert cluster is not None, "it is at one of the revisions"
+        assert cluster is not None
         return cluster
 
 

@@ -21,13 +21,16 @@ from qoslint.model.admission.wording import describe_container
 
 _MAX_LISTED = 3
 _PRESENT = "present"
-_ADMISSION: Mapping[object, str] = {True: "admitted", False: "refused"}
+ADMISSION_LABELS: Mapping[object, str] = {True: "admitted", False: "rejected", None: "unknown"}
+NO_MEMORY_EVICTION = (
+    "The hard memory eviction threshold is removed, so pods can be OOM-killed instead."
+)
 
 
 def describe_change_cause(
     cause: ChangeCause, locations: Mapping[RevisionRef, Location], base: str
 ) -> str:
-    """Describe a cause: `LimitRange shop/defaults was deleted (ns.yaml:4 of main)`.
+    """Describe a cause: `LimitRange shop/defaults was deleted (ns.yaml:4 in main)`.
 
     `base` is the display name of the base revision.
     """
@@ -42,7 +45,7 @@ def describe_change_cause(
             edit = cause.edits[0]
             return f"it moved from namespace {edit.before} to {edit.after} ({location})"
         case CauseKind.UNKNOWN, _:
-            return f"what is known of the pods is something else ({location})"
+            return f"an unidentified input changed ({location})"
         case _, InputChangeType.CHANGED:
             details = f": {edits}" if cause.edits[0].field else ""
             return f"{cause.name} changed{details} ({location})"
@@ -50,13 +53,13 @@ def describe_change_cause(
 
 
 def describe_field_change(edit: FieldChange) -> str:
-    """Describe a field change: `limits.cpu 1 was removed`, `value became 7 from 5`."""
+    """Describe a field change: `limits.cpu 1 was removed`, `value 5 → 7`."""
     if edit.before is None:
         return f"{edit.field} was added" if edit.after == _PRESENT else _describe_addition(edit)
     if edit.after is None:
         subject = edit.field if edit.before == _PRESENT else f"{edit.field} {edit.before}"
         return f"{subject} was removed"
-    return f"{edit.field} became {edit.after} from {edit.before}"
+    return f"{edit.field} {format_transition(edit.before, edit.after)}"
 
 
 def _describe_addition(edit: FieldChange) -> str:
@@ -68,7 +71,7 @@ def format_revision_ref(
 ) -> str:
     """Format a reference as `file:line`, naming the revision if it is the base."""
     location = locations[ref]
-    suffix = f" of {base}" if ref.side is RevisionSide.BASE else ""
+    suffix = f" in {base}" if ref.side is RevisionSide.BASE else ""
     return f"{location.file}:{location.span.start.line}{suffix}"
 
 
@@ -77,28 +80,27 @@ def describe_change_causes(change: WorkloadChange) -> str:
     clauses = [
         describe_change_cause(cause, change.locations, change.base) for cause in change.causes
     ]
-    return join_with_and(clauses) if clauses else "something that is not known changed"
+    return join_with_and(clauses) if clauses else "the cause is unknown"
 
 
 def describe_changed_workloads(changes: Sequence[WorkloadChange]) -> str:
-    """List the first few workloads with their changes: `Deployment shop/api (...)`."""
-    return join_truncated(
-        (f"{change.subject.label} ({summarize_change(change)})" for change in changes), len(changes)
-    )
+    """Describe the first workload's change and count the other workloads."""
+    first = f"{changes[0].subject.label} ({summarize_change(changes[0])})"
+    return join_truncated([first], len(changes))
 
 
 def summarize_change(change: WorkloadChange) -> str:
     """Summarize the most significant difference of a workload in a few words."""
     admission = change.find_difference("admitted")
     if admission:
-        return _ADMISSION.get(admission.after, "no longer known")
+        return ADMISSION_LABELS[admission.after]
     for field, name in (("qosClass", ""), ("priority", "priority ")):
         if difference := change.find_difference(field):
-            return f"{name}{_format_value(difference.before)} → {_format_value(difference.after)}"
+            return f"{name}{format_transition(difference.before, difference.after)}"
     difference = change.differences[0]
     return (
-        f"{_describe_property(change, difference.key)} {_format_value(difference.before)} → "
-        f"{_format_value(difference.after)}"
+        f"{_describe_property(change, difference.key)} "
+        f"{format_transition(difference.before, difference.after)}"
     )
 
 
@@ -111,5 +113,6 @@ def _describe_property(change: WorkloadChange, key: PropertyKey) -> str:
     return key.field
 
 
-def _format_value(value: object) -> str:
-    return "none" if value is None else str(value)
+def format_transition(before: object, after: object) -> str:
+    """Format a changed value as `1Gi → none`."""
+    return " → ".join("none" if value is None else str(value) for value in (before, after))

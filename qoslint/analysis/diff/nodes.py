@@ -61,7 +61,7 @@ def _build_presence_change(
     cluster: EvaluatedCluster, name: str, old: Kubelet | None, new: Kubelet | None
 ) -> NodeChange:
     side, kubelet = (RevisionSide.HEAD, new) if new else (RevisionSide.BASE, old)
-    assert kubelet is not None, "it is at one of the revisions"
+    assert kubelet is not None
     ref = RevisionRef(side, kubelet.node.ref)
     edit = FieldChange("", None, "present", ref) if new else FieldChange("", "present", None, ref)
     change_type = InputChangeType.ADDED if new else InputChangeType.DELETED
@@ -101,8 +101,7 @@ def _iter_node_properties(kubelet: Kubelet) -> Iterator[tuple[str, PropertyValue
     for threshold in kubelet.resources.thresholds or ():
         configured = find_configured_threshold(threshold, kubelet)
         if configured.signal is threshold.signal:  # skip derived copies
-            kind = "hard" if threshold.is_hard else "soft"
-            yield f"{kind} threshold {threshold.signal}", configured.text
+            yield f"{configured.field}[{threshold.signal}]", configured.text
 
 
 def diff_node_fields(old: Kubelet, new: Kubelet) -> tuple[FieldChange, ...]:
@@ -126,7 +125,7 @@ def _iter_node_edits(old: Kubelet, new: Kubelet) -> Iterator[FieldChange]:
                 if removed
                 else (RevisionSide.HEAD, new_setting or old_setting)
             )
-            assert setting is not None, "one of them states the field"
+            assert setting is not None
             field_ref = FieldRef(setting.ref.object, (*setting.ref.path, *edit.path))
             yield FieldChange(
                 format_field_path((name, *edit.path)),
@@ -208,7 +207,7 @@ def _diff_node_ranks(
 
 
 def _get_label(pair: WorkloadPair) -> str:
-    assert pair.after is not None, "it is at both revisions"
+    assert pair.after is not None
     return pair.after.label
 
 

@@ -10,6 +10,10 @@ from typing import NamedTuple
 from qoslint.core.findings import FieldPart, FieldRef, Location
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.model.clusters.expectations import ExpectedCondition
+
+MEMORY_THRESHOLD = "evictionHard[memory.available]"
+"""The node property for the hard memory eviction threshold."""
 
 
 class RevisionSide(StrEnum):
@@ -34,7 +38,7 @@ class WorkloadChangeType(StrEnum):
     RENAMED = "renamed"
     MOVED = "moved"
     """To another namespace."""
-    RETAINED = "kept"
+    RETAINED = "retained"
 
 
 class PropertyKey(NamedTuple):
@@ -108,14 +112,22 @@ class ChangeCause(NamedTuple):
     """At least one, in field order."""
 
 
+class ExpectationState(StrEnum):
+    """The result of evaluating an expectation in one revision."""
+
+    SATISFIED = "satisfied"
+    VIOLATED = "violated"
+    UNKNOWN = "unknown"
+    REJECTED = "rejected"
+
+
 class ExpectationChange(NamedTuple):
     """An expectation and its status in each revision."""
 
-    description: str
-    """A clause that follows the workload's name."""
-    before: str
-    """The status in the base revision; empty for a new expectation."""
-    after: str
+    condition: ExpectedCondition
+    before: ExpectationState | None
+    """None for a new expectation."""
+    after: ExpectationState
     reason: str
     """The reason for the new status, with `OBJECT` in place of the workload."""
 
@@ -188,7 +200,7 @@ class WorkloadChange:
     def subject(self) -> EvaluatedWorkload:
         """The head workload, or the base workload if it was removed."""
         workload = self.after or self.before
-        assert workload is not None, "it is at one of the revisions"
+        assert workload is not None
         return workload
 
     @property
@@ -202,7 +214,7 @@ class WorkloadChange:
 
         The workload must exist in the head revision.
         """
-        assert self.after is not None, "it is at the newer revision"
+        assert self.after is not None
         local_kinds = (CauseKind.TEMPLATE, CauseKind.INJECTION, CauseKind.NAMESPACE)
         edits = (edit for cause in self.causes if cause.kind in local_kinds for edit in cause.edits)
         refs = (edit.head_ref for edit in edits if edit.head_ref is not None)

@@ -324,9 +324,9 @@ def find_usage_above_capacity(
         peak = measured.lo if measured.hi is None else measured.hi
         if peak > available:
             yield MeasurementNotice(
-                f"Pods of {owner.label} were measured to use {resource.format_amount(peak)} of "
-                f"{resource}, and node {node.name} has {resource.format_amount(available)}: on it "
-                "no pod can use more than that.",
+                f"Measured {resource} usage of {owner.label} is {resource.format_amount(peak)}, "
+                f"but node {node.name} has {resource.format_amount(available)}. The usage is "
+                "capped.",
                 measured.ref,
             )
 
@@ -371,15 +371,15 @@ def _report_ambiguous(usage: MeasuredUsage, candidates: list[PodOwner]) -> Measu
     labels = [owner.label for owner in candidates]
     if len(set(labels)) == 1:
         return MeasurementNotice(
-            f"The usage of {usage.label} is not used: the files hold {len(labels)} workloads "
-            "of that kind and name, of different API groups.",
+            f"Ignored the usage of {usage.label}: it matches {len(labels)} workloads in different "
+            "API groups.",
             usage.ref,
         )
     more = [f"{len(labels) - _MAX_LISTED} more"] if len(labels) > _MAX_LISTED else []
     named = join_with_and([*labels[:_MAX_LISTED], *more])
     return MeasurementNotice(
-        f"The usage of {usage.label} is not used: it can be a pod of {named}. "
-        "State it in a usage file under the kind and name of the workload.",
+        f"Ignored the usage of {usage.label}: it matches {named}. List it by workload kind and "
+        "name in a usage file.",
         usage.ref,
     )
 
@@ -394,9 +394,8 @@ def _report_unknown_containers(
             seen.add(usage.container)
             name = str(usage.container)[:253]
             yield MeasurementNotice(
-                f"Container {name} of {usage.label} was measured, and pods of {owner.label} have "
-                "none of that name: its usage counts as part of the pod."
-                f"{format_suggestion_sentence(name, sorted(known))}",
+                f"{owner.label} has no container {name}. Its usage is added to the total of "
+                f"{usage.label}.{format_suggestion_sentence(name, sorted(known))}",
                 usage.ref,
             )
 
@@ -409,20 +408,18 @@ def _report_unknown_pods(
     for number, usage in enumerate(usages):
         hint = _suggest_workload(owners, usage) if number < _MAX_SUGGESTIONS else ""
         if hint or usage.kind != POD_KIND:
-            missing = "makes such a pod" if usage.kind == POD_KIND else "is of that kind and name"
             yield MeasurementNotice(
-                f"The usage of {usage.label} is not used: no workload in the files {missing}."
-                f"{hint}",
+                f"Ignored the usage of {usage.label}: no matching workload.{hint}",
                 usage.ref,
             )
         else:
             others.setdefault(usage.namespace, []).append(usage)
     for namespace, pods in others.items():
-        namespace_phrase = f" of namespace {namespace[:253]}" if namespace is not None else ""
+        namespace_phrase = f" in namespace {namespace[:253]}" if namespace is not None else ""
         more = f" and {len(pods) - 1} more" if len(pods) > 1 else ""
         yield MeasurementNotice(
-            f"The usage of pod {pods[0].name[:253]}{more}{namespace_phrase} is not used: no "
-            "workload in the files makes pods of such names.",
+            f"Ignored the usage of pod {pods[0].name[:253]}{more}{namespace_phrase}: no matching "
+            "workload.",
             pods[0].ref,
         )
 
@@ -431,7 +428,7 @@ def _suggest_workload(owners: PodOwnerIndex, usage: MeasuredUsage) -> str:
     elsewhere = _find_owners(owners, usage._replace(namespace=None))
     if elsewhere:
         listed = join_with_and(owner.label for owner in elsewhere[:_MAX_LISTED])
-        return f" {listed} {'makes' if len(elsewhere) == 1 else 'make'} pods of such a name."
+        return f" The name matches {listed}."
     in_namespace = [owner for owner in owners.all if usage.namespace in (None, owner.namespace)]
     if usage.kind != POD_KIND:
         same = [owner.label for owner in in_namespace if owner.name == usage.name]

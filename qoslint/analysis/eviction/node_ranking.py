@@ -90,13 +90,10 @@ def rank_nodes(clusters: Sequence[EvaluatedCluster], query: RankingQuery) -> Ite
     profiles = [(cluster, kubelet) for cluster in clusters for kubelet in cluster.kubelets]
     known = list(dict.fromkeys(kubelet.node.name for _, kubelet in profiles))
     if not known:
-        raise UsageError(
-            "no node profile is known, and without one nobody can say who goes first: "
-            f"{NO_PROFILE_HELP}"
-        )
+        raise UsageError(f"eviction ranking requires a node profile: {NO_PROFILE_HELP}")
     for name in query.nodes:
         if name not in known:
-            raise UsageError(f"there is no node profile {name!r}{format_suggestion(name, known)}")
+            raise UsageError(f"unknown node profile {name!r}{format_suggestion(name, known)}")
     rankings = [
         node_ranking
         for cluster, kubelet in profiles

@@ -121,8 +121,8 @@ def build_population(cluster: EvaluatedCluster, kubelet: Kubelet) -> Population:
 
 def _explain_unevaluated(evaluated: EvaluatedWorkload) -> str:
     if evaluated.admitted is False:
-        return "its pods are refused"
-    return "what its pods are is not known"
+        return "its pods are rejected"
+    return "its pod spec is unknown"
 
 
 def get_exclusion_reason(
@@ -134,7 +134,7 @@ def get_exclusion_reason(
         labels = evaluated.workload.pod_labels
         identity = evaluated.namespace, obj.kind, obj.name, labels
         if not any(selector.selects(*identity) for selector in listed):
-            return "the profile lists other pods"
+            return "it is not listed in the node profile"
     if evaluated.workload.replicas == 0:
         return "it has no replicas"
     return explain_node_mismatch(kubelet.node, evaluation.effective.pod, obj.kind)
@@ -150,9 +150,8 @@ def _explain_oversized(kubelet: Kubelet, evaluation: PodEvaluation) -> str | Non
         available = allocatable.get(name)
         if available is not None and quantity.nanos > available.nanos:
             return (
-                f"it requests {name} {format_resource_nanos(quantity.nanos, name)}, and even an "
-                "empty node of that profile has only "
-                f"{format_resource_nanos(available.nanos, name)} allocatable"
+                f"it requests {name} {format_resource_nanos(quantity.nanos, name)}, but only "
+                f"{format_resource_nanos(available.nanos, name)} is allocatable"
             )
     return None
 
@@ -245,5 +244,5 @@ def get_request_vector(member: NodePod, kubelet: Kubelet) -> tuple[int, ...]:
 def get_allocatable(kubelet: Kubelet) -> ResourceList:
     """Return the allocatable resources of a node of the profile."""
     breakdown = kubelet.resources.allocatable
-    assert breakdown is not None, "a kubelet that does not start is no node"
+    assert breakdown is not None, "invalid kubelet configurations are rejected earlier"
     return breakdown.allocatable

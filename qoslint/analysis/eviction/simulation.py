@@ -67,8 +67,8 @@ def parse_growth(text: str) -> MemoryGrowth:
     workload, colon, container = name.partition(":")
     if not equals or not workload or (colon and not container):
         raise UsageError(
-            f"a ramp is written WORKLOAD=FROM..TO@RATE, such as "
-            f"shop/Deployment/api=900Mi..2Gi@10Mi/s, not {_quote(text)}"
+            f"invalid ramp {_quote(text)}: expected WORKLOAD=FROM..TO@RATE, such as "
+            "api=900Mi..2Gi@10Mi/s"
         )
     return MemoryGrowth(workload, container or None, parse_ramp(amounts))
 
@@ -85,12 +85,14 @@ def parse_ramp(text: str) -> UsageRamp:
     if not at:
         return UsageRamp(start, target, abs(target - start))
     if not dots:
-        raise UsageError(f"a rate leads from one amount to another: {_quote(text)} has only one")
+        raise UsageError(f"invalid ramp {_quote(text)}: a rate requires FROM..TO")
     if not rate.endswith(_PER_SECOND):
-        raise UsageError(f"a rate is written as 10Mi/s, not {_quote(rate)}")
+        raise UsageError(
+            f"invalid rate {_quote(rate)}: expected a quantity per second, such as 10Mi/s"
+        )
     per_second = _parse_bytes(rate.removesuffix(_PER_SECOND), text)
     if per_second == 0:
-        raise UsageError(f"at a rate of zero nothing grows: {_quote(text)}")
+        raise UsageError(f"invalid ramp {_quote(text)}: the rate must be positive")
     return UsageRamp(start, target, per_second)
 
 
@@ -104,10 +106,12 @@ def _parse_bytes(text: str, argument: str) -> int:
     try:
         nanos = parse_quantity(text).nanos
     except QuantityError as error:
-        raise UsageError(f"{_quote(text)} in {_quote(argument)} is no amount: {error}") from error
+        raise UsageError(
+            f"invalid quantity {_quote(text)} in {_quote(argument)}: {error}"
+        ) from error
     amount = -(-nanos // 10**9)
     if not 0 <= amount <= MAX_INT64:
-        raise UsageError(f"{_quote(text)} in {_quote(argument)} is no amount of memory")
+        raise UsageError(f"quantity {_quote(text)} in {_quote(argument)} is out of range")
     return amount
 
 
@@ -297,12 +301,10 @@ def select_node(
         clusters = [cluster for cluster in clusters if cluster.cluster.name == choice.cluster]
         if not clusters:
             hint = format_suggestion(choice.cluster, names)
-            raise UsageError(f"there is no cluster {choice.cluster!r}{hint}")
+            raise UsageError(f"unknown cluster {choice.cluster!r}{hint}")
     profiles = [(cluster, kubelet) for cluster in clusters for kubelet in cluster.kubelets]
     if not profiles:
-        raise UsageError(
-            f"no node profile is known, and a node is never guessed: {NO_PROFILE_HELP}"
-        )
+        raise UsageError(f"simulation requires a node profile: {NO_PROFILE_HELP}")
     matches = [pair for pair in profiles if choice.node in (None, pair[1].node.name)]
     labels = [
         f"{kubelet.node.name} (cluster {cluster.cluster.name})" for cluster, kubelet in profiles
@@ -310,7 +312,7 @@ def select_node(
     listed = join_truncated(labels, len(labels))
     if not matches:
         hint = format_suggestion(str(choice.node), [kubelet.node.name for _, kubelet in profiles])
-        raise UsageError(f"there is no node profile {choice.node!r}{hint}; there are {listed}")
+        raise UsageError(f"unknown node profile {choice.node!r}{hint or f'; choose from {listed}'}")
     if len(matches) > 1:
         option = "--node NAME" if choice.node is None else "--cluster NAME"
         raise UsageError(f"choose one of {len(matches)} nodes with {option}: {listed}")
@@ -328,12 +330,10 @@ def run_simulation(
     """
     node = kubelet.node
     if node.os != "linux":
-        raise UsageError(f"node {node.name} runs {node.os}: only Linux nodes are played")
+        raise UsageError(f"node {node.name} runs {node.os}: only Linux nodes can be simulated")
     population = build_population(cluster, kubelet)
     if not population.members:
-        raise UsageError(
-            f"no pod is known that runs on node {node.name}{_explain_empty_population(population)}"
-        )
+        raise UsageError(f"no pods run on node {node.name}{_explain_empty_population(population)}")
     leaking = (
         plan.scenario.removeprefix(_LEAK_PREFIX) if plan.scenario.startswith(_LEAK_PREFIX) else ""
     )
@@ -383,7 +383,7 @@ def build_eviction_config(kubelet: Kubelet) -> EvictionConfig:
     """Build the eviction manager's configuration for a kubelet."""
     config: KubeletConfiguration = kubelet.configuration
     thresholds = kubelet.resources.thresholds
-    assert thresholds is not None, "a kubelet that does not start is no node"
+    assert thresholds is not None, "invalid kubelet configurations are rejected earlier"
     return EvictionConfig(
         thresholds,
         kubelet.features,
@@ -407,7 +407,7 @@ def _assign_growths(
     for growth in growths:
         for index in _find_member_indexes(growth.workload, cluster, population):
             if index in by_index:
-                raise UsageError(f"{growth.workload!r} is given two ramps: one pod has one")
+                raise UsageError(f"{growth.workload!r} has more than one --ramp")
             by_index[index] = growth
     return (by_index.get(index) for index in range(len(population.members)))
 
@@ -425,4 +425,4 @@ def _explain_empty_population(population: Population) -> str:
     if not population.excluded:
         return ""
     first = population.excluded[0]
-    return f": of {first.evaluated.label}, {first.reason}"
+    return f" ({first.evaluated.label}: {first.reason})"

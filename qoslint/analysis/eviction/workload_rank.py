@@ -207,12 +207,10 @@ def filter_by_node(
         clusters = dict.fromkeys(cluster for _, cluster in matches)
         known = [kubelet.node.name for owner in clusters for kubelet in owner.kubelets]
         if not known:
-            raise UsageError(
-                f"no node profile is known, and a node is never guessed: {NO_PROFILE_HELP}"
-            )
+            raise UsageError(f"eviction ranking requires a node profile: {NO_PROFILE_HELP}")
         cluster_names = join_with_and(f"cluster {owner.cluster.name}" for owner in clusters)
         raise UsageError(
-            f"there is no node profile {name!r} of {cluster_names}{format_suggestion(name, known)}"
+            f"unknown node profile {name!r} in {cluster_names}{format_suggestion(name, known)}"
         )
     return with_profile
 

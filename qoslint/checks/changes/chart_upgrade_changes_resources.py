@@ -22,8 +22,7 @@ def check_change(change: WorkloadChange) -> Iterator[Problem]:
     bump = change.bumps[0]
     yield Problem(
         change.primary_ref,
-        f"Version {bump.after} of the chart {bump.name}, which was {bump.before}, changes what "
-        f"{OBJECT} asks for: "
+        f"Chart {bump.name} {bump.before} → {bump.after} changes {OBJECT}: "
         f"{join_truncated(map(_describe_difference, differences), len(differences))}.",
     )
 
@@ -38,6 +37,6 @@ def _describe_difference(difference: PropertyChange) -> str:
     if field == "container":
         nouns = {"init": "init container", "sidecar": "sidecar"}
         noun = nouns.get(str(difference.after or difference.before), "container")
-        return f"{noun} {container!r} {'comes' if difference.before is None else 'goes'}"
+        return f"{noun} {container!r} {'added' if difference.before is None else 'removed'}"
     before, after = (value or "none" for value in (difference.before, difference.after))
     return f"container {container!r} {field} {before} → {after}"

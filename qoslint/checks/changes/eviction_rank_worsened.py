@@ -28,9 +28,8 @@ def check_change(change: WorkloadChange, options: RuleOptions) -> Iterator[Probl
     )
     yield Problem(
         change.primary_ref if change.causes else change.after.workload.field_ref((), FieldPart.KEY),
-        f"On node {worst.node}, {OBJECT} may be evicted for memory before {overtaken}, which "
-        f"surely went first: at the earliest it is {worst.after.earliest} of {worst.pods} instead "
-        f"of {worst.before.earliest}, since {reason}.",
+        f"{OBJECT} can now be evicted before {overtaken} on node {worst.node} (earliest rank "
+        f"{worst.before.earliest} → {worst.after.earliest} of {worst.pods}): {reason}.",
     )
 
 

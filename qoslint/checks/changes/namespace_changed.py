@@ -13,14 +13,14 @@ def check_change(change: WorkloadChange) -> Iterator[Problem]:
     """Report a move that changes the pods, as an error if they are now rejected."""
     if change.change_type is not WorkloadChangeType.MOVED or not change.differences:
         return
-    assert change.before is not None, "what moved was somewhere"
-    assert change.after is not None, "and is somewhere"
+    assert change.before is not None
+    assert change.after is not None
     rejected = change.after.admitted is False and change.before.admitted is not False
     messages = "; ".join(rejection.message for rejection in change.after.rejections)
-    result = f"refused ({messages})" if rejected and messages else summarize_change(change)
+    result = f"rejected ({messages})" if rejected and messages else summarize_change(change)
     yield Problem(
         change.after.workload.object.field_ref(("metadata", "namespace")),
-        f"{OBJECT} moves from namespace {change.before.namespace} to {change.after.namespace}, "
-        f"where other objects decide about its pods: {result}.",
+        f"Moving {OBJECT} from namespace {change.before.namespace} to {change.after.namespace} "
+        f"changes its pods: {result}.",
         severity=Severity.ERROR if rejected else None,
     )

@@ -21,8 +21,7 @@ def check_new_suppression(new: NewSuppression) -> Iterator[Problem]:
         names = f"{names} ({_truncate(findings[0].message.rstrip('.'))})"
     summary = f"Since {new.base}, {new.description} {_format_severity_counts(findings)}: {names}."
     justification = _describe_justification(new.suppression) if new.suppression else ""
-    consequence = "it is told" if len(findings) == 1 else "they are told"
-    yield Problem(FieldRef(HERE, ()), f"{summary}{justification} Without that, {consequence}.")
+    yield Problem(FieldRef(HERE, ()), f"{summary}{justification}")
 
 
 def _format_severity_counts(findings: Sequence[Finding]) -> str:
@@ -39,10 +38,9 @@ def _describe_finding(finding: Finding) -> str:
 
 
 def _describe_justification(suppression: Suppression) -> str:
-    until = f"until {suppression.until}" if suppression.until else "without an end"
-    if not suppression.reason:
-        return f" That holds {until}, and no reason is given."
-    return f" That holds {until}, for the reason {_truncate(suppression.reason)!r}."
+    expiry = f"Expires {suppression.until}" if suppression.until else "No expiry"
+    reason = f"reason: {_truncate(suppression.reason)!r}" if suppression.reason else "no reason"
+    return f" {expiry}, {reason}."
 
 
 def _truncate(text: str) -> str:

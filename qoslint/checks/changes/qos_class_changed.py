@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.analysis.diff.messages import describe_change_causes
-from qoslint.analysis.diff.records import WorkloadChange, WorkloadChangeType
+from qoslint.analysis.diff.records import ExpectationState, WorkloadChange, WorkloadChangeType
 from qoslint.core.findings import OBJECT, Problem, Severity
 from qoslint.k8s.api.qos import QOSClass
+from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.model.clusters.expectations import ExpectQos
 
-_STRENGTH = {"": 0, QOSClass.BEST_EFFORT: 1, QOSClass.BURSTABLE: 2, QOSClass.GUARANTEED: 3}
+_STRENGTH = {QOSClass.BEST_EFFORT: 1, QOSClass.BURSTABLE: 2, QOSClass.GUARANTEED: 3}
 
 
 def check_change(change: WorkloadChange) -> Iterator[Problem]:
@@ -20,22 +22,22 @@ def check_change(change: WorkloadChange) -> Iterator[Problem]:
     if not isinstance(difference.before, str) or not isinstance(difference.after, str):
         return  # Rejected and unknown pods are reported separately.
     violated = any(
-        expectation.after == "broken"
-        and expectation.before == "kept"
-        and expectation.description.startswith("is ")
+        expectation.after is ExpectationState.VIOLATED
+        and expectation.before is ExpectationState.SATISFIED
+        and isinstance(expectation.condition, ExpectQos)
         for expectation in change.expectations
     )
-    weaker = _get_min_strength(difference.after) < _get_min_strength(difference.before)
+    weaker = _get_min_strength(change.after) < _get_min_strength(change.before)
     severity = Severity.ERROR if violated else None if weaker else Severity.NOTE
-    expectation_clause = ", although it is expected not to" if violated else ""
+    expectation_clause = ", violating its expected QoS class" if violated else ""
     yield Problem(
         change.primary_ref,
-        f"{OBJECT} becomes {difference.after} from {difference.before}{expectation_clause}: "
+        f"{OBJECT} changes from {difference.before} to {difference.after}{expectation_clause}: "
         f"{describe_change_causes(change)}.",
         severity=severity,
     )
 
 
-def _get_min_strength(classes: str) -> int:
-    """Return the strength of the weakest class in a string such as "A or B"."""
-    return min(_STRENGTH.get(qos, 0) for qos in classes.split(" or "))
+def _get_min_strength(evaluated: EvaluatedWorkload | None) -> int:
+    classes = evaluated.effective.possible_classes if evaluated and evaluated.effective else ()
+    return min((_STRENGTH[qos] for qos in classes), default=0)

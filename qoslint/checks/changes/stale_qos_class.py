@@ -4,13 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.analysis.diff.compare import ROLLING_KINDS, find_rollout_blocker
 from qoslint.analysis.diff.records import WorkloadChange, WorkloadChangeType
 from qoslint.core.findings import OBJECT, Problem
+from qoslint.model.admission.effective_pod import EvaluatedWorkload
 
-_RESTARTABLE_KINDS = {
-    "Deployment": "deployment",
-    "StatefulSet": "statefulset",
-    "DaemonSet": "daemonset",
+_ROLLOUT_HELP = {
+    "paused": "Resume the paused Deployment, then restart it if no rollout begins.",
+    "OnDelete": "Delete the pods: updateStrategy OnDelete does not replace them.",
+    "partition": (
+        "Lower the rollingUpdate partition to 0, then restart the StatefulSet if no rollout begins."
+    ),
 }
 
 
@@ -30,12 +34,22 @@ def check_change(change: WorkloadChange) -> Iterator[Problem]:
         or not isinstance(difference.after, str)
     ):
         return
-    obj = change.after.workload.object
-    kind = _RESTARTABLE_KINDS.get(obj.kind)
-    command = f"kubectl -n {change.after.namespace} rollout restart {kind}/{obj.name}"
-    remedy = f"`{command}` replaces them" if kind else "delete them, so that they are made anew"
     yield Problem(
         change.after.workload.field_ref(),
-        f"Pods of {OBJECT} that run already stay {difference.before}: a class is given at "
-        f"creation, and no resize in place changes it. For {difference.after} pods, {remedy}.",
+        f"Running pods of {OBJECT} stay {difference.before} until they are replaced by "
+        f"{difference.after} pods.",
+        help=_describe_replacement(change.after),
     )
+
+
+def _describe_replacement(evaluated: EvaluatedWorkload) -> str:
+    obj = evaluated.workload.object
+    if blocker := find_rollout_blocker(evaluated):
+        return _ROLLOUT_HELP[blocker]
+    if obj.kind in ROLLING_KINDS:
+        return (
+            f"Run `kubectl -n {evaluated.namespace} rollout restart {obj.kind.lower()}/{obj.name}`."
+        )
+    if obj.kind in ("Job", "Pod"):
+        return f"Delete and recreate the {obj.kind}."
+    return "Delete the pods so that their controller recreates them."

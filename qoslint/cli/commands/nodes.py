@@ -25,7 +25,7 @@ from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.findings import Notice
 from qoslint.model.nodes.live_nodes import format_profiles_yaml
 from qoslint.model.nodes.presets import load_node_profiles
-from qoslint.output.commands.nodes import render_nodes, render_presets
+from qoslint.output.commands.nodes import render_nodes
 from qoslint.results.nodes import build_presets_document
 
 
@@ -63,7 +63,7 @@ def command(
     if imports:
         _print_imported_profiles((*imports, *paths), output)
     elif presets:
-        output.print(build_presets_document(profiles), render_presets)
+        output.print(build_presets_document(profiles), render_nodes)
     elif names := _parse_preset_names(paths, profiles):
         if options["nodes"] or options["kube_version"]:
             raise UsageError("to combine a preset with other options, pass it as --node PRESET")

@@ -98,8 +98,8 @@ def test_ambiguous_pod_reports_both_workloads(make_owner, make_measurement):
     )
     assert matched.pods == {}
     assert [notice.message for notice in matched.notices] == [
-        "The usage of Pod shop/log-x2k4z is not used: it can be a pod of DaemonSet shop/log and "
-        "Job shop/log. State it in a usage file under the kind and name of the workload."
+        "Ignored the usage of Pod shop/log-x2k4z: it matches DaemonSet shop/log and Job "
+        "shop/log. List it by workload kind and name in a usage file."
     ]
 
 
@@ -110,7 +110,7 @@ def test_name_without_namespace_must_be_unique(make_owner, make_measurement):
         4,
     )
     (notice,) = match_measurements([make_measurement("log-x2k4z")], [a, b]).notices
-    assert "it can be a pod of DaemonSet a/log and DaemonSet b/log." in notice.message
+    assert "it matches DaemonSet a/log and DaemonSet b/log." in notice.message
 
 
 def collect_messages(usages, workloads):
@@ -121,8 +121,8 @@ def test_unmatched_pod_suggests_closest_name(make_owner, make_measurement):
     assert collect_messages(
         [make_measurement("shop/apii-5f7d8c9b4-x2k4z")], [make_owner("Deployment api")]
     ) == [
-        "The usage of Pod shop/apii-5f7d8c9b4-x2k4z is not used: no workload in the files makes "
-        "such a pod. Did you mean 'api'?"
+        "Ignored the usage of Pod shop/apii-5f7d8c9b4-x2k4z: no matching workload. Did you mean "
+        "'api'?"
     ]
 
 
@@ -130,8 +130,8 @@ def test_unmatched_pod_suggests_other_namespace(make_owner, make_measurement):
     assert collect_messages(
         [make_measurement("test/log-x2k4z")], [make_owner("DaemonSet shop/log")]
     ) == [
-        "The usage of Pod test/log-x2k4z is not used: no workload in the files makes such a pod. "
-        "DaemonSet shop/log makes pods of such a name."
+        "Ignored the usage of Pod test/log-x2k4z: no matching workload. The name matches "
+        "DaemonSet shop/log."
     ]
 
 
@@ -139,9 +139,9 @@ def test_unmatched_pods_are_grouped_by_namespace(make_owner, make_measurement):
     usages = [make_measurement(f"kube-system/coredns-{n}") for n in range(40)]
     usages += [make_measurement("zzz")]
     assert collect_messages(usages, [make_owner("Deployment api")]) == [
-        "The usage of pod coredns-0 and 39 more of namespace kube-system is not used: no workload "
-        "in the files makes pods of such names.",
-        "The usage of pod zzz is not used: no workload in the files makes pods of such names.",
+        "Ignored the usage of pod coredns-0 and 39 more in namespace kube-system: no matching "
+        "workload.",
+        "Ignored the usage of pod zzz: no matching workload.",
     ]
 
 
@@ -154,8 +154,7 @@ def test_unmatched_pods_are_grouped_by_namespace(make_owner, make_measurement):
 )
 def test_unknown_workload_suggests_closest_name(make_owner, make_measurement, label, hint):
     assert collect_messages([make_measurement(label)], [make_owner("Deployment api")]) == [
-        f"The usage of {label} is not used: no workload in the files is of that kind and name. "
-        f"Did you mean {hint!r}?"
+        f"Ignored the usage of {label}: no matching workload. Did you mean {hint!r}?"
     ]
 
 
@@ -166,10 +165,10 @@ def test_unknown_container_is_reported_once(make_owner, make_measurement):
     assert collect_messages(
         [*usages, make_measurement(TWO, container="mian")], [make_owner("Deployment api")]
     ) == [
-        f"Container istio-proxy of Pod {ONE} was measured, and pods of Deployment shop/api have "
-        "none of that name: its usage counts as part of the pod.",
-        f"Container mian of Pod {TWO} was measured, and pods of Deployment shop/api have "
-        "none of that name: its usage counts as part of the pod. Did you mean 'main'?",
+        "Deployment shop/api has no container istio-proxy. Its usage is added to the total of "
+        f"Pod {ONE}.",
+        "Deployment shop/api has no container mian. Its usage is added to the total of Pod "
+        f"{TWO}. Did you mean 'main'?",
     ]
 
 
@@ -207,6 +206,6 @@ def test_usage_above_node_capacity_is_reported(make_owner, make_measurement):
         notice.message
         for notice in find_usage_above_capacity(match_measurements(usages, [api]), node)
     ] == [
-        "Pods of Deployment shop/api were measured to use 1025Mi of memory, and node n1 has 1Gi: "
-        "on it no pod can use more than that."
+        "Measured memory usage of Deployment shop/api is 1025Mi, but node n1 has 1Gi. The usage "
+        "is capped."
     ]

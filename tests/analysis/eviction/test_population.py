@@ -69,7 +69,7 @@ def test_profile_can_list_its_pods(make_population):
     assert [
         (exclusion.evaluated.workload.object.name, exclusion.reason)
         for exclusion in population.excluded
-    ] == [("a", "the profile lists other pods")]
+    ] == [("a", "it is not listed in the node profile")]
 
 
 def test_requests_above_allocatable_do_not_fit(make_population):
@@ -87,5 +87,5 @@ def test_workloads_without_pods_are_excluded(make_population):
     assert get_names(population) == []
     assert [exclusion.reason for exclusion in population.excluded] == [
         "it has no replicas",
-        "its pods are refused",
+        "its pods are rejected",
     ]

@@ -384,5 +384,5 @@ def test_what_if_reports_request_above_allocatable(explain_text):
 def test_what_if_reports_pods_no_longer_fitting_together(explain_text):
     text = unwrap(explain_text("b", "--what-if", "requests.memory=3Gi", node=SINGLE_NODE))
     before, after = text.split("After the change")
-    assert "All 4 pods share this node" in before
+    assert "only node (count: 1) and runs 4 pods" in before
     assert "They do not fit on one (memory" in after

@@ -157,27 +157,25 @@ def test_thresholds_report_their_origin(run_nodes):
 
 def test_reports_unsupported_version_skew(run_nodes):
     result = run_nodes("--node", "n2")
-    assert "the kubelet is 4 minor versions older, and Kubernetes supports 3 at most" in (
-        result.stdout
-    )
+    assert "kubelet 1.32 is not supported with API server 1.36" in (result.stdout)
     assert "n1" not in result.stdout
 
 
 def test_the_text_shows_the_derivation(run_nodes):
-    text = run_nodes().stdout
+    text = run_nodes("-v").stdout
     assert "n1: kubelet 1.36, linux, cgroup v2 (n1.yaml:1)" in text
-    assert "-         1Gi  kubeReserved (n1.yaml:7)" in text
+    assert "- 1Gi  kubeReserved (n1.yaml:7)" in text
     assert "= 15247133888  allocatable" in text
-    assert "5% = 858993472  hard, set (n1.yaml:4)" in text
-    assert "Approximate: such nodes have 7759462Ki to 8Gi of memory" in text
-    assert "Windows has no cgroup of all pods." in text
+    assert "5% = 858993472 (hard)  set (n1.yaml:4)" in text
+    assert "7.4-8Gi" in text
+    assert "kubepods cgroup: none" in text
 
 
 def test_text_shows_daemon_usage(run_nodes):
-    assert "`rank` takes it as anything, `simulate` as 0" in run_nodes("--node", "n1").stdout
+    assert "rank allows any usage, simulate assumes 0" in run_nodes("-v", "--node", "n1").stdout
     with_daemons = CONFIG.replace("name: n2", "name: n2\n        daemons: {memory: 300Mi}")
-    text = run_nodes("--node", "n2", config=with_daemons).stdout
-    assert "`daemons`: memory 300Mi is used outside of pods" in text
+    text = run_nodes("-v", "--node", "n2", config=with_daemons).stdout
+    assert "System daemons: memory 300Mi" in text
 
 
 def test_locates_profiles_in_toml(run_nodes, tmp_path):
@@ -192,7 +190,7 @@ def test_locates_profiles_in_toml(run_nodes, tmp_path):
 
 
 def test_presets_are_listed_and_one_is_explained_with_its_formula(run_nodes):
-    table = run_nodes("--presets").stdout.splitlines()
+    table = run_nodes("--presets", "-q").stdout.splitlines()
     assert sum(row.split(" ")[0].count("/") for row in table) == 58
     for arguments in (("eks/m5.large",), ("m5.large",)):
         text = run_nodes(*arguments).stdout
@@ -205,13 +203,13 @@ def test_reports_node_too_small_for_defaults(run_nodes):
     config = "nodes: [{name: tiny, capacity: {memory: 50Mi}}]\n"
     profiles = parse_profiles(run_nodes("--format", "json", config=config))
     assert get_resource(profiles["tiny"], "memory")["allocatable"] == "0"
-    assert "Such a kubelet does not start: invalid Node Allocatable configuration." in (
+    assert "tiny: the kubelet does not start: invalid Node Allocatable configuration." in (
         run_nodes(config=config).stdout
     )
 
 
 def test_k3s_never_evicts_for_memory(run_nodes):
-    assert "It never evicts for memory" in run_nodes("k3s/4cpu-8gi").stdout
+    assert "No threshold for memory.available" in run_nodes("k3s/4cpu-8gi").stdout
 
 
 def test_from_converts_live_nodes_to_profiles(run_nodes, tmp_path):
@@ -267,7 +265,5 @@ def test_from_rejects_invalid_input(run_nodes, text):
 def test_missing_profile_error_shows_remedy(run_nodes):
     result = run_nodes(config="kubernetes: '1.36'\n")
     assert result.returncode == 2
-    assert "no node profile is known: list `nodes` for the cluster in .qoslint.yaml" in (
-        result.stderr
-    )
+    assert "no node profiles are configured" in (result.stderr)
     assert "qoslint nodes --presets" in result.stderr

@@ -133,57 +133,49 @@ def test_witness_of_many_pods_is_shown_as_rule(run_rank):
     many = "".join(make_pod(f"g{number}", "1025Mi", limit="2Gi") for number in range(30))
     text = run_rank("--pod", "d", text=FOUR_PODS + many).stdout
     assert (
-        "default/Pod/d goes as late as rank 34: it at 1 byte, the others at the min they may "
-        "use, except the 33 for which it takes least, which use just so much more that they are "
-        "at or before it; and others use more until all use at least 3484Mi + 1 byte "
-        "together."
+        "Latest rank 34: this pod at 1 byte, other pods at their minimum; raise the closest 33 "
+        "until they tie or rank before it; raise the others to a total of 3484Mi + 1 byte."
     ) in text
 
 
 def test_text_lists_assumptions(run_rank):
-    text = run_rank().stdout
-    assert "memory.available on node node of cluster main, Kubernetes 1.36" in text
-    assert "The kubelet evicts when less than 100Mi (hard) is available." in text
-    assert (
-        "4 pods: one of each workload that may run there, as if all shared one node, which is only "
-        "assumed."
-    ) in text
-    assert (
-        "Together that is 13312Mi, 9728Mi more than the node's capacity of 3584Mi for pods: they "
-        "cannot all use so much at once."
-    ) in text
+    text = run_rank("-v").stdout
+    assert "Cluster main, kubelet 1.36." in text
+    assert "The kubelet evicts when memory.available is below 100Mi (hard)." in text
+    assert ("Assumes that one pod of each eligible workload shares the node (4 pods).") in text
+    assert ("The pods would use 13312Mi of the 3584Mi available to them") in text
     assert "page cache" in text
 
 
 def test_shows_usage_that_meets_threshold(run_rank):
-    text = run_rank().stdout
-    assert "A threshold is met once the pods use more than 3484Mi together" in text
-    text = run_rank(config=CONFIG.replace(", daemons: {memory: 512Mi}", "")).stdout
-    assert "A threshold can be met whatever these pods use: as far as the profile says" in text
+    text = run_rank("-v").stdout
+    assert "Eviction can start at 3484Mi of pod usage" in text
+    text = run_rank("-v", config=CONFIG.replace(", daemons: {memory: 512Mi}", "")).stdout
+    assert "Eviction can start at any pod usage" in text
 
 
 def test_witness_usage_is_exact_and_not_repeated(run_rank):
     text = run_rank("--pod", "b").stdout
-    assert re.search(r"b goes as early as rank \d: default/Pod/b at \d+\w?i \+ \d+ bytes?", text)
-    assert "among those that can be evicted" not in text
+    assert re.search(r"Earliest rank \d: default/Pod/b at \d+\w?i \+ \d+ bytes?", text)
+    assert "among evictable pods" not in text
 
 
 def test_no_eviction_at_configured_daemon_usage(run_rank):
-    text = run_rank("--scenario", "requests").stdout
-    assert "nobody is evicted while `daemons` use 512Mi, as the profile says." in text
-    assert "(`qoslint simulate --daemons FROM..TO@RATE` plays that)" in text
-    assert "beside the 512Mi that the profile gives to `daemons`" in text
+    text = run_rank("-v", "--scenario", "requests").stdout
+    assert "No eviction at this usage" in text
+    assert "when system daemons exceed 1947.9Mi" in text
+    assert "system daemons use 512Mi" in text
 
 
 def test_explains_which_pods_share_node(run_rank):
     single_node = CONFIG.replace("{name: node,", "{name: node, count: 1,")
     assert (
-        "All 4 pods share this node, the only one (`count: 1`): they fit."
-        in run_rank(config=single_node).stdout
+        "This is the only node (count: 1) and runs 4 pods."
+        in run_rank("-v", config=single_node).stdout
     )
     listed = CONFIG.replace("{name: node,", "{name: node, pods: [{name: a}],")
-    text = run_rank(config=listed).stdout
-    assert "1 pod on this node: those that its profile lists (`pods`)." in text
+    text = run_rank("-v", config=listed).stdout
+    assert "The node profile lists 1 pod." in text
 
 
 def test_reports_missing_memory_threshold(run_rank):
@@ -193,14 +185,12 @@ def test_reports_missing_memory_threshold(run_rank):
     assert {row["earliest"]["feasible"] for row in parse_rows(result)} == {None}
     text = run_rank(config=config).stdout
     assert "No threshold for memory.available: the kubelet never evicts for it." in text
-    assert "`-` under `feasible`: without a threshold for memory.available" in text
+    assert "The OOM killer acts instead." in text
 
 
 def test_reports_usage_too_low_to_meet_threshold(run_rank):
     text = run_rank("--scenario", "requests").stdout
-    assert (
-        "Together that is 2048Mi, 1436Mi less than the 3484Mi at which a threshold is met" in text
-    )
+    assert "pods use 2048Mi, eviction starts at 3484Mi" in text
 
 
 SMALL = make_pod("a", "1Gi", limit="1Gi")
@@ -209,28 +199,28 @@ SMALL = make_pod("a", "1Gi", limit="1Gi")
 @pytest.mark.parametrize(
     ("text", "node", "reason"),
     [
-        (SMALL, "", "at their most the pods use 1024Mi together, and no threshold is met below"),
+        (SMALL, "", "No feasible ranks: pods use at most 1024Mi."),
         (
             SMALL,
             'kubelet: {evictionHard: {memory.available: "0.0%"}}',
-            "no usages of pods meet the threshold, so that nobody is evicted",
+            "No pod usage can meet the threshold, so no pod is evicted.",
         ),
         (
             FOUR_PODS,
             "daemons: {memory: 4Gi}",
-            "at their least the pods use 4 together, more than the 0",
+            "No feasible ranks: pods use at least 4, but only 0 is available.",
         ),
     ],
 )
 def test_explains_missing_feasible_ranks(run_rank, text, node, reason):
     config = CONFIG.replace("daemons: {memory: 512Mi}", node or "daemons: {memory: 512Mi}")
-    result = run_rank(text=make_priority_class(0) + text, config=config)
-    assert f"`-` under `feasible`: {reason}" in result.stdout
+    result = run_rank("-v", text=make_priority_class(0) + text, config=config)
+    assert reason in result.stdout
 
 
 def test_markdown_is_a_table_for_each_node(run_rank):
     text = run_rank("--format", "markdown").stdout
-    assert text.startswith("### memory.available on node node")
+    assert text.startswith("### Eviction order on node")
     assert "| 1 | " in text
 
 
@@ -248,10 +238,9 @@ def test_leak_is_not_capped_by_measured_usage(run_rank):
     }
     for row in rows_by_name.values():
         assert row["earliest"]["bound"] <= row["position"] <= row["latest"]["bound"]
-    assert (
-        "b uses all that its limits and the node allow, the others what was measured, else their "
-        "requests."
-    ) in run_rank(*arguments).stdout
+    assert ("b at its maximum, every other pod at its measured usage") in run_rank(
+        *arguments
+    ).stdout
 
 
 def test_leaking_pod_uses_its_limit(run_rank):
@@ -280,7 +269,7 @@ def test_invalid_argument_gives_usage_error(run_rank, arguments, message):
 def test_missing_profile_error_shows_remedy(run_rank):
     result = run_rank(config="kubernetes: '1.36'\n")
     assert result.returncode == 2
-    assert "no node profile is known" in result.stderr
+    assert "eviction ranking requires a node profile" in result.stderr
     assert "nodes: [eks/m5.large]" in result.stderr
 
 
@@ -310,3 +299,18 @@ def test_prints_fractional_amounts(run_rank):
     assert ranking["population"]["excess"] == [
         {"resource": "cpu", "requested": "200m", "allocatable": "100m"}
     ]
+
+
+def test_kind_is_shown_only_for_ambiguous_names(run_rank):
+    job = (
+        "apiVersion: batch/v1\nkind: Job\nmetadata: {name: a}\n"
+        "spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: i}]}}}\n---\n"
+    )
+    rows = run_rank("-q", text=job + FOUR_PODS).stdout.splitlines()[2:]
+    names = {row.split()[1].removeprefix("default/") for row in rows}
+    assert names == {"Job/a", "Pod/a", "b", "c", "d"}
+
+
+def test_default_output_names_unranked_workloads(run_rank):
+    text = run_rank(text=FOUR_PODS + make_pod("big", "9Gi")).stdout
+    assert "Not ranked: default/Pod/big (it requests memory 9Gi" in text

@@ -70,20 +70,21 @@ def test_feasible_ranks_need_filesystem_capacity(run_rank, filesystems, signal, 
 
 def test_names_missing_capacity(run_rank):
     text = run_rank("--signal", "imagefs.inodesFree").stdout
-    assert "`?`: the profile does not state `capacity.inodes`" in text
+    assert "Maximum usage is unknown: set capacity.inodes" in text
     assert "9223372036854775807" not in text
 
 
 def test_split_imagefs_ranks_small_requests_first(run_rank):
     config = make_config("split", "imagefs: 10Gi")
-    result = run_rank("--signal", "imagefs.available", config=config)
-    first, second = (line for line in result.stdout.splitlines() if "default/Pod/" in line)
-    assert first.split()[:4] == ["1", "1", "1", "default/Pod/a"]
-    assert second.split()[:4] == ["2", "2", "2", "default/Pod/b"]
-    assert "measures nothing of a pod on this filesystem" in result.stdout
-    assert "the kubelet deletes unused images; it evicts only if that does not help." in (
-        result.stdout
-    )
+    result = run_rank("-v", "--signal", "imagefs.available", config=config)
+    rows = [line.split() for line in result.stdout.splitlines() if "default/" in line]
+    assert [(*row[:2], row[-1]) for row in rows[:2]] == [
+        ("1", "default/a", "1"),
+        ("2", "default/b", "2"),
+    ]
+    assert [row[2] for row in rows[2:4]] == ["1", "2"]  # FEASIBLE
+    assert "Every pod's usage is 0 for this signal." in result.stdout
+    assert "The kubelet deletes unused images before it evicts pods." in (result.stdout)
 
 
 def test_total_disk_usage_is_upper_bound_per_filesystem(run_rank):

@@ -78,8 +78,8 @@ def get_memory_ramps(document, index=0):
         (("--scenario", "leak:b"), "there is no workload 'b'"),
         (("--ramp", "b=1Gi"), "there is no workload 'b'"),
         (("--ramp", "a:ap=1Gi"), "no running container of 'a' is named 'ap', did you mean 'app'?"),
-        (("--ramp", "a=1Gi", "--ramp", "a:app=2Gi"), "'a' is given two ramps: one pod has one"),
-        (("--daemons", "1Gi..2Gi@3"), "a rate is written as 10Mi/s, not '3'"),
+        (("--ramp", "a=1Gi", "--ramp", "a:app=2Gi"), "'a' has more than one --ramp"),
+        (("--daemons", "1Gi..2Gi@3"), "invalid rate '3'"),
         (("--seconds", "-1"), "-1 is not in the range 0<=x<=86400"),
         (("--usage", "no.yaml"), "no.yaml: the file is not readable"),
     ],
@@ -94,7 +94,7 @@ def test_invalid_argument_gives_usage_error(run_simulate, arguments, message):
 def test_missing_profile_error_shows_remedy(run_simulate):
     result = run_simulate(config="kubernetes: '1.36'\n")
     assert result.returncode == 2
-    assert "a node is never guessed: list `nodes` for the cluster in .qoslint.yaml" in result.stderr
+    assert "simulation requires a node profile" in result.stderr
 
 
 def test_multiple_nodes_require_node_option(run_simulate, simulate_json):
@@ -114,13 +114,13 @@ def test_rejects_ramp_of_pod_excluded_from_node(run_simulate):
 
 def test_rejects_windows_node(run_simulate):
     windows = "{name: node, os: windows, capacity: {memory: 4Gi}}"
-    assert "only Linux nodes are played" in run_simulate(node=windows).stderr
+    assert "only Linux nodes can be simulated" in run_simulate(node=windows).stderr
 
 
 def test_usage_of_unknown_pod_is_only_a_notice(run_simulate):
     result = run_simulate(usage={"Pod/a": "1Gi", "Pod/nobody": "1Gi"})
     assert result.returncode == 0
-    assert "The usage of pod nobody of namespace default is not used" in result.stderr
+    assert "Ignored the usage of pod nobody in namespace default" in result.stderr
 
 
 def test_ramp_grows_only_first_container(simulate_json):
@@ -139,7 +139,7 @@ def test_pod_usage_is_distributed_within_container_limits(simulate_json):
     pods = make_pod("a", make_container("app", "100Mi", "150Mi"), make_container("side", "300Mi"))
     document = simulate_json(pods=pods, usage={"Pod/a": "1Gi"})
     assert get_memory_ramps(document) == {"app": ("150Mi", "150Mi"), "side": ("874Mi", "874Mi")}
-    assert any("shared out among its containers" in entry for entry in document["assumptions"])
+    assert any("split among containers" in entry for entry in document["assumptions"])
 
 
 def test_growth_stops_at_container_limit(simulate_json):
@@ -147,7 +147,7 @@ def test_growth_stops_at_container_limit(simulate_json):
         "--ramp", "a=1Gi..3Gi@10Mi/s", pods=make_pod("a", make_container("app", "1Gi", "2Gi"))
     )
     assert get_memory_ramps(document) == {"app": ("1Gi", "2Gi")}
-    assert any("and no further" in entry for entry in document["assumptions"])
+    assert any("stops growing" in entry for entry in document["assumptions"])
 
 
 def test_without_a_threshold_for_memory_only_the_kernel_acts(simulate_json, run_simulate):
@@ -157,14 +157,14 @@ def test_without_a_threshold_for_memory_only_the_kernel_acts(simulate_json, run_
     )
     document = simulate_json("--ramp", "a=1Gi..8Gi@10Mi/s", node=k3s)
     assert (list_evictions(document), document["outcome"]["by"]) == ([], "kernel")
-    assert "it never evicts a pod for memory" in run_simulate(node=k3s).stdout
+    assert "No threshold for memory.available" in run_simulate(node=k3s).stdout
 
 
 def test_reports_oom_badness_tie(run_simulate):
     text = run_simulate(
         usage={"Pod/a": "8Gi", "Pod/b": "8Gi"}, pods=make_pod("a") + make_pod("b")
     ).stdout
-    assert "or another just as bad" in " ".join(text.split())
+    assert "default/a OOM-killed at 0 s (oom_score_adj 1000, tied)" in " ".join(text.split())
 
 
 def test_soft_threshold_evicts_after_grace_period(run_simulate, simulate_json):
@@ -174,9 +174,9 @@ def test_soft_threshold_evicts_after_grace_period(run_simulate, simulate_json):
     )
     kwargs = {"node": soft, "usage": {"Pod/a": "3Gi"}}
     assert list_evictions(simulate_json(**kwargs)) == [("default/Pod/a", 30)]
-    text = " ".join(run_simulate(**kwargs).stdout.split())
-    assert "0 s daemons 512Mi; 512Mi available < 1024Mi (soft, since 0 s): MemoryPressure" in text
-    assert "Nobody is evicted before 30 s: the threshold is a soft one, with 30 s of grace." in text
+    text = " ".join(run_simulate("-v", **kwargs).stdout.split())
+    assert "0 s: 512Mi available, daemons 512Mi, MemoryPressure" in text
+    assert "memory.available 512Mi < 1024Mi (soft, grace period ends at 30 s)" in text
 
 
 @pytest.mark.parametrize(
@@ -196,11 +196,11 @@ def test_minimum_reclaim_evicts_another_pod(simulate_json, run_simulate, minimum
     kwargs = {"pods": pods, "node": node}
     kwargs["usage"] = {"Pod/a": "300Mi", "Pod/b": "150Mi", "Pod/c": "3050Mi"}
     assert [name for name, _ in list_evictions(simulate_json(**kwargs))] == victims
-    text = " ".join(run_simulate(**kwargs).stdout.split())
+    text = " ".join(run_simulate("-v", **kwargs).stdout.split())
     extra = len(victims) > 1
-    assert ("until there is 400Mi more than that" in text) is extra
-    assert ("what must then be reclaimed is not there yet" in text) is extra
-    assert "until there is 0" not in text
+    assert ("reclaims 400Mi more" in text) is extra
+    assert ("evictionMinimumReclaim is not reached yet" in text) is extra
+    assert "reclaims 0" not in text
 
 
 def test_kubepods_limit_triggers_before_node_is_full(simulate_json):
@@ -250,25 +250,25 @@ def test_reports_tied_pods(simulate_json, run_simulate):
     first = document["steps"][0]
     assert [(row["rank"], row["tie"]) for row in first["ranking"]] == [(1, True), (1, True)]
     assert first["evicted"][0]["tiesWith"] == [1]
-    assert any("the first by name is taken here" in entry for entry in document["assumptions"])
-    text = " ".join(run_simulate(**kwargs).stdout.split())
-    assert "It ties with default/Pod/b: the kubelet may take any of them." in text
+    assert any("broken by name" in entry for entry in document["assumptions"])
+    text = " ".join(run_simulate("-v", **kwargs).stdout.split())
+    assert "It ties with default/b; the kubelet can pick any of them." in text
 
 
 def test_pod_evicted_within_request_is_a_bystander(run_simulate):
     pods = make_pod("a", make_container("app", "2Gi")) + make_pod("b", make_container("app", "1Gi"))
     result = run_simulate(
-        "--daemons", "512Mi..1Gi", pods=pods, usage={"Pod/a": "2Gi", "Pod/b": "990Mi"}
+        "-v", "--daemons", "512Mi..1Gi", pods=pods, usage={"Pod/a": "2Gi", "Pod/b": "990Mi"}
     )
     text = " ".join(result.stdout.split())
-    assert "Evicted: default/Pod/a, which gets 1 s to end." in text
-    assert "It is an innocent victim: it uses no more than it requests." in text
+    assert "Evicted default/a with a grace period of 1 s." in text
+    assert "default/a evicted at 10 s (within request, priority 0)" in text
 
 
 def test_critical_pods_are_ranked_but_not_evicted(run_simulate):
     critical = make_pod("c", extra="priorityClassName: system-node-critical, ")
-    result = run_simulate(pods=critical, usage={"Pod/c": "3500Mi"})
-    assert "default/Pod/c is critical and is not evicted. Nobody is left to evict." in result.stdout
+    result = run_simulate("-v", pods=critical, usage={"Pod/c": "3500Mi"})
+    assert "Skipped as critical: default/c. No evictable pod remains." in result.stdout
 
 
 def test_each_replica_on_the_node_grows(simulate_json):
@@ -283,6 +283,6 @@ def test_each_replica_on_the_node_grows(simulate_json):
 
 
 def test_markdown_has_ranking_table_and_status_message(run_simulate):
-    result = run_simulate("--format", "markdown", usage={"Pod/a": "3500Mi"})
-    assert "| 1 | default/Pod/a | yes | 0 | +3500Mi | 3500Mi | 0 |" in result.stdout
+    result = run_simulate("-v", "--format", "markdown", usage={"Pod/a": "3500Mi"})
+    assert "| 1 | default/a | 0 | 3500Mi | 0 | +3500Mi |" in result.stdout
     assert "> The node was low on resource: memory. Threshold quantity: 100Mi" in result.stdout

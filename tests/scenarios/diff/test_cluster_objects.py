@@ -36,33 +36,33 @@ def test_deleting_limit_range_changes_qos_classes(history):
         }
     )
     history.commit({}, "limits.yaml")
-    output = history.diff("HEAD~1")
+    output = history.diff("HEAD~1", "-v")
     assert (
         output
         == """\
-From HEAD~1 (78aa37f3c847) to the work tree
+2 workloads changed (2 with a new QoS class), 0 unchanged
 
-LimitRange shop/defaults deleted (base limits.yaml:3): changes 2 workloads
-  Deployment shop/api  api.yaml:3
-    class: Burstable → BestEffort
+LimitRange shop/defaults deleted (base limits.yaml:3): affects 2 workloads
+  Deployment shop/api (api.yaml:3)
+    QoS class: Burstable → BestEffort
     container 'app' requests.cpu: 100m → none
     container 'app' requests.memory: 256Mi → none
     container 'app' limits.cpu: 500m → none
     container 'app' limits.memory: 512Mi → none
-    oom_score_adj of container 'app' on node n16: 985 → 1000
-    running pods: stay as they are until something replaces them; no resize in place: Pod QOS Class
-    may not change as a result of resizing
-  Deployment shop/web  web.yaml:3
-    class: Burstable → BestEffort
+    container 'app' oom_score_adj on n16: 985 → 1000
+    running pods: unchanged until replaced
+    in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
+  Deployment shop/web (web.yaml:3)
+    QoS class: Burstable → BestEffort
     container 'app' requests.cpu: 100m → none
     container 'app' requests.memory: 256Mi → none
     container 'app' limits.cpu: 500m → none
     container 'app' limits.memory: 512Mi → none
-    oom_score_adj of container 'app' on node n16: 985 → 1000
-    running pods: stay as they are until something replaces them; no resize in place: Pod QOS Class
-    may not change as a result of resizing
+    container 'app' oom_score_adj on n16: 985 → 1000
+    running pods: unchanged until replaced
+    in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
 
-2 workloads changed, 0 unchanged.
+Compared HEAD~1 (78aa37f3c847) with the working tree.
 """
     )
 
@@ -79,23 +79,23 @@ def test_removing_max_removes_default_limit(history):
     )
     history.commit({".qoslint.yaml": CONFIG, "api.yaml": API, "limits.yaml": limits})
     history.commit({"limits.yaml": limits.replace('        cpu: "2"\n', "")})
-    output = history.diff("HEAD~1")
+    output = history.diff("HEAD~1", "-v")
     assert (
         output
         == """\
-From HEAD~1 (99a6664e15af) to the work tree
+1 workload changed (1 with a new QoS class), 0 unchanged
 
-LimitRange shop/caps changed (base limits.yaml:8): changes 1 workload
-  max.cpu: 2 → none  (base limits.yaml:8)
-  Deployment shop/api  api.yaml:3
-    class: Guaranteed → Burstable
+LimitRange shop/caps changed (base limits.yaml:8)
+  max.cpu: 2 → none
+  Deployment shop/api (api.yaml:3)
+    QoS class: Guaranteed → Burstable
     container 'app' requests.cpu: 2 → none
     container 'app' limits.cpu: 2 → none
-    oom_score_adj of container 'app' on node n16: -997 → 938
-    running pods: stay as they are until something replaces them; no resize in place: Pod QOS Class
-    may not change as a result of resizing
+    container 'app' oom_score_adj on n16: -997 → 938
+    running pods: unchanged until replaced
+    in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
 
-1 workload changed, 0 unchanged.
+Compared HEAD~1 (99a6664e15af) with the working tree.
 """
     )
 
@@ -123,23 +123,23 @@ def test_priority_value_changes_eviction_order(history):
     }
     history.commit({".qoslint.yaml": CONFIG, "levels.yaml": priority_classes, **manifests})
     history.commit({"levels.yaml": priority_classes.replace("value: 10\n", "value: 5000\n")})
-    output = history.diff("HEAD~1")
+    output = history.diff("HEAD~1", "-v")
     assert (
         output
         == """\
-From HEAD~1 (9e300c2f273a) to the work tree
+2 workloads changed, 0 unchanged
 
-PriorityClass low changed (levels.yaml:9): changes 1 workload
-  value: 10 → 5000  (levels.yaml:9)
-  Deployment shop/batch  batch.yaml:3
+PriorityClass low changed (levels.yaml:9)
+  value: 10 → 5000
+  Deployment shop/batch (batch.yaml:3)
     priority: 10 → 5000
-    evicted for memory on node n16: rank 1 → 2 of 2
+    eviction rank on n16: 1 → 2 of 2
 
-Changed by others:
-  Deployment shop/api  api.yaml:3: Burstable, priority 1000
-    evicted for memory on node n16: rank 2 → 1 of 2; no longer surely behind Deployment shop/batch
+Other workloads
+  Deployment shop/api (api.yaml:3)
+    eviction rank on n16: 2 → 1 of 2, can now be evicted before Deployment shop/batch
 
-2 workloads changed, 0 unchanged.
+Compared HEAD~1 (9e300c2f273a) with the working tree.
 """
     )
 
@@ -163,22 +163,22 @@ def test_disabling_threshold_merge_disables_memory_eviction(history):
     )
     removed_line = "        mergeDefaultEvictionSettings: true\n"
     history.commit({"kubelet.yaml": kubelet.replace(removed_line, "")})
-    output = history.diff("HEAD~1")
+    output = history.diff("HEAD~1", "-v")
     assert (
         output
         == """\
-From HEAD~1 (ec78745f912e) to the work tree
+1 node profile changed; 0 workloads changed, 1 unchanged
 
-Node profile n16 changed (base kubelet.yaml:3): 1 workload may run there
-  mergeDefaultEvictionSettings: true → none  (base kubelet.yaml:3)
+Node profile n16 changed (base kubelet.yaml:3): affects 1 workload
+  mergeDefaultEvictionSettings: true → none
   allocatable.memory: 16284Mi → 16Gi
-  hard threshold imagefs.available: 15% → none
-  hard threshold imagefs.inodesFree: 5% → none
-  hard threshold memory.available: 100Mi → none
-    no pod is evicted for memory there any more: the kernel kills instead
-  hard threshold nodefs.inodesFree: 5% → none
+  evictionHard[imagefs.available]: 15% → none
+  evictionHard[imagefs.inodesFree]: 5% → none
+  evictionHard[memory.available]: 100Mi → none
+  evictionHard[nodefs.inodesFree]: 5% → none
+  The hard memory eviction threshold is removed, so pods can be OOM-killed instead.
 
-0 workloads changed, 1 unchanged.
+Compared HEAD~1 (ec78745f912e) with the working tree.
 """
     )
 
@@ -195,19 +195,19 @@ def test_new_quota_rejects_pods_without_limits(history):
             """
         }
     )
-    output = history.diff("HEAD~1")
+    output = history.diff("HEAD~1", "-v")
     assert (
         output
         == """\
-From HEAD~1 (1a7dc68d752d) to the work tree
+1 workload changed (1 rejected), 0 unchanged
 
-ResourceQuota shop/team added (quota.yaml:3): changes 1 workload
-  Deployment shop/api  api.yaml:3
-    admission: admitted → refused
-      ResourceQuota: failed quota: team: must specify limits.memory for: app
-    class: BestEffort → none
+ResourceQuota shop/team added (quota.yaml:3)
+  Deployment shop/api (api.yaml:3)
+    admission: admitted → rejected
+    QoS class: BestEffort → none
+    ResourceQuota: failed quota: team: must specify limits.memory for: app
 
-1 workload changed, 0 unchanged.
+Compared HEAD~1 (1a7dc68d752d) with the working tree.
 """
     )
 
@@ -231,4 +231,4 @@ def test_diff_and_finding_identify_init_container(history):
     assert history.diff("HEAD~1").count(line) == 2
     result = history.run("check", "--since", "HEAD~1", "--select", "QOS003", "--format", "concise")
     clause = "(init container 'setup' requests.memory 256Mi → 128Mi)"
-    assert f"Deployment shop/api {clause} and Deployment shop/web {clause}" in result.stdout
+    assert f"Deployment shop/api {clause} and 1 more" in result.stdout

@@ -61,36 +61,36 @@ def test_base_edit_changes_all_overlays(history):
         }
     )
     history.commit({"base/api.yaml": BASE.replace('limits: {cpu: "1", ', "limits: {")})
-    output = history.diff("HEAD~1")
+    output = history.diff("HEAD~1", "-v")
     assert (
         output
         == """\
-From HEAD~1 (b0dcadfd9180) to the work tree
+4 workloads changed (4 with a new QoS class), 0 unchanged
 
-What 4 templates have from base base/api.yaml:15 changed: changes 4 workloads
-  container 'app' limits.cpu: 1 → none  (base base/api.yaml:15)
-  Deployment dev/api  base/api.yaml:4
-    class: Guaranteed → Burstable
+Shared template changed (base base/api.yaml:15): affects 4 workloads
+  container 'app' limits.cpu: 1 → none
+  Deployment dev/api (base/api.yaml:4)
+    QoS class: Guaranteed → Burstable
     container 'app' limits.cpu: 1 → none
-    running pods: the rollout replaces them; no resize in place: Pod QOS Class may not change as a
-    result of resizing
-  Deployment prod/api  base/api.yaml:4
-    class: Guaranteed → Burstable
+    running pods: replaced by the rollout
+    in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
+  Deployment prod/api (base/api.yaml:4)
+    QoS class: Guaranteed → Burstable
     container 'app' limits.cpu: 1 → none
-    running pods: the rollout replaces them; no resize in place: Pod QOS Class may not change as a
-    result of resizing
-  Deployment staging/api  base/api.yaml:4
-    class: Guaranteed → Burstable
+    running pods: replaced by the rollout
+    in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
+  Deployment staging/api (base/api.yaml:4)
+    QoS class: Guaranteed → Burstable
     container 'app' limits.cpu: 1 → none
-    running pods: the rollout replaces them; no resize in place: Pod QOS Class may not change as a
-    result of resizing
-  Deployment test/api  base/api.yaml:4
-    class: Guaranteed → Burstable
+    running pods: replaced by the rollout
+    in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
+  Deployment test/api (base/api.yaml:4)
+    QoS class: Guaranteed → Burstable
     container 'app' limits.cpu: 1 → none
-    running pods: the rollout replaces them; no resize in place: Pod QOS Class may not change as a
-    result of resizing
+    running pods: replaced by the rollout
+    in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
 
-4 workloads changed, 0 unchanged.
+Compared HEAD~1 (b0dcadfd9180) with the working tree.
 """
     )
 
@@ -127,21 +127,21 @@ def test_chart_upgrade_adds_init_container(history):
             "charts/web/templates/web.yaml": TEMPLATE.replace("          containers:\n", init),
         }
     )
-    output = history.diff("HEAD~1")
+    output = history.diff("HEAD~1", "-v")
     assert (
         output
         == """\
-From HEAD~1 (1702d448a40c) to the work tree
+1 workload changed (1 with a new QoS class), 0 unchanged
 
 Template of Deployment shop/web-web changed (charts/web/templates/web.yaml:12)
-  init container 'migrate': none → present  (charts/web/templates/web.yaml:12)
-  Deployment shop/web-web  charts/web/templates/web.yaml:4
-    class: Guaranteed → Burstable
-    container 'migrate': none → init
-    running pods: the rollout replaces them; no resize in place: Pod QOS Class may not change as a
-    result of resizing
+  init container 'migrate': none → present
+  Deployment shop/web-web (charts/web/templates/web.yaml:4)
+    QoS class: Guaranteed → Burstable
+    init container 'migrate' added
+    running pods: replaced by the rollout
+    in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
 
-1 workload changed, 0 unchanged.
+Compared HEAD~1 (1702d448a40c) with the working tree.
 """
     )
 
@@ -159,29 +159,29 @@ def test_chart_value_is_shared_cause(history):
     history.commit(
         {"charts/web/values.yaml": VALUES.replace("{cpu: 500m, memory: 512Mi}", "{memory: 512Mi}")}
     )
-    output = history.diff("HEAD~1")
+    output = history.diff("HEAD~1", "-v")
     assert (
         output
         == """\
-From HEAD~1 (48f490062449) to the work tree
+2 workloads changed (2 with a new QoS class), 0 unchanged
 
-What 2 templates have from base charts/web/values.yaml:2 changed: changes 2 workloads
-  container 'web' requests.cpu: 500m → none  (base charts/web/values.yaml:2)
-  container 'web' limits.cpu: 500m → none  (base charts/web/values.yaml:3)
-  Deployment default/web-web  charts/web/templates/web.yaml:4
-    class: Guaranteed → Burstable
+Shared template changed (base charts/web/values.yaml:2): affects 2 workloads
+  container 'web' requests.cpu: 500m → none
+  container 'web' limits.cpu: 500m → none (base charts/web/values.yaml:3)
+  Deployment default/web-web (charts/web/templates/web.yaml:4)
+    QoS class: Guaranteed → Burstable
     container 'web' requests.cpu: 500m → none
     container 'web' limits.cpu: 500m → none
-    running pods: the rollout replaces them; no resize in place: Pod QOS Class may not change as a
-    result of resizing
-  Deployment default/web-worker  charts/web/templates/worker.yaml:4
-    class: Guaranteed → Burstable
+    running pods: replaced by the rollout
+    in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
+  Deployment default/web-worker (charts/web/templates/worker.yaml:4)
+    QoS class: Guaranteed → Burstable
     container 'web' requests.cpu: 500m → none
     container 'web' limits.cpu: 500m → none
-    running pods: the rollout replaces them; no resize in place: Pod QOS Class may not change as a
-    result of resizing
+    running pods: replaced by the rollout
+    in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
 
-2 workloads changed, 0 unchanged.
+Compared HEAD~1 (48f490062449) with the working tree.
 """
     )
 
@@ -203,4 +203,4 @@ def test_rejection_is_attributed_to_chart_value(history):
         assert edit["field"].endswith("requests.memory")
         assert (edit["before"], edit["after"]) == ("512Mi", invalid)
         assert (edit["at"]["file"], edit["at"]["line"]) == ("charts/web/values.yaml", 2)
-        assert "admission: admitted → refused" in history.diff("HEAD")
+        assert "admission: admitted → rejected" in history.diff("HEAD")

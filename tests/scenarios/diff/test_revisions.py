@@ -31,11 +31,11 @@ def test_compares_with_merge_base(history):
     history.commit({"api.yaml": API.replace("1Gi", "4Gi")})
     history.git("switch", "--quiet", "feature")
     document = history.changes("main")
-    assert list_changes(document) == [("api", "kept")]
+    assert list_changes(document) == [("api", "retained")]
     assert document["base"]["commit"] == history.git("rev-parse", "main~2").strip()
     assert history.changes("main", "feature")["workloads"] == document["workloads"]
     exact = history.changes("main", "--exact")
-    assert list_changes(exact) == [("api", "kept"), ("other", "removed")]
+    assert list_changes(exact) == [("api", "retained"), ("other", "removed")]
 
 
 def test_head_defaults_to_working_tree(history):
@@ -48,7 +48,7 @@ def test_head_defaults_to_working_tree(history):
 def test_path_limits_comparison(history):
     history.commit({"a/api.yaml": API, "b/other.yaml": OTHER})
     history.commit({"a/api.yaml": API.replace("1Gi", "2Gi"), "b/other.yaml": OTHER}, "b/other.yaml")
-    assert list_changes(history.changes("HEAD~1", "--path", "a")) == [("api", "kept")]
+    assert list_changes(history.changes("HEAD~1", "--path", "a")) == [("api", "retained")]
     assert list_changes(history.changes("HEAD~1", "--path", "b")) == [("other", "removed")]
 
 
@@ -211,7 +211,7 @@ def sparse_history(history, request):
 @pytest.mark.slow
 def test_reads_files_outside_sparse_checkout_from_index(sparse_history):
     assert list_changes(sparse_history.changes("HEAD")) == []
-    assert list_changes(sparse_history.changes("HEAD~1")) == [("other", "kept")]
+    assert list_changes(sparse_history.changes("HEAD~1")) == [("other", "retained")]
     assert (
         sparse_history.changes("HEAD~1")["workloads"]
         == sparse_history.changes("HEAD~1", "HEAD")["workloads"]
@@ -239,7 +239,10 @@ def test_includes_files_written_outside_sparse_checkout(sparse_history):
     sparse_history.repository.write(
         {"more/other.yaml": OTHER, "more/third.yaml": OTHER.replace("other", "third")}
     )
-    assert list_changes(sparse_history.changes("HEAD")) == [("other", "kept"), ("third", "added")]
+    assert list_changes(sparse_history.changes("HEAD")) == [
+        ("other", "retained"),
+        ("third", "added"),
+    ]
 
 
 def test_distinguishes_node_profiles_by_cluster(history):
@@ -256,5 +259,5 @@ def test_distinguishes_node_profiles_by_cluster(history):
     history.commit({".qoslint.yaml": configs[0], "prod/api.yaml": API, "test/api.yaml": API})
     history.commit({".qoslint.yaml": configs[1]})
     output = history.diff("HEAD~1", "HEAD")
-    assert output.count("Node profile n16 of cluster prod changed") == 1
-    assert output.count("Node profile n16 of cluster test changed") == 1
+    assert output.count("Node profile n16 in cluster prod changed") == 1
+    assert output.count("Node profile n16 in cluster test changed") == 1

@@ -108,8 +108,8 @@ def test_demotion_that_violates_expectation_is_an_error(history):
     (finding,) = json.loads(result.stdout)["findings"]
     assert finding["severity"] == "error"
     assert finding["message"] == (
-        "Pod shop/api becomes Burstable from Guaranteed, although it is expected not to: container "
-        "'app' limits.cpu 1 was removed (api.yaml:13 of HEAD~1)."
+        "Pod shop/api changes from Guaranteed to Burstable, violating its expected QoS class: "
+        "container 'app' limits.cpu 1 was removed (api.yaml:13 in HEAD~1)."
     )
 
 
@@ -173,8 +173,8 @@ def test_commit_id_is_labeled_as_base(history):
     history.commit({"api.yaml": API.replace('limits: {cpu: "1", ', "limits: {")})
     result = history.run("check", "--since", base, "--format", "json", "--select", "QOS001")
     (finding,) = json.loads(result.stdout)["findings"]
-    assert finding["message"].endswith(f"(api.yaml:12 of the base {base[:12]}).")
-    assert history.diff(base).startswith(f"From the base {base[:12]} to the work tree\n")
+    assert finding["message"].endswith(f"(api.yaml:12 in the base {base[:12]}).")
+    assert f"Compared {base[:12]} with the working tree." in history.diff(base)
 
 
 def test_rejects_incompatible_options(history):

@@ -1,5 +1,7 @@
 """`qoslint diff` for changes to workload names, namespaces, labels and resources."""
 
+import pytest
+
 from tests.scenarios.diff_helpers import CONFIG, make_limit_range
 
 API = """
@@ -28,7 +30,7 @@ def diff_edit(history, old, new):
     """Commit an edit to the Deployment and return the diff output."""
     history.commit({".qoslint.yaml": CONFIG, "api.yaml": API})
     history.commit({"api.yaml": API.replace(old, new)})
-    return history.diff("HEAD~1")
+    return history.diff("HEAD~1", "-v")
 
 
 def test_injection_label_violates_qos_expectation(history):
@@ -45,27 +47,27 @@ def test_injection_label_violates_qos_expectation(history):
     history.commit({".qoslint.yaml": config, "api.yaml": expected, "shop.yaml": namespace})
     label = '            app: api\n            sidecar.istio.io/inject: "true"\n'
     history.commit({"api.yaml": expected.replace("            app: api\n", label)})
-    output = history.diff("HEAD~1")
+    output = history.diff("HEAD~1", "-v")
     assert (
         output
         == """\
-From HEAD~1 (e51585e1c980) to the work tree
+1 workload changed (1 with a new QoS class), 0 unchanged
 
-Injection by istio added (api.yaml:13): changes 1 workload
-  labels[sidecar.istio.io/inject]: none → true  (api.yaml:13)
-  Deployment shop/api  api.yaml:4
-    class: Guaranteed → Burstable
-    container 'istio-init': none → init
-    container 'istio-proxy': none → container
-    oom_score_adj of container 'app' on node n16: -997 → 938
-    expectation (is Guaranteed): kept → broken: it is Burstable: init container 'istio-init' has CPU
-    request 100m below its limit 2 and memory request 128Mi below its limit 1Gi; container
-    'istio-proxy' has CPU request 100m below its limit 2 and memory request 128Mi below its limit
-    1Gi
-    running pods: the rollout replaces them; no resize in place: Pod QOS Class may not change as a
-    result of resizing
+Injection by istio added (api.yaml:13)
+  labels[sidecar.istio.io/inject]: none → true
+  Deployment shop/api (api.yaml:4)
+    QoS class: Guaranteed → Burstable
+    init container 'istio-init' added
+    container 'istio-proxy' added
+    container 'app' oom_score_adj on n16: -997 → 938
+    expectation (is Guaranteed): satisfied → violated: it is Burstable: init \
+container 'istio-init' has CPU request 100m below its limit 2 and memory request 128Mi below its \
+limit 1Gi; container 'istio-proxy' has CPU request 100m below its limit 2 and memory request \
+128Mi below its limit 1Gi
+    running pods: replaced by the rollout
+    in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
 
-1 workload changed, 0 unchanged.
+Compared HEAD~1 (e51585e1c980) with the working tree.
 """
     )
 
@@ -74,20 +76,21 @@ def test_moved_workload_gets_limits_of_new_namespace(history):
     limits = make_limit_range("caps", "batch", "max: {memory: 512Mi}")
     history.commit({".qoslint.yaml": CONFIG, "api.yaml": API, "limits.yaml": limits})
     history.commit({"api.yaml": API.replace("namespace: shop", "namespace: batch")})
-    output = history.diff("HEAD~1")
+    output = history.diff("HEAD~1", "-v")
     assert (
         output
         == """\
-From HEAD~1 (413e34dd0b40) to the work tree
+1 workload changed (1 rejected), 0 unchanged
 
 Namespace of Deployment batch/api changed (api.yaml:5)
-  metadata.namespace: shop → batch  (api.yaml:5)
-  Deployment batch/api, moved from shop/Deployment/api  api.yaml:4
-    admission: admitted → refused
-      LimitRanger: maximum memory usage per Container is 512Mi, but limit is 1Gi
-    class: Guaranteed → none
+  metadata.namespace: shop → batch
+  Deployment batch/api (api.yaml:4)
+    moved from shop/Deployment/api
+    admission: admitted → rejected
+    QoS class: Guaranteed → none
+    LimitRanger: maximum memory usage per Container is 512Mi, but limit is 1Gi
 
-1 workload changed, 0 unchanged.
+Compared HEAD~1 (413e34dd0b40) with the working tree.
 """
     )
 
@@ -97,29 +100,31 @@ def test_detects_renamed_workload(history):
     assert (
         output
         == """\
-From HEAD~1 (e42fb67e1ea9) to the work tree
+1 workload changed, 0 unchanged
 
-1 workload renamed:
-  Deployment shop/gateway, renamed from shop/Deployment/api  api.yaml:4: Guaranteed, priority 0
+Workloads
+  Deployment shop/gateway (api.yaml:4)
+    renamed from shop/Deployment/api
 
-1 workload changed, 0 unchanged.
+Compared HEAD~1 (e42fb67e1ea9) with the working tree.
 """
     )
     history.commit({"api.yaml": API.replace("name: api\n", "name: door\n").replace("1Gi", "2Gi")})
-    output = history.diff("HEAD~1")
+    output = history.diff("HEAD~1", "-v")
     assert (
         output
         == """\
-From HEAD~1 (4b6aa49f83b7) to the work tree
+1 workload changed, 0 unchanged
 
 Template of Deployment shop/door changed (api.yaml:17)
-  container 'app' requests.memory: 1Gi → 2Gi  (api.yaml:17)
-  container 'app' limits.memory: 1Gi → 2Gi  (api.yaml:18)
-  Deployment shop/door, renamed from shop/Deployment/gateway  api.yaml:4
+  container 'app' requests.memory: 1Gi → 2Gi
+  container 'app' limits.memory: 1Gi → 2Gi (api.yaml:18)
+  Deployment shop/door (api.yaml:4)
+    renamed from shop/Deployment/gateway
     container 'app' requests.memory: 1Gi → 2Gi
     container 'app' limits.memory: 1Gi → 2Gi
 
-1 workload changed, 0 unchanged.
+Compared HEAD~1 (4b6aa49f83b7) with the working tree.
 """
     )
 
@@ -129,19 +134,19 @@ def test_lists_added_and_removed_workloads(history):
     bare = API[: API.index("              resources")]
     job = bare.replace("name: api\n", "name: worker\n").replace("namespace: shop", "namespace: ops")
     history.commit({"worker.yaml": job.replace("app:1", "worker:1")}, "api.yaml")
-    output = history.diff("HEAD~1")
+    output = history.diff("HEAD~1", "-v")
     assert (
         output
         == """\
-From HEAD~1 (e42fb67e1ea9) to the work tree
+2 workloads changed, 0 unchanged
 
-1 workload added:
-  Deployment ops/worker  worker.yaml:4: BestEffort, priority 0
+Workloads
+  Deployment ops/worker (worker.yaml:4)
+    added: BestEffort, priority 0
+  Deployment shop/api (base api.yaml:4)
+    removed: Guaranteed, priority 0
 
-1 workload removed:
-  Deployment shop/api  base api.yaml:4: Guaranteed, priority 0
-
-2 workloads changed, 0 unchanged.
+Compared HEAD~1 (e42fb67e1ea9) with the working tree.
 """
     )
 
@@ -151,17 +156,18 @@ def test_same_qos_class_allows_in_place_resize(history):
     assert (
         output
         == """\
-From HEAD~1 (e42fb67e1ea9) to the work tree
+1 workload changed, 0 unchanged
 
 Template of Deployment shop/api changed (api.yaml:17)
-  container 'app' requests.memory: 1Gi → 2Gi  (api.yaml:17)
-  container 'app' limits.memory: 1Gi → 2Gi  (api.yaml:18)
-  Deployment shop/api  api.yaml:4
+  container 'app' requests.memory: 1Gi → 2Gi
+  container 'app' limits.memory: 1Gi → 2Gi (api.yaml:18)
+  Deployment shop/api (api.yaml:4)
     container 'app' requests.memory: 1Gi → 2Gi
     container 'app' limits.memory: 1Gi → 2Gi
-    running pods: the rollout replaces them; a resize in place would do, and restarts no container
+    running pods: replaced by the rollout
+    in-place resize: possible, restarts no container
 
-1 workload changed, 0 unchanged.
+Compared HEAD~1 (e42fb67e1ea9) with the working tree.
 """
     )
 
@@ -171,9 +177,24 @@ def test_ignores_image_change(history):
     assert (
         output
         == """\
-From HEAD~1 (e42fb67e1ea9) to the work tree
-
-Class, admission, priority, resources, scores and order of eviction stay as they are in 1 workload;
-nothing else is compared.
+No QoS, admission, resource or eviction changes in 1 workload
+Compared HEAD~1 (e42fb67e1ea9) with the working tree.
 """
     )
+
+
+@pytest.mark.parametrize(
+    ("kind", "setting", "advice"),
+    [
+        ("Deployment", "paused: true", "Resume"),
+        ("DaemonSet", "updateStrategy: {type: OnDelete}", "Delete"),
+        ("StatefulSet", "updateStrategy: {rollingUpdate: {partition: 1}}", "Lower"),
+        ("StatefulSet", "updateStrategy: {rollingUpdate: {partition: 0}}", None),
+    ],
+)
+def test_blocked_rollout_leaves_stale_qos_class(history, kind, setting, advice):
+    text = API.replace("Deployment", kind).replace("selector:", f"{setting}\n      selector:")
+    history.commit({".qoslint.yaml": CONFIG, "api.yaml": text})
+    history.commit({"api.yaml": text.replace('limits: {cpu: "1", ', "limits: {")})
+    output = history.run("check", "--since", "HEAD~1", "--select", "QOS006").stdout
+    assert f"help: {advice}" in output if advice else "QOS006" not in output

@@ -136,7 +136,7 @@ def test_ranking_prints_sort_keys(run_text):
             {"apiVersion": "v1", "kind": "List", "items": list(ONE_POD_PER_CLASS)}
         ),
     }
-    keys = "Order: above request first, then lower priority, then larger usage - request."
+    keys = "Over request goes first, then lower priority, then larger usage minus request."
     for arguments in (("--format", "text"), ("--format", "markdown"), DISK):
         assert keys in run_text("rank", files, *arguments)
 

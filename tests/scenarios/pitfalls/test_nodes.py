@@ -186,4 +186,4 @@ def test_missing_memory_threshold_leaves_only_oom_killer(run_json, run_text, che
     assert ranking["thresholds"] == []
     text = run_text("rank", files)
     assert "No threshold for memory.available: the kubelet never evicts for it." in text
-    assert "When memory runs out, the kernel kills by oom_score_adj and usage alone." in text
+    assert "The OOM killer acts instead." in text

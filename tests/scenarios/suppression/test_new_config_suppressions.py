@@ -25,9 +25,7 @@ def test_reports_new_baseline_entries_at_first_line(history, list_new_suppressio
     history.commit({})
     ((file, line, message),) = list_new_suppressions("--baseline", "known.json")
     assert (file, line) == ("known.json", 1)
-    assert message == (
-        f"Since HEAD~1, the baseline accepts 2 errors: {WEB_FINDING}. Without that, they are told."
-    )
+    assert message == (f"Since HEAD~1, the baseline accepts 2 errors: {WEB_FINDING}.")
     assert list_new_suppressions("--baseline", "known.json", since="HEAD") == []
     renamed = make_deployment().replace("name: web", "name: shop")
     history.commit({"b.yaml": renamed}, "a.yaml")
@@ -82,8 +80,7 @@ def test_reports_relaxed_rule_at_its_config_line(
         (
             ".qoslint.yaml",
             line,
-            f"Since HEAD~1, the settings {expected} 2 errors: {WEB_FINDING}. Without that, they "
-            "are told.",
+            f"Since HEAD~1, the settings {expected} 2 errors: {WEB_FINDING}.",
         )
     ]
 

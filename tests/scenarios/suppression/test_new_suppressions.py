@@ -22,10 +22,7 @@ def test_reports_new_comment_with_finding_and_reason(history, list_new_suppressi
         f"Since HEAD~1, this comment accepts 1 error: {WEB_FINDING} (requests.memory of "
         "Deployment shop/web is 400, which is 400 bytes"
     )
-    assert message.endswith(
-        "That holds without an end, for the reason 'the load test wants it'. Without that, it "
-        "is told."
-    )
+    assert message.endswith("No expiry, reason: 'the load test wants it'.")
 
 
 def test_reports_comment_once_with_count(history, list_new_suppressions):
@@ -35,8 +32,8 @@ def test_reports_comment_once_with_count(history, list_new_suppressions):
     ((file, line, message),) = list_new_suppressions()
     assert (file, line) == ("a.yaml", 12)
     assert message == (
-        f"Since HEAD~1, this comment accepts 2 errors: {WEB_FINDING}. That holds until "
-        "9999-01-01, and no reason is given. Without that, they are told."
+        f"Since HEAD~1, this comment accepts 2 errors: {WEB_FINDING}. Expires 9999-01-01, no "
+        "reason."
     )
 
 
@@ -128,7 +125,7 @@ def test_reports_extended_but_not_shortened_expiry(history, list_new_suppression
     history.commit({".qoslint.yaml": RULES, **until("9998-01-01")})
     history.commit(until("9999-01-01"))
     ((*_, message),) = list_new_suppressions()
-    assert "That holds until 9999-01-01" in message
+    assert "Expires 9999-01-01" in message
     history.commit(until("9997-01-01"))
     assert list_new_suppressions() == []
 

@@ -51,9 +51,7 @@ def _build_injector_reader(
                 yield get_known()[entry]
             else:
                 hint = format_suggestion(entry, get_known())
-                raise file.field_error(
-                    field, f"names the injector {entry!r}, which is not known{hint}"
-                )
+                raise file.field_error(field, f"names the unknown injector {entry!r}{hint}")
 
     return read_injectors
 
@@ -71,7 +69,7 @@ def _require_unique_injectors(
     names: set[str] = set()
     for index, injector in enumerate(injectors):
         if injector.name in names:
-            raise file.field_error((*path, index), f"is a second injector named {injector.name!r}")
+            raise file.field_error((*path, index), f"repeats the injector name {injector.name!r}")
         names.add(injector.name)
         yield injector
 
@@ -126,9 +124,9 @@ def _require_unique_clusters(
     names: set[str] = set()
     for field, spec in declared:
         if spec.name in names:
-            raise file.field_error(field, f"is a second cluster named {spec.name!r}")
+            raise file.field_error(field, f"repeats the cluster name {spec.name!r}")
         if len(names) == MAX_CLUSTERS:
-            raise file.field_error(field, f"makes more than {MAX_CLUSTERS} clusters")
+            raise file.field_error(field, f"defines more than {MAX_CLUSTERS} clusters")
         names.add(spec.name)
         yield field, spec
 
@@ -178,7 +176,7 @@ def _parse_feature_gates(
         hint = "" if error.gate in known else format_suggestion(error.gate, known)
         path = _find_offending_gate(file, field, error)
         raise file.field_error(
-            path, f"does not work in Kubernetes {version}: {error}{hint}"
+            path, f"is invalid in Kubernetes {version}: {error}{hint}"
         ) from error
     return MappingProxyType(gates)
 
@@ -206,7 +204,7 @@ def _expand_pattern(file: ConfigFile, field: FieldPath) -> Iterator[tuple[str, s
     except ConfigPathError as error:
         raise file.field_error(field, str(error)) from error
     if not directories:
-        raise file.field_error(field, f"is {pattern!r}, which no folder matches")
+        raise file.field_error(field, f"is {pattern!r}, which matches no directory")
     names = [path.rpartition("/")[2] for path in directories]
     unique = len(set(names)) == len(names)
     yield from zip(names if unique else directories, directories, strict=True)

@@ -26,23 +26,22 @@ if TYPE_CHECKING:
 
 
 @click.command("init", cls=GroupedCommand)
-@click.argument("directory", default=".", metavar="[FOLDER]", shell_complete=complete_directories)
+@click.argument("directory", default=".", metavar="[DIR]", shell_complete=complete_directories)
 @load_options("exclude", *RENDERER_OPTIONS)
 @click.option(
-    "--write", "writing", is_flag=True, help="Write .qoslint.yaml, if there are no settings yet."
+    "--write", "writing", is_flag=True, help="Write .qoslint.yaml unless a configuration exists."
 )
 def command(directory: str, options: Options, writing: bool) -> int:
-    """Generate a commented .qoslint.yaml for a repository.
+    """Generate a .qoslint.yaml for a repository.
 
     Reads the Git repository that contains DIR (default: the current directory) and prints its
-    clusters, their Kubernetes versions and nodes, and the environments of each chart. Values that
-    cannot be inferred are commented out.
+    clusters, with the Kubernetes versions and nodes that its files mention.
     """
 
     project = find_project([directory])
     target = project.root / CONFIG_FILE_NAME
     if writing and project.file is not None:
-        raise UsageError(f"there are settings already, in {project.file.name}; --write keeps them")
+        raise UsageError(f"{project.file.name} already exists; omit --write to print instead")
     config = configure(project._replace(file=None), load_plugins(), options, project.root)
     with show_progress():
         text = generate_config(config)

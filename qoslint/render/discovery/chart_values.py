@@ -7,8 +7,8 @@ import re
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 
+from qoslint.render.discovery.failures import downgrade_failures
 from qoslint.render.discovery.result import has_deploying_object
-from qoslint.render.parsing import UnreadReason
 from qoslint.render.pipeline.checkout import Checkout
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.target import RenderResult, RenderTarget
@@ -56,7 +56,8 @@ def render_standalone(
         if not working or not (default.errors or _is_base(working, clusters)):
             yield default
         if working or not default.errors:
-            yield from map(_downgrade_failures, others)
+            # A values file may be meant to be combined with others.
+            yield from map(downgrade_failures, others)
 
 
 def _iter_variants(
@@ -81,14 +82,3 @@ def _is_base(variants: Sequence[RenderResult], clusters: frozenset[str]) -> bool
     return sum(bool(_ENVIRONMENT.search(name)) for name in names) > 1 or any(
         has_deploying_object(file) for result in variants for file in result.parsed_files
     )
-
-
-def _downgrade_failures(result: RenderResult) -> RenderResult:
-    """Make failures warnings, because the values file may be meant to be combined with others."""
-    failures = (
-        item._replace(reason=UnreadReason.UNSUPPORTED)
-        if item.reason is UnreadReason.RENDER_FAILED
-        else item
-        for item in result.failures
-    )
-    return result._replace(failures=tuple(failures))

@@ -21,8 +21,12 @@ from qoslint.render.target import RenderResult, RenderTarget, UnresolvedTarget
 
 _APPLICATION = re.compile(r"^kind: *[\"']?Application", re.MULTILINE)
 _PATCH_FIELDS = (
-    *("components", "patches", "patchesJson6902", "patchesStrategicMerge"),
-    *("replacements", "transformers"),
+    "components",
+    "patches",
+    "patchesJson6902",
+    "patchesStrategicMerge",
+    "replacements",
+    "transformers",
 )
 
 
@@ -58,13 +62,12 @@ def apply_failures(
     batch: RenderBatch, graph: DeploymentGraph, failed: FailedInputs, context: RenderContext
 ) -> RenderBatch:
     """Drop the failures of undeployed targets, and the output that depends on a failed build."""
-    # Had it rendered, a target with Applications would have been an entry point.
     possible_entries = {
-        target.id
-        for file, readers in failed.readers.items()
-        if graph.evidence and _APPLICATION.search(context.checkout.read_text(file) or "")
-        for target in readers
-        if not target.deployer and isinstance(target.spec, ChartSpec)
+        result.target.id
+        for result in batch.results
+        if result.failures
+        and graph.is_undeployed(result.target.route)
+        and _is_possible_entry(result.target, context.checkout)
     }
 
     def is_optional(target: RenderTarget | UnresolvedTarget) -> bool:
@@ -74,7 +77,10 @@ def apply_failures(
             return False
         return graph.is_undeployed(target.route)
 
-    results = [*_withhold_dependents(batch.results, failed, context)]
+    results = [
+        downgrade_failures(result) if result.target.id in possible_entries else result
+        for result in _withhold_dependents(batch.results, failed, context)
+    ]
     statuses = (
         *(TargetStatus(r.target.name, r.target.route, _describe_failure(r)) for r in results),
         *(TargetStatus(item.name, item.route, item.message) for item in batch.unresolved),
@@ -101,6 +107,18 @@ def apply_failures(
             else UnreadReason.RAW_INPUT
             for file, readers in failed.readers.items()
         },
+    )
+
+
+def _is_possible_entry(target: RenderTarget, checkout: Checkout) -> bool:
+    """Return whether a failed standalone target might have rendered to Applications."""
+    if target.deployer or target.is_configured:
+        return False
+    files = (
+        checkout.list_chart_files(target.directory) if isinstance(target.spec, ChartSpec) else ()
+    )
+    return "bootstrap" in target.directory.split("/") or any(
+        _APPLICATION.search(checkout.read_text(file) or "") for file in files
     )
 
 
@@ -139,3 +157,14 @@ def _report_ignored(targets: Sequence[RenderTarget | UnresolvedTarget]) -> Itera
             "See `qoslint clusters -v`.",
             targets[0].file,
         )
+
+
+def downgrade_failures(result: RenderResult) -> RenderResult:
+    """Make failures warnings, for a target that may never be rendered in this way."""
+    failures = (
+        item._replace(reason=UnreadReason.UNSUPPORTED)
+        if item.reason is UnreadReason.RENDER_FAILED
+        else item
+        for item in result.failures
+    )
+    return result._replace(failures=tuple(failures))

@@ -11,7 +11,6 @@ import posixpath
 import re
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from itertools import pairwise
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
@@ -29,6 +28,7 @@ _BOOTSTRAP = "Kustomization flux-system/flux-system"
 _SAMPLE = re.compile(
     r"(?:^|/)[._]?(?:archived?|deprecated|disabled|docs?|examples?|samples?|skeleton|templates?)/"
 )
+_CLUSTER_DIRECTORY = re.compile(r"(?:.*/)?clusters/(?:overlays/|envs/)?([^/]+)")
 _SHARED_NAMES = frozenset({"base", "bases", "_base", "common", "components", "shared"})
 _GENERIC_NAMES = frozenset(
     {"bootstrap", "cluster", "clusters", "config", "flux", "flux-system", "k8s", "kubernetes"}
@@ -223,9 +223,7 @@ def _merge_layers(directories: set[str], entries: Mapping[Route, list[_Target]])
 
     `clusters/prod/{apps,infra}` is one cluster, but `clusters/prod/{eu,us}` are two.
     """
-    tops = {
-        item: match[0] for item in directories if (match := re.match(r"(.*/)?clusters/[^/]+", item))
-    }
+    tops = {item: match[0] for item in directories if (match := _CLUSTER_DIRECTORY.match(item))}
     declared = {
         (directory, target.name)
         for entry, targets in entries.items()
@@ -292,7 +290,8 @@ def _find_cluster_labels(entries: Mapping[Route, list[_Target]]) -> set[str]:
     siblings: dict[tuple[object, ...], dict[str, str]] = defaultdict(dict)
     for entry, targets in entries.items():
         segments = _split_path(entry.file)
-        labels |= {name for parent, name in pairwise(segments[:-1]) if parent == "clusters"}
+        if match := _CLUSTER_DIRECTORY.match(posixpath.dirname(entry.file)):
+            labels.add(match[1])
         for target in (target for target in targets if not target.destination):
             content = _summarize_source(target)
             for index, segment in enumerate(segments):

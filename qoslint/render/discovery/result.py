@@ -291,7 +291,8 @@ def build_discovery(
         values=batch.values,
         graph=batch.graph,
         statuses=batch.statuses,
-        failed_routes=frozenset(item.target.route for item in failed if item.errors),
+        failed_routes=frozenset(item.target.route for item in failed if item.errors)
+        | {item.route for item in batch.unresolved if not item.remote},
         detected_variants=_index_detected_variants(batch.results),
     )
 

@@ -78,7 +78,7 @@ def _build_environment_target(
     for values in environment.values:
         text = environment.external[values] if values in environment.external else read(values)
         if text is None:
-            return UnresolvedTarget(name, values, 1, "its values cannot be read as text")
+            return UnresolvedTarget(name, values, 1, "the values file is not readable text")
         layers.append(ValuesLayer(values, text))
     spec = chart._replace(
         release=environment.release or chart.release,
@@ -108,10 +108,7 @@ def _is_subchart(directory: str, charts: Container[str]) -> bool:
 _MAX_ROUNDS = 10
 """The maximum nesting of Applications that deploy Applications."""
 
-_TOO_DEEP = (
-    f"Objects that deploy objects were followed {_MAX_ROUNDS} times; what would come after that "
-    "is not checked."
-)
+_TOO_DEEP = f"GitOps objects nested more than {_MAX_ROUNDS} levels deep are not checked."
 
 
 class WorkList:
@@ -296,7 +293,7 @@ def _deduplicate_targets(
         ):
             yield resolution
         elif by_id[resolution.id] != resolution:
-            message = "something else is deployed by the same name from the same line, and only it"
+            message = "another target in the same cluster has this name"
             yield UnresolvedTarget(resolution.name, resolution.file, resolution.line, message)
 
 

@@ -10,6 +10,7 @@ from qoslint.render.target import RenderTarget
 IN_CLUSTER = "in-cluster"
 """Argo CD's name for the cluster that it runs in."""
 
+_GENERIC_NAMES = ("admin", "cluster", "kubeconfig", "remote", "spoke", "target", "vcluster")
 _LOCAL_HOSTS = ("kubernetes.default.svc", "kubernetes.default.svc.cluster.local")
 
 
@@ -33,9 +34,7 @@ def add_destination(
     destination = normalize_destination(
         get_str(spec, "destination", "name")
         or get_str(spec, "destination", "server")
-        # Cluster API stores the credentials of a cluster in `<cluster>-kubeconfig`.
-        or get_str(spec, "kubeConfig", "secretRef", "name").removesuffix("-kubeconfig")
-        or get_str(spec, "kubeConfig", "configMapRef", "name").removesuffix("-kubeconfig")
+        or _name_remote_cluster(get_field(spec, "kubeConfig"), owner.namespace)
     )
     if isinstance(resolution, RenderTarget):
         options = iter_strings(get_field(spec, "syncPolicy", "syncOptions"))
@@ -45,3 +44,10 @@ def add_destination(
         variant=parent.variant,
         destination=parent.destination if destination in ("", IN_CLUSTER) else destination,
     )
+
+
+def _name_remote_cluster(kube_config: object, namespace: str | None) -> str:
+    """Name a cluster after its kubeconfig, or after the namespace of one with a generic name."""
+    name = get_str(kube_config, "secretRef", "name") or get_str(kube_config, "configMapRef", "name")
+    name = name.removesuffix("-kubeconfig").removeprefix("kubeconfig-")
+    return namespace if name in _GENERIC_NAMES and namespace else name

@@ -49,7 +49,7 @@ def test_existing_config_is_not_overwritten(qoslint, root, name, text):
     (root / name).write_text(text, "utf-8")
     result = qoslint("init", "--write")
     assert result.returncode == 2
-    assert result.stderr == f"qoslint: there are settings already, in {name}; --write keeps them\n"
+    assert result.stderr == f"qoslint: {name} already exists; omit --write to print instead\n"
     assert (root / name).read_text("utf-8") == text
     assert qoslint("init").returncode == 0
 

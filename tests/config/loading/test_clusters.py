@@ -116,7 +116,7 @@ def test_glob_is_relative_to_config_file(repository):
 @pytest.mark.parametrize(
     ("pattern", "message"),
     [
-        ("none/*", "is 'none/*', which no folder matches"),
+        ("none/*", "is 'none/*', which matches no directory"),
         ("../*", "refers to '../*', which is outside the project root"),
         ("/etc/*", "must be a relative path, not '/etc/*'"),
         ("**/k8s", "is '**/k8s'; ** is not supported, use one * per directory level"),
@@ -187,7 +187,7 @@ def test_unknown_feature_gate_gets_suggestion(repository):
 def test_rejects_locked_feature_gate(repository):
     text = "featureGates:\n  SidecarContainers: false\nclusters:\n- {name: a, paths: [.]}\n"
     assert repository.load_error(text) == (
-        ".qoslint.yaml:2: featureGates.SidecarContainers does not work in Kubernetes 1.36: "
+        ".qoslint.yaml:2: featureGates.SidecarContainers is invalid in Kubernetes 1.36: "
         "cannot set feature gate SidecarContainers to false, feature is locked to true"
     )
 
@@ -209,7 +209,7 @@ def test_rejects_duplicate_cluster_name(repository):
     repository.make_dirs("clusters/a")
     text = "clusters:\n- name: a\n  paths: [.]\n- each: clusters/*\n"
     assert repository.load_error(text) == (
-        ".qoslint.yaml:4: clusters[1] is a second cluster named 'a'"
+        ".qoslint.yaml:4: clusters[1] repeats the cluster name 'a'"
     )
 
 
@@ -217,7 +217,9 @@ def test_limits_number_of_clusters(repository, monkeypatch):
     monkeypatch.setattr("qoslint.config.clusters.MAX_CLUSTERS", 2)
     repository.make_dirs("clusters/a", "clusters/b", "clusters/c")
     text = "clusters:\n- each: clusters/*\n"
-    assert repository.load_error(text) == ".qoslint.yaml:2: clusters[0] makes more than 2 clusters"
+    assert (
+        repository.load_error(text) == ".qoslint.yaml:2: clusters[0] defines more than 2 clusters"
+    )
 
 
 def test_reports_unknown_key_with_line(repository):

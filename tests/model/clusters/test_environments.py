@@ -186,7 +186,7 @@ def test_unreadable_values_are_reported_at_their_file(repository, write_chart):
     assert [(item.source.path, item.message) for item in discovery.invalid] == [
         (
             "charts/web/values-prod.yaml",
-            f"{OBJECT} is not rendered: its values cannot be read as text",
+            f"{OBJECT} is not rendered: the values file is not readable text",
         )
     ]
     [unrendered] = discovery.unrendered

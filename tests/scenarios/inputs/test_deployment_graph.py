@@ -95,8 +95,8 @@ LAYOUTS = {
     "destinations": FLEET,
     "app of apps": {
         **FLEET,
-        "root.yaml": app("root", "argo"),
-        "argo/self.yaml": app("root", "argo"),
+        "root.yaml": app("root", "argo", "name: east"),
+        "argo/self.yaml": app("root", "argo", "name: east"),
     },
     "server URL": {
         "argo.yaml": app("a", "a", "server: https://10.0.0.1:443/") + app("b", "b", "name: west"),
@@ -114,7 +114,7 @@ LAYOUTS = {
     "sibling roots": {"roots/east.yaml": app("root", "a"), "roots/west.yaml": app("root", "b")},
     "cluster directories": {
         "clusters/east/x.yaml": app("a", "a"),
-        "clusters/west/y.yaml": app("b", "b"),
+        "clusters/overlays/west/y.yaml": app("b", "b"),
     },
     "sample": {
         **FLEET,
@@ -140,6 +140,12 @@ RENDERED_LAYOUTS = {
         "clusters/east/apps/web.yaml": flux("web", "a"),
         "clusters/west/apps/web.yaml": flux("web", "b"),
         "clusters/west/infra/more.yaml": flux("more", "b"),
+    },
+    "Flux hub with a namespace per spoke": {
+        f"hub/{name}.yaml": flux("web", path, "kubeConfig: {secretRef: {name: cluster-kubeconfig}}")
+        .replace("namespace: flux-system", f"namespace: {name}")
+        .replace("name: flux-system", "name: flux-system, namespace: flux-system")
+        for name, path in SPLIT.items()
     },
     "Flux hub": {
         "clusters/east/all.yaml": flux("a", "a")
@@ -200,9 +206,9 @@ def test_undeployed_failure_counts_only_if_named(repository):
 
 
 @slow
-def test_broken_chart_of_apps_is_an_error(repository):
+def test_broken_chart_of_apps_is_not_dismissed_as_undeployed(repository):
     repository.write(FLEET | chart(app("web", "{{ end }}")))
-    assert list_rules(repository) == ["QOS901"]
+    assert list_rules(repository, severity=Severity.WARNING) == ["QOS901"]
 
 
 @pytest.mark.parametrize(
@@ -221,6 +227,7 @@ def test_configured_clusters(repository, clusters, expected):
 
 
 def test_context_applies_to_detected_cluster_in_partial_run(repository):
+    (repository.root / ".git").mkdir()
     config = "clusters: [{name: east, context: [live]}]"
     repository.write({**FLEET, "live/limits.yaml": LIMITS, ".qoslint.yaml": config})
     assert list_rules(repository, "a") == ["QOS203"]

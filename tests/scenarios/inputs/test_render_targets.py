@@ -225,7 +225,7 @@ def test_recursive_applications_terminate(run_check):
     template = make_application("{{ .Release.Name }}x", "web")
     chart = {"web/Chart.yaml": CHART, "web/templates/app.yaml": template}
     report = run_check(chart | {"app.yaml": make_application("x", "web")})
-    assert any("were followed 10 times" in entry.message for entry in report.notices)
+    assert any("more than 10 levels deep" in entry.message for entry in report.notices)
 
 
 @pytest.mark.parametrize(("reference", "rule"), [(REMOTE, "QOS902"), ("gone.yaml", "QOS901")])

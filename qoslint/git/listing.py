@@ -61,7 +61,7 @@ _RELEVANT_SUFFIXES = (
     *(".env", ".properties", ".conf", ".ini", ".sh", ".txt"),
 )
 """The suffixes of manifests, render inputs, config, usage data and node config."""
-_TARGET_FILES = KUSTOMIZATION_FILE_NAMES | {"Chart.yaml"}
+_TARGET_FILES = {*KUSTOMIZATION_FILE_NAMES, "Chart.yaml"}
 
 
 def _find_target_directories(all_files: Iterable[str]) -> frozenset[str]:
@@ -99,6 +99,7 @@ _MAX_FILES = 200_000
 """The limit for files and, separately, for directories."""
 MAX_REVISION_BYTES = 2 << 30
 _REGULAR_MODES = ("100644", "100755", "100664")
+_SYMLINK_MODE = "120000"
 _SUBMODULE_MODE = "160000"
 _SKIP_WORKTREE_TAG = b"S "
 """The prefix of `git ls-files -t` for a file with the `skip-worktree` bit."""
@@ -110,17 +111,19 @@ _LINE = re.compile(
 
 
 class Blob(NamedTuple):
-    """A regular file of a revision."""
+    """A regular file or symlink of a revision."""
 
     path: str
     id: str
     size: int
     content: bytes | None = None
     """None if it still has to be read from Git."""
+    is_symlink: bool = False
+    """Whether the content is the target of a link."""
 
 
 class RevisionListing(NamedTuple):
-    """The regular files and submodules of a revision."""
+    """The files and submodules of a revision."""
 
     blobs: tuple[Blob, ...]
     submodules: tuple[str, ...]
@@ -139,7 +142,7 @@ class GitTreeEntry(NamedTuple):
 def list_revision(
     git: Git, commit: Commit, blob_cache: WorktreeBlobCache | None = None
 ) -> RevisionListing:
-    """List the regular files of a commit or of `INDEX`, except oversized ones.
+    """List the files of a commit or of `INDEX`, except oversized ones.
 
     Raises:
         UsageError: The revision exceeds the size limits.
@@ -204,7 +207,7 @@ def _build_listing(
     regular = {
         path: entry.id
         for path, entry in entries.items()
-        if entry.mode in _REGULAR_MODES and _is_safe_path(path)
+        if entry.mode in (*_REGULAR_MODES, _SYMLINK_MODE) and _is_safe_path(path)
     }
     contents = dict(_iter_cached_contents(regular, blob_cache)) if blob_cache else {}
     sizes = {regular[path]: len(content) for path, content in contents.items()}
@@ -215,7 +218,13 @@ def _build_listing(
         )
     )
     blobs = tuple(
-        Blob(path, object_id, sizes[object_id], contents.get(path))
+        Blob(
+            path,
+            object_id,
+            sizes[object_id],
+            contents.get(path),
+            entries[path].mode == _SYMLINK_MODE,
+        )
         for path, object_id in regular.items()
         if sizes[object_id] <= MAX_FILE_BYTES
     )

@@ -11,13 +11,14 @@ from pathlib import Path
 
 from qoslint.core.errors import UsageError
 from qoslint.source.paths import iter_parents
-from qoslint.source.worktree import MAX_DIRECTORY_DEPTH, UnreadableFileError, WorkTree
+from qoslint.source.worktree import MAX_DIRECTORY_DEPTH, Symlink, UnreadableFileError, WorkTree
 
 MAX_IN_MEMORY_BYTES = 64 << 20
 _SHARED_MEMORY = Path("/dev/shm")
 _FILE_OVERHEAD = 4 << 10
 """The bytes reserved for a file's name and its last, partly used page."""
 _INVALID_NAME_ERRNOS = (errno.ENAMETOOLONG, errno.EILSEQ, errno.EINVAL)
+_PATH_MAX = 4096
 _CREATE_FLAGS = os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC
 
 
@@ -27,7 +28,7 @@ class SnapshotDirectory:
     def __init__(self, root: Path) -> None:
         """Wrap an existing, empty directory."""
         self.root = root
-        self.files: dict[str, int] = {}
+        self.files: dict[str, int | Symlink] = {}
         """File sizes in bytes, by path."""
 
     def write(self, path: str, content: bytes) -> None:
@@ -55,6 +56,13 @@ class SnapshotDirectory:
                 f"{error.strerror}; set TMPDIR to a directory with more space"
             ) from error
         self.files[path] = len(content)
+
+    def add_symlink(self, path: str, target: bytes) -> None:
+        """Record a link for `WorkTree` to resolve. Only its parent directory is created on disk."""
+        if len(target) < _PATH_MAX:
+            with contextlib.suppress(OSError):
+                (self.root / path).parent.mkdir(parents=True, exist_ok=True)
+            self.files[path] = Symlink(os.fsdecode(target))
 
     def mark_as_root(self, repository: Path) -> None:
         """Copy `.git/config`, which ends upward searches and provides the remote URLs."""

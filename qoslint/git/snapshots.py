@@ -124,7 +124,13 @@ def extract_revision(
     pointers: list[str] = []
     contents: dict[str, bytes] = {}
     fits_in_memory = sum(blob.size for blob in listing.blobs) <= MAX_IN_MEMORY_BYTES
-    for blob, content in _read_blobs(git, [by_path[path] for path in select_needed_files(by_path)]):
+    # A symlink can turn a file with any name into a manifest.
+    has_symlinks = any(blob.is_symlink for blob in listing.blobs)
+    needed = by_path if has_symlinks else select_needed_files(by_path)
+    for blob, content in _read_blobs(git, [by_path[path] for path in needed]):
+        if blob.is_symlink:
+            directory.add_symlink(blob.path, content)
+            continue
         if content.startswith(_LFS_PREFIX):
             pointers.append(blob.path)
         directory.write(blob.path, content)

@@ -7,8 +7,9 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import NamedTuple
 
-from qoslint.core.findings import Location
+from qoslint.core.findings import Location, Notice
 from qoslint.core.span import FieldPath
+from qoslint.render.errors import RenderError
 from qoslint.source.document import Document, RemoteDependency
 
 
@@ -73,7 +74,9 @@ class RenderedChart(NamedTuple):
     """A chart's output, sorted by template name, without partials, notes and empty files."""
 
     templates: tuple[RenderedTemplate, ...]
-    warnings: tuple[str, ...]
+    assumptions: tuple[Notice, ...] = ()
+    omitted: tuple[RenderError, ...] = ()
+    """An error for each remote subchart that was left out."""
 
 
 class HelmRenderer(NamedTuple):

@@ -1,7 +1,8 @@
 """Listing and reading of the files in a working tree.
 
-Paths are opened one component at a time without following symlinks, so even a link created during
-the run cannot lead outside the root.
+Relative symlinks are followed while they stay inside the root and outside `.git`. The resolved path
+is opened one component at a time without following links, so even a link created during the run
+cannot lead outside the root.
 """
 
 from __future__ import annotations
@@ -19,6 +20,12 @@ from qoslint.core.errors import UsageError
 
 GIT_DIRECTORY = ".git"
 _DIRECTORY_FLAGS = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC
+
+
+class Symlink(NamedTuple):
+    """A symbolic link, which a listing has in place of a file size."""
+
+    target: str
 
 
 class DirectoryHandle:
@@ -56,15 +63,17 @@ def open_directory_under(root: Path, path: str) -> int:
     return descriptor
 
 
-def walk_files(root: Path, top: str) -> Iterator[tuple[str, int | None]]:
-    """Yield (path, size) for each regular file under `top`, sorted by path.
+def walk_files(root: Path, top: str) -> Iterator[tuple[str, int | Symlink | None]]:
+    """Yield (path, size) for each regular file and symlink under `top`, sorted by path.
 
     A directory that cannot be listed is yielded with a trailing "/" and a size of None.
     """
     return _DirectoryWalker(root, top).iter_files()
 
 
-def walk_known_files(files: Mapping[str, int], top: str) -> Iterator[tuple[str, int]]:
+def walk_known_files(
+    files: Mapping[str, int | Symlink], top: str
+) -> Iterator[tuple[str, int | Symlink]]:
     """Yield the same as `walk_files`, from a mapping of paths to sizes."""
     prefix = f"{top}/" if top else ""
     for path in sorted(path for path in files if path.startswith(prefix)):
@@ -75,7 +84,7 @@ def walk_known_files(files: Mapping[str, int], top: str) -> Iterator[tuple[str, 
 class _DirectoryEntry(NamedTuple):
     sort_key: str
     name: str
-    size: int | None
+    size: int | Symlink | None
     """None for a directory."""
 
 
@@ -96,7 +105,7 @@ class _DirectoryWalker:
         self._levels: list[_WalkLevel] = []
         self._descriptor: int | None = None
 
-    def iter_files(self) -> Iterator[tuple[str, int | None]]:
+    def iter_files(self) -> Iterator[tuple[str, int | Symlink | None]]:
         try:
             yield from self._enter("", self._top)
             while self._levels:
@@ -176,12 +185,18 @@ def _get_inode_id(descriptor: int) -> tuple[int, int]:
 def _list_directory(descriptor: int) -> list[_DirectoryEntry]:
     """Return the files and subdirectories in reverse path order."""
     with os.scandir(descriptor) as listing:
-        entries = [entry for item in listing if (entry := _read_entry(item)) is not None]
+        entries = [
+            entry for item in listing if (entry := _read_entry(item, descriptor)) is not None
+        ]
     return sorted(entries, reverse=True)
 
 
-def _read_entry(item: os.DirEntry[str]) -> _DirectoryEntry | None:
-    """Return None for symlinks and special files."""
+def _read_entry(item: os.DirEntry[str], directory_fd: int) -> _DirectoryEntry | None:
+    """Return None for special files."""
+    if item.is_symlink():
+        with contextlib.suppress(OSError):
+            link = Symlink(os.readlink(item.name, dir_fd=directory_fd))
+            return _DirectoryEntry(item.name, item.name, link)
     if item.is_dir(follow_symlinks=False):
         return _DirectoryEntry(f"{item.name}/", item.name, None)
     if not item.is_file(follow_symlinks=False):
@@ -200,6 +215,10 @@ STDIN = "<stdin>"
 """The pseudo-path of standard input."""
 MAX_DIRECTORY_DEPTH = 128
 """Limited because reading a file opens each of its parent directories."""
+_MAX_LINK_HOPS = 40
+"""The limit of Linux (MAXSYMLINKS)."""
+_MAX_LINKED_PATHS = 100_000
+"""Limited because nested links to directories multiply."""
 
 MANIFEST_SUFFIXES = (".yaml", ".yml", ".json")
 # Kustomize also reads this name, which has no suffix.
@@ -219,6 +238,8 @@ class SkipReason(StrEnum):
     UNREADABLE = "not readable"
     UNREADABLE_DIRECTORY = "directory not readable"
     NOT_REGULAR = "no longer a regular file"
+    BROKEN_LINK = "linked to a path that is not in the repository"
+    TOO_MANY_LINKS = "behind too many symbolic links"
     BINARY = "binary"
     GIT_CRYPT = "encrypted with git-crypt"
     NOT_UTF8 = "not UTF-8 text"
@@ -268,7 +289,7 @@ class WorkTree:
         edited: Mapping[str, bytes] = MappingProxyType({}),
         stdin: bytes | None = None,
         *,
-        files: Mapping[str, int] | None = None,
+        files: Mapping[str, int | Symlink] | None = None,
     ) -> None:
         """Open the tree. Raise UsageError if `root` is not a directory.
 
@@ -281,6 +302,9 @@ class WorkTree:
         self._edited = edited if stdin is None else {**edited, STDIN: stdin}
         self._stdin = stdin
         self._file_sizes = files
+        self._links: dict[str, Symlink | None] = {}
+        self._directory_links: dict[str, dict[str, str]] = {}
+        """For each walked directory, its links to directories and their resolved targets."""
         self._read_cache: dict[str, bytes | SkipReason] = {}
         """Contents and failures by path. Both are usually requested several times."""
         self._cache_bytes_left = _MAX_CACHE_BYTES
@@ -296,7 +320,8 @@ class WorkTree:
     def walk(self, paths: Iterable[str]) -> Iterator[ManifestFile | SkippedFile]:
         """Yield each regular file under `paths` once, sorted by path, with `STDIN` first.
 
-        Paths are absolute or relative to the root. Symlinks are ignored, and so is `.git` unless a
+        Paths are absolute or relative to the root. As in `kubectl apply -R`, a symlink to a file
+        counts as that file and a symlink to a directory is not entered. `.git` is ignored unless a
         path points into it.
 
         Raises:
@@ -332,20 +357,101 @@ class WorkTree:
         if directory in self._walk_cache:
             yield from self._walk_cache[directory].values()
             return
-        entries = {}
+        entries: dict[str, ManifestFile | SkippedFile] = {}
+        directory_links = self._directory_links[directory] = {}
         sizes = self._file_sizes
         for path, size in (
             walk_files(self.root, directory)
             if sizes is None
             else walk_known_files(sizes, directory)
         ):
-            entries[path] = (
-                SkippedFile(path, SkipReason.UNREADABLE_DIRECTORY)
-                if size is None
-                else _classify_file(path, size)
-            )
+            if size is None:
+                entries[path] = SkippedFile(path, SkipReason.UNREADABLE_DIRECTORY)
+            elif isinstance(size, int):
+                entries[path] = _classify_file(path, size)
+            elif (target := self.resolve(path)) is not None and self.is_directory(target):
+                directory_links[path] = target
+                continue
+            else:
+                entries[path] = self._classify_link(path)
             yield entries[path]
         self._walk_cache[directory] = entries
+
+    def _classify_link(self, path: str) -> ManifestFile | SkippedFile:
+        item = _classify_file(path, 0)
+        try:
+            return (
+                item if isinstance(item, SkippedFile) else ManifestFile(path, len(self.read(path)))
+            )
+        except UnreadableFileError as error:
+            is_broken = error.reason is not SkipReason.TOO_LARGE
+            return SkippedFile(path, SkipReason.BROKEN_LINK if is_broken else error.reason)
+
+    def walk_through_links(self, directory: str) -> Iterator[ManifestFile | SkippedFile]:
+        """Yield the files under a directory ("" is the root), entering links to directories.
+
+        Paths start with `directory`, in no fixed order. A link that would form a loop is skipped.
+        """
+        resolved = self.resolve(directory)
+        if resolved is None or not self.is_directory(resolved):
+            return
+        pending: list[tuple[str, str, tuple[str, ...]]] = [(directory, resolved, ())]
+        remaining = _MAX_LINKED_PATHS
+        for alias, real, followed in pending:
+            if remaining < 0:
+                yield SkippedFile(f"{alias}/", SkipReason.TOO_MANY_LINKS)
+                return
+            prefix, start = alias and f"{alias}/", len(real and f"{real}/")
+            items = list(self._walk_directory(real))
+            yield from (item._replace(path=prefix + item.path[start:]) for item in items)
+            links = self._directory_links[real]
+            remaining -= len(items) + len(links) if followed else 0
+            for link, target in links.items():
+                chain = (*followed, link)
+                if (
+                    target
+                    and len(chain) <= _MAX_LINK_HOPS
+                    and not any(step.startswith(f"{target}/") for step in chain)
+                ):
+                    pending.append((prefix + link[start:], target, chain))
+
+    def resolve(self, path: str) -> str | None:
+        """Return a normalized relative path with its symlinks resolved. It need not exist.
+
+        Return None if a link is absolute, loops, leaves the root or leads into `.git`.
+        """
+        pending = path.split("/")[::-1] if path else []
+        if not {"", ".", ".."}.isdisjoint(pending):
+            return None
+        names: list[str] = []
+        hops = 0
+        while pending:
+            name = pending.pop()
+            if name == "..":
+                if not names:
+                    return None
+                names.pop()
+            elif len(names) <= MAX_DIRECTORY_DEPTH and (
+                link := self._read_link("/".join((*names, name)))
+            ):
+                hops += 1
+                if hops > _MAX_LINK_HOPS or link.target.startswith("/"):
+                    return None
+                pending += [step for step in link.target.split("/")[::-1] if step not in ("", ".")]
+            else:
+                names.append(name)
+        return None if hops and GIT_DIRECTORY in map(str.lower, names) else "/".join(names)
+
+    def _read_link(self, path: str) -> Symlink | None:
+        if self._file_sizes is not None:
+            entry = self._file_sizes.get(path)
+            return entry if isinstance(entry, Symlink) else None
+        if path not in self._links:
+            try:
+                self._links[path] = Symlink(os.readlink(f"{self.root}/{path}"))  # noqa: PTH115 - slower
+            except (OSError, ValueError):
+                self._links[path] = None
+        return self._links[path]
 
     def read(self, path: str) -> bytes:
         """Return the content of a regular file up to 20 MiB, or raise UnreadableFileError."""
@@ -366,12 +472,15 @@ class WorkTree:
         return result
 
     def _read_uncached(self, path: str) -> bytes:
+        resolved = self.resolve(path)
+        if resolved is None:
+            raise UnreadableFileError(path, SkipReason.UNREADABLE)
+        if resolved != path:
+            return self.read(resolved)
         all_files = self._walk_cache.get("") if self._file_sizes is None else self._file_sizes
         if all_files is not None and path not in all_files and GIT_DIRECTORY not in path.split("/"):
             raise UnreadableFileError(path, SkipReason.UNREADABLE)
-        directory, separator, name = path.rpartition("/")
-        if separator and not directory:
-            raise UnreadableFileError(path, SkipReason.UNREADABLE)  # absolute path
+        directory, _, name = path.rpartition("/")
         try:
             parent = self._get_directory_handle(directory)  # this reference keeps it open
             descriptor = os.open(name, _FILE_FLAGS, dir_fd=parent.descriptor)

@@ -224,7 +224,7 @@ def test_a_hundred_thousand_documents_are_read(qoslint_process, repository):
     assert report["coverage"]["otherKinds"] == {"ConfigMap": 100_000}
 
 
-def test_symlinks_and_fifos_are_ignored(qoslint_process, repository, tmp_path_factory):
+def test_external_symlinks_and_fifos_are_not_read(qoslint_process, repository, tmp_path_factory):
     outside = tmp_path_factory.mktemp("outside")
     (outside / "secret.yaml").write_text(NEIGHBOR.replace("neighbour", "secret"), "utf-8")
     repository.write({"neighbour.yaml": NEIGHBOR})
@@ -235,7 +235,7 @@ def test_symlinks_and_fifos_are_ignored(qoslint_process, repository, tmp_path_fa
     (root / "dangling.yaml").symlink_to(root / "nowhere")
     os.mkfifo(root / "pipe.yaml")
     report = run_check(qoslint_process)
-    assert report["coverage"]["files"] == 1
+    assert report["coverage"]["files"] == 5
     assert "secret" not in json.dumps(report)
 
 

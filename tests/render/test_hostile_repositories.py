@@ -125,8 +125,8 @@ def make_release(path, **spec):
     return {"release.json": text}
 
 
-UNREADABLE = "the archive cannot be read"
-NOT_INSIDE = "in the archive is not inside of a chart's folder"
+UNREADABLE = "cannot read chart archive"
+NOT_INSIDE = "in the archive is outside the chart directory"
 REJECTED_CASES = {
     # Archives
     "tar-absolute": (make_chart_with_archive(make_archive(("//{outside}", "x"))), NOT_INSIDE),
@@ -157,7 +157,7 @@ REJECTED_CASES = {
     ),
     "gzip-bomb": (
         make_chart_with_archive(gzip.compress(bytes(200 << 20))),
-        "a chart of more than 100 MiB",
+        "chart is larger than 100 MiB",
     ),
     # Templates
     "until": (make_chart("{{ range until 2000000000 }}a{{ end }}"), "exceeded the memory limit"),
@@ -173,9 +173,9 @@ REJECTED_CASES = {
     ),
     "fail-digits": (
         make_chart('{{ fail "web/templates/a.yaml:%s:1 x" }}' % ("1" * 4500)),
-        "cannot be rendered",
+        "chart web: ",
     ),
-    "fail-line": (make_chart('{{ fail "web/templates/a.yaml:99999 x" }}'), "cannot be rendered"),
+    "fail-line": (make_chart('{{ fail "web/templates/a.yaml:99999 x" }}'), "chart web: "),
     "chart-name": (
         make_chart(POD, **{"Chart.yaml": CHART.replace("web", "../../x")}),
         "is invalid",
@@ -198,7 +198,7 @@ REJECTED_CASES = {
         make_kustomization("helmGlobals: {chartHome: ../..}\nhelmCharts: [{name: x}]"),
         "is out",
     ),
-    "k-remote": (make_kustomization("resources: [https://example.com/a]"), "it is never fetched"),
+    "k-remote": (make_kustomization("resources: [https://example.com/a]"), "is not available"),
     "k-zero": (make_kustomization('resources: ["a\\0b"]'), "as no file can be called"),
     "k-zero-data": (
         make_kustomization('configMapGenerator: [{name: a, files: ["a\\0"]}]'),

@@ -18,6 +18,7 @@ from qoslint.source.worktree import (
     SkipReason,
     UnreadableFileError,
     WorkTree,
+    walk_files,
 )
 
 
@@ -37,8 +38,21 @@ def walk_paths(root, *paths):
 
 
 def count_with_find(*paths):
-    """Count the regular files outside `.git` using `find`."""
-    expression = ["-name", ".git", "-prune", "-o", "-type", "f", "-print0"]
+    """Count the regular files and symlinks outside `.git` using `find`."""
+    expression = [
+        "-name",
+        ".git",
+        "-prune",
+        "-o",
+        "(",
+        "-type",
+        "f",
+        "-o",
+        "-type",
+        "l",
+        ")",
+        "-print0",
+    ]
     result = subprocess.run(["find", *paths, *expression], capture_output=True, check=True)
     return result.stdout.count(b"\0")
 
@@ -85,6 +99,9 @@ class TestWalking:
         }
         assert skipped == {
             "b/e.txt": SkipReason.NOT_YAML,
+            "loop": SkipReason.NOT_YAML,
+            "link.yaml": SkipReason.BROKEN_LINK,
+            "broken.yaml": SkipReason.BROKEN_LINK,
         }
 
     def test_every_file_can_be_read_by_its_path(self, wild):
@@ -96,11 +113,7 @@ class TestWalking:
     def test_files_that_are_known_need_no_walk(self, wild):
         walked = list(WorkTree(wild).walk(["."]))
         assert any(isinstance(entry, ManifestFile) for entry in walked)
-        sizes = {
-            path: (wild / path).stat().st_size
-            for entry in walked
-            if not (path := entry.path).endswith("/")
-        }
+        sizes = dict(walk_files(wild, ""))
         tree = WorkTree(wild, files={**sizes, ".git/config": 1, "b/.git": 1})
         result = [entry for entry in walked if not entry.path.endswith("/")]
         assert list(tree.walk(["."])) == result

@@ -73,7 +73,9 @@ class GitOpsResolver:
         """The whole repository, even if only a part is checked."""
         return LocalRepository(
             files=sorted(
-                item.path for item in self._tree.walk(["."]) if not _is_directory(item.path)
+                item.path
+                for item in self._tree.walk_through_links("")
+                if not _is_directory(item.path)
             ),
             read=self._checkout.read_text,
             kubernetes=self._options.kubernetes("."),

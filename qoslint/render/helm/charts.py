@@ -9,12 +9,13 @@ import re
 import stat
 import tarfile
 import zlib
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
-from pathlib import Path as FilePath
 from typing import NamedTuple
 
+from qoslint.core.fields import as_mapping, get_str, join_under_root, list_items
 from qoslint.core.span import FieldPath
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.semver import is_version_in_range
@@ -41,7 +42,7 @@ class ChartSizeBudget:
         """Deduct `size` bytes, and raise RenderError if the budget is exceeded."""
         self.remaining -= size
         if self.remaining < 0:
-            raise RenderError("a chart of more than 100 MiB", display_path)
+            raise RenderError("chart is larger than 100 MiB", display_path)
 
 
 def read_chart_directory(
@@ -55,7 +56,7 @@ def read_chart_directory(
     try:
         return _read_directory(checkout, directory, budget)
     except OSError as error:
-        message = f"the chart cannot be read: {error.strerror}"
+        message = f"cannot read chart: {error.strerror}"
         raise RenderError(message, posixpath.join(directory, "Chart.yaml")) from error
 
 
@@ -67,19 +68,17 @@ def _read_directory(checkout: Path, directory: str, budget: ChartSizeBudget) -> 
         path = root / name
         display_path = posixpath.join(directory, name)
         if path.is_symlink() and not path.resolve().is_relative_to(real_checkout):
-            raise RenderError("a symbolic link leads out of the repository", display_path)
+            raise RenderError("symbolic link points outside the repository", display_path)
         if not path.exists() or path.is_dir():
             continue
         status = path.stat()
         if not stat.S_ISREG(status.st_mode):
-            raise RenderError(
-                "neither a file nor a folder, so the chart is not rendered", display_path
-            )
+            raise RenderError("chart contains a special file", display_path)
         if status.st_size > MAX_CHART_FILE_BYTES:
-            raise RenderError("a file of a chart is larger than 10 MiB", display_path)
+            raise RenderError("chart file is larger than 10 MiB", display_path)
         budget.spend(status.st_size, display_path)
         if len(files) == MAX_CHART_FILES:
-            raise RenderError(f"a chart of more than {MAX_CHART_FILES:,} files", display_path)
+            raise RenderError(f"chart has more than {MAX_CHART_FILES:,} files", display_path)
         files[name] = path.read_bytes()
     return files
 
@@ -118,7 +117,7 @@ def read_chart_archive(
                     files[_normalize_member_path(member.name, display_path)] = content.read()
                 if len(files) > MAX_CHART_FILES:
                     raise RenderError(
-                        f"a chart of more than {MAX_CHART_FILES:,} files", display_path
+                        f"chart has more than {MAX_CHART_FILES:,} files", display_path
                     )
     # Malformed headers make tarfile raise any of these.
     except (
@@ -130,7 +129,7 @@ def read_chart_archive(
         ValueError,
         zlib.error,
     ) as error:
-        raise RenderError(f"the archive cannot be read: {error}", display_path) from error
+        raise RenderError(f"cannot read chart archive: {error}", display_path) from error
     return files
 
 
@@ -147,15 +146,15 @@ def _normalize_member_path(member: str, display_path: str) -> str:
         or _DRIVE_PREFIX.match(path)
         or "\0" in path
     ):
-        raise RenderError(
-            f"'{member}' in the archive is not inside of a chart's folder", display_path
-        )
+        raise RenderError(f"'{member}' in the archive is outside the chart directory", display_path)
     return path
 
 
 MAX_SUBCHART_DEPTH = 16
 _CHART_OVERHEAD_BYTES = 500_000
 """Charged for every chart, so that nested aliases cannot multiply without bound."""
+MAX_CHARTS = MAX_CHART_BYTES // _CHART_OVERHEAD_BYTES
+FILE_SCHEME = "file://"
 
 
 class ChartTree(NamedTuple):
@@ -174,6 +173,8 @@ class ChartTree(NamedTuple):
     files: Mapping[str, bytes]
     """Contents by chart-relative path, excluding subcharts."""
     subcharts: tuple[ChartTree, ...] = ()
+    is_local_dependency: bool = False
+    """Whether it was loaded from a `file://` repository instead of from `charts/`."""
 
     def locate_file(self, name: str) -> tuple[str, str]:
         """Return a chart file's repository path and its path in the archive ("" if none)."""
@@ -199,12 +200,37 @@ class ChartDependency(NamedTuple):
         """The key of the subchart in its parent's values."""
         return self.alias or self.name
 
+    def resolve_directory(self, parent: str) -> str | None:
+        """Return the directory of a `file://` dependency of `parent`, if it is under the root."""
+        path = self.repository.removeprefix(FILE_SCHEME)
+        return (
+            None
+            if path == self.repository or path.startswith("/")
+            else join_under_root(parent, path)
+        )
 
-def load_chart(checkout: FilePath, directory: str) -> ChartTree:
+
+def iter_local_dependencies(directory: str, read: Callable[[str], str | None]) -> Iterator[str]:
+    """Yield the directories of the existing charts that a chart depends on through `file://`."""
+    for name in ("Chart.yaml", "requirements.yaml"):
+        text = read(posixpath.join(directory, name)) or "{}"
+        with suppress(YamlError):  # reported when the chart is loaded
+            for dependency in parse_dependencies(as_mapping(_load_cached(text))):
+                path = dependency.resolve_directory(directory)
+                if path is not None and read(posixpath.join(path, "Chart.yaml")) is not None:
+                    yield path
+
+
+def load_chart(checkout: Path, directory: str) -> ChartTree:
     """Load the chart in `directory`. Raise RenderError if it is invalid or too large."""
     budget = ChartSizeBudget()
     return _build_tree(
-        "", directory, None, read_chart_directory(checkout, directory, budget), "", 0, budget
+        checkout,
+        "",
+        (directory, None, read_chart_directory(checkout, directory, budget)),
+        "",
+        0,
+        budget,
     )
 
 
@@ -217,66 +243,72 @@ def walk_charts(node: ChartTree) -> Iterator[ChartTree]:
 
 def parse_dependencies(metadata: Mapping[str, object]) -> Iterator[ChartDependency]:
     """Yield the dependencies declared in a parsed Chart.yaml."""
-    for entry in _get_list(metadata, "dependencies"):
+    for entry in list_items(metadata.get("dependencies")):
         if isinstance(entry, dict) and isinstance(entry.get("name"), str):
             yield ChartDependency(
                 entry["name"],
-                _get_string(entry, "alias"),
-                _get_string(entry, "version"),
-                _get_string(entry, "repository"),
-                _get_string(entry, "condition"),
-                tuple(tag for tag in _get_list(entry, "tags") if isinstance(tag, str)),
-                tuple(_parse_import_values(_get_list(entry, "import-values"))),
+                get_str(entry, "alias"),
+                get_str(entry, "version"),
+                get_str(entry, "repository"),
+                get_str(entry, "condition"),
+                tuple(tag for tag in list_items(entry.get("tags")) if isinstance(tag, str)),
+                tuple(_parse_import_values(list_items(entry.get("import-values")))),
             )
 
 
-def _parse_import_values(entries: Sequence[object]) -> Iterator[tuple[FieldPath, FieldPath]]:
+def _parse_import_values(entries: Iterable[object]) -> Iterator[tuple[FieldPath, FieldPath]]:
     for entry in entries:
         if isinstance(entry, str):
             yield ("exports", *entry.split(".")), ()
         elif isinstance(entry, dict):
-            child, parent = _get_string(entry, "child"), _get_string(entry, "parent").strip(".")
+            child, parent = get_str(entry, "child"), get_str(entry, "parent").strip(".")
             yield tuple(child.split(".")), tuple(parent.split(".")) if parent else ()
 
 
 def is_compatible_subchart(dependency: ChartDependency, metadata: Mapping[str, object]) -> bool:
     """Return whether a subchart's name and version match (`IsCompatibleRange`)."""
     return metadata.get("name") == dependency.name and bool(
-        is_version_in_range(_get_string(metadata, "version"), dependency.version)
+        is_version_in_range(get_str(metadata, "version"), dependency.version)
     )
 
 
-def _get_string(mapping: Mapping[str, object], key: str) -> str:
-    value = mapping.get(key)
-    return value if isinstance(value, str) else ""
-
-
-def _get_list(mapping: Mapping[str, object], key: str) -> Sequence[object]:
-    value = mapping.get(key)
-    return value if isinstance(value, list) else ()
-
-
 def _build_tree(
+    checkout: Path,
     parent: str,
-    file: str,
-    archive_path: str | None,
-    files: Mapping[str, bytes],
+    source: _SubchartFiles,
     alias: str,
     depth: int,
     budget: ChartSizeBudget,
 ) -> ChartTree:
+    file, archive_path, files = source
     display_path = file if archive_path is not None else posixpath.join(file, "Chart.yaml")
     budget.spend(_CHART_OVERHEAD_BYTES, display_path)
     if depth > MAX_SUBCHART_DEPTH:
-        raise RenderError(f"subcharts nest more than {MAX_SUBCHART_DEPTH} deep", display_path)
+        raise RenderError(
+            f"subcharts are nested more than {MAX_SUBCHART_DEPTH} levels deep", display_path
+        )
     metadata = _read_metadata(files, display_path)
-    name = alias or _get_string(metadata, "name")
+    name = alias or get_str(metadata, "name")
     path = f"{parent}/charts/{name}" if parent else name
     chart_files = {key: value for key, value in files.items() if not key.startswith("charts/")}
     vendored = list(_find_subcharts(file, archive_path, files, budget))
+    present = [_read_metadata(content, location)["name"] for location, _, content in vendored]
+    # Add the charts that `helm dependency build` would copy to charts/.
+    directories = (
+        item.resolve_directory(file)
+        for item in parse_dependencies(metadata)
+        if item.name not in present and archive_path is None
+    )
+    local = {
+        directory: (directory, None, read_chart_directory(checkout, directory, budget))
+        for directory in directories
+        if directory is not None and os.path.lexists(checkout / directory / "Chart.yaml")
+    }
     subcharts = tuple(
-        _build_tree(path, sub_file, sub_archive_path, sub_files, sub_alias, depth + 1, budget)
-        for sub_file, sub_archive_path, sub_files, sub_alias in _apply_aliases(vendored, metadata)
+        _build_tree(checkout, path, subchart, sub_alias, depth + 1, budget)._replace(
+            is_local_dependency=subchart[0] in local
+        )
+        for subchart, sub_alias in _apply_aliases([*vendored, *local.values()], metadata)
     )
     return ChartTree(name, path, file, archive_path, metadata, chart_files, subcharts)
 
@@ -287,24 +319,24 @@ def _read_metadata(files: Mapping[str, bytes], display_path: str) -> Mapping[str
         # Helm 2 charts list their dependencies in a separate file.
         requirements = _parse_metadata_file(files["requirements.yaml"], display_path)
         metadata = {**metadata, "dependencies": requirements.get("dependencies")}
-    if not _get_string(metadata, "name"):
-        raise RenderError("the chart has no name", display_path)
+    if not get_str(metadata, "name"):
+        raise RenderError("Chart.yaml has no name", display_path)
     return metadata
 
 
 def _parse_metadata_file(content: bytes | None, display_path: str) -> Mapping[str, object]:
     if content is None:
-        raise RenderError("the chart has no Chart.yaml", display_path)
+        raise RenderError("Chart.yaml is missing", display_path)
     try:
         value = _load_cached(content.decode("utf-8-sig"))
     except YamlError as error:
         raise RenderError(
-            f"Chart.yaml cannot be read: {error.message}", display_path, error.position.line
+            f"cannot parse Chart.yaml: {error.message}", display_path, error.position.line
         ) from error
     except UnicodeDecodeError as error:
-        raise RenderError("Chart.yaml is no text", display_path) from error
+        raise RenderError("Chart.yaml is not UTF-8 text", display_path) from error
     if not isinstance(value, dict):
-        raise RenderError("Chart.yaml is no mapping", display_path)
+        raise RenderError("Chart.yaml is not a mapping", display_path)
     return value
 
 
@@ -341,15 +373,15 @@ def _find_subcharts(
 
 def _apply_aliases(
     vendored: Sequence[_SubchartFiles], metadata: Mapping[str, object]
-) -> Iterator[tuple[str, str | None, Mapping[str, bytes], str]]:
+) -> Iterator[tuple[_SubchartFiles, str]]:
     """Yield each subchart once per alias (`processDependencyEnabled`)."""
     with_metadata = [(subchart, _read_metadata(subchart[2], subchart[0])) for subchart in vendored]
     dependencies = list(parse_dependencies(metadata))
     for subchart, sub_metadata in with_metadata:
         if not any(is_compatible_subchart(dependency, sub_metadata) for dependency in dependencies):
-            yield (*subchart, "")
+            yield subchart, ""
     for dependency in dependencies:
         for subchart, sub_metadata in with_metadata:
             if is_compatible_subchart(dependency, sub_metadata):
-                yield (*subchart, dependency.alias)
+                yield subchart, dependency.alias
                 break

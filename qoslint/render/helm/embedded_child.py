@@ -2,7 +2,7 @@
 
 It is run by file path, so qoslint is not imported. Its argument is the directory containing
 `helm_python`. It reads a JSON list of requests and writes JSON lines: the version, then one
-response per request. On stderr, a line with a NUL byte precedes each request's log.
+response per request.
 
 It calls only SDK functions that work offline, which the tests enforce.
 """
@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import importlib
 import json
-import os
 import sys
 import time
 from types import ModuleType
@@ -51,7 +50,6 @@ def main() -> None:
     errors = importlib.import_module("helm_python.errors")
     _write_response({"version": native.helm_sdk_version()})
     for request in json.load(sys.stdin.buffer):
-        os.write(2, b"\0\n")
         start_time = time.process_time()
         try:
             response = _render_chart(native, request)

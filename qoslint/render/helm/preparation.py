@@ -4,26 +4,39 @@ from __future__ import annotations
 
 import json
 import posixpath
+import re
 import tempfile
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
+from qoslint.core.fields import as_mapping
+from qoslint.core.findings import Notice
 from qoslint.core.span import FieldPath
 from qoslint.render.errors import RenderError
 from qoslint.render.helm import values
+from qoslint.render.helm.capabilities import report_cluster_assumptions
 from qoslint.render.helm.charts import (
+    FILE_SCHEME,
     ChartDependency,
     ChartTree,
     is_compatible_subchart,
     parse_dependencies,
+    walk_charts,
 )
 from qoslint.render.helm.semver import is_version_in_range
 from qoslint.render.helm.strvals import Int64
 from qoslint.render.records import ChartSpec, build_chart_remote
 from qoslint.source.document import Document, RemoteDependency, Source, load_yaml
 from qoslint.source.locations import locate_field
+
+_SCHEMA_FILE = "values.schema.json"
+_REFERENCE_KEYWORDS = ("$ref", "$dynamicRef", "$recursiveRef", "$schema")
+_INTERNAL_REFERENCE = re.compile(
+    r"#|https?://json-schema\.org/(?:draft-0[467]/|draft/2019-09/|draft/2020-12/)?schema(?:#|\Z)"
+)
+"""Matches a fragment, or a metaschema that is built into Helm."""
 
 
 class PreparedChart(NamedTuple):
@@ -34,8 +47,10 @@ class PreparedChart(NamedTuple):
     values: values.HelmValues
     """The release's values, without the chart defaults."""
     missing_subcharts: tuple[str, ...] = ()
-    """Names of the subcharts that are disabled and not vendored."""
-    warnings: tuple[str, ...] = ()
+    """Names of the subcharts that are not vendored."""
+    omitted: tuple[RenderError, ...] = ()
+    """An error for each enabled subchart that is remote and not vendored."""
+    assumptions: tuple[Notice, ...] = ()
 
 
 def prepare_chart(tree: ChartTree, chart: ChartSpec) -> PreparedChart:
@@ -46,25 +61,51 @@ def prepare_chart(tree: ChartTree, chart: ChartSpec) -> PreparedChart:
     """
     if tree.metadata.get("type") == "library":
         raise _build_chart_error(
-            tree, f"{tree.name} is a library, which no release can install", ("type",)
+            tree, f"{tree.name} is a library chart and cannot be installed", ("type",)
         )
     _check_kube_version(tree, chart)
     release_values = values.build_release_values(chart.layers, chart.parameters, chart.directory)
-    missing = list(_find_missing_dependencies(tree))
-    enabled = [
-        entry
-        for entry in missing
-        if values.is_dependency_enabled(entry[1], values.coalesce_values(tree, release_values))
-    ]
-    if enabled:
-        raise _build_dependency_error(tree, *enabled[0])
+    omitted = tuple(_check_dependencies(tree, release_values))
+    if omitted and not any(
+        name.startswith("templates/") for node in walk_charts(tree) for name in node.files
+    ):
+        raise omitted[0]
     return PreparedChart(
         chart,
         tree,
         release_values,
-        tuple(entry.name for _, entry in missing),
-        tuple(_describe_version_mismatches(tree)),
+        tuple(dependency.name for _, dependency in _find_missing_dependencies(tree)),
+        omitted,
+        (
+            *_report_version_mismatches(tree),
+            *_report_skipped_schemas(tree),
+            *report_cluster_assumptions(tree, chart),
+        ),
     )
+
+
+def _check_dependencies(
+    tree: ChartTree, release_values: values.HelmValues
+) -> Iterator[RenderError]:
+    """Yield an error for each missing subchart that can be left out, and raise for the others."""
+    missing = dict(_find_missing_dependencies(tree))
+    local = {subchart.name: subchart for subchart in tree.subcharts if subchart.is_local_dependency}
+    if not missing and not local:
+        return
+    merged = values.coalesce_values(tree, release_values)
+    for index, dependency in enumerate(parse_dependencies(tree.metadata)):
+        if not values.is_dependency_enabled(dependency, merged):
+            continue
+        if dependency.key in local:
+            yield from _check_dependencies(
+                local[dependency.key], as_mapping(merged.get(dependency.key))
+            )
+        elif index in missing:
+            error = _build_dependency_error(tree, index, dependency)
+            # Imported values can change the parent's own pods.
+            if error.remote is None or dependency.imports:
+                raise error
+            yield error
 
 
 def _check_kube_version(tree: ChartTree, chart: ChartSpec) -> None:
@@ -74,12 +115,11 @@ def _check_kube_version(tree: ChartTree, chart: ChartSpec) -> None:
     is_supported = is_version_in_range(chart.kubernetes, constraint)
     if is_supported is None:
         raise _build_chart_error(
-            tree, f"kubeVersion {constraint!r} is no range of versions", ("kubeVersion",)
+            tree, f"kubeVersion {constraint!r} is not a valid version range", ("kubeVersion",)
         )
     if not is_supported:
         message = (
-            f"{tree.name} is made for Kubernetes {constraint}, and cannot be installed on"
-            f" {chart.kubernetes}"
+            f"{tree.name} requires Kubernetes {constraint}, but the cluster runs {chart.kubernetes}"
         )
         raise _build_chart_error(tree, message, ("kubeVersion",))
 
@@ -93,32 +133,69 @@ def _find_missing_dependencies(tree: ChartTree) -> Iterator[tuple[int, ChartDepe
 
 
 def _build_dependency_error(tree: ChartTree, index: int, missing: ChartDependency) -> RenderError:
+    if (
+        missing.repository.startswith(FILE_SCHEME)
+        and missing.resolve_directory(tree.file) is not None
+    ):
+        message = f"dependency {missing.name} was not found at {missing.repository}"
+        return _build_chart_error(tree, message, ("dependencies", index))
     version = f" {missing.version}" if missing.version else ""
     source = f" from {missing.repository}" if missing.repository else ""
     return _build_chart_error(
         tree,
-        f"{tree.name} needs the subchart {missing.name}{version}{source}, which is not vendored:"
-        " commit what `helm dependency build` puts into charts/",
+        f"dependency {missing.name}{version}{source} is not in charts/; "
+        "run `helm dependency build`",
         ("dependencies", index),
         remote=build_chart_remote(missing.repository, missing.name),
     )
 
 
-def _describe_version_mismatches(tree: ChartTree) -> Iterator[str]:
+def _report_version_mismatches(tree: ChartTree) -> Iterator[Notice]:
     for dependency in parse_dependencies(tree.metadata):
         same_name = [
             subchart.metadata
             for subchart in tree.subcharts
             if subchart.metadata.get("name") == dependency.name
         ]
-        if same_name and not any(
-            is_compatible_subchart(dependency, metadata) for metadata in same_name
+        if (
+            dependency.version
+            and same_name
+            and not any(is_compatible_subchart(dependency, metadata) for metadata in same_name)
         ):
             version = same_name[0].get("version")
-            yield (
-                f"the subchart {dependency.name} {version} in charts/ is not the version"
-                f" {dependency.version} that {tree.name} asks for"
+            yield Notice(
+                f"Chart {tree.name} requires {dependency.name} {dependency.version}, "
+                f"but is rendered with version {version}.",
+                tree.locate_file("Chart.yaml")[0],
             )
+
+
+def _report_skipped_schemas(tree: ChartTree) -> Iterator[Notice]:
+    for node in filter(_has_external_schema, walk_charts(tree)):
+        yield Notice(
+            f"Values of chart {node.name} are not validated: its schema refers to another file.",
+            node.locate_file(_SCHEMA_FILE)[0],
+        )
+
+
+def _has_external_schema(node: ChartTree) -> bool:
+    """Return whether validating values would make Helm fetch a URL or open a file."""
+    references: list[object] = []
+
+    def collect(pairs: list[tuple[str, object]]) -> None:
+        references.extend(value for key, value in pairs if key in _REFERENCE_KEYWORDS)
+
+    try:
+        json.loads(
+            node.files.get(_SCHEMA_FILE, b"{}").decode(errors="replace"),
+            object_pairs_hook=collect,
+            parse_int=str,
+        )
+    except RecursionError:
+        return True
+    except ValueError:
+        pass  # Helm reports the syntax error.
+    return any(isinstance(url, str) and not _INTERNAL_REFERENCE.match(url) for url in references)
 
 
 def _build_chart_error(
@@ -128,7 +205,9 @@ def _build_chart_error(
     file = posixpath.join(tree.file, "Chart.yaml")
     text = tree.files["Chart.yaml"].decode(errors="replace")
     document = Document(Source(file, file, text), 0, 1, text, load_yaml(text))
-    return RenderError(message, file, locate_field(document, path)[0].start.line, remote=remote)
+    return RenderError(
+        message, file, locate_field(document, path)[0].start.line, remote=remote, cacheable=True
+    )
 
 
 _INT64_TEMPLATE = "templates/" + "first/" * 30 + "numbers.yaml"
@@ -140,6 +219,10 @@ def is_copy_needed(prepared: PreparedChart) -> bool:
     return bool(
         prepared.missing_subcharts
         or (prepared.chart.skip_schema and _has_schema(prepared.tree))
+        or any(
+            node.is_local_dependency or _has_external_schema(node)
+            for node in walk_charts(prepared.tree)
+        )
         or _build_int64_actions(prepared.values)
     )
 
@@ -157,7 +240,7 @@ def copy_chart(
             _write_copy(prepared, Path(directory), overrides, keep_schema)
         except OSError as error:
             # An archive can contain impossible paths: too long, or nested under a file.
-            message = f"{prepared.tree.name} cannot be copied: {error.strerror}"
+            message = f"cannot copy chart {prepared.tree.name}: {error.strerror}"
             raise RenderError(message, prepared.tree.locate_file("Chart.yaml")[0]) from error
         yield Path(directory)
 
@@ -181,7 +264,11 @@ def _write_tree(
     node: ChartTree, directory: Path, overrides: Mapping[tuple[str, str], str], keep_schema: bool
 ) -> None:
     for name, content in node.files.items():
-        if keep_schema or name != "values.schema.json":
+        if name == ".helmignore":
+            # `helm dependency build` adds subcharts as archives, so a pattern such as "charts/*/"
+            # must not exclude their unpacked copies.
+            _write_file(directory / name, re.sub(rb"(?m)^/?charts/.*", b"", content))
+        elif name != _SCHEMA_FILE or (keep_schema and not _has_external_schema(node)):
             replacement = overrides.get(node.locate_file(name))
             _write_file(directory / name, content if replacement is None else replacement.encode())
     # Aliases share the same files.
@@ -196,7 +283,7 @@ def _write_file(path: Path, content: bytes) -> None:
 
 
 def _has_schema(node: ChartTree) -> bool:
-    return "values.schema.json" in node.files or any(map(_has_schema, node.subcharts))
+    return _SCHEMA_FILE in node.files or any(map(_has_schema, node.subcharts))
 
 
 def _strip_missing_dependencies(prepared: PreparedChart) -> str:

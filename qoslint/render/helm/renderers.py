@@ -19,6 +19,7 @@ from qoslint.core import process
 from qoslint.core.process import ProcessLimits, ProcessResult
 from qoslint.core.programs import RejectedProgram, find_on_path, fingerprint_programs
 from qoslint.render.errors import RendererUnavailableError
+from qoslint.render.helm.capabilities import list_builtin_apis
 from qoslint.render.helm.preparation import PreparedChart
 from qoslint.render.helm.values import HelmValues
 from qoslint.render.options import RendererMode
@@ -42,19 +43,10 @@ class HelmResponse(NamedTuple):
 
     templates: dict[str, str]
     error: str = ""
-    warnings: tuple[str, ...] = ()
     seconds: float = 0
     """CPU time for the embedded SDK, wall time for an executable."""
     cacheable: bool = False
     """Whether the same inputs always produce this error."""
-
-
-_LOG_PREFIX = re.compile(r"^(?:\d{4}/\d\d/\d\d \d\d:\d\d:\d\d )?(?:WARN |level=WARN )?")
-
-
-def parse_warnings(stderr: str) -> tuple[str, ...]:
-    """Return the lines of Helm's log without timestamps and levels."""
-    return tuple(_LOG_PREFIX.sub("", line) for line in stderr.splitlines() if line.strip("\0 "))
 
 
 HelmRunner: TypeAlias = Callable[
@@ -75,7 +67,7 @@ def build_helm_request(
         chart.namespace,
         # Helm 3 and 4 treat a version without a patch number differently.
         chart.kubernetes if chart.kubernetes.count(".") > 1 else f"{chart.kubernetes}.0",
-        chart.api_versions,
+        (*list_builtin_apis(chart.kubernetes), *chart.api_versions),
         not chart.skip_crds,
     )
 
@@ -84,8 +76,6 @@ EMBEDDED_SCRIPT = Path(__file__).with_name("embedded_child.py")
 
 MAX_REQUESTS_PER_PROCESS = 200
 """Memory leaked by renders is only released when the process exits."""
-
-_LOG_SEPARATOR = "\0\n"
 
 
 def find_embedded_command() -> tuple[str, ...]:
@@ -124,13 +114,11 @@ def run_embedded(
             limits=limits,
         )
         lines = _parse_json_lines(result)[1:]
-        logs = result.stderr.decode(errors="replace").split(_LOG_SEPARATOR)[1:]
-        for line, warnings in zip(lines, logs, strict=False):
-            yield _parse_response(line, warnings)
+        yield from map(_parse_response, lines)
         completed += len(lines)
         if not lines:
             # The time actually used is unknown, so charge the full limit.
-            reason = f"Helm {result.exceeded or f'ended with status {result.status}'}"
+            reason = f"Helm {result.exceeded or f'exited with status {result.status}'}"
             yield HelmResponse({}, reason, seconds=limits.cpu_seconds)
             completed += 1
 
@@ -140,12 +128,12 @@ def _parse_json_lines(result: ProcessResult) -> list[dict[str, object]]:
     return [json.loads(line) for line in result.stdout.split(b"\n")[:-1]]
 
 
-def _parse_response(line: dict[str, object], warnings: str) -> HelmResponse:
+def _parse_response(line: dict[str, object]) -> HelmResponse:
     templates, crds, seconds = (line.get(name) for name in ("templates", "crds", "seconds"))
     elapsed = seconds if isinstance(seconds, float) else 0
     if not isinstance(templates, dict) or not isinstance(crds, dict):
         return HelmResponse({}, str(line.get("error")), seconds=elapsed, cacheable=True)
-    return HelmResponse(templates | crds, "", parse_warnings(warnings), elapsed)
+    return HelmResponse(templates | crds, seconds=elapsed)
 
 
 _ENVIRONMENT = {"HELM_NO_PLUGINS": "1"}
@@ -192,10 +180,10 @@ def _run_helm_template(
     if result.exceeded is not None:
         return HelmResponse({}, f"Helm {result.exceeded}", seconds=elapsed)
     if result.status != 0:
-        reason = stderr or f"Helm ended with status {result.status}"
+        reason = stderr or f"Helm exited with status {result.status}"
         return HelmResponse({}, reason, seconds=elapsed, cacheable=result.status > 0)
     output = result.stdout.decode(errors="replace")
-    return HelmResponse(split_by_template(output), "", parse_warnings(stderr), elapsed)
+    return HelmResponse(split_by_template(output), seconds=elapsed)
 
 
 def _build_arguments(request: HelmRequest) -> Iterator[str]:
@@ -240,7 +228,7 @@ def find_helm_renderer(
             return _find_on_path(root, search_path)
         except RendererUnavailableError as error:
             reasons.append(str(error))
-    raise RendererUnavailableError(f"no Helm engine: {' and '.join(reasons)}")
+    raise RendererUnavailableError(f"Helm is not available: {' and '.join(reasons)}")
 
 
 def find_helm_executables(
@@ -258,9 +246,9 @@ def find_helm_executables(
 def _probe_executable(path: str) -> HelmRenderer | RejectedProgram:
     version = query_executable_version((path,), Path("/"))
     if not version:
-        return RejectedProgram(path, "", "does not say its version")
+        return RejectedProgram(path, "", "did not report its version")
     if not MIN_VERSION <= tuple(map(int, version.split("."))) < FIRST_UNSUPPORTED_VERSION:
-        reason = f"is Helm {version}, and 3.14 or later, below 5, is needed"
+        reason = f"is Helm {version}, but 3.14 to 4.x is required"
         return RejectedProgram(path, version, reason)
     return HelmRenderer("path", version, (path,))
 
@@ -268,16 +256,12 @@ def _probe_executable(path: str) -> HelmRenderer | RejectedProgram:
 def _find_embedded() -> HelmRenderer:
     command = find_embedded_command()
     if not command:
-        raise RendererUnavailableError("the package helm-python-sdk is not installed")
+        raise RendererUnavailableError("helm-python-sdk is not installed")
     version = query_embedded_version(command, Path("/"))
     if not version:
-        raise RendererUnavailableError(
-            "the library of helm-python-sdk cannot be loaded on this platform"
-        )
+        raise RendererUnavailableError("helm-python-sdk cannot be loaded on this platform")
     if not version.startswith(_EMBEDDED_VERSION_PREFIX):
-        raise RendererUnavailableError(
-            f"helm-python-sdk holds Helm {version}, which is not known to qoslint"
-        )
+        raise RendererUnavailableError(f"helm-python-sdk contains unsupported Helm {version}")
     return HelmRenderer("embedded", version, command)
 
 

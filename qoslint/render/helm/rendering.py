@@ -10,8 +10,9 @@ from contextlib import ExitStack
 from pathlib import Path
 
 from qoslint.core.process import DEFAULT_LIMITS, MIB, ProcessLimits
-from qoslint.render.errors import RenderError
+from qoslint.render.errors import FileLine, RenderError
 from qoslint.render.helm import renderers
+from qoslint.render.helm.capabilities import find_absent_apis
 from qoslint.render.helm.charts import ChartTree, load_chart, walk_charts
 from qoslint.render.helm.preparation import PreparedChart, copy_chart, is_copy_needed, prepare_chart
 from qoslint.render.helm.renderers import HelmRequest, HelmResponse, HelmRunner, build_helm_request
@@ -25,12 +26,18 @@ _MAX_MESSAGE_LENGTH = 300
 _ERROR_EXCERPT_LENGTH = 5_000
 _ERROR_POSITION = re.compile(r"([^\s:()<>\"]+)(?::(\d{1,9})(?!\d))?(?::\d+)?")
 _ERROR_CAUSE = re.compile(
-    r"(?:execution|parse) error at \([^()\s]+\): (?P<said>.*)"
+    r"(?:execution|parse) error at \([^()\s]+\): (?P<message>.*)"
     r"|.*\bat <(?P<expression>.+?)>:\s+(?P<cause>.*)"
     r"|YAML parse error on \S+: (?P<yaml>.*)",
     re.DOTALL,
 )
 _SCHEMA_ERROR_PREFIX = "values don't meet the specifications of the schema"
+
+
+class MissingApiError(RenderError):
+    """A `fail` call that follows a test for custom APIs, which the cluster may well serve."""
+
+    apis: tuple[str, ...] = ()
 
 
 def parse_helm_error(prepared: PreparedChart, response: HelmResponse) -> RenderError:
@@ -39,7 +46,7 @@ def parse_helm_error(prepared: PreparedChart, response: HelmResponse) -> RenderE
     if len(text) > 2 * _ERROR_EXCERPT_LENGTH:
         # Keep only both ends of a very deep call stack.
         text = f"{text[:_ERROR_EXCERPT_LENGTH]}\n{text[-_ERROR_EXCERPT_LENGTH:]}"
-    file, line = _locate_error(prepared, text)
+    (file, line), preceding = _locate_error(prepared, text)
     cause = _extract_cause(text)
     # Another release may get the same values from a different file, so do not cache this path.
     is_in_rendered_object = any(
@@ -49,7 +56,11 @@ def parse_helm_error(prepared: PreparedChart, response: HelmResponse) -> RenderE
         response.cacheable and not is_in_rendered_object and not _has_quoted_value(cause, prepared)
     )
     summary = cause if len(cause) <= _MAX_MESSAGE_LENGTH else f"{cause[:_MAX_MESSAGE_LENGTH]}..."
-    message = f"{prepared.tree.name} cannot be rendered: {summary}"
+    message = f"chart {prepared.tree.name}: {summary}"
+    if "execution error at" in text and (absent := find_absent_apis(preceding, prepared.chart)):
+        error = MissingApiError(message, file, line, cacheable=cacheable)
+        error.apis = tuple(absent)
+        return error
     return RenderError(message, file, line, cacheable=cacheable)
 
 
@@ -59,13 +70,15 @@ def _has_quoted_value(message: str, prepared: PreparedChart) -> bool:
     return any(part in message for value in values for part in iter_secret_fragments(value))
 
 
-def _locate_error(prepared: PreparedChart, text: str) -> tuple[str, int]:
-    """Return the file and line of the innermost template named in an error."""
+def _locate_error(prepared: PreparedChart, text: str) -> tuple[FileLine, bytes]:
+    """Locate the innermost template named in an error. Also return its text up to that line."""
+    preceding = b""
     nodes = {node.path: node for node in walk_charts(prepared.tree)}
     position = (posixpath.join(prepared.tree.file, "Chart.yaml"), 0)
     if text.startswith(_SCHEMA_ERROR_PREFIX):
         layers = prepared.chart.layers
-        return layers[-1].file if layers else prepared.tree.locate_file("values.yaml")[0], 1
+        file = layers[-1].file if layers else prepared.tree.locate_file("values.yaml")[0]
+        return FileLine(file, 1), preceding
     for name, line in _ERROR_POSITION.findall(text):
         path, separator, rest = name.rpartition("/templates/")
         if separator and path in nodes and (line or not position[1]):
@@ -74,12 +87,13 @@ def _locate_error(prepared: PreparedChart, text: str) -> tuple[str, int]:
                 continue  # A `fail` message can look like a position.
             file, archive_path = nodes[path].locate_file(f"templates/{rest}")
             position = (file, 1 if archive_path else int(line or 0))
-    return position[0], max(1, position[1])
+            preceding = b"\n".join(content.split(b"\n")[: int(line or 0)])
+    return FileLine(position[0], max(1, position[1])), preceding
 
 
 def _extract_cause(text: str) -> str:
     match = _ERROR_CAUSE.match(text)
-    message = text if match is None else match["said"] or match["cause"] or match["yaml"] or text
+    message = text if match is None else match["message"] or match["cause"] or match["yaml"] or text
     message = " ".join(message.split()).rstrip(".")
     if match is not None and match["expression"] and "include" not in match["expression"]:
         message = f"{message} (at {{{{ {match['expression']} }}}})"
@@ -88,6 +102,8 @@ def _extract_cause(text: str) -> str:
 
 _HOOK_ANNOTATION = "helm.sh/hook"
 _TEST_HOOK_EVENTS = frozenset({"test", "test-success"})
+_JOINED_MARKER = re.compile(r"(?:\A\s*+|^)---(?=[ \t]*+\S)[ \t]*", re.MULTILINE)
+"""Unlike YAML, Helm splits at `---` even if text follows it (releaseutil SplitManifests)."""
 _DOCUMENT_MARKER = re.compile(r"^---[ \t]*$", re.MULTILINE)
 
 
@@ -215,9 +231,13 @@ def build_render_result(
 ) -> RenderedChart | RenderError:
     """Convert a response to an error, or to templates with their source files."""
     if response.error:
-        return parse_helm_error(prepared, response)
+        error = parse_helm_error(prepared, response)
+        # The templates may need the helpers or default values of an omitted subchart.
+        if prepared.omitted and response.cacheable and not isinstance(error, MissingApiError):
+            return prepared.omitted[0]
+        return error
     return RenderedChart(
-        tuple(_collect_templates(prepared, response)), (*prepared.warnings, *response.warnings)
+        tuple(_collect_templates(prepared, response)), prepared.assumptions, prepared.omitted
     )
 
 
@@ -253,7 +273,9 @@ def _collect_templates(
     nodes = {node.path: node for node in walk_charts(prepared.tree)}
     for name, text in sorted(response.templates.items()):
         path, file = _split_template_name(name)
-        output = strip_test_hooks(text) if prepared.chart.skip_tests else text
+        output = _JOINED_MARKER.sub("---\n", text)
+        if prepared.chart.skip_tests:
+            output = strip_test_hooks(output)
         if output.strip() and not name.endswith("NOTES.txt") and path in nodes:
             source_file, archive_path = nodes[path].locate_file(file)
             yield RenderedTemplate(name, source_file, archive_path, output)

@@ -13,9 +13,10 @@ _CONSTRAINT = re.compile(
     rf"\s*(=|!=|>|<|>=|=>|<=|=<|~|~>|\^|)\s*(v?{_PART}(?:\.{_PART})?(?:\.{_PART})?{_SUFFIX})"
     r"(?:\s*,(?=.)|\s|$)"
 )
-_HYPHEN_RANGE = re.compile(r"\s*(\S+)\s+-\s+(\S+)\s*")
+_HYPHEN_RANGE = re.compile(r"([^\s,]+)\s+-\s+([^\s,]+)")
 
 _MAX_LENGTH = 256
+_MAX_RANGE_LENGTH = 512
 
 
 class SemanticVersion(NamedTuple):
@@ -55,19 +56,21 @@ def parse_semver(text: str) -> SemanticVersion | None:
 def is_version_in_range(version: str, ranges: str) -> bool | None:
     """Return whether `version` satisfies `ranges`, or None if either is invalid."""
     parsed = parse_semver(version)
-    alternatives = [_parse_constraints(part) for part in ranges[:_MAX_LENGTH].split("||")]
-    if parsed is None or any(constraints is None for constraints in alternatives):
+    if parsed is None or len(ranges) > _MAX_RANGE_LENGTH:
+        return None
+    alternatives = [_parse_constraints(part) for part in ranges.split("||")]
+    if any(constraints is None for constraints in alternatives):
         return None
     return any(
-        all(_is_satisfied(constraint, parsed) for constraint in constraints or ())
-        for constraints in alternatives
+        all(_is_satisfied(constraint, parsed) for constraint in constraints)
+        for constraints in filter(None, alternatives)
+        # One constraint with a prerelease admits prereleases to its whole group.
+        if not parsed.prerelease or any(item.version.prerelease for item in constraints)
     )
 
 
 def _parse_constraints(text: str) -> list[_Constraint] | None:
-    hyphen_range = _HYPHEN_RANGE.fullmatch(text)
-    if hyphen_range is not None:
-        text = f">={hyphen_range[1]} <={hyphen_range[2]}"
+    text = _HYPHEN_RANGE.sub(r">=\1 <=\2", text).strip()
     constraints: list[_Constraint] = []
     position = 0
     while match := _CONSTRAINT.match(text, position):
@@ -84,25 +87,24 @@ def _parse_constraint(match: re.Match[str]) -> _Constraint:
             break
         numbers.append(int(part))
     major, minor, patch = (*numbers, 0, 0, 0)[:3]
-    version = SemanticVersion(
-        major, minor, patch, (prerelease or "") if len(numbers) == len(parts) else ""
-    )
+    version = SemanticVersion(major, minor, patch, prerelease or "")
     return _Constraint(operator, version, len(numbers))
 
 
 def _is_satisfied(constraint: _Constraint, version: SemanticVersion) -> bool:
     operator, bound, precision = constraint
-    if version.prerelease and not bound.prerelease:
-        # A prerelease only matches a constraint that has a prerelease.
-        return False
     is_lower = version.sort_key < bound.sort_key
     match operator:
         case "!=":
-            return version[:precision] != bound[:precision] if precision < 3 else version != bound
+            if precision == 2 and version.prerelease != bound.prerelease:
+                return True
+            return (
+                version[:precision] != bound[:precision] if 0 < precision < 3 else version != bound
+            )
         case ">":
             return (
                 version.sort_key > bound.sort_key
-                if precision == 3
+                if precision in (0, 3)
                 else version[:precision] > bound[:precision]
             )
         case "<":
@@ -113,16 +115,18 @@ def _is_satisfied(constraint: _Constraint, version: SemanticVersion) -> bool:
             return (
                 version.sort_key <= bound.sort_key
                 if precision == 3
-                else version[:precision] <= bound[:precision]
+                else version[: precision or 2] <= bound[: precision or 2]
             )
         case "^":
-            return (
-                precision > 0 and not is_lower and _is_caret_compatible(bound, precision, version)
-            )
+            return not is_lower and _is_caret_compatible(bound, precision or 3, version)
         case "~" | "~>":
-            return not is_lower and version[: min(precision, 2)] == bound[: min(precision, 2)]
+            # "~0.0.0" accepts every version.
+            fixed = 0 if precision == 3 and not any(bound[:3]) else min(precision, 2)
+            return not is_lower and version[:fixed] == bound[:fixed]
         case _:
-            return version[:precision] == bound[:precision] and (precision < 3 or version == bound)
+            return version[:precision] == bound[:precision] and (
+                not is_lower if precision < 3 else version == bound
+            )
 
 
 def _is_caret_compatible(bound: SemanticVersion, precision: int, version: SemanticVersion) -> bool:

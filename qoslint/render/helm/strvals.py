@@ -56,7 +56,7 @@ def parse_into(values: MutableValues, name: str, value: str, convert: _Converter
     scanner = _SetScanner(f"{name}={value}")
     _parse_key(scanner, values, 0, convert)
     if scanner.peek_rest():
-        raise SetSyntaxError(f"{scanner.peek_rest()!r} is left over")
+        raise SetSyntaxError(f"unexpected trailing text {scanner.peek_rest()!r}")
 
 
 def typed_val(text: str) -> object:
@@ -94,10 +94,10 @@ def _parse_key(scanner: _SetScanner, data: MutableValues, depth: int, convert: _
             _set_key(data, name, _parse_value(scanner, convert))
         case ".":
             if depth + 1 > MAX_NESTING:
-                raise SetSyntaxError(f"it nests more than {MAX_NESTING} names")
+                raise SetSyntaxError(f"name is nested more than {MAX_NESTING} levels deep")
             child = data.get(name, {})
             if not isinstance(child, dict):
-                raise SetSyntaxError(f"{name!r} is no mapping")
+                raise SetSyntaxError(f"{name!r} is not a mapping")
             _parse_key(scanner, child, depth + 1, convert)
             if not child:
                 raise SetSyntaxError(f"{name!r} has no value")
@@ -113,14 +113,14 @@ def _set_key(data: MutableValues, name: str, value: object) -> None:
 
 def _require_list(value: object) -> list[object]:
     if not isinstance(value, list):
-        raise SetSyntaxError("an index leads into what is no list")
+        raise SetSyntaxError("cannot index a value that is not a list")
     return value
 
 
 def _parse_index(scanner: _SetScanner) -> int:
     text, stop = scanner.read_until("]")
     if not stop or not text.isdecimal() or int(text[:9]) > MAX_INDEX:
-        raise SetSyntaxError(f"{text!r} is no index from 0 to {MAX_INDEX}")
+        raise SetSyntaxError(f"{text!r} is not an index from 0 to {MAX_INDEX}")
     return int(text)
 
 
@@ -129,7 +129,7 @@ def _parse_list_item(
 ) -> list[object]:
     text, stop = scanner.read_until("[.=")
     if text:
-        raise SetSyntaxError(f"{text!r} behind an index")
+        raise SetSyntaxError(f"unexpected {text!r} after an index")
     old = items[index] if index < len(items) else None
     value: object
     match stop:

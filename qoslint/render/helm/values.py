@@ -6,6 +6,7 @@ import copy
 from collections.abc import Mapping, Sequence
 from typing import TypeAlias
 
+from qoslint.core.fields import as_mapping
 from qoslint.core.span import get_at_path
 from qoslint.render.errors import RenderError
 from qoslint.render.helm import strvals
@@ -33,7 +34,7 @@ def build_release_values(
         try:
             strvals.parse_into(release_values, parameter.name, text, convert)
         except strvals.SetSyntaxError as error:
-            message = f"the parameter {parameter.name!r} cannot be set: {error}"
+            message = f"cannot set parameter {parameter.name!r}: {error}"
             location = parameter.location
             if location is None:
                 raise RenderError(message, layers[-1].file if layers else directory) from error
@@ -57,7 +58,7 @@ def parse_layer(layer: ValuesLayer) -> HelmValues:
     if value is None:
         return {}
     if not isinstance(value, dict):
-        raise RenderError("values are a mapping, but this is none", layer.file, layer.line)
+        raise RenderError("values must be a mapping", layer.file, layer.line)
     return value
 
 
@@ -79,7 +80,7 @@ def _parse_yaml(text: str, layer: ValuesLayer) -> object:
         return load_yaml(text)
     except YamlError as error:
         line = layer.line + error.position.line - 1
-        raise RenderError(f"values cannot be read: {error.message}", layer.file, line) from error
+        raise RenderError(f"cannot parse values: {error.message}", layer.file, line) from error
 
 
 def coalesce_values(node: ChartTree, release_values: HelmValues) -> dict[str, object]:
@@ -95,7 +96,7 @@ def coalesce_values(node: ChartTree, release_values: HelmValues) -> dict[str, ob
             global_values = result.get("global")
             if isinstance(global_values, dict):
                 subchart_values["global"] = merge_maps(
-                    _as_mapping(subchart_values.get("global")), global_values
+                    as_mapping(subchart_values.get("global")), global_values
                 )
             result[subchart.name] = coalesce_values(subchart, subchart_values)
     return result
@@ -116,7 +117,7 @@ def is_dependency_enabled(dependency: ChartDependency, all_values: HelmValues) -
         value = path_value(all_values, path)
         if isinstance(value, bool):
             return value
-    tags = _as_mapping(all_values.get("tags"))
+    tags = as_mapping(all_values.get("tags"))
     tag_values = [tags[tag] for tag in dependency.tags if isinstance(tags.get(tag), bool)]
     return any(tag_values) or not tag_values
 
@@ -140,7 +141,3 @@ def _coalesce_maps(base: HelmValues, overrides: HelmValues) -> dict[str, object]
         else:
             result[key] = value
     return result
-
-
-def _as_mapping(value: object) -> HelmValues:
-    return value if isinstance(value, dict) else {}

@@ -56,11 +56,13 @@ _ERROR_PREFIX = re.compile(r"^error: ", re.MULTILINE | re.IGNORECASE)
 _TRAILING_PUNCTUATION = re.compile(r"[\s.;]+\Z")
 
 
-def parse_build_error(result: ProcessResult, checkout: Path, overlay: Overlay) -> RenderError:
+def parse_build_error(
+    result: ProcessResult, sandbox: BuildSandbox, overlay: Overlay
+) -> RenderError:
     """Convert a failed build to a one-line error at the responsible line."""
-    directory = overlay.directory
+    checkout, directory = sandbox.root, overlay.directory
     if result.exceeded is not None:
-        reason = f"the build was ended: it {result.exceeded}"
+        reason = f"Kustomize {result.exceeded}"
         return RenderError(reason, find_kustomization_file(checkout, directory))
     stderr = _sanitize_stderr(result)
     failed_directory = directory
@@ -73,10 +75,10 @@ def parse_build_error(result: ProcessResult, checkout: Path, overlay: Overlay) -
     file = find_kustomization_file(checkout, failed_directory)
     position = _locate_syntax_error(stderr, checkout, file) or (
         file,
-        _find_error_line(stderr, checkout, file),
+        _find_error_line(stderr, sandbox.checkout, file),  # the copy may be rewritten
     )
     missing = _MISSING_FILE.search(stderr)
-    message = f"the kustomization names '{missing[1]}', which does not exist" if missing else stderr
+    message = f"'{missing[1]}' does not exist" if missing else stderr
     # An inflated chart may have hit a resource limit, which is not reproducible.
     cacheable = result.status > 0 and overlay.helm_command is None
     return RenderError(
@@ -89,16 +91,16 @@ def _sanitize_stderr(result: ProcessResult) -> str:
     stderr = result.stderr.decode("utf-8", "replace")
     for pattern in (_QUOTED_CONFIG, _QUOTED_VALUE, _QUOTED_HELM_COMMAND):
         stderr = pattern.sub("", stderr)
-    stderr = _QUOTED_LITERAL.sub("a line or literal of a generator is no key=value", stderr)
+    stderr = _QUOTED_LITERAL.sub("a generator literal or env line is not in key=value form", stderr)
     stderr = _QUOTED_OBJECT.sub("an object", stderr)
     start = _ERROR_PREFIX.search(stderr)
     stderr = _TRAILING_PUNCTUATION.sub("", stderr[start.end() if start else 0 :])
-    return stderr or f"the build ended with status {result.status} and said nothing"
+    return stderr or f"Kustomize exited with status {result.status} and no message"
 
 
 def find_kustomization_file(checkout: Path, directory: str) -> str:
     """Return the path of a directory's kustomization, defaulting to kustomization.yaml."""
-    for name in sorted(KUSTOMIZATION_FILE_NAMES, reverse=True):
+    for name in KUSTOMIZATION_FILE_NAMES:
         path = posixpath.join(directory, name)
         if (checkout / path).is_file():
             return path
@@ -166,6 +168,7 @@ def build_overlay(
     """Build an overlay without modifying the checkout.
 
     The build runs on a copy of its inputs, so it can only read files that its cache key covers.
+    It leaves out the entries in `BuildInputs.omissions`.
 
     Raises:
         RenderError: An input is remote, unsafe or outside the checkout, or Kustomize fails.
@@ -177,7 +180,7 @@ def build_overlay(
     reject_alias_bombs(checkout, inputs)
     with BuildSandbox(checkout, overlay, inputs) as sandbox:
         return _resolve_output(
-            sandbox.root, overlay, inputs, run_build(sandbox.root, overlay, renderer, limits)
+            sandbox.root, overlay, inputs, run_build(sandbox, overlay, renderer, limits)
         )
 
 
@@ -282,9 +285,10 @@ def _read_source_objects(checkout: Path, file: str) -> tuple[SourceObject, ...]:
 
 
 def run_build(
-    checkout: Path, overlay: Overlay, renderer: KustomizeRenderer, limits: ProcessLimits
+    sandbox: BuildSandbox, overlay: Overlay, renderer: KustomizeRenderer, limits: ProcessLimits
 ) -> KustomizeOutput:
     """Run Kustomize through a wrapper that enables origin annotations; raise RenderError."""
+    checkout = sandbox.root
     with tempfile.TemporaryDirectory(prefix="qoslint-") as temp_dir:
         # Kustomize resolves symlinks, so the base of its relative paths must be resolved too.
         wrapper = Path(temp_dir).resolve()
@@ -300,9 +304,9 @@ def run_build(
             )
         except OSError as error:
             file = find_kustomization_file(checkout, overlay.directory)
-            raise RenderError(f"{renderer.command[0]} does not start: {error}", file) from error
+            raise RenderError(f"cannot run {renderer.command[0]}: {error}", file) from error
         if result.status != 0:
-            raise parse_build_error(result, checkout, overlay)
+            raise parse_build_error(result, sandbox, overlay)
         inflated = read_inflated_templates(record_dir)
     return KustomizeOutput(result.stdout.decode("utf-8", "replace"), str(wrapper), inflated)
 

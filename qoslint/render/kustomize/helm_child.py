@@ -29,13 +29,13 @@ def main(arguments: Sequence[str]) -> None:
     match arguments[1:]:
         case ["version", *options]:
             # Kustomize before 5.8 passes -c and accepts only Helm 3.
-            sys.stdout.write("v3.19.0\n" if "-c" in options else f"v{config['engine'][1]}\n")
+            sys.stdout.write("v3.19.0\n" if "-c" in options else f"v{config['renderer'][1]}\n")
         case ["template", *options]:
             _run_template(config, _parse_arguments(options))
         case ["pull", *_]:
-            sys.exit("the chart is not vendored, and it is never fetched")
+            sys.exit("the chart is not vendored")
         case _:
-            sys.exit(f"helm {' '.join(arguments[1:2])} is not answered")
+            sys.exit(f"helm {' '.join(arguments[1:2])} is not supported")
 
 
 def _parse_arguments(options: Sequence[str]) -> Namespace:
@@ -56,7 +56,7 @@ def _run_template(config: dict[str, object], arguments: Namespace) -> None:
     *release, chart = arguments.names
     chart = Path(chart)
     if not (chart / "Chart.yaml").is_file():
-        sys.exit(f"there is no chart in {chart.name}")
+        sys.exit(f"no chart found in {chart.name}")
     spec = ChartSpec(
         "",
         release[0] if release else _DEFAULT_RELEASE,
@@ -67,11 +67,13 @@ def _run_template(config: dict[str, object], arguments: Namespace) -> None:
         skip_crds=not arguments.include_crds,
         skip_tests=arguments.skip_tests,
     )
-    renderer = config["engine"]
+    renderer = config["renderer"]
     assert isinstance(renderer, list)
     name, version, command = renderer
     limits = DEFAULT_LIMITS._replace(seconds=int(str(config["seconds"])))
     (result,) = render_charts(chart, [spec], HelmRenderer(name, version, tuple(command)), limits)
+    if not isinstance(result, RenderError) and result.omitted:
+        result = result.omitted[0]  # Kustomize does not build dependencies.
     if isinstance(result, RenderError):
         sys.exit(f"{chart.name}/{result.file}:{result.line}: {result.message}")
     templates = result.templates

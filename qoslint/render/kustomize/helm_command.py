@@ -41,7 +41,7 @@ def write_helm_command(
     """
     config_file = directory / "helm.json"
     config_file.write_text(
-        json.dumps({"engine": renderer, "kubernetes": kubernetes, "seconds": seconds}), "utf-8"
+        json.dumps({"renderer": renderer, "kubernetes": kubernetes, "seconds": seconds}), "utf-8"
     )
     module = f"{__package__}.helm_child"
     command = [

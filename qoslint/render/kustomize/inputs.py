@@ -9,7 +9,7 @@ from functools import lru_cache
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
-from qoslint.core.fields import list_items
+from qoslint.core.fields import as_mapping, get_field, list_items
 from qoslint.core.findings import FieldPart
 from qoslint.core.span import FieldPath
 from qoslint.render.errors import RenderError
@@ -21,10 +21,15 @@ from qoslint.render.kustomize.kustomization import (
     PathReference,
     convert_plugin_config,
     find_miscased_fields,
+    is_secret_generator,
     iter_chart_entries,
     iter_path_references,
 )
-from qoslint.render.kustomize.references import Kustomizations, is_kustomization
+from qoslint.render.kustomize.references import (
+    KUSTOMIZATION_FILE_NAMES,
+    Kustomizations,
+    is_kustomization,
+)
 from qoslint.render.records import build_chart_remote
 from qoslint.source.document import Document, RemoteDependency
 from qoslint.source.locations import locate_field
@@ -41,12 +46,27 @@ _REMOTE = re.compile(
 _NO_ADDITIONS: Mapping[str, object] = MappingProxyType({})
 _MAX_FILES = 20_000
 _MAX_DEPTH = 64
-_FILE_NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
-"""In Kustomize's search order (api/konfig/general.go)."""
+_MAX_NAME_BYTES = 255
+_MAX_PATH_BYTES = 900
+"""Leaves room for the temporary directory within the 1,024 bytes that macOS allows."""
 
 _DIRECTORY_ROLES = (InputRole.BASE, InputRole.COMPONENT, InputRole.PLUGIN_CONFIG)
 _Locator: TypeAlias = Callable[[FieldPath], tuple[str, int]]
 _INCLUDE_FIELDS = ("resources", "bases", "components", "generators", "transformers", "validators")
+
+
+class Omission(NamedTuple):
+    """A list entry that a build leaves out: a remote base or chart, or a secret generator."""
+
+    message: str
+    file: str
+    line: int
+    field: FieldPath
+    remote: RemoteDependency | None
+
+    def to_error(self) -> RenderError:
+        """Return the error that marks the output as partial."""
+        return RenderError(self.message, self.file, self.line, remote=self.remote, cacheable=True)
 
 
 class BuildInputs(NamedTuple):
@@ -61,6 +81,7 @@ class BuildInputs(NamedTuple):
     """Parsed kustomizations by directory, starting with the one being built."""
     charts: tuple[str, ...]
     errors: tuple[RenderError, ...]
+    omissions: tuple[Omission, ...] = ()
 
 
 class KustomizationLoader:
@@ -78,7 +99,7 @@ class KustomizationLoader:
         return self._cache[directory]
 
     def _load_uncached(self, directory: str) -> tuple[str, Document | None]:
-        paths = [f"{directory}/{name}" if directory else name for name in _FILE_NAMES]
+        paths = [f"{directory}/{name}" if directory else name for name in KUSTOMIZATION_FILE_NAMES]
         for path in paths:
             text = self.read(path)
             if text is not None:
@@ -93,7 +114,11 @@ def collect_build_inputs(
     collector = _InputCollector(loader)
     collector.visit_directory(directory, additions)
     return BuildInputs(
-        collector.files, collector.kustomizations, tuple(collector.charts), tuple(collector.errors)
+        collector.files,
+        collector.kustomizations,
+        tuple(collector.charts),
+        tuple(collector.errors),
+        tuple(collector.omissions),
     )
 
 
@@ -171,7 +196,7 @@ class _ParsedKustomization(NamedTuple):
 @lru_cache(maxsize=4096)
 def _parse_cached(document: Document) -> _ParsedKustomization:
     """Parse a kustomization once, although a base is visited for each of its overlays."""
-    return _parse_kustomization(_as_mapping(document.data))
+    return _parse_kustomization(as_mapping(document.data))
 
 
 def _parse_kustomization(content: Mapping[str, object]) -> _ParsedKustomization:
@@ -200,6 +225,7 @@ class _InputCollector:
         self.kustomizations: dict[str, Document] = {}
         self.charts: dict[str, None] = {}
         self.errors: list[RenderError] = []
+        self.omissions: list[Omission] = []
 
     def visit_directory(self, directory: str, additions: Mapping[str, object]) -> None:
         """Collect a directory's inputs. The build reports a missing kustomization."""
@@ -209,10 +235,13 @@ class _InputCollector:
             self.kustomizations[directory] = document
         self._ancestors.append(directory)
         if document is not None:
-            parsed = _parse_cached(document)
             self._visit_kustomization(
-                directory, parsed, lambda field: (path, find_value_line(document, field))
+                directory,
+                _parse_cached(document),
+                lambda field: (path, find_value_line(document, field)),
+                can_omit=True,
             )
+            self._omit_secret_generators(directory, document)
         if additions:
             # Additions have no line in the kustomization file.
             self._visit_kustomization(
@@ -221,41 +250,56 @@ class _InputCollector:
         self._ancestors.pop()
 
     def _visit_kustomization(
-        self, directory: str, parsed: _ParsedKustomization, locate: _Locator
+        self,
+        directory: str,
+        parsed: _ParsedKustomization,
+        locate: _Locator,
+        *,
+        can_omit: bool = False,
     ) -> None:
+        """Visit all fields. `can_omit` means that they are fields of a kustomization file."""
         for field, name in parsed.miscased:
             self._add_error(
-                f"the kustomization has a field '{field[-1]}', which Kustomize takes for '{name}';"
-                f" only that spelling is followed here: write '{name}'",
+                f"field '{field[-1]}' must be spelled '{name}'",
                 locate(field),
             )
         for reference in parsed.references:
-            if len(self.files) < _MAX_FILES:
+            if len(self.files) >= _MAX_FILES:
+                self._add_error(
+                    f"the build has more than {_MAX_FILES:,} inputs", locate(reference.field)
+                )
+                return
+            if (
+                is_remote_reference(reference.value)
+                and self._read(join_path(directory, reference.value)) is None
+            ):
+                message = (
+                    f"remote {reference.role} {reference.value} is not available; "
+                    "copy it into the repository"
+                )
+                remote = RemoteDependency(_get_remote_base(reference.value))
+                # Unlike a base, a component or patch can change the local objects.
+                self._add_remote(
+                    Omission(message, *locate(reference.field), reference.field, remote),
+                    can_omit and reference.role is InputRole.BASE,
+                )
+            else:
                 self._visit_reference(directory, reference, locate)
         for chart in parsed.charts:
-            self._visit_chart(directory, chart, locate)
+            self._visit_chart(directory, chart, locate, can_omit)
         for field, text in parsed.inline_configs:
             self._visit_plugin_config(directory, text, locate, field)
 
     def _visit_reference(self, directory: str, reference: PathReference, locate: _Locator) -> None:
         path = join_path(directory, reference.value)
-        if is_remote_reference(reference.value) and self._read(path) is None:
+        if _is_outside_root(path):
             self._add_error(
-                f"the kustomization names the remote {reference.role} {reference.value}; it is "
-                "never fetched: copy it into the repository and name its path",
-                locate(reference.field),
-                RemoteDependency(_get_remote_base(reference.value)),
-            )
-        elif "\0" in path:
-            self._add_error(
-                f"the kustomization names the {reference.role} {reference.value}, as no file can "
-                "be called",
+                f"{reference.role} {reference.value} is outside the repository",
                 locate(reference.field),
             )
-        elif _is_outside_root(path):
+        elif not _is_valid_path(path):
             self._add_error(
-                f"the kustomization names the {reference.role} {reference.value}, which is "
-                "outside of the repository and not read",
+                f"{reference.role} path is too long or has an invalid character",
                 locate(reference.field),
             )
         elif reference.role in _DIRECTORY_ROLES and self._load(path)[1] is not None:
@@ -272,12 +316,11 @@ class _InputCollector:
                 f"'{directory or '.'}'"
                 for directory in (*self._ancestors[self._ancestors.index(path) :], path)
             )
-            self._add_error(
-                f"the kustomizations include each other: {cycle}", locate(reference.field)
-            )
+            self._add_error(f"kustomizations include each other: {cycle}", locate(reference.field))
         elif len(self._ancestors) >= _MAX_DEPTH:
             self._add_error(
-                f"kustomizations are nested more than {_MAX_DEPTH} deep", locate(reference.field)
+                f"kustomizations are nested more than {_MAX_DEPTH} levels deep",
+                locate(reference.field),
             )
         elif path not in self.kustomizations:
             self.visit_directory(path, {})
@@ -298,7 +341,13 @@ class _InputCollector:
             if document is None:
                 yield current
                 continue
-            content = _as_mapping(document.data)
+            # Here a remote base holds plugin configurations, which can change the local objects.
+            for omission in [
+                item for item in self.omissions if item.remote and item.file == document.source.path
+            ]:
+                self.omissions.remove(omission)
+                self.errors.append(omission.to_error())
+            content = as_mapping(document.data)
             entries = (item for key in _INCLUDE_FIELDS for item in list_items(content.get(key)))
             unvisited = {
                 join_path(current, item) for item in entries if isinstance(item, str)
@@ -311,33 +360,56 @@ class _InputCollector:
     ) -> None:
         for document in parse_valid_documents("", text):
             parsed = _parse_kustomization(convert_plugin_config(document.data))
-            miscased = tuple(find_miscased_fields(_as_mapping(document.data)))
+            miscased = tuple(find_miscased_fields(as_mapping(document.data)))
             self._visit_kustomization(
                 directory, parsed._replace(miscased=miscased), lambda _: locate(field)
             )
 
-    def _visit_chart(self, directory: str, chart: ChartEntry, locate: _Locator) -> None:
+    def _visit_chart(
+        self, directory: str, chart: ChartEntry, locate: _Locator, can_omit: bool
+    ) -> None:
         path = join_path(directory, chart.directory)
         if _is_outside_root(path):
             self._add_error(
-                f"the chart {chart.name} is outside of the repository and not read",
+                f"chart {chart.name} is outside the repository",
                 locate(chart.field),
             )
         elif self._read(posixpath.join(path, "Chart.yaml")) is not None:
             self.charts[path] = None
         elif chart.repository:
             version = f", version {chart.version}" if chart.version else ""
-            self._add_error(
-                f"the chart {chart.name} ({chart.repository}{version}) is remote and not vendored;"
-                f" it is never fetched: copy it to {path}",
-                locate(chart.field),
-                build_chart_remote(chart.repository, chart.name),
+            message = (
+                f"remote chart {chart.name} ({chart.repository}{version}) is not available; "
+                f"copy it to {path}"
             )
+            remote = build_chart_remote(chart.repository, chart.name)
+            self._add_remote(Omission(message, *locate(chart.field), chart.field, remote), can_omit)
 
-    def _add_error(
-        self, message: str, position: tuple[str, int], remote: RemoteDependency | None = None
-    ) -> None:
-        self.errors.append(RenderError(message, *position, remote=remote))
+    def _omit_secret_generators(self, directory: str, document: Document) -> None:
+        for index, entry in enumerate(list_items(get_field(document.data, "generators"))):
+            path = join_path(directory, str(entry))
+            text = self._read(path) if path in self.files else str(entry)
+            configs = [config.data for config in parse_valid_documents("", text or "")]
+            if configs and all(map(is_secret_generator, configs)):
+                message = (
+                    f"Generator plugin {get_field(configs[0], 'kind')} is not run; "
+                    "it is assumed to create only Secrets."
+                )
+                field = ("generators", index)
+                self.omissions.append(
+                    Omission(
+                        message, document.source.path, find_value_line(document, field), field, None
+                    )
+                )
+
+    def _add_remote(self, omission: Omission, can_omit: bool) -> None:
+        if can_omit:
+            self.omissions.append(omission)
+        else:
+            self.errors.append(omission.to_error())
+
+    def _add_error(self, message: str, position: tuple[str, int]) -> None:
+        self.errors.append(RenderError(message, *position))
 
 
 @lru_cache(maxsize=4096)
@@ -347,9 +419,14 @@ def _parse_first_document(path: str, text: str) -> Document | None:
     return documents[0] if documents and is_kustomization(documents[0].data) else None
 
 
-def _as_mapping(value: object) -> Mapping[str, object]:
-    return value if isinstance(value, dict) else {}
-
-
 def _is_outside_root(path: str) -> bool:
     return path == ".." or path.startswith(("../", "/"))
+
+
+def _is_valid_path(path: str) -> bool:
+    encoded = path.encode(errors="replace")
+    return (
+        b"\0" not in encoded
+        and len(encoded) <= _MAX_PATH_BYTES
+        and all(len(name) <= _MAX_NAME_BYTES for name in encoded.split(b"/"))
+    )

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from enum import StrEnum
 from typing import NamedTuple
 
-from qoslint.core.fields import list_items
+from qoslint.core.fields import get_str, list_items
 from qoslint.core.span import FieldPath
 
 _MERGED_BY_NAME = frozenset({"images", "replicas"})
@@ -56,7 +56,7 @@ class InputRole(StrEnum):
     """A file or directory that configures generators, transformers or validators."""
     PATCH = "patch"
     REPLACEMENT = "replacement"
-    DATA = "content of a generated ConfigMap or Secret"
+    DATA = "generator input"
     VALUES = "values file"
     TRANSFORMER_CONFIG = "transformer configuration or schema"
 
@@ -99,7 +99,8 @@ _PATH_ENTRY_FIELDS = {
     "patchesJson6902": InputRole.PATCH,
     "replacements": InputRole.REPLACEMENT,
 }
-_GENERATOR_FIELDS = ("configMapGenerator", "secretGenerator")
+GENERATED_KINDS = {"configMapGenerator": "ConfigMap", "secretGenerator": "Secret"}
+"""The kind that each generator field produces."""
 
 
 _CANONICAL_FIELDS: Mapping[str, str] = {
@@ -108,7 +109,7 @@ _CANONICAL_FIELDS: Mapping[str, str] = {
         *_PATH_LIST_FIELDS,
         *PLUGIN_FIELDS,
         *_PATH_ENTRY_FIELDS,
-        *_GENERATOR_FIELDS,
+        *GENERATED_KINDS,
         *("apiVersion", "kind", "patchesStrategicMerge", "openapi", "path", "paths"),
         *("files", "env", "envs", "helmCharts", "helmChartInflationGenerator", "helmGlobals"),
         *("chartHome", "valuesFile", "additionalValuesFiles", "values", "name", "repo", "version"),
@@ -137,7 +138,7 @@ def iter_path_references(content: Mapping[str, object]) -> Iterator[PathReferenc
     for key, role in _PATH_ENTRY_FIELDS.items():
         for field, item in _iter_mappings(content, (key,)):
             yield from _read_path(item, (*field, "path"), role)
-    for key in _GENERATOR_FIELDS:
+    for key in GENERATED_KINDS:
         for field, item in _iter_mappings(content, (key,)):
             yield from _read_generator_paths(item, field)
     openapi = content.get("openapi")
@@ -172,7 +173,7 @@ def find_miscased_fields(content: Mapping[str, object]) -> Iterator[tuple[FieldP
 
 def iter_generator_files(content: Mapping[str, object]) -> Iterator[tuple[str, str]]:
     """Yield (generator name, path) for each input file of a generator."""
-    for key in _GENERATOR_FIELDS:
+    for key in GENERATED_KINDS:
         for field, item in _iter_mappings(content, (key,)):
             for reference in _read_generator_paths(item, field):
                 yield str(item.get("name") or ""), reference.value
@@ -189,6 +190,12 @@ def iter_chart_entries(content: Mapping[str, object]) -> Iterator[ChartEntry]:
         yield from _read_chart_entry(
             item, field, chart_home, "chartName", "chartRepoUrl", "chartVersion"
         )
+
+
+def is_secret_generator(config: object) -> bool:
+    """Return whether `config` is for an external plugin that generates Secrets, such as KSOPS."""
+    kind = get_str(config, "kind").lower()
+    return get_str(config, "apiVersion") != "builtin" and ("sops" in kind or "secret" in kind)
 
 
 def convert_plugin_config(config: object) -> Mapping[str, object]:

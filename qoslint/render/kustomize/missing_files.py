@@ -9,14 +9,18 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
-from qoslint.core.fields import list_items
+from qoslint.core.fields import as_mapping, list_items
 from qoslint.render.kustomize import documents
 from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.kustomize.inputs import BuildInputs, TextReader
-from qoslint.render.kustomize.kustomization import PLUGIN_FIELDS, InputRole, iter_generator_files
+from qoslint.render.kustomize.kustomization import (
+    GENERATED_KINDS,
+    PLUGIN_FIELDS,
+    InputRole,
+    iter_generator_files,
+)
 from qoslint.source.paths import join_path
 
-_GENERATED_KINDS = ("ConfigMap", "Secret")
 _REPLACEMENT_ROLES = (InputRole.REPLACEMENT, InputRole.PLUGIN_CONFIG, InputRole.BASE)
 _REPLACEMENT_TRANSFORMER = "ReplacementTransformer"
 """May be listed as a resource in a directory of transformers."""
@@ -38,7 +42,7 @@ class MissingGeneratorFiles(NamedTuple):
         return frozenset(
             index
             for index, identity in identities
-            if identity.kind in _GENERATED_KINDS
+            if identity.kind in GENERATED_KINDS.values()
             and any(name in identity.name for name in self.names)
         )
 
@@ -65,7 +69,7 @@ def find_stubbable_files(
 def _find_generator_names(inputs: BuildInputs, missing: frozenset[str]) -> Iterator[str]:
     matched = set()
     for directory, document in inputs.kustomizations.items():
-        for name, value in iter_generator_files(_as_mapping(document.data)):
+        for name, value in iter_generator_files(as_mapping(document.data)):
             path = join_path(directory, value)
             if path in missing:
                 matched.add(path)
@@ -79,7 +83,7 @@ def _iter_replacement_sources(
     inputs: BuildInputs, read: TextReader
 ) -> Iterator[Mapping[str, object]]:
     """Yield the object selector and `fieldPath` of each replacement and variable."""
-    contents = [_as_mapping(document.data) for document in inputs.kustomizations.values()]
+    contents = [as_mapping(document.data) for document in inputs.kustomizations.values()]
     inline = [
         text
         for content in contents
@@ -97,7 +101,7 @@ def _iter_replacement_sources(
             # A replacements file may be a top-level list.
             yield from _parse_source(item)
         for key in ("replacements", "vars"):
-            for item in list_items(_as_mapping(content).get(key)):
+            for item in list_items(as_mapping(content).get(key)):
                 yield from _parse_source(item)
         yield from _parse_source(content)
 
@@ -110,12 +114,12 @@ def _read_replacement_files(inputs: BuildInputs, read: TextReader) -> Iterator[s
 
 
 def _parse_source(item: object) -> Iterator[Mapping[str, object]]:
-    entry = _as_mapping(item)
+    entry = as_mapping(item)
     if isinstance(entry.get("source"), dict):
-        yield _as_mapping(entry["source"])
+        yield as_mapping(entry["source"])
     if isinstance(entry.get("objref"), dict):
-        field = _as_mapping(entry.get("fieldref")).get("fieldpath")
-        yield {**_as_mapping(entry["objref"]), "fieldPath": field}
+        field = as_mapping(entry.get("fieldref")).get("fieldpath")
+        yield {**as_mapping(entry["objref"]), "fieldPath": field}
 
 
 def _is_generated_data_source(source: Mapping[str, object], names: frozenset[str]) -> bool:
@@ -124,7 +128,7 @@ def _is_generated_data_source(source: Mapping[str, object], names: frozenset[str
     if (
         field is None
         or str(field).startswith("metadata")
-        or (kind and kind not in _GENERATED_KINDS)
+        or (kind and kind not in GENERATED_KINDS.values())
     ):
         return False
     return not isinstance(name, str) or any(generator_name in name for generator_name in names)
@@ -132,7 +136,3 @@ def _is_generated_data_source(source: Mapping[str, object], names: frozenset[str
 
 def _get_text(document: documents.BuiltDocument) -> str:
     return document.text
-
-
-def _as_mapping(value: object) -> Mapping[str, object]:
-    return value if isinstance(value, dict) else {}

@@ -152,7 +152,7 @@ def _match_by_kind(
 
 
 def _find_affixes(built: ResourceId, source: ResourceId) -> NameAffixes | None:
-    if (built.group, built.kind) != (source.group, source.kind):
+    if not source.name or (built.group, built.kind) != (source.group, source.kind):
         return None
     prefix, stem, suffix = built.name.partition(source.name)
-    return NameAffixes(prefix, suffix) if stem and source.name else None
+    return NameAffixes(prefix, suffix) if stem else None

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import islice
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from qoslint.core.fields import list_items
+from qoslint.render.kustomize.kustomization import InputRole, iter_path_references
 from qoslint.source.paths import join_path
 
-KUSTOMIZATION_FILE_NAMES = frozenset({"kustomization.yaml", "kustomization.yml", "Kustomization"})
+KUSTOMIZATION_FILE_NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
+"""In Kustomize's search order (api/konfig/general.go)."""
 
 # These fields list files of complete objects. Only the first two are deployed.
 _OBJECT_FIELDS = ("resources", "bases", "crds", "generators", "transformers", "validators")
@@ -49,78 +52,24 @@ def collect_referenced_files(
     """
     resources: set[str] = set()
     renamed: set[str] = set()
-    patches: set[str] = set()
-    data: set[str] = set()
-    values: set[str] = set()
+    others: defaultdict[InputRole, set[str]] = defaultdict(set)
     for directory, content in kustomizations:
-        object_files = set(_resolve_paths(directory, _iter_object_paths(content)))
-        resources.update(object_files)
-        if content.get("namePrefix") or content.get("nameSuffix"):
-            renamed.update(object_files)
-        patches.update(_resolve_paths(directory, _iter_patch_paths(content)))
-        data.update(_resolve_contained_paths(directory, _iter_data_paths(content)))
-        values.update(_resolve_contained_paths(directory, _iter_values_paths(content)))
+        for value, role, field in iter_path_references(content):
+            path = join_path(directory, value)
+            if field[0] in _OBJECT_FIELDS:
+                resources.add(path)
+                if content.get("namePrefix") or content.get("nameSuffix"):
+                    renamed.add(path)
+            # By default, Kustomize does not load files from outside the directory.
+            elif role is InputRole.PATCH or not directory or path.startswith(f"{directory}/"):
+                others[role].add(path)
     return ReferencedFiles(
-        patches=frozenset(patches - resources),
-        data=frozenset(data - resources),
-        values=frozenset(values - resources),
+        patches=frozenset(others[InputRole.PATCH] - resources),
+        data=frozenset(others[InputRole.DATA] - resources),
+        values=frozenset(others[InputRole.VALUES] - resources),
         applied=frozenset(resources),
         renamed=frozenset(renamed),
     )
-
-
-def _iter_object_paths(content: Mapping[str, object]) -> Iterator[str]:
-    for key in _OBJECT_FIELDS:
-        yield from _iter_strings(content.get(key))
-
-
-def _iter_patch_paths(content: Mapping[str, object]) -> Iterator[str]:
-    for key in ("patches", "patchesJson6902"):
-        for patch in _iter_mappings(content.get(key)):
-            yield from _iter_strings([patch.get("path")])
-    # Items are either paths or inline patches.
-    yield from (
-        text for text in _iter_strings(content.get("patchesStrategicMerge")) if "\n" not in text
-    )
-
-
-def _iter_data_paths(content: Mapping[str, object]) -> Iterator[str]:
-    for key in ("configMapGenerator", "secretGenerator"):
-        for generator in _iter_mappings(content.get(key)):
-            for text in _iter_strings(generator.get("files")):
-                yield text.rpartition("=")[2]
-
-
-def _iter_values_paths(content: Mapping[str, object]) -> Iterator[str]:
-    for chart in _iter_mappings(content.get("helmCharts")):
-        yield from _iter_strings([chart.get("valuesFile")])
-        yield from _iter_strings(chart.get("additionalValuesFiles"))
-    for chart in _iter_mappings(content.get("helmChartInflationGenerator")):
-        yield from _iter_strings([chart.get("values")])
-
-
-def _resolve_paths(directory: str, paths: Iterable[str]) -> Iterator[str]:
-    for path in paths:
-        yield join_path(directory, path)
-
-
-def _resolve_contained_paths(directory: str, paths: Iterable[str]) -> Iterator[str]:
-    """Yield only the paths inside `directory`. Kustomize does not load others."""
-    for path in _resolve_paths(directory, paths):
-        if path.startswith(f"{directory}/") or not (directory or path.startswith(("../", "/"))):
-            yield path
-
-
-def _iter_mappings(value: object) -> Iterator[dict[str, Any]]:
-    for item in value if isinstance(value, list) else ():
-        if isinstance(item, dict):
-            yield item
-
-
-def _iter_strings(value: object) -> Iterator[str]:
-    for item in value if isinstance(value, list) else ():
-        if isinstance(item, str) and item:
-            yield item
 
 
 Kustomizations = Mapping[str, Mapping[str, object]]

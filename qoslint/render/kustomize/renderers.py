@@ -82,12 +82,12 @@ def find_kustomize_executables(root: Path) -> Iterator[KustomizeRenderer | Rejec
             if _is_at_least(version, min_version):
                 yield KustomizeRenderer("path", program, version, (str(candidate), subcommand))
             elif version:
-                requirement = f"{min_version[0]}.{min_version[1]} or later is needed"
+                requirement = f"{min_version[0]}.{min_version[1]} or later is required"
                 yield RejectedProgram(
-                    str(candidate), version, f"is {program} {version}, and {requirement}"
+                    str(candidate), version, f"is {program} {version}, but {requirement}"
                 )
             else:
-                yield RejectedProgram(str(candidate), "", "does not say its version")
+                yield RejectedProgram(str(candidate), "", "did not report its version")
 
 
 def fingerprint_kustomize(mode: RendererMode, root: Path) -> str:

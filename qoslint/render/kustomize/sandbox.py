@@ -7,17 +7,25 @@ import posixpath
 import re
 import shutil
 import tempfile
+from collections import defaultdict
 from collections.abc import Mapping
+from contextlib import suppress
+from functools import partial
 from pathlib import Path, PurePosixPath
 from types import MappingProxyType, TracebackType
+from uuid import uuid4
 
+from qoslint.core.fields import as_mapping
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
-from qoslint.render.kustomize.inputs import BuildInputs
+from qoslint.render.kustomize.inputs import BuildInputs, Omission
 from qoslint.render.kustomize.kustomization import InputRole, merge_additions
+from qoslint.render.kustomize.omissions import build_placeholders, remove_entries
 from qoslint.render.records import Overlay
 from qoslint.source.document import InvalidDocument, Source, parse_documents
 
+_PLACEHOLDERS_FILE = f"placeholders-{uuid4().hex}.yaml"
+"""Random, so that no repository file can have this name."""
 _NO_TEXTS: Mapping[str, str] = MappingProxyType({})
 
 
@@ -29,18 +37,27 @@ class BuildSandbox:
         self._temp_dir = tempfile.TemporaryDirectory(prefix="qoslint-")
         self.root = Path(self._temp_dir.name, "checkout").resolve()
         self.root.mkdir()
-        self._checkout = checkout
+        self.checkout = checkout
         document = inputs.kustomizations.get(overlay.directory)
         default = posixpath.join(overlay.directory, "kustomization.yaml")
         self._kustomization = document.source.path if document is not None else default
         self._changed: set[str] = set()
+        self._omissions: defaultdict[str, list[Omission]] = defaultdict(list)
+        for omission in inputs.omissions:
+            self._omissions[omission.file].append(omission)
+        self._placeholders = (
+            build_placeholders(inputs, partial(read_checkout_file, checkout))
+            if inputs.omissions
+            else []
+        )
         for file in inputs.files:
             self._copy_file(file)
         for directory in inputs.charts:
             for path in sorted((checkout / directory).rglob("*")):
                 self._copy_file(path.relative_to(checkout).as_posix())
         for file in overlay.empty_files:
-            self._prepare_path(file).touch()
+            with suppress(OSError):  # Kustomize reports a path that cannot exist.
+                self._prepare_path(file).touch()
         self.write(_NO_TEXTS, overlay.additions)
 
     def __enter__(self) -> BuildSandbox:
@@ -63,14 +80,26 @@ class BuildSandbox:
         self._changed = set(texts)
         for file, content in texts.items():
             self._prepare_path(file).write_text(content, "utf-8", newline="")
+        for index, (file, omissions) in enumerate(self._omissions.items()):
+            remaining = remove_entries(self._read_kustomization(file), omissions)
+            if index == 0 and self._placeholders:
+                path = self.root / posixpath.dirname(file) / _PLACEHOLDERS_FILE
+                path.write_text("\n---\n".join(map(json.dumps, self._placeholders)), "utf-8")
+                remaining = merge_additions(remaining, {"resources": [_PLACEHOLDERS_FILE]})
+            self._write_kustomization(file, remaining)
         if additions:
-            self._changed.add(self._kustomization)
-            documents = parse_valid_documents(
-                "", read_checkout_file(self.root, self._kustomization) or ""
-            )
-            data = documents[0].data if documents and isinstance(documents[0].data, dict) else {}
-            serialized = json.dumps(merge_additions(data, additions))
-            self._prepare_path(self._kustomization).write_text(serialized, "utf-8")
+            merged = merge_additions(self._read_kustomization(self._kustomization), additions)
+            self._write_kustomization(self._kustomization, merged)
+
+    def _read_kustomization(self, file: str) -> Mapping[str, object]:
+        documents = parse_valid_documents("", read_checkout_file(self.root, file) or "")
+        return as_mapping(documents[0].data if documents else None)
+
+    def _write_kustomization(self, file: str, content: Mapping[str, object]) -> None:
+        self._changed.add(file)
+        self._prepare_path(file).write_text(
+            json.dumps(content, ensure_ascii=False), "utf-8", "replace"
+        )
 
     def _prepare_path(self, file: str) -> Path:
         target = self.root / file
@@ -78,11 +107,11 @@ class BuildSandbox:
         return target
 
     def _copy_file(self, file: str) -> None:
-        source = self._checkout / file
+        source = self.checkout / file
         if source.is_file() and not source.is_symlink():
             shutil.copyfile(source, self._prepare_path(file))
-        elif not source.is_dir():
-            (self.root / file).unlink(missing_ok=True)
+        elif (self.root / file).is_file():
+            (self.root / file).unlink()
 
 
 _ALIAS = re.compile(r"(?:^|[\s\[{,:-])\*[^\s,\[\]{}*]", re.MULTILINE)

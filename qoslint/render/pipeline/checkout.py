@@ -1,22 +1,27 @@
 """A temporary copy of the files that renderers read.
 
-Files are read through the work tree, which excludes symbolic links and paths outside the root. A
-renderer that is tricked into reading other repository files finds none.
+Files are read through the work tree, which resolves symlinks and excludes paths outside the root.
+The copy has no links, and a renderer that is tricked into reading other files finds none.
 """
 
 from __future__ import annotations
 
 import errno
 import hashlib
+import json
+import posixpath
 import shutil
 import tempfile
 import weakref
 from collections.abc import Iterable
 from functools import cached_property
+from itertools import islice
 from pathlib import Path
 
-from qoslint.core.errors import UsageError
+from qoslint.core.fields import get_str
+from qoslint.render.helm.charts import MAX_CHARTS, iter_local_dependencies
 from qoslint.render.kustomize.inputs import BuildInputs, KustomizationLoader, collect_build_inputs
+from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
 from qoslint.render.records import Overlay
 from qoslint.source.encoding import NotTextError, decode_text
 from qoslint.source.worktree import SkippedFile, SkipReason, UnreadableFileError, WorkTree
@@ -53,6 +58,7 @@ class Checkout:
         self._digests: dict[str, str | None] = {}
         self._hashed_bytes = 0
         self._listings: dict[str, tuple[str, ...]] = {}
+        self._truncated_listings: set[str] = set()
         self._overlay_inputs: dict[str, BuildInputs] = {}
         self._kustomizations = KustomizationLoader(self.read_text)
         self.has_changed_files = False
@@ -76,7 +82,7 @@ class Checkout:
                 continue
             self._added[file] = False
             try:
-                content = self._tree.read(file)
+                content = self._read(file)
             except UnreadableFileError:
                 continue
             self._copied_bytes += len(content)
@@ -99,31 +105,52 @@ class Checkout:
             self._added[file] = True
 
     def add_chart(self, directory: str) -> tuple[str, ...]:
-        """Copy a chart's whole directory and return the chart's own files, sorted.
+        """Copy the directories of a chart and its `file://` dependencies; return the chart files.
 
         Other files remain ordinary manifests: a chart at the root contains the whole repository.
         """
-        self.add(self.list_files(directory))
+        self.add(self.list_chart_inputs(directory))
         return self.list_chart_files(directory)
 
     def list_chart_files(self, directory: str) -> tuple[str, ...]:
-        """Return the sorted paths of a chart's own files."""
-        files = self.list_files(directory)
-        start = len(directory) + 1 if directory else 0
-        return tuple(file for file in files if file[start:].startswith(_CHART_PATHS))
+        """Return the metadata, values and templates of a chart and its `file://` dependencies."""
+        return tuple(
+            file
+            for chart in self._find_chart_directories(directory)
+            for file in self.list_files(chart)
+            if file.removeprefix(f"{chart}/").startswith(_CHART_PATHS)
+        )
+
+    def list_chart_inputs(self, directory: str) -> list[str]:
+        """Return all files under a chart and under its `file://` dependencies.
+
+        Raises:
+            CopyLimitError: Symlinks lead to too many files.
+        """
+        charts = self._find_chart_directories(directory)
+        files = [file for chart in charts for file in self.list_files(chart)]
+        if self._truncated_listings.intersection(charts):
+            raise CopyLimitError
+        return files
+
+    def _find_chart_directories(self, directory: str) -> list[str]:
+        directories = [directory]
+        for chart in islice(directories, MAX_CHARTS):
+            found = iter_local_dependencies(chart, self.read_text)
+            directories += [path for path in dict.fromkeys(found) if path not in directories]
+        return directories
 
     def list_files(self, directory: str) -> tuple[str, ...]:
         """Return the sorted paths of all files under a directory, YAML or not."""
         if directory not in self._listings:
-            try:
-                entries = list(self._tree.walk([directory or "."]))
-            except UsageError:
-                # The directory disappeared during the run.
-                entries = []
+            reasons = {
+                item.path: item.reason if isinstance(item, SkippedFile) else None
+                for item in self._tree.walk_through_links(directory)
+            }
+            if SkipReason.TOO_MANY_LINKS in reasons.values():
+                self._truncated_listings.add(directory)
             self._listings[directory] = tuple(
-                item.path
-                for item in entries
-                if not isinstance(item, SkippedFile) or item.reason is SkipReason.NOT_YAML
+                sorted(path for path in reasons if reasons[path] in (None, SkipReason.NOT_YAML))
             )
         return self._listings[directory]
 
@@ -135,7 +162,7 @@ class Checkout:
         """
         if file not in self._digests:
             try:
-                content = self._tree.read(file)
+                content = self._read(file)
             except UnreadableFileError:
                 self._digests[file] = None
             else:
@@ -162,9 +189,23 @@ class Checkout:
     def read_text(self, file: str) -> str | None:
         """Return the text of a file in the work tree, or None if it is unreadable."""
         try:
-            return decode_text(self._tree.read(file))
+            return decode_text(self._read(file))
         except (UnreadableFileError, NotTextError):
             return None
+
+    def _read(self, file: str) -> bytes:
+        content = self._tree.read(file)
+        directory, name = posixpath.split(file)
+        real = self._tree.resolve(directory) if name in KUSTOMIZATION_FILE_NAMES else None
+        if real is None or real == directory:
+            return content
+        # Kustomize resolves a linked directory before it follows `..`, so a copy of the
+        # kustomization would refer to the wrong files. Include the original instead.
+        _, original = self._kustomizations.load(real)
+        include = [posixpath.relpath(f"/{real}", f"/{directory}")]
+        if original is not None and get_str(original.data, "kind") == "Component":
+            return json.dumps({"kind": "Component", "components": include}).encode()
+        return json.dumps({"resources": include}).encode()
 
 
 def _hash_content(content: bytes) -> str:

@@ -47,7 +47,7 @@ class RenderContext(NamedTuple):
         """Represent an unresolved target as an invalid document, for rules to report."""
         message = unresolved.message
         if unresolved.layers:
-            message += ". Of its values only quantities and names of PriorityClasses are checked"
+            message += ". Only the quantities and PriorityClass names in its values are checked"
         location = FileLine(unresolved.file, unresolved.line)
         invalid = self._build_invalid_document(
             unresolved, message, location, unresolved.reason, unresolved.files
@@ -60,7 +60,7 @@ class RenderContext(NamedTuple):
         for error in errors:
             local_reason = UnreadReason.UNSUPPORTED if target.caveat else UnreadReason.RENDER_FAILED
             reason = UnreadReason.REMOTE if error.remote else local_reason
-            message = f"{error.message}. {target.caveat or 'Nothing of it was checked'}"
+            message = f"{error.message}. {target.caveat}" if target.caveat else error.message
             location = FileLine(error.file, error.line)
             invalid = self._build_invalid_document(target, message, location, reason, (error.file,))
             yield invalid._replace(remote=error.remote)
@@ -73,7 +73,7 @@ class RenderContext(NamedTuple):
         reason: UnreadReason,
         affected_files: tuple[str, ...],
     ) -> InvalidDocument:
-        file, line = location
+        file, line = self.tree.resolve(location.file) or location.file, location.line
         text = self.checkout.read_text(file) or ""
         key = f"{target.name}, {target.file}, not rendered: {file}:{line}: {message}"
         render_info = RenderInfo(target.name, FileSourceMap({key: file}), affected_files)

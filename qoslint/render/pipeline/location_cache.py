@@ -42,14 +42,17 @@ class CachedSourceMap:
     def __init__(
         self,
         render_in_full: _RenderInFull,
+        resolve: Callable[[str], str | None],
         cache: Cache,
         locations: dict[RenderKey, dict[str, Location]],
     ) -> None:
         """Start from the known `locations`, indexed by cache key and then by field.
 
         `render_in_full` returns unredacted results, with their source maps, by cache key.
+        `resolve` follows the symlinks in a path, so that locations are in the files to edit.
         """
         self._render_in_full = render_in_full
+        self._resolve = resolve
         self._cache = cache
         self._text_refs: dict[str, RenderedTextRef] = {}
         self._locations = locations
@@ -93,10 +96,11 @@ class CachedSourceMap:
         ]
         if missing:
             self._locate_missing(missing, precision)
-        return [
+        locations = [
             self._load_locations(query)[self._build_field_key(query, precision)]
             for query in queries
         ]
+        return [item._replace(file=self._resolve(item.file) or item.file) for item in locations]
 
     def _load_locations(self, query: LocationQuery) -> dict[str, Location]:
         key = self.get_text_ref(query.document).key

@@ -54,7 +54,9 @@ def parse_output(
         ]
     except SubstitutionError as error:
         return context.fail_at_declaration(target, error)
-    inputs, stubbed_documents = output.inputs, output.stubbed_documents
+    link_targets = filter(None, map(context.tree.resolve, output.inputs))
+    inputs = tuple(dict.fromkeys((*output.inputs, *link_targets)))
+    stubbed_documents = output.stubbed_documents
     render_info = RenderInfo(
         target.name, context.source_map, inputs, target.namespace, target.variant, stubbed_documents
     )
@@ -67,11 +69,15 @@ def parse_output(
         Source(target.get_source_id(name), target.file, text, render_info)
         for name, text in substituted
     )
-    parsed_files = (
+    parsed_files = tuple(
         parse_source(source, context.kind_filter, context.alias_budget) for source in sources
     )
+    if output.omitted and not any(
+        parsed.documents or parsed.unparsed or parsed.invalid for parsed in parsed_files
+    ):
+        return context.fail(target, *output.omitted)
     failures = tuple(context.report_omitted(target, error) for error in output.omitted)
-    return RenderResult(target, inputs, tuple(parsed_files), failures, sources, output)
+    return RenderResult(target, inputs, parsed_files, failures, sources, output)
 
 
 def _substitute_in_stream(text: str, target: RenderTarget) -> str:
@@ -133,7 +139,7 @@ def _apply_post_renderer(
     try:
         output = _kustomize_documents(stream, kustomization, renderer)
     except RenderError as error:
-        message = f"what comes of it cannot be post-rendered: {error.message}"
+        message = f"post renderer failed: {error.message}"
         raise RenderError(message, target.file, target.line) from error
     line = get_line_span(context.checkout.read_text(target.file) or "", target.line)
     target_location = Location(target.file, line)

@@ -18,6 +18,7 @@ from qoslint.core.fields import Fields, as_string_map, get_field, get_str, list_
 from qoslint.core.findings import Notice
 from qoslint.render.errors import RenderError
 from qoslint.render.gitops.objects import DATA_KINDS, GITOPS_KINDS
+from qoslint.render.helm.capabilities import list_builtin_apis
 from qoslint.render.parsing import KindFilter, ParsedFile, UnreadReason, get_kind
 from qoslint.render.pipeline.checkout import CopyLimitError
 from qoslint.render.pipeline.context import RenderContext
@@ -58,11 +59,15 @@ def compute_cache_key(
             case ChartSpec():
                 spec_parts = [
                     "chart",
+                    list_builtin_apis(spec.kubernetes),
                     spec._replace(layers=()),
                     [_identify_layer(item, identify) for item in spec.layers],
                     context.renderers.helm_fingerprint,
                     _hash_files(
-                        (*context.checkout.list_files(spec.directory), *_iter_values_files(spec)),
+                        (
+                            *context.checkout.list_chart_inputs(spec.directory),
+                            *_iter_values_files(spec),
+                        ),
                         context,
                     ),
                 ]
@@ -71,7 +76,9 @@ def compute_cache_key(
                 if inputs.errors:
                     return None
                 chart_files = (
-                    file for item in inputs.charts for file in context.checkout.list_files(item)
+                    file
+                    for item in inputs.charts
+                    for file in context.checkout.list_chart_inputs(item)
                 )
                 authored = (item.file for item in spec.addition_origins.values())
                 spec_parts = [
@@ -195,7 +202,7 @@ def decode_cache_entry(data: CachedJson) -> RenderOutput:
     return RenderOutput(
         tuple(data["inputs"]),
         tuple(RenderedText(*text) for text in data["texts"]),
-        tuple(Notice(*notice) for notice in data["assumptions"]),
+        tuple(Notice(message, file, line) for message, file, line, *_ in data["assumptions"]),
         tuple(map(_decode_error, data["omitted"])),
         frozenset(data["stubbed_documents"]),
         frozenset((kind, name) for kind, name in data["redacted"]),

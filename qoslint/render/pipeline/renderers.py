@@ -86,7 +86,7 @@ class ProgramStatus(NamedTuple):
 def describe_renderers(mode: RendererMode, root: Path, kubernetes: str) -> Iterator[RendererStatus]:
     """Yield the renderers for the charts and kustomizations of the repository at `root`."""
     if mode == "none":
-        problem = "nothing shall be rendered: the renderer is 'none'"
+        problem = "rendering is disabled (renderer: none)"
         yield from (
             RendererStatus("charts", problem=problem),
             RendererStatus("kustomizations", problem=problem),

@@ -10,9 +10,9 @@ from qoslint.core.findings import Notice
 from qoslint.render.errors import RenderError, RendererUnavailableError
 from qoslint.render.gitops.argocd.sources import iter_deployed_files
 from qoslint.render.gitops.repository import LocalRepository
-from qoslint.render.helm.rendering import render_charts
+from qoslint.render.helm.rendering import MissingApiError, render_charts
 from qoslint.render.kustomize.build import build_overlay, find_kustomization_file
-from qoslint.render.kustomize.inputs import BuildInputs
+from qoslint.render.kustomize.inputs import BuildInputs, Omission
 from qoslint.render.kustomize.kustomization import InputRole
 from qoslint.render.kustomize.missing_files import MissingGeneratorFiles, find_stubbable_files
 from qoslint.render.kustomize.renderers import KustomizeRenderer
@@ -35,6 +35,8 @@ from qoslint.render.target import (
     RenderTarget,
 )
 
+_MAX_API_RETRIES = 4
+
 
 class _PreparedOverlay(NamedTuple):
     """A kustomization whose input files have been copied to the checkout."""
@@ -43,6 +45,12 @@ class _PreparedOverlay(NamedTuple):
     overlay: Overlay
     inputs: tuple[str, ...]
     absent: MissingGeneratorFiles | None
+    omissions: tuple[Omission, ...]
+
+    @property
+    def remote_errors(self) -> tuple[RenderError, ...]:
+        """An error for each remote entry that the build leaves out."""
+        return tuple(item.to_error() for item in self.omissions if item.remote)
 
 
 def _build_overlays(
@@ -61,7 +69,11 @@ def _build_overlays(
         outputs = pool.map(lambda job: _try_build(job.overlay, renderer, context), prepared)
         for job, output in zip(prepared, outputs, strict=True):
             if isinstance(output, RenderError):
-                yield context.fail(job.target, output)
+                # The failure may be due to the omitted objects, so it proves nothing.
+                errors = job.remote_errors or (output,)
+                for error in errors:
+                    error.cacheable = output.cacheable
+                yield context.fail(job.target, *errors)
             else:
                 yield _parse_overlay_output(job, output, source_map, context)
 
@@ -83,7 +95,11 @@ def _prepare_overlay(
     stubs = find_stubbable_files(inputs, missing, context.checkout.read_text) if missing else None
     empty = stubs.files if stubs else frozenset()
     return _PreparedOverlay(
-        target, target.spec._replace(helm_command=helm, empty_files=empty), files, stubs
+        target,
+        target.spec._replace(helm_command=helm, empty_files=empty),
+        files,
+        stubs,
+        inputs.omissions,
     )
 
 
@@ -121,7 +137,12 @@ def _parse_overlay_output(
     context: RenderContext,
 ) -> RenderResult:
     source_map.builds[prepared.target.id] = prepared.overlay, built
-    output = RenderOutput(prepared.inputs, (RenderedText("", built.text),))
+    skipped = tuple(
+        Notice(item.message, item.file, item.line) for item in prepared.omissions if not item.remote
+    )
+    output = RenderOutput(
+        prepared.inputs, (RenderedText("", built.text),), skipped, prepared.remote_errors
+    )
     if prepared.absent is not None:
         kustomization = find_kustomization_file(
             context.checkout.directory, prepared.overlay.directory
@@ -144,6 +165,17 @@ class _PreparedChart(NamedTuple):
     target: RenderTarget
     chart: ChartSpec
     inputs: tuple[str, ...]
+    assumptions: tuple[Notice, ...] = ()
+
+    def assume_apis(self, error: MissingApiError) -> _PreparedChart:
+        """Add the APIs that the chart insists on. Their CRDs usually come from a remote chart."""
+        message = (
+            f"The cluster is assumed to serve {', '.join(error.apis)}, which a chart requires."
+        )
+        return self._replace(
+            chart=self.chart._replace(api_versions=(*self.chart.api_versions, *error.apis)),
+            assumptions=(*self.assumptions, Notice(message, error.file, error.line)),
+        )
 
 
 def render_chart_targets(
@@ -165,12 +197,16 @@ def render_chart_targets(
         except CopyLimitError as error:
             yield context.fail_at_declaration(target, error)
     source_map = ChartSourceMap(context.checkout, renderer, {})
-    outputs = render_charts(context.checkout.directory, [job.chart for job in prepared], renderer)
-    for job, output in zip(prepared, outputs, strict=True):
-        if isinstance(output, RenderError):
-            yield context.fail(job.target, output)
-        else:
-            yield _parse_chart_output(job, output, source_map, context)
+    while prepared:
+        jobs, prepared = prepared, []
+        outputs = render_charts(context.checkout.directory, [job.chart for job in jobs], renderer)
+        for job, output in zip(jobs, outputs, strict=True):
+            if isinstance(output, MissingApiError) and len(job.assumptions) < _MAX_API_RETRIES:
+                prepared.append(job.assume_apis(output))
+            elif isinstance(output, RenderError):
+                yield context.fail(job.target, output)
+            else:
+                yield _parse_chart_output(job, output, source_map, context)
 
 
 def _copy_chart_inputs(chart: ChartSpec, context: RenderContext) -> tuple[str, ...]:
@@ -193,7 +229,9 @@ def _parse_chart_output(
             target.id, prepared.chart, rendered, template
         )
     texts = tuple(RenderedText(template.name, template.text) for template in rendered.templates)
-    output = RenderOutput(prepared.inputs, texts)
+    output = RenderOutput(
+        prepared.inputs, texts, (*prepared.assumptions, *rendered.assumptions), rendered.omitted
+    )
     return post_render_and_parse(target, output, source_map, context)
 
 
@@ -232,9 +270,10 @@ def render_overlay_targets(
     buildable = []
     for target in targets:
         assert isinstance(target.spec, Overlay)
-        errors = context.checkout.find_inputs(target.spec).errors
-        if errors:
-            yield context.fail(target, *errors)
+        inputs = context.checkout.find_inputs(target.spec)
+        remote_errors = [item.to_error() for item in inputs.omissions if item.remote]
+        if inputs.errors:
+            yield context.fail(target, *inputs.errors, *remote_errors)
         else:
             buildable.append(target)
     if buildable:

@@ -62,7 +62,9 @@ class RenderRunner:
         shared: SharedRenders,
     ) -> None:
         """Set up the context. `render` is called for cache misses."""
-        self._source_map = CachedSourceMap(self._render_in_full, cache, shared.locations)
+        self._source_map = CachedSourceMap(
+            self._render_in_full, self._resolve_path, cache, shared.locations
+        )
         self.context = make_context(self._source_map)
         self._render = render
         self._cache = cache
@@ -112,6 +114,9 @@ class RenderRunner:
             {key: target for key, target in targets.items() if key not in self._results}
         )
         return self._results
+
+    def _resolve_path(self, path: str) -> str | None:
+        return self.context.tree.resolve(path)
 
     def _compute_key(self, target: RenderTarget) -> RenderKey:
         digest = compute_cache_key(target, self.context, self._identify_document)

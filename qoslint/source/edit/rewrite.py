@@ -34,7 +34,7 @@ def prepare_rewrite(tree: WorkTree, path: str, before: str, after: str) -> FileR
 
 
 def apply_rewrite(tree: WorkTree, rewrite: FileRewrite) -> None:
-    """Replace a file atomically, keeping its permissions and following no symlinks.
+    """Replace a file atomically, keeping its permissions. For a symlink, replace its target.
 
     Raises:
         UsageError: The file has changed since it was read, or cannot be written.
@@ -42,7 +42,7 @@ def apply_rewrite(tree: WorkTree, rewrite: FileRewrite) -> None:
     try:
         if tree.read(rewrite.path) != rewrite.before:
             raise _build_conflict_error(rewrite.path)
-        directory, _, name = rewrite.path.rpartition("/")
+        directory, _, name = (tree.resolve(rewrite.path) or rewrite.path).rpartition("/")
         parent = tree.open_directory(directory)
         try:
             _replace_file(parent, name, rewrite.after)

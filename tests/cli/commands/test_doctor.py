@@ -71,18 +71,18 @@ def test_reports_why_each_program_is_unusable(run_doctor, make_program, tmp_path
         {
             "path": old,
             "version": "2.17.0",
-            "problem": "is Helm 2.17.0, and 3.14 or later, below 5, is needed",
+            "problem": "is Helm 2.17.0, but 3.14 to 4.x is required",
         },
         {
             "path": inside,
             "version": "",
             "problem": "is inside the checked repository and is never run",
         },
-        {"path": versionless, "version": "", "problem": "does not say its version"},
+        {"path": versionless, "version": "", "problem": "did not report its version"},
     ]
     assert [renderer["program"] for renderer in document["renderers"]] == ["", ""]
     assert document["renderers"][0]["problem"] == (
-        f"no Helm engine: {old} is Helm 2.17.0, and 3.14 or later, below 5, is needed"
+        f"Helm is not available: {old} is Helm 2.17.0, but 3.14 to 4.x is required"
     )
 
 
@@ -96,7 +96,7 @@ def test_one_working_renderer_is_enough(run_doctor, make_program):
     path = make_program("kustomize", "v5.8.1")
     document = run_doctor("--renderer", "path")
     charts, kustomizations = document["renderers"]
-    assert charts["problem"] == "no Helm engine: there is no helm on the PATH"
+    assert charts["problem"] == "Helm is not available: there is no helm on the PATH"
     assert kustomizations == {
         "target": "kustomizations",
         "source": "path",

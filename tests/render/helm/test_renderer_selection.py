@@ -43,11 +43,10 @@ def test_path_binary_is_used_on_request_or_without_sdk(tmp_path, monkeypatch):
     monkeypatch.setattr(renderers, "find_spec", lambda name: None)
     assert find_helm_renderer("auto", NOWHERE, str(tmp_path)) == expected
     assert get_unavailable_reason(find_helm_renderer, "embedded", NOWHERE, str(tmp_path)) == (
-        "no Helm engine: the package helm-python-sdk is not installed"
+        "Helm is not available: helm-python-sdk is not installed"
     )
     assert get_unavailable_reason(find_helm_renderer, "auto", NOWHERE, "") == (
-        "no Helm engine: the package helm-python-sdk is not installed and there is no helm on the"
-        " PATH"
+        "Helm is not available: helm-python-sdk is not installed and there is no helm on the PATH"
     )
 
 
@@ -57,7 +56,7 @@ def test_unloadable_library_is_reported(tmp_path, monkeypatch):
     command = (*renderers.find_embedded_command()[:-1], str(tmp_path))
     monkeypatch.setattr(renderers, "find_embedded_command", lambda: command)
     assert get_unavailable_reason(find_helm_renderer, "embedded", NOWHERE) == (
-        "no Helm engine: the library of helm-python-sdk cannot be loaded on this platform"
+        "Helm is not available: helm-python-sdk cannot be loaded on this platform"
     )
 
 
@@ -65,7 +64,7 @@ def test_unloadable_library_is_reported(tmp_path, monkeypatch):
 def test_unsupported_version_is_rejected(version, tmp_path):
     path = write_fake_helm(tmp_path, version)
     assert get_unavailable_reason(find_helm_renderer, "path", NOWHERE, str(tmp_path)) == (
-        f"no Helm engine: {path} is Helm {version}, and 3.14 or later, below 5, is needed"
+        f"Helm is not available: {path} is Helm {version}, but 3.14 to 4.x is required"
     )
 
 
@@ -75,13 +74,13 @@ def test_binary_inside_repository_is_not_run(tmp_path):
     reason = "is inside the checked repository and is never run"
     assert (
         get_unavailable_reason(find_helm_renderer, "path", root, f"{root}/bin:bin::.")
-        == f"no Helm engine: {inner} {reason}"
+        == f"Helm is not available: {inner} {reason}"
     )
     outside.mkdir()
     (outside / "helm").symlink_to(inner)
     assert (
         get_unavailable_reason(find_helm_renderer, "path", root, str(outside))
-        == f"no Helm engine: {outside}/helm {reason}"
+        == f"Helm is not available: {outside}/helm {reason}"
     )
     (outside / "helm").unlink()
     write_fake_helm(outside, "4.0.0")

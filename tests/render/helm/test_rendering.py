@@ -80,7 +80,7 @@ def test_invalid_layer_is_reported_at_its_line(tmp_path, embedded_helm):
     error = render_expecting_error(
         tmp_path, embedded_helm, CHART._replace(layers=(ValuesLayer("prod.yaml", "- a\n"),))
     )
-    assert error.message == "values are a mapping, but this is none"
+    assert error.message == "values must be a mapping"
 
 
 # The SDK mutates a loaded chart while rendering it.
@@ -103,10 +103,11 @@ def test_missing_subchart_is_reported_at_its_line(tmp_path, embedded_helm):
     with (tmp_path / "web/Chart.yaml").open("a") as file:
         file.write(dependencies)
     off = CHART._replace(layers=(ValuesLayer("x", "here: {enabled: false}\n"),))
-    error = render_expecting_error(tmp_path, embedded_helm, off)
+    [output] = render_charts(tmp_path, [off], embedded_helm)
+    [error] = output.omitted
     assert error.message == (
-        "web needs the subchart there 2.x from https://example.com, which is not vendored: commit"
-        " what `helm dependency build` puts into charts/"
+        "dependency there 2.x from https://example.com is not in charts/; "
+        "run `helm dependency build`"
     )
     assert (error.file, error.line) == ("web/Chart.yaml", 6)
 
@@ -126,8 +127,8 @@ def test_subchart_with_wrong_version_is_skipped_with_warning(checkout, embedded_
     )
     [output] = render_charts(checkout, [request], embedded_helm)
     assert "everything/charts/queue/templates/store.yaml" not in {t.name for t in output.templates}
-    assert output.warnings[0] == (
-        "the subchart store 0.2.0 in charts/ is not the version ^0.3.0 that everything asks for"
+    assert output.assumptions[0].message == (
+        "Chart everything requires store ^0.3.0, but is rendered with version 0.2.0."
     )
 
 
@@ -137,9 +138,7 @@ def test_incompatible_kube_version_is_rejected(tmp_path, embedded_helm):
     with (tmp_path / "web/Chart.yaml").open("a") as file:
         file.write("kubeVersion: '>=1.37.0-0'\n")
     error = render_expecting_error(tmp_path, embedded_helm)
-    assert error.message == (
-        "web is made for Kubernetes >=1.37.0-0, and cannot be installed on 1.36"
-    )
+    assert error.message == ("web requires Kubernetes >=1.37.0-0, but the cluster runs 1.36")
     assert (error.file, error.line) == ("web/Chart.yaml", 4)
     assert render_texts(tmp_path, embedded_helm, CHART._replace(kubernetes="1.37"))
 
@@ -148,7 +147,7 @@ def test_library_chart_is_rejected(checkout, embedded_helm):
     error = render_expecting_error(
         checkout, embedded_helm, ChartSpec("everything/charts/library", "r", "n", "1.36")
     )
-    assert error.message == "library is a library, which no release can install"
+    assert error.message == "library is a library chart and cannot be installed"
 
 
 # The SDK's output includes notes and partials.
@@ -230,7 +229,7 @@ def test_chart_over_resource_limit_fails_alone(hostile, tmp_path, embedded_helm)
     assert [item.text for item in after.templates] == ["a: b\n"]
     assert isinstance(guilty, RenderError)
     assert re.fullmatch(
-        "guilty cannot be rendered: Helm exceeded the (time|memory|output) limit",
+        "chart guilty: Helm exceeded the (time|memory|output) limit",
         guilty.message,
     )
     assert guilty.file == "guilty/Chart.yaml"
@@ -246,7 +245,7 @@ def test_hanging_helm_times_out(tmp_path):
     error = render_expecting_error(
         tmp_path, HelmRenderer("path", "4.0.0", (str(program),)), seconds=1
     )
-    assert error.message == "web cannot be rendered: Helm exceeded the time limit"
+    assert error.message == "chart web: Helm exceeded the time limit"
 
 
 # The SDK follows symbolic links out of the chart.
@@ -256,7 +255,7 @@ def test_symlink_out_of_repository_is_rejected(tmp_path, embedded_helm):
     write_files(root, make_chart('a: {{ .Files.Get "link" }}\n'))
     (root / "web/link").symlink_to(secret)
     error = render_expecting_error(root, embedded_helm)
-    assert error.message == "a symbolic link leads out of the repository"
+    assert error.message == "symbolic link points outside the repository"
     assert error.file == "web/link"
     (root / "web/link").unlink()
     (root / "web/link").symlink_to("Chart.yaml")
@@ -277,26 +276,6 @@ def test_templates_cannot_read_outside_chart(tmp_path, embedded_helm):
     assert render_texts(tmp_path, embedded_helm) == {"web/templates/a.yaml": 'a: ""\n'}
 
 
-# The SDK writes warnings to standard error.
-def test_warnings_belong_to_their_chart(tmp_path, embedded_helm):
-    write_files(tmp_path, make_chart("a: b\n"))
-    write_files(
-        tmp_path,
-        {
-            "warned/Chart.yaml": "apiVersion: v2\nname: warned\nversion: 0.1.0\ndependencies:\n"
-            "- {name: sub, version: 1.x, import-values: [{child: none.x, parent: y}]}\n",
-            "warned/templates/a.yaml": "a: b\n",
-            "warned/charts/sub/Chart.yaml": "apiVersion: v2\nname: sub\nversion: 1.0.0\n",
-        },
-    )
-    noisy = CHART._replace(directory="warned")
-    first, warned, last = render_charts(tmp_path, [CHART, noisy, CHART], embedded_helm)
-    assert first.warnings == last.warnings == ()
-    assert warned.warnings == (
-        'ImportValues missing table from chart chart=sub error="\\"none\\" is not a table"',
-    )
-
-
 # The SDK truncates Helm's own version.
 def test_helm_version_check_reports_chart_message(tmp_path, embedded_helm):
     demand = (
@@ -305,7 +284,7 @@ def test_helm_version_check_reports_chart_message(tmp_path, embedded_helm):
     )
     write_files(tmp_path, make_chart(f"a: b\n{demand}"))
     error = render_expecting_error(tmp_path, embedded_helm)
-    assert error.message == "web cannot be rendered: needs Helm 5"
+    assert error.message == "chart web: needs Helm 5"
     assert (error.file, error.line) == ("web/templates/a.yaml", 2)
 
 
@@ -361,7 +340,7 @@ def test_template_error_is_reported_at_its_line(
     write_files(tmp_path, {"web/values.yaml": "a: {}\n"})
     error = render_expecting_error(tmp_path, embedded_helm)
     assert (error.file, error.line) == (f"web/templates/{file}", line)
-    assert message is None or error.message == f"web cannot be rendered: {message}"
+    assert message is None or error.message == f"chart web: {message}"
 
 
 @pytest.mark.slow
@@ -381,7 +360,7 @@ def test_invalid_or_missing_chart_yaml_is_reported(tmp_path, embedded_helm):
     )
     assert render_expecting_error(tmp_path, embedded_helm).file == "web/Chart.yaml"
     error = render_expecting_error(tmp_path, embedded_helm, CHART._replace(directory="none"))
-    assert error.message == "the chart has no Chart.yaml"
+    assert error.message == "Chart.yaml is missing"
 
 
 def test_corrupt_archive_is_reported(checkout, embedded_helm):
@@ -391,7 +370,7 @@ def test_corrupt_archive_is_reported(checkout, embedded_helm):
         checkout, embedded_helm, ChartSpec("everything", "r", "n", "1.36")
     )
     assert error.file == "everything/charts/packed-2.1.4.tgz"
-    assert error.message.startswith("the archive cannot be read: ")
+    assert error.message.startswith("cannot read chart archive: ")
 
 
 def test_worker_calls_only_offline_sdk_functions():
@@ -423,7 +402,7 @@ def test_decompression_bomb_is_rejected(checkout, embedded_helm):
     error = render_expecting_error(
         checkout, embedded_helm, ChartSpec("everything", "r", "n", "1.36")
     )
-    assert error.message == "a chart of more than 100 MiB"
+    assert error.message == "chart is larger than 100 MiB"
 
 
 def test_nested_subchart_aliases_are_limited(tmp_path, embedded_helm):
@@ -438,4 +417,4 @@ def test_nested_subchart_aliases_are_limited(tmp_path, embedded_helm):
         )
         directory += f"charts/c{depth + 1}/"
     error = render_expecting_error(tmp_path, embedded_helm, CHART._replace(directory="c0"))
-    assert error.message == "a chart of more than 100 MiB"
+    assert error.message == "chart is larger than 100 MiB"

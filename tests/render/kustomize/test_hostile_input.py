@@ -7,8 +7,9 @@ import pytest
 
 from qoslint.core.process import DEFAULT_LIMITS, MIB
 from qoslint.render.errors import RenderError
-from qoslint.render.kustomize.build import build_overlay
+from qoslint.render.kustomize.build import build_overlay, collect_overlay_inputs
 from qoslint.render.kustomize.renderers import KustomizeRenderer, find_kustomize_renderer
+from qoslint.render.kustomize.sandbox import BuildSandbox
 from qoslint.render.records import Overlay
 
 POD = """
@@ -44,28 +45,25 @@ def build_expecting_error(repository, kubectl, directory="prod", limits=DEFAULT_
 @pytest.mark.parametrize(
     ("entry", "expected"),
     [
-        ("resources:\n- https://example.com/org/repo//base?ref=v1", "remote base https://"),
-        ("resources:\n- git@example.com:org/repo.git", "remote base git@"),
-        ("resources:\n- github.com/org/repo/base", "remote base github.com/"),
-        ("resources:\n- ssh://git@example.com/repo", "remote base ssh://"),
         ("components:\n- git::https://example.com/repo", "remote component git::"),
         ("patches:\n- path: http://example.com/patch.yaml", "remote patch http://"),
         (
             "configMapGenerator:\n- files: [x=https://example.com/x]",
-            "remote content of a generated",
+            "remote generator input",
         ),
         ("transformers:\n- https://example.com/x.yaml", "remote plugin configuration https://"),
         ("crds:\n- https://example.com/x.yaml", "remote transformer configuration or schema"),
         ("openapi:\n  path: https://example.com/x.json", "remote transformer configuration"),
-        ("resources:\n- ../../outside", "../../outside, which is outside of the repository"),
-        ("resources:\n- /etc", "/etc, which is outside"),
-        ("patches:\n- path: ../../../etc/passwd", "outside of the repository"),
-        ("secretGenerator:\n- envs: [/etc/environment]", "outside of the repository"),
-        ("helmCharts:\n- {name: web, releaseName: /, repo: https://example.com}", "never fetched"),
+        ("resources:\n- ../../outside", "../../outside is outside the repository"),
+        ("resources:\n- /etc", "/etc is outside"),
+        ("patches:\n- path: ../../../etc/passwd", "outside the repository"),
+        ("secretGenerator:\n- envs: [/etc/environment]", "outside the repository"),
         (
             "helmGlobals: {chartHome: ../../..}\nhelmCharts:\n- name: web",
-            "the chart web is outside of the repository",
+            "chart web is outside the repository",
         ),
+        ("patches:\n- path: " + "a" * 300, "path is too long"),
+        ("secretGenerator:\n- envs: [" + "a/" * 3000 + "]", "path is too long"),
         ("resources:\n- ../prod", "include each other: 'prod' -> 'prod'"),
     ],
 )
@@ -99,7 +97,7 @@ def test_miscased_field_is_rejected_before_build(entry, name, repository, tripwi
     repository.write({"prod/kustomization.yaml": f"resources: [pod.yaml]\n{entry}"})
     message = build_expecting_error(repository, tripwire)
     assert message.startswith("prod/kustomization.yaml:2: ")
-    assert message.endswith(f"only that spelling is followed here: write '{name}'")
+    assert message.endswith(f"must be spelled '{name}'")
     assert not (tmp_path / "started").exists()
 
 
@@ -160,8 +158,7 @@ def test_cycle_is_rejected_before_build(repository, tripwire):
         }
     )
     assert build_expecting_error(repository, tripwire) == (
-        "more/kustomization.yaml:2: the kustomizations include each other: "
-        "'base' -> 'more' -> 'base'"
+        "more/kustomization.yaml:2: kustomizations include each other: 'base' -> 'more' -> 'base'"
     )
 
 
@@ -256,11 +253,11 @@ def test_memory_and_output_are_limited(repository, kubectl):
         {"prod/kustomization.yaml": f"configMapGenerator: [{{name: all, files: [{files}]}}]"}
     )
     limits = DEFAULT_LIMITS._replace(output=2 * MIB)
-    assert "it exceeded the output limit" in build_expecting_error(
+    assert "Kustomize exceeded the output limit" in build_expecting_error(
         repository, kubectl, limits=limits
     )
     limits = DEFAULT_LIMITS._replace(memory=48 * MIB)
-    assert "it exceeded the memory limit" in build_expecting_error(
+    assert "Kustomize exceeded the memory limit" in build_expecting_error(
         repository, kubectl, limits=limits
     )
 
@@ -273,13 +270,15 @@ def test_slow_build_times_out(repository, tmp_path):
         "path", "kubectl", "1.36.0", (sys.executable, "-c", "while True: pass")
     )
     limits = DEFAULT_LIMITS._replace(seconds=1)
-    assert "it exceeded the time limit" in build_expecting_error(repository, endless, limits=limits)
+    assert "Kustomize exceeded the time limit" in build_expecting_error(
+        repository, endless, limits=limits
+    )
 
 
 def test_missing_renderer_is_reported(repository):
     repository.write({"prod/kustomization.yaml": "resources: []"})
     gone = KustomizeRenderer("path", "kubectl", "1.36.0", ("/nowhere/kubectl", "kustomize"))
-    assert "/nowhere/kubectl does not start" in build_expecting_error(repository, gone)
+    assert "cannot run /nowhere/kubectl" in build_expecting_error(repository, gone)
 
 
 @pytest.mark.parametrize(
@@ -323,3 +322,24 @@ def test_generator_error_does_not_leak_secret(repository, kubectl):
         message = build_expecting_error(repository, kubectl, directory)
         for text in ("canary", b64encode(b"canary").decode(), "99 97 110"):
             assert text not in message
+
+
+@pytest.mark.parametrize(
+    "entry",
+    [
+        "resources:\n- https://example.com/org/repo//base?ref=v1",
+        "resources:\n- git@example.com:org/repo.git",
+        "bases:\n- github.com/org/repo/base",
+        "resources:\n- ssh://git@example.com/repo",
+        "helmCharts:\n- {name: web, releaseName: /, repo: https://example.com}",
+    ],
+)
+def test_kustomize_never_sees_remote_entry(entry, repository):
+    root = repository.write({"prod/kustomization.yaml": f"# A line.\n{entry}\n"}).root
+    inputs = collect_overlay_inputs(root, Overlay("prod"))
+    [omission] = inputs.omissions
+    assert (omission.file, omission.line) == ("prod/kustomization.yaml", 3)
+    with BuildSandbox(root, Overlay("prod"), inputs) as sandbox:
+        assert ".com" not in (sandbox.root / omission.file).read_text()
+        sandbox.write({omission.file: entry}, {"namespace": "shop"})
+        assert ".com" not in (sandbox.root / omission.file).read_text()

@@ -102,7 +102,7 @@ def test_each_remote_reference_is_reported_at_its_line(repository):
         }
     )
     build_inputs = collect_build_inputs("prod", KustomizationLoader(make_reader(repository.root)))
-    assert [(error.file, error.line) for error in build_inputs.errors] == [
+    assert [(error.file, error.line) for error in build_inputs.omissions] == [
         ("base/kustomization.yaml", 3),
         ("prod/kustomization.yaml", 3),
     ]
@@ -113,13 +113,13 @@ def test_missing_chart_error_names_expected_directory(repository):
     repository.write({"prod/kustomization.yaml": f"helmCharts:\n- {chart}\n"})
     (error,) = collect_build_inputs(
         "prod", KustomizationLoader(make_reader(repository.root))
-    ).errors
+    ).omissions
     assert (error.file, error.line) == ("prod/kustomization.yaml", 2)
     assert error.message.endswith("copy it to prod/charts/web-1.2.3/web")
     repository.write({"prod/charts/web-1.2.3/web/Chart.yaml": "name: web"})
     assert not collect_build_inputs(
         "prod", KustomizationLoader(make_reader(repository.root))
-    ).errors
+    ).omissions
 
 
 def test_inputs_include_additions(repository):
@@ -169,7 +169,7 @@ def test_path_renderer_is_selected_by_version(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", f"{root}/bin:{bin_}:relative:{other}")
     reason = get_unavailable_reason(find_kustomize_renderer, "path", root)
     assert f"{inside} is inside the checked repository and is never run" in reason
-    assert f"{old} is kustomize 4.5.7, and 5.0 or later is needed" in reason
+    assert f"{old} is kustomize 4.5.7, but 5.0 or later is required" in reason
     kubectl = write_fake_program(
         other, "kubectl", '{"clientVersion": {"gitVersion": "v1.27.0-eks"}}'
     )

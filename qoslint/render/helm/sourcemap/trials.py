@@ -11,9 +11,9 @@ from pathlib import Path
 from typing import NamedTuple, TypeAlias, TypeVar
 
 from qoslint.core.process import DEFAULT_LIMITS
-from qoslint.render.helm import renderers
 from qoslint.render.helm.preparation import PreparedChart
 from qoslint.render.helm.renderers import HelmRequest, HelmResponse, build_helm_request
+from qoslint.render.helm.rendering import get_runner
 from qoslint.render.helm.values import HelmValues
 from qoslint.render.records import HelmRenderer
 
@@ -133,7 +133,6 @@ def _render_rounds(
 def _run_requests(
     requests: Sequence[HelmRequest], checkout: Path, renderer: HelmRenderer
 ) -> Iterator[HelmResponse]:
-    runner = renderers.run_embedded if renderer.name == "embedded" else renderers.run_executable
-    return runner(
+    return get_runner(renderer)(
         renderer.command, checkout, requests, DEFAULT_LIMITS._replace(cpu_seconds=MAX_SECONDS)
     )

@@ -131,7 +131,7 @@ def _rebuild_with_sentinels(
     additions = texts.pop(ADDITIONS_FILE, None)
     sandbox.write(texts, sources.overlay.additions if additions is None else json.loads(additions))
     try:
-        output = run_build(sandbox.root, sources.overlay, renderer, limits)
+        output = run_build(sandbox, sources.overlay, renderer, limits)
     except RenderError:
         return None
     return [document.text for document in kustomize_documents.split_build_output(output.text)]

@@ -1,0 +1,103 @@
+"""The cluster as a chart sees it: `.Capabilities`, and the assumptions that replace live data."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+from functools import cache
+
+from qoslint.core.fields import as_mapping, get_field, get_str, is_true, iter_mappings, iter_strings
+from qoslint.core.findings import Notice
+from qoslint.core.package_data import find_data_dir
+from qoslint.render.helm.charts import ChartTree, walk_charts
+from qoslint.render.helm.semver import is_version_in_range
+from qoslint.render.records import ChartSpec
+from qoslint.source.document import load_yaml
+
+CRD_KIND = "CustomResourceDefinition"
+
+_API_TEST = re.compile(rb'APIVersions\.Has\s+\(?"([\w-]++\.[\w.-]++/v\w+(?:/\w+)?)"')
+_API_GROUP = re.compile(rb'"([\w-]++\.[\w.-]++)/v\d')
+_LOOKUP = re.compile(rb'(?:\{\{-?|[(=|]|\b(?:if|with|range))\s*+lookup\s+["`$.(]')
+_VERSION_TEST = re.compile(rb'semverCompare\s+"([^"\n]{1,256})"[^\n]{0,200}?KubeVersion')
+_AFFECTS_PODS = re.compile(rb"containers|kind: (?:LimitRange|ResourceQuota|PriorityClass)")
+
+
+@cache
+def list_builtin_apis(kubernetes: str) -> tuple[str, ...]:
+    """Return each built-in `group/version` and `group/version/Kind` of a version such as `1.36`.
+
+    Argo CD and Flux pass these from the cluster. On its own, `helm template` knows no kinds.
+    """
+    releases = load_yaml((find_data_dir("apis") / "kubernetes.yaml").read_text("utf-8"))
+    apis = {
+        api
+        for since, groups in as_mapping(releases).items()
+        if is_version_in_range(kubernetes, f">={since}.0-0")
+        for group_version, kinds in as_mapping(groups).items()
+        for kind in iter_strings(kinds)
+        for api in (group_version, f"{group_version}/{kind}")
+    }
+    return tuple(sorted(apis))
+
+
+def iter_crd_apis(crd: object) -> Iterator[str]:
+    """Yield each `group/version` and `group/version/Kind` that a CRD serves."""
+    group, kind = get_str(crd, "spec", "group"), get_str(crd, "spec", "names", "kind")
+    for version in iter_mappings(get_field(crd, "spec", "versions")):
+        if is_true(version, "served"):
+            group_version = f"{group}/{get_str(version, 'name')}"
+            yield from (group_version, f"{group_version}/{kind}")
+
+
+def find_tested_groups(contents: Iterable[bytes]) -> frozenset[str]:
+    """Return the API groups that templates may test for, directly or through a helper."""
+    return frozenset(
+        group.decode()
+        for content in contents
+        if b"apiversions" in content.lower()
+        for group in _API_GROUP.findall(content)
+    )
+
+
+def find_absent_apis(template: bytes, chart: ChartSpec) -> dict[str, int]:
+    """Return the custom APIs that a template tests for in vain, with a byte offset for each."""
+    tested = {match[1].decode(): match.start() for match in _API_TEST.finditer(template)}
+    builtin_groups = {api.partition("/")[0] for api in list_builtin_apis(chart.kubernetes)}
+    return {
+        api: offset
+        for api, offset in tested.items()
+        if api not in chart.api_versions and api.partition("/")[0] not in builtin_groups
+    }
+
+
+def report_cluster_assumptions(tree: ChartTree, chart: ChartSpec) -> Iterable[Notice]:
+    """Return a notice for the first use of each condition that only a live cluster can answer."""
+    notices: dict[str, Notice] = {}
+    for node in walk_charts(tree):
+        for name, content in node.files.items():
+            if not name.startswith("templates/") or name.endswith("NOTES.txt"):
+                continue
+            file, archive_path = node.locate_file(name)
+            for offset, assumption in _iter_assumptions(content, chart):
+                line = 1 if archive_path else content.count(b"\n", 0, offset) + 1
+                notices.setdefault(
+                    assumption, Notice(f"Chart {tree.name} {assumption}.", file, line)
+                )
+    return notices.values()
+
+
+def _iter_assumptions(template: bytes, chart: ChartSpec) -> Iterator[tuple[int, str]]:
+    if b"lookup" in template and (lookup := _LOOKUP.search(template)):
+        yield lookup.end(), "calls lookup, which is assumed to find nothing"
+    if _AFFECTS_PODS.search(template) and (absent := find_absent_apis(template, chart)):
+        yield min(absent.values()), f"tests for APIs that are assumed absent: {', '.join(absent)}"
+    if chart.kubernetes.count(".") == 1:
+        later_patch = re.compile(re.escape(chart.kubernetes).encode() + rb"\.[1-9]")
+        for match in _VERSION_TEST.finditer(template):
+            if later_patch.search(match[1]):
+                yield (
+                    match.start(),
+                    f"tests the Kubernetes patch version, assumed to be {chart.kubernetes}.0",
+                )
+                break

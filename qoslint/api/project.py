@@ -95,7 +95,7 @@ def load(
     """
     inputs = find_project(list_paths(paths), options.get("config"), list_paths(context))
     if has_chart_values(options) and not find_charts(inputs):
-        raise UsageError("--values and --set require a chart directory as PATH")
+        raise UsageError("--values, --set and --release-namespace require a chart directory")
     config = configure(inputs, load_plugins(), options, inputs.root)
     if baseline := options.get("baseline"):
         selection = config.selection._replace(

@@ -130,7 +130,7 @@ def check_out_revisions(
             for tree in (older, newer)
             for path in paths
         ):
-            raise UsageError("--values and --set require a chart directory as PATH")
+            raise UsageError("--values, --set and --release-namespace require a chart directory")
         config_revision = (
             resolve_revision(git, request.config_from) if request.config_from else None
         )

@@ -110,7 +110,12 @@ class CheckOptions(NamedTuple):
 
     def get_override_flags(self) -> dict[str, str]:
         """Map each config key overridden on the command line to its flag."""
-        keys = {"kube_version": "kubernetes", "values": "charts", "set": "charts"}
+        keys = {
+            "kube_version": "kubernetes",
+            "values": "charts",
+            "set": "charts",
+            "release_namespace": "charts",
+        }
         return {
             keys.get(name, name): "--node" if name == "nodes" else f"--{name.replace('_', '-')}"
             for name, value in self.overrides.items()

@@ -14,7 +14,7 @@ import click
 
 from qoslint import __version__
 from qoslint.cli.streams import print_stderr
-from qoslint.core.errors import QoslintError
+from qoslint.core.errors import QoslintError, UsageError, format_suggestion
 
 _COMMANDS = (
     "check",
@@ -42,6 +42,8 @@ class _LazyGroup(click.Group):
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         if cmd_name not in _COMMANDS:
+            if not ctx.resilient_parsing and (hint := format_suggestion(cmd_name, _COMMANDS)):
+                raise UsageError(f"unknown command {cmd_name!r}{hint}")
             return None
         command: click.Command = import_module(f"qoslint.cli.commands.{cmd_name}").command
         return command

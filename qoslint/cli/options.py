@@ -225,6 +225,7 @@ def output_options(*formats: str, extensible: bool = False) -> Callable[[_Callba
         @click.option(
             "-o",
             "--format",
+            *(() if extensible else ("--output",)),  # kubectl's name; `check` has its own
             "format_name",
             metavar="FORMAT",
             default=formats[0],
@@ -341,6 +342,9 @@ _LOAD_OPTIONS: dict[str, Callable[[_Callback], _Callback]] = {
         metavar="KEY=VALUE",
         help="Value for the chart at PATH, as in Helm. Repeatable.",
     ),
+    "release_namespace": click.option(
+        "--release-namespace", metavar="NAME", help="Namespace to render the chart at PATH in."
+    ),
     "renderer": click.option(
         "--renderer",
         type=click.Choice(("auto", "embedded", "path", "none")),
@@ -371,7 +375,16 @@ _LOAD_OPTIONS: dict[str, Callable[[_Callback], _Callback]] = {
     "baseline": click.option("--baseline", metavar="FILE", help="Suppress the findings in FILE."),
 }
 RENDERER_OPTIONS = ("renderer", "cache_dir", "no_cache")
-PROJECT_OPTIONS = ("config", "nodes", "kube_version", "exclude", "values", "set", *RENDERER_OPTIONS)
+PROJECT_OPTIONS = (
+    "config",
+    "nodes",
+    "kube_version",
+    "exclude",
+    "values",
+    "set",
+    "release_namespace",
+    *RENDERER_OPTIONS,
+)
 
 
 def load_options(*names: str) -> Callable[[_Callback], _Callback]:
@@ -381,6 +394,11 @@ def load_options(*names: str) -> Callable[[_Callback], _Callback]:
         @wraps(command)
         def wrapper(**params: object) -> int:
             options = {name: params.pop(name) for name in names}
+            if options.get("values") or options.get("set"):
+                # As in Helm, -n then selects the namespace of the release.
+                options["release_namespace"] = options["release_namespace"] or params.get(
+                    "namespace"
+                )
             return command(options=options, **params)
 
         for name in names:

@@ -26,6 +26,7 @@ from qoslint.model.manifests.objects import as_mapping, as_str
 from qoslint.model.nodes.kubelet import build_kubelet
 from qoslint.model.nodes.kubelet_sources import find_kubelet_sources
 from qoslint.model.nodes.live_nodes import ImportedProfiles, import_node_profiles
+from qoslint.model.nodes.presets import build_preset_aliases
 from qoslint.model.nodes.profile import KubeletField, NodeProfile, ProfileError, parse_node_profile
 from qoslint.source.document import Document
 from qoslint.source.encoding import NotTextError, decode_text
@@ -194,7 +195,7 @@ def override_nodes(
         ConfigError: A profile is invalid.
     """
     configured = {node.name for spec in clusters for node in spec.nodes}
-    aliases = {alias.lower(): name for name in presets for alias in (name.rpartition("/")[2], name)}
+    aliases = build_preset_aliases(presets)
     selected: set[str] = set()
     files: dict[str, ConfigFile] = {}
     for argument in arguments:

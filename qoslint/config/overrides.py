@@ -48,6 +48,7 @@ class Options(TypedDict, total=False):
     nodes: Sequence[str]
     values: Sequence[str]
     set: Sequence[str]
+    release_namespace: str | None
     renderer: RendererMode | None
     cache_dir: str | None
     no_cache: bool
@@ -87,7 +88,10 @@ def configure(
         config = config._replace(
             clusters=clusters,
             node_documents=documents,
-            notices=(*report_approximate_nodes(clusters), *notices),
+            notices=(
+                *(Notice(item.message) for item in report_approximate_nodes(clusters)),
+                *notices,
+            ),
         )
     return config._replace(
         file=inputs.file and config.file,
@@ -106,8 +110,8 @@ def _check_option_types(options: Options) -> None:
 
 
 def has_chart_values(options: Options) -> bool:
-    """Return whether -f or --set is used."""
-    return bool(options.get("values") or options.get("set"))
+    """Return whether the options describe a Helm release."""
+    return bool(options.get("values") or options.get("set") or options.get("release_namespace"))
 
 
 def find_charts(inputs: ProjectInputs) -> list[str]:
@@ -173,7 +177,13 @@ def _build_environment(options: Options, root: Path) -> ChartEnvironment:
             if not key or not equals:
                 raise UsageError(f"--set {assignment!r} is not KEY=VALUE")
             parameters.append(HelmParameter(key, value))
-    return ChartEnvironment("default", tuple(names), tuple(parameters), external=external)
+    return ChartEnvironment(
+        "default",
+        tuple(names),
+        tuple(parameters),
+        options.get("release_namespace"),
+        external=external,
+    )
 
 
 def _select_rules(config: Config, options: Options) -> RuleSelection:

@@ -100,6 +100,7 @@ def test_chart_values(qoslint, repository, extra):
     arguments = ("web", "-f", "prod.yaml", "--set", "parts={a,b},memory=2Gi")
     result = qoslint("pods", *arguments, "-ojson")
     assert list_pods(result) + list_pods(result, "memoryRequest") == ["a-b", "2Gi"]
+    assert list_pods(qoslint("pods", *arguments, "-ojson", "-n", "shop"), "namespace") == ["shop"]
     assert "memory: 2Gi" in qoslint("check", *arguments, "--show-config").stdout
     assert "prod.yaml:2:9" in qoslint("check", "web", "-f", "prod.yaml").stdout
     assert qoslint("check", "web", "--set", "memory=5m").returncode == 1

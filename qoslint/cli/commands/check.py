@@ -202,7 +202,7 @@ _FAIL_LEVELS = ("error", "warning", "note", "never")
 @click.option(
     "--require-current-baseline", is_flag=True, help="Fail if the baseline has stale entries."
 )
-@click.option("--allow-empty", is_flag=True, help="Succeed if nothing to check.")
+@click.option("--allow-empty", is_flag=True, help="Succeed if there is nothing to check.")
 @click.option("--exit-zero", is_flag=True, help="Exit with 0 instead of 1.")
 @click.option("--force-exclude", is_flag=True, help="Apply exclusions to PATH arguments too.")
 @click.option(

@@ -23,8 +23,10 @@ from qoslint.cli.options import (
     usage_option,
 )
 from qoslint.config.overrides import Options
-from qoslint.core.errors import UsageError
+from qoslint.core.errors import UsageError, format_suggestion
+from qoslint.engine.registry import load_pages
 from qoslint.k8s.kubelet.thresholds import Signal
+from qoslint.model.admission.cluster_evaluation import UnknownWorkloadError
 from qoslint.output.commands.rules import build_rule_page_document, render_rule_page
 from qoslint.output.explain.eviction_message import render_eviction_explanation
 from qoslint.output.explain.workload import render_explanation
@@ -98,16 +100,22 @@ def command(
         output.print(build_rule_page_document(page), render_rule_page)
     else:
         project = load(paths, **options)
-        document = output.run(
-            lambda: project.explain(
-                name,
-                what_if=what_if,
-                rank=rank,
-                signal=signal,
-                scenario=scenario,
-                usage=usage,
-                **filters,
+        try:
+            document = output.run(
+                lambda: project.explain(
+                    name,
+                    what_if=what_if,
+                    rank=rank,
+                    signal=signal,
+                    scenario=scenario,
+                    usage=usage,
+                    **filters,
+                )
             )
-        )
+        except UnknownWorkloadError as error:
+            rules = (page.name for page in load_pages(project.config.plugins.rule_packs))
+            # A similar workload name takes precedence over a similar rule name.
+            hint = "" if str(error).endswith("?") else format_suggestion(name, rules)
+            raise UsageError(f"{error}{hint}") from error
         output.print(document, render_explanation)
     return 0

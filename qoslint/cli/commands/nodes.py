@@ -24,7 +24,7 @@ from qoslint.config.overrides import Options
 from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.findings import Notice
 from qoslint.model.nodes.live_nodes import format_profiles_yaml
-from qoslint.model.nodes.presets import load_node_profiles
+from qoslint.model.nodes.presets import build_preset_aliases, load_node_profiles
 from qoslint.output.commands.nodes import render_nodes
 from qoslint.results.nodes import build_presets_document
 
@@ -78,14 +78,14 @@ def command(
 
 def _parse_preset_names(arguments: Sequence[str], presets: Collection[str]) -> list[str]:
     """Return the presets that the arguments name, or nothing if they are paths."""
-    aliases = {alias: name for name in presets for alias in (name.rpartition("/")[2], name)}
+    aliases = build_preset_aliases(presets)
     names = [argument for argument in arguments if not os.path.lexists(argument)]
     for name in names:
-        if name not in aliases:
+        if name.lower() not in aliases:
             raise UsageError(f"unknown preset or path {name!r}{format_suggestion(name, aliases)}")
     if names and len(names) < len(arguments):
         raise UsageError("presets and paths are mutually exclusive")
-    return [aliases[name] for name in names]
+    return [aliases[name.lower()] for name in names]
 
 
 def _print_imported_profiles(files: tuple[str, ...], output: Output) -> None:

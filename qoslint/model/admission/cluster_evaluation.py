@@ -81,6 +81,10 @@ SHORT_KIND_NAMES = {
 """kubectl's short names, by lowercase kind."""
 
 
+class UnknownWorkloadError(UsageError):
+    """A name that matches no workload."""
+
+
 def find_workload(
     name: str, clusters: Iterable[EvaluatedCluster], namespace: str | None = None
 ) -> tuple[tuple[EvaluatedWorkload, EvaluatedCluster], ...]:
@@ -105,7 +109,7 @@ def find_workload(
     if len(full_names) > 1:
         raise UsageError(f"{name!r} means {len(full_names)} workloads: {_format_names(full_names)}")
     if not matches:
-        raise UsageError(
+        raise UnknownWorkloadError(
             "there is no workload "
             f"{name!r}{_suggest_workload(name, [workload for workload, _ in workloads])}"
         )

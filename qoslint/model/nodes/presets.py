@@ -8,7 +8,8 @@ formulas use whole MiB and millicores.
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from types import MappingProxyType
 from typing import Any, NamedTuple, TypeAlias
 
@@ -131,6 +132,13 @@ def load_providers() -> tuple[ProviderData, ...]:
     files = sorted(find_data_dir("nodes").glob("*.yaml"))
     providers: tuple[Any, ...] = tuple(load_yaml(file.read_text("utf-8")) for file in files)
     return providers
+
+
+def build_preset_aliases(presets: Collection[str]) -> dict[str, str]:
+    """Map lowercase preset names and unambiguous instance types to preset names."""
+    pairs = {(alias.lower(), name) for name in presets for alias in (name.rpartition("/")[2], name)}
+    counts = Counter(alias for alias, _ in pairs)
+    return {alias: name for alias, name in sorted(pairs) if counts[alias] == 1}
 
 
 def find_instance_preset(instance_type: str) -> str | None:

@@ -119,6 +119,9 @@ def test_explain_accepts_kubectl_names(qoslint, arguments):
     ("arguments", "message"),
     [
         ("pods -n shpo", "did you mean 'shop'?"),
+        ("pod", "did you mean 'pods'?"),
+        ("explain tiny-memroy", "did you mean 'tiny-memory'?"),
+        ("rank --node 4cpu-8gi", "/4cpu-8gi'?"),
         ("pods -n zzz", "choose from lab"),
         ("pods --qos Burstible", "did you mean 'Burstable'?"),
         ("pods -l a=(b", "invalid label selector"),

@@ -65,6 +65,8 @@ def _build_lines(view: _ConfigView) -> Iterator[AnnotatedLine]:
     yield _build_line("remotes", dict(rendering.remotes), view)
     if config.selection.baseline_file:
         yield _build_line("baseline", config.selection.baseline_file, view)
+    if rendering.revisions:
+        yield _build_line("revisions", rendering.revisions, view)
     if rendering.exclude:
         yield _build_line("exclude", rendering.exclude, view)
     yield from _dump_clusters(view)
@@ -122,6 +124,10 @@ def _dump_clusters(view: _ConfigView) -> Iterator[AnnotatedLine]:
         if spec.destination:
             origin = view.describe_origin("", (*field, "destination"))
             yield AnnotatedLine(f"    destination: {format_flow_value(spec.destination)}", origin)
+        entry = view.config.file.get_value(field) if view.config.file else {}
+        for key in sorted(entry.keys() & {"labels", "annotations"}):
+            origin = view.describe_origin("", (*field, key))
+            yield AnnotatedLine(f"    {key}: {format_flow_value(entry[key])}", origin)
         if spec.context:
             origin = view.describe_origin("", (*field, "context"))
             yield AnnotatedLine(f"    context: {format_flow_value(spec.context)}", origin)

@@ -10,7 +10,7 @@ from types import MappingProxyType
 from typing import NamedTuple
 
 from qoslint.config.charts import assign_charts, parse_charts
-from qoslint.config.clusters import parse_clusters
+from qoslint.config.clusters import ClusterEntry, parse_clusters
 from qoslint.config.file import ConfigFile, locate_config_refs
 from qoslint.config.lookup import ProjectInputs
 from qoslint.core.errors import format_suggestion
@@ -37,6 +37,7 @@ from qoslint.model.clusters.spec import ClusterSpec
 from qoslint.model.manifests.selectors import build_pod_selector
 from qoslint.model.nodes.profile import freeze_json
 from qoslint.render.options import DEFAULT_RENDER_OPTIONS, RenderOptions
+from qoslint.render.records import ArgoCluster
 from qoslint.source.document import Document
 from qoslint.source.exclusion import rebase_pattern
 from qoslint.source.locations import locate_refs
@@ -153,6 +154,8 @@ def load_config(project: ProjectInputs, plugins: PluginRegistry) -> Config:
         remotes={url: file.resolve_path(("remotes", url)) for url in file.data.get("remotes", {})},
         charts=charts.environments,
         path_clusters=frozenset(spec.name for spec in clusters if clusters[-1].declared),
+        revisions=tuple(file.data.get("revisions", ())),
+        argo_clusters=tuple(_iter_argo_clusters(file, zip(entries, specs, strict=True))),
         exclude=tuple(_parse_exclude(file)),
     )
     config = Config(project.root, file, clusters, selection, plugins, notices, rendering)
@@ -166,6 +169,15 @@ def _parse_exclude(file: ConfigFile) -> Iterator[str]:
             yield rebase_pattern(pattern, file.directory)
         except ValueError as error:
             raise file.field_error(("exclude", index), str(error)) from error
+
+
+def _iter_argo_clusters(file: ConfigFile, entries: Iterable[ClusterEntry]) -> Iterator[ArgoCluster]:
+    for path, spec in entries:
+        entry = file.get_value(path)
+        if "labels" in entry or "annotations" in entry:
+            destination = entry.get("destination", spec.name)
+            name, server = (spec.name, destination) if "://" in destination else (destination, "")
+            yield ArgoCluster(name, server, entry.get("labels", {}), entry.get("annotations", {}))
 
 
 def _add_stdin_and_context(config: Config, project: ProjectInputs) -> Config:

@@ -10,8 +10,9 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from qoslint.core.errors import UsageError
+from qoslint.source.git_metadata import read_git_metadata
 from qoslint.source.paths import iter_parents
-from qoslint.source.worktree import MAX_DIRECTORY_DEPTH, Symlink, UnreadableFileError, WorkTree
+from qoslint.source.worktree import MAX_DIRECTORY_DEPTH, Symlink
 
 MAX_IN_MEMORY_BYTES = 64 << 20
 _SHARED_MEMORY = Path("/dev/shm")
@@ -65,11 +66,9 @@ class SnapshotDirectory:
             self.files[path] = Symlink(os.fsdecode(target))
 
     def mark_as_root(self, repository: Path) -> None:
-        """Copy `.git/config`, which ends upward searches and provides the remote URLs."""
-        config = b""
-        with contextlib.suppress(UnreadableFileError):
-            config = WorkTree(repository).read(".git/config")
-        self.write(".git/config", config)
+        """Create `.git`, which ends upward searches and names the remotes and branches."""
+        for name, text in read_git_metadata(repository).items():
+            self.write(f".git/{name}", text.encode())
 
     def clear(self) -> None:
         """Remove the recorded files, which is faster than walking the directory."""

@@ -7,7 +7,7 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Literal, NamedTuple, TypeAlias
 
-from qoslint.render.records import HelmParameter
+from qoslint.render.records import ArgoCluster, HelmParameter
 
 _DEFAULT_KUBERNETES = "1.36"
 
@@ -45,6 +45,10 @@ class RenderOptions(NamedTuple):
     """The cluster names, if the configuration defines all clusters by their paths."""
     exclude: tuple[str, ...] = ()
     """Root-relative gitignore patterns of files that discovery skips. Renderers may read them."""
+    revisions: tuple[str, ...] = ()
+    """Patterns for the branches and tags that the checked files represent."""
+    argo_clusters: tuple[ArgoCluster, ...] = ()
+    """The clusters for the `clusters` generator of ApplicationSets."""
     cache: Path | None = None
     """The cache directory; None disables the cache."""
 

@@ -26,6 +26,8 @@ class ValuesLayer(NamedTuple):
     line: int = 1
     document: Document | None = None
     """The enclosing document if it was itself rendered. `file` is then not a real file."""
+    is_generated: bool = False
+    """Whether `text` was computed from the field at `line`, rather than read from `file`."""
 
 
 class HelmParameter(NamedTuple):
@@ -55,6 +57,10 @@ class ChartSpec(NamedTuple):
     skip_crds: bool = False
     skip_tests: bool = False
     skip_schema: bool = False
+    skip_default_values: bool = False
+    """Whether the layers replace the chart's values.yaml."""
+    has_unknown_values: bool = False
+    """Whether some values are not in Git, so that the schema and `required` cannot be enforced."""
 
 
 class RenderedTemplate(NamedTuple):
@@ -148,3 +154,13 @@ def build_chart_remote(repository_url: str, name: str) -> RemoteDependency:
     url = normalize_repo_url(repository_url)
     chart_url = url if url.endswith(f"/{name.lower()}") else f"{url}/{name}"
     return RemoteDependency(chart_url, is_chart=True)
+
+
+class ArgoCluster(NamedTuple):
+    """A cluster that Applications can deploy to. `server` is "" if it is unknown."""
+
+    name: str
+    server: str = ""
+    labels: Mapping[str, str] = MappingProxyType({})
+    annotations: Mapping[str, str] = MappingProxyType({})
+    project: str = ""

@@ -4,9 +4,15 @@ from __future__ import annotations
 
 import base64
 import binascii
+import re
 from collections.abc import Iterator
 
 from qoslint.core.fields import as_string_map, get_field
+
+UNKNOWN_VALUE = "${unknown-value}"
+"""The placeholder for a value that is encrypted or not in Git."""
+
+_ENCRYPTED_VALUE = re.compile(r"ENC\[AES256_GCM,[^\[\]\n]*\]")
 
 _MIN_FRAGMENT_LENGTH = 8
 """Shorter strings are likely to match by coincidence."""
@@ -33,6 +39,11 @@ def iter_scalars(value: object) -> Iterator[str]:
 def is_encrypted_value(value: object) -> bool:
     """Return whether SOPS has encrypted a scalar."""
     return isinstance(value, str) and value.startswith("ENC[")
+
+
+def mask_encrypted_values(text: str) -> str:
+    """Replace each value that SOPS has encrypted with a placeholder, keeping the lines."""
+    return _ENCRYPTED_VALUE.sub(UNKNOWN_VALUE, text)
 
 
 def read_data_entries(data: object) -> dict[str, str]:

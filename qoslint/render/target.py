@@ -9,10 +9,18 @@ from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.findings import Notice
+from qoslint.core.span import FieldPath
 from qoslint.render.errors import RenderError
 from qoslint.render.parsing import ParsedFile, UnreadReason
 from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
-from qoslint.source.document import InvalidDocument, RemoteDependency, Route, Source, SourceMap
+from qoslint.source.document import (
+    Document,
+    InvalidDocument,
+    RemoteDependency,
+    Route,
+    Source,
+    SourceMap,
+)
 
 
 class DirectorySpec(NamedTuple):
@@ -24,7 +32,26 @@ class DirectorySpec(NamedTuple):
     exclude: str = ""
 
 
-TargetSpec: TypeAlias = ChartSpec | Overlay | DirectorySpec
+class InlineManifest(NamedTuple):
+    """A generated object, and the path of its template in the generating document."""
+
+    text: str
+    template: FieldPath
+
+
+class InlineSpec(NamedTuple):
+    """The objects that a document, such as a ResourceSet, generates from its own templates."""
+
+    document: Document
+    manifests: tuple[InlineManifest, ...]
+
+    @property
+    def directory(self) -> str:
+        """The declaring file, because no directory is read."""
+        return self.document.source.path
+
+
+TargetSpec: TypeAlias = ChartSpec | Overlay | DirectorySpec | InlineSpec
 
 PostRenderer: TypeAlias = Mapping[str, object]
 """A kustomization, without `resources`, to apply to rendered output."""
@@ -48,10 +75,12 @@ class RenderTarget(NamedTuple):
     """The name of the environment, if the chart has environments."""
     post_renderers: tuple[PostRenderer, ...] = ()
     """The kustomizations to apply to the output, in order."""
-    variables: Mapping[str, str] | None = None
-    """Flux `postBuild` variables; None disables substitution."""
+    variables: Mapping[str, str | None] | None = None
+    """Flux `postBuild` variables (None if encrypted), or None to disable substitution."""
     all_variables_known: bool = True
     """Whether `variables` is complete. If not, other variables are left as written."""
+    use_variable_defaults: bool = False
+    """Whether defaults apply although `variables` is incomplete: the missing ones are optional."""
     has_values_from: bool = False
     """Whether values come from ConfigMaps or Secrets."""
     caveat: str = ""
@@ -62,6 +91,9 @@ class RenderTarget(NamedTuple):
     server_side_apply: bool = False
     is_configured: bool = False
     """Whether it is a chart environment that the user defined."""
+    application: str = ""
+    """The title of the Argo CD Application, if the target is one of its several sources."""
+    source_number: int = 0
 
     @property
     def route(self) -> Route:

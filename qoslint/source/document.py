@@ -58,6 +58,8 @@ class RenderInfo(NamedTuple):
     destination: str = ""
     """The cluster that the objects are sent to; see `Route`."""
     server_side_apply: bool = False
+    has_unknown_variables: bool = False
+    """Whether a `${NAME}` in the text may be a Flux variable whose value is not in Git."""
 
 
 class Route(NamedTuple):

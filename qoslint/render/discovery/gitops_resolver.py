@@ -2,32 +2,42 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from functools import cached_property
+from functools import cache, cached_property, lru_cache
 
+from qoslint.core.fields import as_mapping
 from qoslint.core.findings import Notice
-from qoslint.render.gitops.argocd.clusters import ArgoCluster, read_cluster_secret
+from qoslint.render.gitops.argocd.clusters import read_cluster_secret
 from qoslint.render.gitops.argocd.resolver import resolve_argocd_targets
+from qoslint.render.gitops.argocd.sources import has_load_restrictor_none
 from qoslint.render.gitops.flux.references import iter_data_references
 from qoslint.render.gitops.flux.resolver import resolve_flux_targets
-from qoslint.render.gitops.objects import DATA_KINDS, GITOPS_KINDS
+from qoslint.render.gitops.go_templates import GoTemplateEngine
+from qoslint.render.gitops.objects import DATA_KINDS, GITOPS_KINDS, GitOpsObject
 from qoslint.render.gitops.repository import LocalRepository, parse_remote_urls
 from qoslint.render.options import RenderOptions
 from qoslint.render.parsing import ParsedFile, get_kind, has_any_kind
 from qoslint.render.pipeline.checkout import Checkout
-from qoslint.render.target import RenderTarget, UnresolvedTarget
+from qoslint.render.pipeline.renderers import Renderers
+from qoslint.render.records import ArgoCluster
+from qoslint.render.target import RenderResult, RenderTarget, UnresolvedTarget
 from qoslint.source.document import Document, Source, parse_documents
+from qoslint.source.git_metadata import list_head_branches, read_git_metadata
 from qoslint.source.worktree import WorkTree
 
 
 class GitOpsResolver:
     """A resolver for the GitOps objects of a run, against the whole repository."""
 
-    def __init__(self, tree: WorkTree, checkout: Checkout, options: RenderOptions) -> None:
+    def __init__(
+        self, tree: WorkTree, checkout: Checkout, options: RenderOptions, renderers: Renderers
+    ) -> None:
         """Store the arguments. The repository is listed on first use."""
         self._tree = tree
         self._checkout = checkout
         self._options = options
+        self._renderers = renderers
         self._parsed: dict[Source, tuple[Document, ...]] = {}
 
     def resolve_targets(
@@ -71,16 +81,21 @@ class GitOpsResolver:
     @cached_property
     def repository(self) -> LocalRepository:
         """The whole repository, even if only a part is checked."""
+        git = read_git_metadata(self._tree.root)
         return LocalRepository(
             files=sorted(
                 item.path
                 for item in self._tree.walk_through_links("")
                 if not _is_directory(item.path)
             ),
-            read=self._checkout.read_text,
+            read=lru_cache(maxsize=1024)(self._checkout.read_text),
             kubernetes=self._options.kubernetes("."),
             remotes=self._options.remotes,
-            origins=parse_remote_urls(self._checkout.read_text(".git/config") or ""),
+            origins=parse_remote_urls(git["config"]),
+            revisions=(*self._options.revisions, *list_head_branches(git)),
+            argo_clusters=self._options.argo_clusters,
+            templates=GoTemplateEngine(lambda: self._renderers.helm),
+            has_load_restrictor_none=cache(lambda: has_load_restrictor_none(self.repository)),
         )
 
 
@@ -91,3 +106,37 @@ def has_gitops_object(parsed_file: ParsedFile) -> bool:
 
 def _is_directory(path: str) -> bool:
     return path.endswith("/")
+
+
+def drop_overridden_objects(results: Sequence[RenderResult]) -> list[RenderResult]:
+    """Remove each object that a later source of the same Application also produces.
+
+    Argo CD keeps the last one (controller/state.go DeduplicateTargetObjects).
+    """
+    later: defaultdict[object, set[object]] = defaultdict(set)
+    kept = list(results)
+    for index, result in sorted(enumerate(results), key=lambda item: -item[1].target.source_number):
+        target = result.target
+        if not target.application:
+            continue
+        overridden = later[target.application, target.route]
+        keys = {
+            document: _identify_object(document)
+            for file in result.parsed_files
+            for document in file.documents
+        }
+        files = (
+            file._replace(
+                documents=tuple(item for item in file.documents if keys[item] not in overridden)
+            )
+            for file in result.parsed_files
+        )
+        kept[index] = result._replace(parsed_files=tuple(files))
+        overridden.update(keys.values())
+    return kept
+
+
+def _identify_object(document: Document) -> object:
+    obj = GitOpsObject(document, as_mapping(document.data), ())
+    # An object with `generateName` is never a duplicate.
+    return (obj.group, obj.title) if obj.name else document

@@ -14,9 +14,8 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
-from qoslint.render.gitops.argocd.clusters import ArgoCluster
 from qoslint.render.gitops.destinations import IN_CLUSTER, normalize_destination
-from qoslint.render.records import ChartSpec, Overlay
+from qoslint.render.records import ArgoCluster, ChartSpec, Overlay
 from qoslint.render.target import RenderTarget, UnresolvedTarget
 from qoslint.source.document import Route
 from qoslint.source.paths import PathSet, is_under_any, iter_parents

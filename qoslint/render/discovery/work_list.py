@@ -10,7 +10,11 @@ from qoslint.core.cache import Cache
 from qoslint.core.findings import Notice
 from qoslint.render.discovery.chart_values import render_standalone
 from qoslint.render.discovery.failures import apply_failures, find_failed_inputs
-from qoslint.render.discovery.gitops_resolver import GitOpsResolver, has_gitops_object
+from qoslint.render.discovery.gitops_resolver import (
+    GitOpsResolver,
+    drop_overridden_objects,
+    has_gitops_object,
+)
 from qoslint.render.discovery.graph import build_graph
 from qoslint.render.discovery.layout import CHART_FILE, RepositoryLayout
 from qoslint.render.discovery.remote_values import build_values_documents
@@ -26,11 +30,18 @@ from qoslint.render.pipeline.renderers import Renderers
 from qoslint.render.pipeline.rendering import (
     render_chart_targets,
     render_directory_targets,
+    render_inline_targets,
     render_overlay_targets,
 )
 from qoslint.render.pipeline.runner import RenderRunner, SharedRenders
 from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
-from qoslint.render.target import DirectorySpec, RenderResult, RenderTarget, UnresolvedTarget
+from qoslint.render.target import (
+    DirectorySpec,
+    InlineSpec,
+    RenderResult,
+    RenderTarget,
+    UnresolvedTarget,
+)
 from qoslint.source.document import Source
 from qoslint.source.loader import AliasBudget
 from qoslint.source.worktree import WorkTree
@@ -126,7 +137,7 @@ class WorkList:
         """Find the root targets without rendering them."""
         self._checkout = checkout = Checkout(tree)
         renderers = Renderers(options.renderer, tree.root, options.kubernetes("."))
-        self._gitops = GitOpsResolver(tree, checkout, options)
+        self._gitops = GitOpsResolver(tree, checkout, options, renderers)
         self._runner = RenderRunner(
             partial(RenderContext, tree, checkout, renderers, kind_filter, alias_budget),
             self._render_by_kind,
@@ -192,7 +203,7 @@ class WorkList:
             *(resolution for resolution in resolutions if isinstance(resolution, UnresolvedTarget)),
         )
         return RenderBatch(
-            tuple(results),
+            tuple(drop_overridden_objects(results)),
             unresolved,
             notices=(
                 *dict.fromkeys(notice for result in results for notice in result.notices),
@@ -277,6 +288,8 @@ class WorkList:
             yield from render_chart_targets(charts, context)
         if overlays := [target for target in targets if isinstance(target.spec, Overlay)]:
             yield from render_overlay_targets(overlays, context)
+        if inline := [target for target in targets if isinstance(target.spec, InlineSpec)]:
+            yield from render_inline_targets(inline, context)
         if directories := [target for target in targets if isinstance(target.spec, DirectorySpec)]:
             yield from render_directory_targets(directories, self._gitops.repository, context)
 

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Generic, NamedTuple, TypeAlias, TypeVar
 
 from qoslint.core.fields import Fields, as_mapping, get_str
 from qoslint.core.findings import FieldPart, Notice
 from qoslint.core.span import FieldPath
+from qoslint.k8s.api.decoding import DecodeError
+from qoslint.k8s.api.metadata import LabelSelector, decode_label_selector
 from qoslint.render.errors import FileLine
-from qoslint.render.records import ValuesLayer
+from qoslint.render.gitops.go_templates import TemplateError
+from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.target import RenderTarget, TargetSpec, UnresolvedTarget
 from qoslint.source.document import Document, LocationQuery, RemoteDependency
 from qoslint.source.locations import find_field_line
@@ -29,12 +32,26 @@ def format_title(kind: str, namespace: str | None, name: str) -> str:
     return f"{kind} {namespace}/{name}" if namespace else f"{kind} {name}"
 
 
+def parse_selector(value: object) -> LabelSelector:
+    """Decode a label selector, or raise TemplateError. None selects everything."""
+    try:
+        selector = decode_label_selector(value, ()) or LabelSelector()
+    except DecodeError as error:
+        raise TemplateError("a selector is malformed; label values must be strings") from error
+    for requirement in selector.match_expressions:
+        if requirement.operator not in ("In", "NotIn", "Exists", "DoesNotExist"):
+            raise TemplateError(f"unknown selector operator '{requirement.operator}'")
+    return selector
+
+
 class GitOpsObject(NamedTuple):
     """An object in a document. `root` is its path, which is empty outside of a List."""
 
     document: Document
     data: Fields
     root: FieldPath
+    assumption: str = ""
+    """An assumption under which the object is resolved, without a final period."""
 
     @property
     def kind(self) -> str:
@@ -72,7 +89,7 @@ class GitOpsObject(NamedTuple):
     def caveat(self) -> str:
         """A reason why the object may not be deployed as it was rendered, or ""."""
         rendered = self.document.source.rendered
-        return rendered.uncertainty if rendered else ""
+        return self.assumption or (rendered.uncertainty if rendered else "")
 
     def locate(self, *path: str | int) -> FileLine:
         """Return the line that declares a field, or its nearest existing parent."""
@@ -88,14 +105,18 @@ class GitOpsObject(NamedTuple):
         file, line = self.locate(*path)
         # A target belongs to `self.file`, so a line in another file is of no use.
         line = line if file == self.file else 1
-        return RenderTarget(self.title, self.file, spec, line, caveat=self.caveat)
+        is_partial = isinstance(spec, ChartSpec) and spec.has_unknown_values
+        caveat = self.caveat or (
+            "Some Helm values are encrypted or not in Git" if is_partial else ""
+        )
+        return RenderTarget(self.title, self.file, spec, line, caveat=caveat)
 
     def build_unresolved(
         self, message: str, *path: str | int, remote: RemoteDependency | None = None
     ) -> UnresolvedTarget:
         """Describe why the object cannot be rendered, pointing at the field `path`."""
         file, line = self.locate(*path)
-        if self.caveat and not remote:
+        if self.assumption or (self.caveat and not remote):
             message = f"{message}. {self.caveat}"
         parent_file = "" if file == self.file else self.file
         return UnresolvedTarget(self.title, file, line, message, remote, parent_file=parent_file)
@@ -173,7 +194,7 @@ def _flatten_lists(obj: GitOpsObject, depth: int) -> Iterator[GitOpsObject]:
 
 
 DEPLOYING_KINDS = frozenset(
-    {"Application", "ApplicationSet", "FluxInstance", "HelmRelease", "Kustomization"}
+    {"Application", "ApplicationSet", "FluxInstance", "HelmRelease", "Kustomization", "ResourceSet"}
 )
 
 
@@ -190,6 +211,26 @@ GITOPS_KINDS = frozenset(
         "HelmChart",
         "HelmRepository",
         "OCIRepository",
+        "ResourceSetInputProvider",
     }
 )
 """The deploying kinds and the kinds that they refer to."""
+
+
+_MAX_MERGE_DEPTH = 200
+
+
+def apply_merge_patch(value: Fields, patch: Fields, depth: int = 0) -> dict[str, object]:
+    """Return `value` with a JSON merge patch (RFC 7396) applied."""
+    merged = dict(value)
+    for key, change in patch.items():
+        old = merged.get(key)
+        if change is None:
+            merged.pop(key, None)
+        elif isinstance(change, Mapping) and depth < _MAX_MERGE_DEPTH:
+            merged[key] = apply_merge_patch(
+                old if isinstance(old, Mapping) else {}, change, depth + 1
+            )
+        else:
+            merged[key] = change
+    return merged

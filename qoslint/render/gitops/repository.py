@@ -5,15 +5,18 @@ from __future__ import annotations
 import re
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from fnmatch import fnmatchcase
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.fields import Fields, get_str, is_true, iter_strings, join_under_root
 from qoslint.core.findings import Notice
-from qoslint.render.gitops.objects import TargetResolution
-from qoslint.render.records import normalize_repo_url
+from qoslint.core.span import FieldPath
+from qoslint.render.gitops.go_templates import GoTemplateEngine
+from qoslint.render.gitops.objects import GitOpsObject, TargetResolution
+from qoslint.render.records import ArgoCluster, normalize_repo_url
 from qoslint.render.target import UnresolvedTarget
-from qoslint.source.document import load_yaml
+from qoslint.source.document import RemoteDependency, load_yaml
 from qoslint.source.loader import YamlError
 
 ReadText: TypeAlias = Callable[[str], str | None]
@@ -46,10 +49,17 @@ class ScanBudget:
 
 
 def limit_targets(resolutions: Iterable[TargetResolution]) -> Iterator[TargetResolution]:
-    """Yield at most `MAX_TARGETS` targets, then an unresolved one that represents the rest."""
-    count = 0
+    """Yield at most `MAX_TARGETS` targets, then an unresolved one that represents the rest.
+
+    Of the notices with the same message, only the first is kept.
+    """
+    count, messages = 0, set()
     for item in resolutions:
-        if not isinstance(item, Notice) and (count := count + 1) > MAX_TARGETS:
+        if isinstance(item, Notice):
+            if item.message in messages:
+                continue
+            messages.add(item.message)
+        elif (count := count + 1) > MAX_TARGETS:
             message = f"this and all later targets exceed the limit of {MAX_TARGETS:,} targets"
             yield UnresolvedTarget(item.name, item.file, item.line, message)
             return
@@ -68,8 +78,13 @@ class LocalRepository(NamedTuple):
     """The directories of vendored repositories and charts, by URL."""
     origins: tuple[str, ...] = ()
     """The URLs of this repository's Git remotes."""
-    branch: str | None = None
-    """The checked-out branch, or None if unknown."""
+    revisions: tuple[str, ...] = ()
+    """The branches and tags that the files represent, besides HEAD, main and master."""
+    argo_clusters: tuple[ArgoCluster, ...] = ()
+    """The Argo CD clusters from the configuration."""
+    templates: GoTemplateEngine = GoTemplateEngine()
+    has_load_restrictor_none: Callable[[], bool] = lambda: False
+    """Whether Argo CD runs Kustomize with `--load-restrictor LoadRestrictionsNone`."""
 
     def is_file(self, path: str) -> bool:
         """Return whether the file exists."""
@@ -170,9 +185,10 @@ def resolve_source_roots(
 ) -> SourceRoots:
     """Map source URLs to local directories, using the config and the Git remotes.
 
-    If no referenced URL is known to be this repository, assume it is the only source whose
-    referenced paths all exist here. If there are Git remotes, as in a fork, that source must share
-    its name with one.
+    A source whose URL is not in Git, such as Flux's bootstrap source, is assumed to be this
+    repository if most of its referenced paths exist here. If no referenced URL is known to be this
+    repository, the same applies to the only URL that qualifies. If there are Git remotes, as in a
+    fork, that URL must share its name with one.
     """
     roots = {
         normalize_repo_url(url): directory
@@ -187,37 +203,56 @@ def resolve_source_roots(
         key = normalize_repo_url(source)
         original_urls.setdefault(key, source)
         paths.setdefault(key, set()).add(join_under_root(path) or "")
-    if any(roots.get(key) == "" for key in paths):
-        return SourceRoots(roots)
-    names = {_get_repo_name(normalize_repo_url(url)) for url in repository.origins}
-    candidates = [
-        key
-        for key, source_paths in paths.items()
-        if key not in roots and source_paths != {""} and (not names or _get_repo_name(key) in names)
-        if all(map(repository.exists, source_paths))
+    plausible = [
+        key for key in paths if key not in roots and _has_most_paths(key, paths[key], repository)
     ]
-    if len(candidates) != 1:
-        return SourceRoots(roots)
-    (key,) = candidates
-    notice = Notice(
-        f"'{original_urls[key]}' is taken for this repository: it is the only source of which "
-        "every path that is named exists here. If it is another one, name the address of this "
-        "repository under `remotes`."
+    assumed = [key for key in plausible if _is_url_unknown(key)]
+    if not any(roots.get(key) == "" for key in paths):
+        names = {_get_repo_name(normalize_repo_url(url)) for url in repository.origins}
+        urls = [
+            key
+            for key in plausible
+            if key not in assumed and (not names or _get_repo_name(key) in names)
+        ]
+        assumed += urls if len(urls) == 1 else []
+    notices = tuple(
+        Notice(
+            f"'{original_urls[key]}' is assumed to be this repository because its paths exist "
+            "here. Map it under `remotes` to confirm or change this."
+        )
+        for key in assumed
     )
-    return SourceRoots({**roots, key: ""}, (notice,))
+    return SourceRoots(roots | dict.fromkeys(assumed, ""), notices)
+
+
+def _is_url_unknown(source: str) -> bool:
+    """Return whether a source is the title of a missing object, or contains a placeholder."""
+    return " " in source or "${" in source
+
+
+def _has_most_paths(source: str, paths: set[str], repository: LocalRepository) -> bool:
+    # The root exists in every repository.
+    found = [repository.exists(path) for path in paths if path and "${" not in path]
+    if _is_url_unknown(source) and source.endswith("flux-system"):
+        return any(found)
+    return 2 * sum(found) > len(found)
 
 
 def report_revision_mismatch(
-    title: str, revision: str, file: str, line: int, repository: LocalRepository
-) -> Iterator[Notice]:
-    """Yield a notice if an object deploys a revision other than the checked-out branch."""
-    branch = repository.branch
-    if branch and revision not in ("", "HEAD", branch, f"refs/heads/{branch}"):
-        yield Notice(
-            f"{title} deploys the revision '{revision}' of this repository; what is checked is "
-            f"what is here, '{branch}'.",
-            file,
-            line,
+    owner: GitOpsObject, path: FieldPath, url: str, revision: str, repository: LocalRepository
+) -> Iterator[UnresolvedTarget]:
+    """Yield an unresolved target if the checked files do not represent `revision`.
+
+    `path` is the field of `owner` that sets the revision, and `url` is this repository.
+    """
+    name = revision.removeprefix("refs/heads/").removeprefix("refs/tags/")
+    is_checked = name in ("", "HEAD", "main", "master") or "${" in name
+    if not is_checked and not any(fnmatchcase(name, item) for item in repository.revisions):
+        yield owner.build_unresolved(
+            f"it deploys revision '{revision}', but the working tree was checked instead; "
+            "check out that revision, or add it to `revisions` in the configuration",
+            *path,
+            remote=RemoteDependency(f"{normalize_repo_url(url)}@{revision}"),
         )
 
 

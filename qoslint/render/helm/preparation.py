@@ -28,6 +28,7 @@ from qoslint.render.helm.charts import (
 from qoslint.render.helm.semver import is_version_in_range
 from qoslint.render.helm.strvals import Int64
 from qoslint.render.records import ChartSpec, build_chart_remote
+from qoslint.render.secrets import UNKNOWN_VALUE
 from qoslint.source.document import Document, RemoteDependency, Source, load_yaml
 from qoslint.source.locations import locate_field
 
@@ -64,6 +65,10 @@ def prepare_chart(tree: ChartTree, chart: ChartSpec) -> PreparedChart:
             tree, f"{tree.name} is a library chart and cannot be installed", ("type",)
         )
     _check_kube_version(tree, chart)
+    if chart.skip_default_values:
+        tree = tree._replace(files={**tree.files, "values.yaml": b""})
+    if chart.has_unknown_values:
+        tree = _relax_validation(tree)
     release_values = values.build_release_values(chart.layers, chart.parameters, chart.directory)
     omitted = tuple(_check_dependencies(tree, release_values))
     if omitted and not any(
@@ -106,6 +111,23 @@ def _check_dependencies(
             if error.remote is None or dependency.imports:
                 raise error
             yield error
+
+
+_REQUIRED_CALL = re.compile(
+    rb"([{(|=]-? ?)required +"
+    rb"""(?:"(?:[^"\\\n]|\\.){0,500}+"|`[^`\n]{0,500}+`|\$\w+|\([^()\n]*\))"""
+)
+
+
+def _relax_validation(node: ChartTree) -> ChartTree:
+    """Remove the values schemas, and make `required` return a placeholder instead of failing."""
+    replacement = rf'\1default "{UNKNOWN_VALUE}"'.encode()
+    files = {
+        name: _REQUIRED_CALL.sub(replacement, content) if name.startswith("templates/") else content
+        for name, content in node.files.items()
+        if name != "values.schema.json"
+    }
+    return node._replace(files=files, subcharts=tuple(map(_relax_validation, node.subcharts)))
 
 
 def _check_kube_version(tree: ChartTree, chart: ChartSpec) -> None:
@@ -223,6 +245,8 @@ def is_copy_needed(prepared: PreparedChart) -> bool:
             node.is_local_dependency or _has_external_schema(node)
             for node in walk_charts(prepared.tree)
         )
+        or prepared.chart.skip_default_values
+        or prepared.chart.has_unknown_values
         or _build_int64_actions(prepared.values)
     )
 

@@ -61,9 +61,11 @@ def parse_output(
         target.name, context.source_map, inputs, target.namespace, target.variant, stubbed_documents
     )
     render_info = render_info._replace(
-        uncertainty=target.output_caveat,
         destination=target.destination,
         server_side_apply=target.server_side_apply,
+        has_unknown_variables=not target.all_variables_known
+        or None in (target.variables or {}).values(),
+        uncertainty=target.output_caveat,
     )
     sources = tuple(
         Source(target.get_source_id(name), target.file, text, render_info)
@@ -88,7 +90,12 @@ def _substitute_in_stream(text: str, target: RenderTarget) -> str:
     return documents.DOCUMENT_SEPARATOR.join(
         document.text
         if _is_exempt(document.text)
-        else substitute_variables(document.text, variables, all_known=target.all_variables_known)
+        else substitute_variables(
+            document.text,
+            variables,
+            all_known=target.all_variables_known,
+            use_defaults=target.use_variable_defaults,
+        )
         for document in documents.split_build_output(text)
     )
 

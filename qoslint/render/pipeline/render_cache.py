@@ -104,7 +104,7 @@ def compute_cache_key(
         _hash_kind_filter(context.kind_filter),
         spec_parts,
         [post_renderers, renderer],
-        [variables, target.all_variables_known],
+        [variables, target.all_variables_known, target.use_variable_defaults],
     ]
     return hashlib.sha256(json.dumps(key_parts, default=dict).encode()).hexdigest()
 

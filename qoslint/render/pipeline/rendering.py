@@ -23,12 +23,14 @@ from qoslint.render.pipeline.source_maps import (
     MAX_PARALLEL_BUILDS,
     ChartSourceMap,
     FileSourceMap,
+    InlineSourceMap,
     OverlaySourceMap,
     TemplateOutput,
 )
 from qoslint.render.records import BuiltOverlay, ChartSpec, Overlay, RenderedChart
 from qoslint.render.target import (
     DirectorySpec,
+    InlineSpec,
     RenderedText,
     RenderOutput,
     RenderResult,
@@ -213,7 +215,7 @@ def _copy_chart_inputs(chart: ChartSpec, context: RenderContext) -> tuple[str, .
     files = context.checkout.add_chart(chart.directory)
     context.checkout.add(layer.file for layer in chart.layers)
     # A file with inline values is a manifest in its own right, not just an input.
-    layers = (layer.file for layer in chart.layers if not layer.path)
+    layers = (layer.file for layer in chart.layers if not layer.path and not layer.is_generated)
     return tuple(sorted({*files, *context.checkout.filter_copied(layers)}))
 
 
@@ -278,3 +280,18 @@ def render_overlay_targets(
             buildable.append(target)
     if buildable:
         yield from _build_overlays(buildable, renderer, context)
+
+
+def render_inline_targets(
+    targets: Sequence[RenderTarget], context: RenderContext
+) -> Iterator[RenderResult]:
+    """Parse the generated objects of each inline target and yield its result."""
+    for target in targets:
+        assert isinstance(target.spec, InlineSpec)
+        manifests = {str(number): item for number, item in enumerate(target.spec.manifests)}
+        texts = tuple(RenderedText(name, item.text) for name, item in manifests.items())
+        templates = {target.get_source_id(name): item.template for name, item in manifests.items()}
+        source_map = InlineSourceMap(target.spec.document, templates)
+        parent = target.spec.document.source.rendered
+        output = RenderOutput(parent.inputs if parent else (), texts)
+        yield post_render_and_parse(target, output, source_map, context)

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from qoslint.core.findings import FieldPart, Location
-from qoslint.core.span import FILE_START, get_at_path
+from qoslint.core.span import FILE_START, FieldPath, Position, Span, get_at_path
 from qoslint.render.helm.sourcemap import locations as helm_locations
 from qoslint.render.helm.sourcemap.key_search import TemplateField
 from qoslint.render.helm.sourcemap.template_lines import guess_template_span
@@ -46,6 +46,31 @@ class FileSourceMap:
         if isinstance(document, InvalidDocument):
             return Location(file, document.span)
         return Location(file, *locate_field(document, path, part))
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class InlineSourceMap:
+    """The source map from generated objects to their templates in one document."""
+
+    document: Document
+    templates: Mapping[str, FieldPath]
+    """The paths of the templates by source id."""
+
+    def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
+        """Return the location of each field in its template."""
+        return [self.guess_location(query) for query in queries]
+
+    def guess_location(self, query: LocationQuery) -> Location:
+        """Return the location of one field. It is not exact, because templates are shared."""
+        source = self.document.source
+        outer = (
+            source.rendered.source_map
+            if source.rendered
+            else FileSourceMap({source.id: source.path})
+        )
+        path = (*self.templates[query.document.source.id], *query.path)
+        location = outer.guess_location(LocationQuery(self.document, path, query.part))
+        return location._replace(exact=False)
 
 
 MAX_PARALLEL_BUILDS = 2
@@ -108,6 +133,9 @@ class ChartSourceMap:
     ) -> Location:
         """Follow a location in the values of a rendered object to that object's source."""
         for layer in self._get_output(query).chart.layers:
+            if layer.is_generated and layer.file == origin.location.file:
+                span = Span(Position(layer.line, 1), Position(layer.line, 2))
+                return Location(layer.file, span, exact=False)
             if layer.document is not None and layer.file == origin.location.file:
                 rendered = layer.document.source.rendered
                 assert rendered is not None, "a layer has a document only if it was rendered"

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from functools import cache
+from pathlib import Path
 from textwrap import dedent
 
 import pytest
@@ -10,16 +12,15 @@ import pytest
 from qoslint.core.findings import Notice
 from qoslint.render.gitops.argocd import resolver as argocd_resolver
 from qoslint.render.gitops.flux import resolver as flux_resolver
+from qoslint.render.gitops.go_templates import GoTemplateEngine
+from qoslint.render.gitops.objects import GITOPS_KINDS
 from qoslint.render.gitops.repository import LocalRepository
+from qoslint.render.helm.renderers import find_helm_renderer
 from qoslint.render.target import RenderTarget, UnresolvedTarget
 from qoslint.source.document import Document, Source, parse_documents
 
 ORIGIN = "https://github.com/acme/deploy"
-KINDS = frozenset(
-    {"Application", "ApplicationSet", "Kustomization", "HelmRelease", "GitRepository", "Bucket"}
-    | {"HelmRepository", "OCIRepository", "HelmChart", "ArtifactGenerator", "FluxInstance"}
-    | {"ConfigMap", "Secret", "List"}
-)
+ENGINE = GoTemplateEngine(cache(lambda: find_helm_renderer("embedded", Path("/nowhere"))))
 
 Resolution = RenderTarget | UnresolvedTarget | Notice
 Resolve = Callable[..., list[Resolution]]
@@ -33,10 +34,10 @@ def _build_inputs(
         item
         for path, text in sorted(texts.items())
         if path.endswith((".yaml", ".yml", ".json"))
-        for item in parse_documents(Source(path, path, text), KINDS)
+        for item in parse_documents(Source(path, path, text), GITOPS_KINDS | {"List"})
         if isinstance(item, Document)
     ]
-    fields = {"origins": (ORIGIN,), **overrides}
+    fields = {"origins": (ORIGIN,), "templates": ENGINE, **overrides}
     return parsed, LocalRepository(sorted(texts), texts.get, "1.36", **fields)
 
 
@@ -142,3 +143,9 @@ spec:
 """
 
     return text
+
+
+@pytest.fixture
+def engine() -> GoTemplateEngine:
+    """A template engine that uses the embedded Helm."""
+    return ENGINE

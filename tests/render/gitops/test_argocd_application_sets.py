@@ -6,7 +6,8 @@ from textwrap import indent
 
 import pytest
 
-from qoslint.render.gitops.argocd.templates import ApplicationSetError, TemplateEvaluator
+from qoslint.render.gitops.argocd.templates import TemplateEvaluator
+from qoslint.render.gitops.go_templates import TemplateError
 from qoslint.render.target import RenderTarget, UnresolvedTarget
 
 ORIGIN = "https://github.com/acme/deploy"
@@ -115,6 +116,7 @@ def test_merge_generator_overrides_by_merge_keys(argo):
     assert _get_directories(targets) == ["apps/api", "apps/web"]
 
 
+@pytest.mark.slow
 def test_go_templates_support_fields_lists_and_functions(argo):
     git = f"- git: {{repoURL: {ORIGIN}, directories: [{{path: apps/*}}]}}\n"
     text = make_application_set(
@@ -131,6 +133,7 @@ def test_go_templates_support_fields_lists_and_functions(argo):
     ]
 
 
+@pytest.mark.slow
 def test_missingkey_error_rejects_unset_field(argo):
     text = make_application_set(
         "- list: {elements: [{env: api}]}",
@@ -138,7 +141,7 @@ def test_missingkey_error_rejects_unset_field(argo):
         extra_spec="goTemplate: true\ngoTemplateOptions: [missingkey=error]",
     )
     (unresolved,) = argo({**APPS, "set.yaml": text})
-    assert "'.envs', which is not set" in unresolved.message
+    assert 'no entry for key "envs"' in unresolved.message
     assert unresolved.line == 8
 
 
@@ -179,7 +182,7 @@ def test_parameters_are_substituted_in_inline_values(argo):
 
 @pytest.mark.parametrize(
     "generator",
-    ["clusters: {}", "pullRequest: {}", "scmProvider: {}", "plugin: {}", "somethingNew: {}"],
+    ["pullRequest: {}", "scmProvider: {}", "plugin: {}", "somethingNew: {}"],
 )
 def test_external_generators_are_unresolved(argo, generator):
     (unresolved,) = argo({**APPS, "set.yaml": make_application_set(f"- {generator}")})
@@ -205,47 +208,70 @@ def test_parameter_set_count_is_limited(argo):
     assert "more than 5,000" in unresolved.message
 
 
-@pytest.mark.parametrize(
-    ("template", "expected"),
-    [
-        ("a{{ .b }}c", "abc"),
-        ("a  {{- .b -}}  c", "abc"),
-        ("{{/* note */}}x", "x"),
-        ('{{ printf "%s" .b }}', None),
-        ("{{ if .b }}x{{ end }}", None),
-        ("{{ .d.e }}", "7"),
-        ("{{ .d }}", None),
-        ("{{ .gone }}", "<no value>"),
-        ("{{ .gone.deeper }}", None),
-        ("{{ .b.deeper }}", None),
-        ("{{ (index .list 1) | quote }}", '"y"'),
-        ('{{ join "-" .list }}', "x-y"),
-        ("{{ index .list 9 }}", None),
-        ("{{ .b", None),
-        ("{{ b }}", None),
-        ("{{ . }}", None),
-        ("{{ ((((.b)))) }}", "b"),
-        ("{{ " + "(" * 500 + ".b" + ")" * 500 + " }}", None),
-        ("{{ .b | .b }}", None),
-        ("{{ normalize `A_b` }}", "a-b"),
-        ("{{ trunc 3 .long }}{{ trunc -2 .long }}", "abcef"),
-        ('{{ .b | replace "b" "{{" }}', "{{"),
-    ],
-)
-def test_go_template_is_exact_or_rejected(template, expected):
-    parameters = {"b": "b", "d": {"e": 7}, "list": ["x", "y"], "long": "abcdef"}
-    evaluator = TemplateEvaluator(go_template=True)
-    if expected is None:
-        with pytest.raises(ApplicationSetError):
-            evaluator.render_text(template, parameters)
-    else:
-        assert evaluator.render_text(template, parameters) == expected
+GO_TEMPLATES = [
+    ("a{{ .b }}c", "abc"),
+    ("a  {{- .b -}}  c", "abc"),
+    ("{{/* note */}}x", "x"),
+    ('{{ printf "%s" .b }}', "b"),
+    ("{{ if .b }}x{{ end }}", "x"),
+    ("{{ .d.e }}", "7"),
+    ("{{ .d }}", "map[e:7]"),
+    ("{{ .gone }}", "<no value>"),
+    ("{{ .gone.deeper }}", "<no value>"),
+    ("{{ .b.deeper }}", None),
+    ("{{ (index .list 1) | quote }}", '"y"'),
+    ('{{ join "-" .list }}', "x-y"),
+    ("{{ index .list 9 }}", None),
+    ("{{ .b", None),
+    ("{{ b }}", None),
+    ("{{ len . }}", "5"),
+    ("{{ ((((.b)))) }}", "b"),
+    ("{{ " + "(" * 500 + ".b" + ")" * 500 + " }}", "b"),
+    ("{{ .b | .b }}", None),
+    ("{{ normalize `A_b` }}", "a-b"),
+    ("{{ trunc 3 .long }}{{ trunc -2 .long }}", "abcef"),
+    ('{{ .b | replace "b" "{{" }}', "{{"),
+    ("{{ range $i, $v := .list }}{{ $i }}{{ $v }}{{ $.d.e }}{{ end }}", "0x71y7"),
+    ("{{ with .d }}{{ .e }}{{ end }}", "7"),
+    ("{ {{- toYaml .d }}}", "{e: 7}"),
+    ('{{ dig "d" "x" "none" . }}', "none"),
+    ('{{ "normalize .a.b }}" }}{{ 1.5 }}', "normalize .a.b }}1.5"),
+    ('{{ define "x" }}<{{ . }}>{{ end }}{{ template "x" .b }}', "<b>"),
+    ('{{ index .metadata.labels "gone" }}', ""),
+    ('{{ "One two/three" | slugify }}', "one-two-three"),
+    ('{{ slugify 9 "One two three" }} {{ "One two" | slugify 5 false }}', "one-two one-t"),
+    ('{{ env "HOME" }}', None),
+    ('{{ repeat 1000001 "x" }}', None),
+]
 
 
-def test_template_output_size_is_limited():
+@pytest.mark.slow
+@pytest.mark.parametrize("strict", [False, True])
+def test_go_templates_are_evaluated_like_argocd(engine, strict):
+    parameters = {
+        "b": "b",
+        "d": {"e": 7},
+        "list": ["x", "y"],
+        "long": "abcdef",
+        "metadata": {"labels": {}},
+    }
+
+    def render(template):
+        try:
+            return TemplateEvaluator(engine, True, strict).render(template, parameters)
+        except TemplateError:
+            return None
+
+    expected = {
+        text: None if strict and ".gone" in text else output for text, output in GO_TEMPLATES
+    }
+    assert dict(zip(expected, engine.run(render, list(expected)), strict=True)) == expected
+
+
+def test_template_output_size_is_limited(engine):
     long = "x" * 10_000
-    with pytest.raises(ApplicationSetError):
-        TemplateEvaluator(go_template=False).render_text("{{a}}" * 1000, {"a": long})
+    with pytest.raises(TemplateError):
+        TemplateEvaluator(engine, go_template=False).render("{{a}}" * 1000, {"a": long})
 
 
 @pytest.mark.parametrize(
@@ -260,10 +286,10 @@ def test_template_output_size_is_limited():
         ("{{one}} {{", None),
     ],
 )
-def test_fast_template_replaces_whole_names_only(template, expected):
+def test_fast_template_replaces_whole_names_only(engine, template, expected):
     parameters = {"one": "two", "number": 1, "": "nothing"}
     if expected is None:
-        with pytest.raises(ApplicationSetError):
-            TemplateEvaluator(go_template=False).render_text(template, parameters)
+        with pytest.raises(TemplateError):
+            TemplateEvaluator(engine, go_template=False).render(template, parameters)
     else:
-        assert TemplateEvaluator(go_template=False).render_text(template, parameters) == expected
+        assert TemplateEvaluator(engine, go_template=False).render(template, parameters) == expected

@@ -324,7 +324,7 @@ def test_only_matching_url_is_assumed_to_be_this_repository(argo, application):
     files = {**CHART, "app.yaml": application("path: charts/web")}
     notice, target = argo(files, origins=())
     assert isinstance(notice, Notice)
-    assert "'https://github.com/acme/deploy' is taken for this repository" in notice.message
+    assert "'https://github.com/acme/deploy' is assumed to be this repository" in notice.message
     assert target.spec.directory == "charts/web"
     other = application("path: charts/web", name="b").replace("acme/deploy", "acme/fork")
     resolutions = argo({**files, "other.yaml": other}, origins=())
@@ -374,11 +374,17 @@ def test_hydrated_application_renders_dry_source(argo, application):
 
 
 @pytest.mark.parametrize(
-    ("revision", "notice_count"), [("HEAD", 0), ("main", 0), ("v1", 1), ("''", 0)]
+    ("revision", "count"),
+    [
+        ("HEAD", 0),
+        ("main", 0),
+        ("v1", 1),
+        ("refs/pull/7/head", 1),
+        ("refs/heads/release-2", 0),
+        ("''", 0),
+    ],
 )
-def test_revision_mismatch_gives_notice(argo, application, revision, notice_count):
+def test_revision_mismatch_is_unchecked(argo, application, revision, count):
     text = application(f"path: charts/web\ntargetRevision: {revision}")
-    resolutions = argo({**CHART, "app.yaml": text}, branch="main")
-    assert [resolution.line for resolution in resolutions if isinstance(resolution, Notice)] == [
-        12
-    ] * notice_count
+    resolutions = argo({**CHART, "app.yaml": text}, revisions=("release-*",))
+    assert [item.line for item in resolutions if isinstance(item, UnresolvedTarget)] == [12] * count

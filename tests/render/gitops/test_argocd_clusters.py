@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from qoslint.render.gitops.argocd.clusters import ArgoCluster, read_cluster_secret
+from qoslint.render.gitops.argocd.clusters import read_cluster_secret
+from qoslint.render.records import ArgoCluster
 
 LABELS = {"argocd.argoproj.io/secret-type": "cluster", "env": "prod"}
 

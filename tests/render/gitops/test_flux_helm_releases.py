@@ -81,7 +81,7 @@ def test_missing_values_source_gives_notice(flux, release):
     """
     *notices, target = flux({**CHART, "r.yaml": release(spec)})
     assert [notice.line for notice in notices] == [15, 16]
-    assert target.spec.parameters == (HelmParameter("auth.password", "held by a secret", True),)
+    assert target.spec.parameters == (HelmParameter("auth.password", "${unknown-value}", True),)
 
 
 @pytest.mark.parametrize(
@@ -150,7 +150,7 @@ def test_post_renderers_and_common_metadata_apply_in_order(flux, release):
     )
 
 
-def test_values_files_must_start_with_chart_defaults(flux, release):
+def test_values_files_replace_chart_defaults(flux, release):
     files = {**CHART, "charts/web/values.yaml": "a: 1\n", "charts/web/prod.yaml": "a: 2\n"}
     values_files = "valuesFiles: [./charts/web/values.yaml, charts/web/prod.yaml]"
     text = release().replace(
@@ -158,8 +158,14 @@ def test_values_files_must_start_with_chart_defaults(flux, release):
     )
     (target,) = flux({**files, "r.yaml": text})
     assert [layer.file for layer in target.spec.layers] == ["charts/web/prod.yaml"]
-    (unresolved,) = flux({**files, "r.yaml": text.replace("./charts/web/values.yaml, ", "")})
-    assert "in the place of the chart's own values" in unresolved.message
+    assert not target.spec.skip_default_values
+    text = text.replace("./charts/web/values.yaml", "gone.yaml")
+    (unresolved,) = flux({**files, "r.yaml": text})
+    assert "'gone.yaml' does not exist" in unresolved.message
+    text = text.replace("valuesFiles", "ignoreMissingValuesFiles: true\n      valuesFiles")
+    (target,) = flux({**files, "r.yaml": text})
+    assert [layer.file for layer in target.spec.layers] == ["charts/web/prod.yaml"]
+    assert target.spec.skip_default_values
 
 
 OCI = """\

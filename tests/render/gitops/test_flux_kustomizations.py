@@ -144,7 +144,7 @@ def test_encrypted_secret_leaves_variables_unknown(flux, kustomization):
         sops: {mac: x}
     """
     resolved = flux({**APPS, "s.yaml": secret, "sync.yaml": kustomization(spec)})
-    assert not resolved[-1].all_variables_known
+    assert list(resolved[-1].variables.values()) == [None]
 
 
 def test_invalid_variable_name_is_rejected(flux, kustomization):
@@ -168,7 +168,7 @@ def test_other_repository_is_reported_at_source_ref(flux, kustomization):
 def test_undeclared_source_is_this_repository_if_paths_exist(flux, kustomization):
     text = kustomization("path: apps").partition("---")[0]
     notice, target = flux({**APPS, "sync.yaml": text}, origins=())
-    assert "'GitRepository flux-system/flux-system' is taken" in notice.message
+    assert "'GitRepository flux-system/flux-system' is assumed" in notice.message
     assert target.spec.directory == "apps"
     (unresolved,) = flux({**APPS, "sync.yaml": kustomization("path: gone").partition("---")[0]})
     assert unresolved.remote
@@ -264,12 +264,9 @@ def test_nearest_object_wins_among_equal_names(flux, kustomization):
     }
 
 
-def test_revision_mismatch_gives_notice(flux, kustomization):
+def test_revision_mismatch_is_unchecked(flux, kustomization):
     text = kustomization("path: apps") + "  ref: {tag: v1}\n"
-    notice, _ = flux({**APPS, "sync.yaml": text}, branch="main")
-    assert "the revision 'v1' of this repository" in notice.message
+    notice, _ = flux({**APPS, "sync.yaml": text})
+    assert "deploys revision 'v1'" in notice.message
     assert notice.line == 19
-    assert (
-        len(flux({**APPS, "sync.yaml": text.replace("tag: v1", "branch: main")}, branch="main"))
-        == 1
-    )
+    assert len(flux({**APPS, "sync.yaml": text.replace("tag: v1", "branch: main")})) == 1

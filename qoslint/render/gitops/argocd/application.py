@@ -17,8 +17,13 @@ from qoslint.core.fields import (
     list_items,
 )
 from qoslint.core.span import FieldPath, get_at_path
+from qoslint.render.gitops.argocd.clusters import PLACEHOLDER_VALUE
 from qoslint.render.gitops.globs import has_wildcard
-from qoslint.render.gitops.objects import GitOpsObject, format_title
+from qoslint.render.gitops.objects import (
+    GitOpsObject,
+    apply_merge_patch,
+    format_title,
+)
 from qoslint.render.gitops.repository import (
     LocalRepository,
     ReferencedPath,
@@ -26,7 +31,7 @@ from qoslint.render.gitops.repository import (
     SourceRoots,
     UnresolvedTargetError,
 )
-from qoslint.render.records import ValuesLayer
+from qoslint.render.records import ArgoCluster, ValuesLayer
 from qoslint.render.target import UnresolvedTarget
 from qoslint.source.document import RemoteDependency, load_yaml
 from qoslint.source.loader import YamlError
@@ -44,6 +49,7 @@ class ArgoContext(NamedTuple):
     repository: LocalRepository
     sources: SourceRoots
     budget: ScanBudget
+    clusters: tuple[ArgoCluster, ...]
 
 
 class Application(NamedTuple):
@@ -71,9 +77,8 @@ class Application(NamedTuple):
             return self.object.build_layer(*path)
         value = get_at_path(self.data, path)
         content = value if isinstance(value, str) else json.dumps(value)
-        return ValuesLayer(
-            self.object.file, content, (), self.object.locate(*self.root, *path).line
-        )
+        file, line = self.object.locate(*self.root, *path)
+        return ValuesLayer(file, content, (), line, is_generated=True)
 
 
 class ApplicationSource(NamedTuple):
@@ -117,6 +122,7 @@ class ApplicationSource(NamedTuple):
             return value
         spec = get_field(self.application.data, "spec")
         variables = {
+            **{match[1]: match[0] for match in PLACEHOLDER_VALUE.finditer(value)},
             "$": "$",
             "ARGOCD_APP_NAME": self.application.name,
             "ARGOCD_APP_NAMESPACE": get_str(spec, "destination", "namespace"),
@@ -186,7 +192,6 @@ def iter_application_paths(application: Application) -> Iterator[ReferencedPath]
 
 # Overrides cannot change a source's location (reposerver/repository mergeSourceParameters).
 _PROTECTED_FIELDS = ("chart", "path", "repoURL", "targetRevision")
-_MAX_MERGE_DEPTH = 200
 
 
 class OverrideFile(NamedTuple):
@@ -250,19 +255,3 @@ def apply_overrides(
     overridable = {key: value for key, value in merged.items() if key not in _PROTECTED_FIELDS}
     protected = {key: source.data[key] for key in _PROTECTED_FIELDS if key in source.data}
     return MergedSource({**overridable, **protected}, tuple(files))
-
-
-def apply_merge_patch(value: Fields, patch: Fields, depth: int = 0) -> dict[str, object]:
-    """Return `value` with a JSON merge patch (RFC 7396) applied."""
-    merged = dict(value)
-    for key, change in patch.items():
-        old = merged.get(key)
-        if change is None:
-            merged.pop(key, None)
-        elif isinstance(change, Mapping) and depth < _MAX_MERGE_DEPTH:
-            merged[key] = apply_merge_patch(
-                old if isinstance(old, Mapping) else {}, change, depth + 1
-            )
-        else:
-            merged[key] = change
-    return merged

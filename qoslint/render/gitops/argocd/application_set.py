@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 
 from qoslint.core.fields import (
     Fields,
@@ -15,31 +15,34 @@ from qoslint.core.fields import (
     iter_strings,
     list_items,
 )
+from qoslint.core.findings import Notice
 from qoslint.core.span import FieldPath
+from qoslint.core.text import join_truncated
 from qoslint.render.gitops.argocd.application import (
     Application,
     ArgoContext,
-    apply_merge_patch,
     iter_application_paths,
 )
+from qoslint.render.gitops.argocd.clusters import PLACEHOLDER_VALUE
 from qoslint.render.gitops.argocd.generators import (
-    SUPPORTED_GENERATORS,
     GeneratorContext,
     ParameterSet,
     RemoteRepositoryError,
     get_generator_kind,
     run_generator,
 )
-from qoslint.render.gitops.argocd.templates import ApplicationSetError, TemplateEvaluator
+from qoslint.render.gitops.argocd.templates import TemplateEvaluator
+from qoslint.render.gitops.destinations import add_destination
 from qoslint.render.gitops.globs import get_literal_prefix
-from qoslint.render.gitops.objects import GitOpsObject
+from qoslint.render.gitops.go_templates import TemplateError, gather
+from qoslint.render.gitops.objects import GitOpsObject, TargetResolution, apply_merge_patch
 from qoslint.render.gitops.repository import (
     REMOTES_ADVICE,
     LimitError,
     ReferencedPath,
 )
 from qoslint.render.records import normalize_repo_url
-from qoslint.render.target import UnresolvedTarget
+from qoslint.render.secrets import iter_scalars
 from qoslint.source.document import RemoteDependency, load_yaml
 from qoslint.source.loader import YamlError
 
@@ -47,46 +50,107 @@ _TEMPLATE_PATH: FieldPath = ("spec", "template")
 _MAX_CHARACTERS = 50_000_000
 
 
+_CLUSTERS_ADVICE = (
+    "commit the cluster Secrets, or set `labels` under `clusters` in the configuration"
+)
+_ASSUMED_CLUSTER = f"The cluster is a placeholder; {_CLUSTERS_ADVICE}"
+_NAME_FIELDS = ("name", "namespace", "releaseName", "namePrefix", "nameSuffix")
+
+
 def generate_applications(
-    obj: GitOpsObject, context: ArgoContext
-) -> Iterator[Application | UnresolvedTarget]:
-    """Yield the generated Applications, and an UnresolvedTarget per failed generator."""
-    spec = as_mapping(get_field(obj.data, "spec"))
-    options = set(iter_strings(spec.get("goTemplateOptions")))
-    evaluator = TemplateEvaluator(is_true(spec, "goTemplate"), "missingkey=error" in options)
-    generator_context = GeneratorContext(context, evaluator)
-    remaining = _MAX_CHARACTERS
-    for number, generator in enumerate(list_items(spec.get("generators"))):
+    application_sets: Sequence[GitOpsObject], context: ArgoContext
+) -> Iterator[Application | TargetResolution]:
+    """Yield the generated Applications, the failed generators and the assumptions made."""
+    generators = [
+        (obj, number, as_mapping(generator))
+        for obj in application_sets
+        for number, generator in enumerate(list_items(get_field(obj.data, "spec", "generators")))
+    ]
+    expander = _Expander(context)
+    for items in context.repository.templates.run(lambda job: expander.expand(*job), generators):
+        yield from items
+    if expander.assumed:
+        names = join_truncated(expander.assumed, len(expander.assumed))
+        yield Notice(
+            f"No Argo CD cluster is known, so the clusters generator assumes {names}. "
+            f"To check the real clusters, {_CLUSTERS_ADVICE}.",
+            *next(iter(expander.assumed.values())).locate("spec", "generators"),
+        )
+
+
+class _Expander:
+    """An expander of top-level generators, with one size limit for all of them."""
+
+    def __init__(self, context: ArgoContext) -> None:
+        self._context = context
+        self._characters = 0
+        self.assumed: dict[str, GitOpsObject] = {}
+        """The assumed clusters, each with an ApplicationSet that uses it."""
+
+    def expand(
+        self, obj: GitOpsObject, number: int, generator: Fields
+    ) -> Sequence[Application | TargetResolution]:
+        """Return the Applications of one generator, or the reason why it has none."""
         path: FieldPath = ("spec", "generators", number)
+        spec = as_mapping(get_field(obj.data, "spec"))
+        strict = "missingkey=error" in iter_strings(spec.get("goTemplateOptions"))
+        evaluator = TemplateEvaluator(
+            self._context.repository.templates, is_true(spec, "goTemplate"), strict
+        )
+        context = GeneratorContext(self._context, evaluator, spec, {})
+        remote = None
         try:
-            base = _merge_generator_template(spec, as_mapping(generator))
-            for parameters in run_generator(as_mapping(generator), generator_context):
-                application = _build_application(obj, base, parameters, evaluator)
-                remaining = _spend_characters(remaining, application)
-                yield application
-        except (ApplicationSetError, LimitError) as error:
-            yield obj.build_unresolved(str(error), *path)
+            base = _merge_generator_template(spec, generator)
+            applications = gather(
+                lambda parameters: self._build_application(obj, base, parameters, context),
+                run_generator(generator, context),
+            )
+        except (TemplateError, LimitError) as error:
+            message = str(error)
         except RemoteRepositoryError as error:
             message = f"the git generator reads another repository, {error.url}; {REMOTES_ADVICE}"
             remote = RemoteDependency(normalize_repo_url(error.url))
-            yield obj.build_unresolved(message, *path, remote=remote)
+        else:
+            if applications:
+                self.assumed |= dict.fromkeys(context.assumed, obj)
+                return applications
+            message = "the generator produces no Applications"
+            if not context.assumed:
+                # It may select clusters whose Secrets are not in Git.
+                notice = Notice(
+                    f"{obj.title}: {message} for the known clusters.", *obj.locate(*path)
+                )
+                return [notice] if "clusters" in iter_scalars(generator) else []
+        if context.assumed:
+            message = f"{message}. {_ASSUMED_CLUSTER}"
+        return [add_destination(obj.build_unresolved(message, *path, remote=remote), obj)]
+
+    def _build_application(
+        self, obj: GitOpsObject, base: Fields, parameters: ParameterSet, context: GeneratorContext
+    ) -> Application:
+        templates = {"base": base if parameters else {}, "patch": context.spec.get("templatePatch")}
+        rendered = context.evaluator.render(templates, parameters)
+        data = as_mapping(get_field(rendered, "base")) or base
+        if patch := get_str(rendered, "patch"):
+            data = _apply_template_patch(data, patch)
+        self._characters += len(json.dumps(data))
+        if self._characters > _MAX_CHARACTERS:
+            raise LimitError("the generated Applications exceed 50 MB")
+        if not context.assumed:
+            return Application(obj, data, _TEMPLATE_PATH)
+        data = as_mapping(_make_names_valid(data))
+        return Application(obj._replace(assumption=_ASSUMED_CLUSTER), data, _TEMPLATE_PATH)
 
 
-def _spend_characters(remaining: int, application: Application) -> int:
-    remaining -= len(json.dumps(application.data))
-    if remaining < 0:
-        raise ApplicationSetError("the generated Applications exceed 50 MB")
-    return remaining
-
-
-def _build_application(
-    obj: GitOpsObject, base: Fields, parameters: ParameterSet, evaluator: TemplateEvaluator
-) -> Application:
-    data = as_mapping(evaluator.render_value(base, parameters) if parameters else base)
-    patch = get_field(obj.data, "spec", "templatePatch")
-    if isinstance(patch, str):
-        data = _apply_template_patch(data, evaluator.render_text(patch, parameters))
-    return Application(obj, data, _TEMPLATE_PATH)
+def _make_names_valid(value: object, key: str = "") -> object:
+    """Turn placeholders into plain words in the fields that must be valid names."""
+    if isinstance(value, dict):
+        return {name: _make_names_valid(item, name) for name, item in value.items()}
+    if isinstance(value, list):
+        return [_make_names_valid(item) for item in value]
+    if isinstance(value, str) and key in _NAME_FIELDS:
+        return PLACEHOLDER_VALUE.sub(r"\1", value)
+    return value
 
 
 def _apply_template_patch(data: Fields, patch: str) -> Fields:
@@ -94,9 +158,9 @@ def _apply_template_patch(data: Fields, patch: str) -> Fields:
     try:
         change = load_yaml(patch)
     except YamlError as error:
-        raise ApplicationSetError(f"templatePatch is not valid YAML: {error.message}") from error
+        raise TemplateError(f"templatePatch is not valid YAML: {error.message}") from error
     if "$patch" in patch or "$retainKeys" in patch or "$setElementOrder" in patch:
-        raise ApplicationSetError("strategic merge directives in templatePatch are not supported")
+        raise TemplateError("strategic merge directives in templatePatch are not supported")
     return apply_merge_patch(data, as_mapping(change))
 
 
@@ -127,7 +191,7 @@ def iter_application_set_paths(obj: GitOpsObject) -> Iterator[ReferencedPath]:
 
 def _iter_generator_paths(generators: object, depth: int) -> Iterator[ReferencedPath]:
     for generator in iter_mappings(generators):
-        for key in SUPPORTED_GENERATORS:
+        for key in ("git", "matrix", "merge"):
             options = generator.get(key)
             if key == "git":
                 yield from _iter_git_paths(as_mapping(options))

@@ -2,24 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from types import MappingProxyType
-from typing import NamedTuple
+import re
+from collections.abc import Iterable
 
 from qoslint.core.fields import as_string_map, get_field, get_str
+from qoslint.k8s.api.metadata import LabelSelector
+from qoslint.render.records import ArgoCluster
 from qoslint.render.secrets import is_encrypted_value, read_data_entries
 
 SECRET_TYPE_LABEL = "argocd.argoproj.io/secret-type"
-
-
-class ArgoCluster(NamedTuple):
-    """A cluster that Applications can deploy to. `server` is "" if it is unknown."""
-
-    name: str
-    server: str = ""
-    labels: Mapping[str, str] = MappingProxyType({})
-    annotations: Mapping[str, str] = MappingProxyType({})
-    project: str = ""
 
 
 IN_CLUSTER = ArgoCluster("in-cluster", "https://kubernetes.default.svc")
@@ -47,3 +38,33 @@ def read_cluster_secret(data: object) -> ArgoCluster | None:
         as_string_map(get_field(data, "metadata", "annotations")),
         entries.get("project", ""),
     )
+
+
+PLACEHOLDER_NAME = "unknown-cluster"
+PLACEHOLDER_VALUE = re.compile(r"\$\{(unknown-[-a-z0-9]*)\}")
+"""Matches the value of a label or annotation of a placeholder cluster."""
+
+_METADATA_REFERENCE = re.compile(r"""metadata\.(labels|annotations)(?:\.|\s+["`])([-\w./]+)""")
+
+
+def build_placeholder_cluster(selector: LabelSelector, templates: Iterable[str]) -> ArgoCluster:
+    """Return a cluster that matches `selector` and has the metadata that the templates read.
+
+    Its name includes the selected label values, which keeps `env: prod` and `env: dev` apart.
+    """
+    metadata: dict[str, dict[str, str]] = {"labels": {}, "annotations": {}}
+    for section, key in _METADATA_REFERENCE.findall("\n".join(templates)):
+        metadata[section][key] = f"${{unknown-{_format_dns_label(key)}}}"
+    selected = dict(selector.match_labels)
+    for key, operator, values in selector.match_expressions:
+        if operator == "In" and values:
+            selected.setdefault(key, values[0])
+        elif operator == "DoesNotExist":
+            metadata["labels"].pop(key, None)
+    suffixes = sorted(set(selected.values()) - {"cluster", "true", "false", "enabled"})
+    name = _format_dns_label("-".join((PLACEHOLDER_NAME, *suffixes)))
+    return ArgoCluster(name, "", metadata["labels"] | selected, metadata["annotations"])
+
+
+def _format_dns_label(text: str) -> str:
+    return re.sub("[^a-z0-9]+", "-", text.lower()).strip("-")

@@ -1,68 +1,47 @@
-"""The list, git, matrix and merge generators of ApplicationSets."""
+"""The list, git, clusters, matrix and merge generators of ApplicationSets."""
 
 from __future__ import annotations
 
 import json
 import posixpath
 from collections.abc import Iterable, Iterator, Mapping
+from types import MappingProxyType
 from typing import NamedTuple, NoReturn, TypeAlias
 
 from qoslint.core.fields import (
     Fields,
     as_mapping,
     as_string_map,
+    get_field,
     get_str,
     is_true,
     iter_mappings,
-    iter_strings,
     list_items,
 )
 from qoslint.render.gitops.argocd.application import ArgoContext
+from qoslint.render.gitops.argocd.clusters import IN_CLUSTER, build_placeholder_cluster
 from qoslint.render.gitops.argocd.templates import (
-    ApplicationSetError,
     TemplateEvaluator,
     format_go_value,
     sanitize_name,
 )
 from qoslint.render.gitops.globs import compile_go_glob, compile_pathspec
-from qoslint.render.gitops.repository import LocalRepository
+from qoslint.render.gitops.go_templates import TemplateError, gather
+from qoslint.render.gitops.objects import parse_selector
+from qoslint.render.gitops.repository import PIPE_ADVICE, LocalRepository
+from qoslint.render.helm.values import merge_maps
+from qoslint.render.records import ArgoCluster
+from qoslint.render.secrets import iter_scalars
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 
 _MAX_PARAMETER_DEPTH = 100
 
 
-def _matches_selector(selector: Fields, parameters: Fields) -> bool:
-    """Match a label selector against the flattened parameters (applicationset/utils)."""
-    labels = _flatten_parameters(parameters)
-    for key, value in as_mapping(selector.get("matchLabels")).items():
-        if labels.get(key) != value:
-            return False
-    return all(
-        _matches_requirement(requirement, labels)
-        for requirement in iter_mappings(selector.get("matchExpressions"))
-    )
-
-
-def _matches_requirement(requirement: Fields, labels: Mapping[str, str]) -> bool:
-    value = labels.get(get_str(requirement, "key"))
-    values = set(iter_strings(requirement.get("values")))
-    match get_str(requirement, "operator"):
-        case "In":
-            return value is not None and value in values
-        case "NotIn":
-            return value is None or value not in values
-        case "Exists":
-            return value is not None
-        case "DoesNotExist":
-            return value is None
-    raise ApplicationSetError("its selector has an operator that is not known")
-
-
 def _flatten_parameters(value: object, prefix: str = "", depth: int = 0) -> dict[str, str]:
     """Return the values as strings by dotted path (jeremywohl/flatten, then `%v`)."""
     if depth > _MAX_PARAMETER_DEPTH:
-        raise ApplicationSetError("its parameters are nested more than 100 levels deep")
+        raise TemplateError("generator parameters are nested more than 100 levels deep")
     flat: dict[str, str] = {}
     if isinstance(value, list):
         entries = [(str(number), item) for number, item in enumerate(value)]
@@ -74,7 +53,7 @@ def _flatten_parameters(value: object, prefix: str = "", depth: int = 0) -> dict
             # Empty collections produce no key.
             flat.update(_flatten_parameters(item, path, depth + 1))
         else:
-            flat[path] = format_go_value(item)
+            flat[path] = _format_parameter(item)
     return flat
 
 
@@ -95,6 +74,69 @@ class GeneratorContext(NamedTuple):
 
     argo: ArgoContext
     evaluator: TemplateEvaluator
+    spec: Fields
+    """The spec of the ApplicationSet."""
+    assumed: dict[str, None]
+    """Collects the names of the clusters that were assumed because none is known."""
+    siblings: tuple[ArgoCluster, ...] = ()
+    """The clusters that the other generators of an enclosing merge name."""
+    is_override: bool = False
+    """Whether the generator only overrides the base generator of a merge."""
+    outer: Fields = MappingProxyType({})
+    """The parameters of the first generator of an enclosing matrix."""
+
+
+def _run_clusters_generator(options: Fields, context: GeneratorContext) -> list[ParameterSet]:
+    """Return the parameters of the selected clusters (generators/cluster.go)."""
+    selector, known = parse_selector(options.get("selector")), context.argo.clusters
+    is_selective = bool(selector.match_labels or selector.match_expressions)
+    context.argo.budget.spend(len(known))
+    clusters = [cluster for cluster in known if selector.matches(cluster.labels)]
+    if not known and not (context.is_override and is_selective):
+        placeholder = build_placeholder_cluster(selector, iter_scalars(context.spec))
+        clusters = [
+            placeholder._replace(name=cluster.name, server=cluster.server)
+            for cluster in (*context.siblings, placeholder)
+        ]
+        context.assumed.update((cluster.name, None) for cluster in clusters)
+    elif not is_selective and not any(
+        cluster.server == IN_CLUSTER.server or cluster.name == IN_CLUSTER.name for cluster in known
+    ):
+        clusters.insert(0, IN_CLUSTER)
+    parameter_sets = _add_values(
+        [_build_cluster_parameters(cluster, context) for cluster in clusters], options, context
+    )
+    return [{"clusters": parameter_sets}] if is_true(options, "flatList") else parameter_sets
+
+
+def _build_cluster_parameters(cluster: ArgoCluster, context: GeneratorContext) -> ParameterSet:
+    parameters: ParameterSet = {
+        "name": cluster.name,
+        "nameNormalized": sanitize_name(cluster.name),
+        # As a destination, this URL normalizes to the name of the cluster.
+        "server": cluster.server or f"https://{cluster.name}",
+        "project": cluster.project,
+        "metadata": {"labels": dict(cluster.labels), "annotations": dict(cluster.annotations)},
+    }
+    return parameters if context.evaluator.go_template else dict(_flatten_parameters(parameters))
+
+
+def _add_values(
+    parameter_sets: list[ParameterSet], options: Fields, context: GeneratorContext
+) -> list[ParameterSet]:
+    """Render the generator's `values` with each parameter set (appendTemplatedValues)."""
+    templates = as_string_map(options.get("values"))
+
+    def add(parameters: ParameterSet) -> ParameterSet:
+        values = {
+            "values": context.evaluator.render(templates, merge_maps(parameters, context.outer))
+        }
+        return {
+            **parameters,
+            **(values if context.evaluator.go_template else _flatten_parameters(values)),
+        }
+
+    return gather(add, _enforce_set_limit(parameter_sets)) if templates else parameter_sets
 
 
 def _run_git_generator(options: Fields, context: GeneratorContext) -> list[ParameterSet]:
@@ -109,7 +151,7 @@ def _run_git_generator(options: Fields, context: GeneratorContext) -> list[Param
         ]
     else:
         parameter_sets = list(_iter_file_parameters(options, root, context))
-    return parameter_sets
+    return _add_values(parameter_sets, options, context)
 
 
 def _match_directories(options: Fields, root: str, context: ArgoContext) -> Iterator[str]:
@@ -169,7 +211,7 @@ def _read_parameter_file(path: str, repository: LocalRepository) -> Iterator[Fie
     content = _load_generator_yaml(repository.read(path) or "", path)
     for entry in content if isinstance(content, list) else [{} if content is None else content]:
         if not isinstance(entry, Mapping):
-            raise ApplicationSetError(f"'{path}' holds neither a mapping nor a list of them")
+            raise TemplateError(f"'{path}' must contain a mapping or a list of mappings")
         yield entry
 
 
@@ -201,40 +243,27 @@ def _build_path_parameters(
                 if segment
             }
         )
-    values = {
-        key: context.evaluator.render_text(value, parameters)
-        for key, value in as_string_map(options.get("values")).items()
-    }
-    if context.evaluator.go_template:
-        return {**parameters, "values": values} if values else parameters
-    return {**parameters, **{f"values.{key}": value for key, value in values.items()}}
+    return parameters
 
 
 def _load_generator_yaml(content: str, name: str) -> object:
     try:
         return load_yaml(content)
     except YamlError as error:
-        raise ApplicationSetError(f"'{name}' cannot be read: {error.message}") from error
+        raise TemplateError(f"'{name}' is not valid YAML: {error.message}") from error
 
 
 MAX_PARAMETER_SETS = 5000
 _MAX_GENERATOR_DEPTH = 3
 
-SUPPORTED_GENERATORS = ("list", "git", "matrix", "merge")
-_EXTERNAL_GENERATORS = {
-    "clusters": "the clusters that Argo CD knows",
-    "clusterDecisionResource": "an object of the cluster",
-    "scmProvider": "the repositories of a provider",
-    "pullRequest": "open pull requests",
-    "plugin": "a plugin",
-}
+_EXTERNAL_GENERATORS = ("clusterDecisionResource", "scmProvider", "pullRequest", "plugin")
 
 
 def get_generator_kind(generator: Fields) -> str:
-    """Return the generator's kind, or "". Raise ApplicationSetError if it has several."""
+    """Return the generator's kind, or "". Raise TemplateError if it has several."""
     kinds = [key for key, value in generator.items() if value is not None and key != "selector"]
     if len(kinds) > 1:
-        raise ApplicationSetError(f"one generator states {' and '.join(kinds)}")
+        raise TemplateError(f"a generator sets both {' and '.join(kinds)}")
     return kinds[0] if kinds else ""
 
 
@@ -244,18 +273,20 @@ def run_generator(
     """Return the generator's parameter sets in order, filtered by its selector.
 
     Raises:
-        ApplicationSetError: The generator is invalid, unsupported or too large.
+        TemplateError: The generator is invalid, unsupported or too large.
         RemoteRepositoryError: A git generator reads a repository with no local copy.
     """
     name = get_generator_kind(generator)
     if depth > _MAX_GENERATOR_DEPTH:
-        raise ApplicationSetError("its generators are nested more than three levels deep")
+        raise TemplateError("generators are nested more than 3 levels deep")
     options = as_mapping(generator.get(name))
     match name:
         case "list":
             parameter_sets = _run_list_generator(options, context)
         case "git":
             parameter_sets = _run_git_generator(options, context)
+        case "clusters":
+            parameter_sets = _run_clusters_generator(options, context)
         case "matrix":
             parameter_sets = _run_matrix_generator(options, context, depth)
         case "merge":
@@ -266,24 +297,23 @@ def run_generator(
     selected = [
         parameters
         for parameters in parameter_sets
-        if selector is None or _matches_selector(as_mapping(selector), parameters)
+        if selector is None or parse_selector(selector).matches(_flatten_parameters(parameters))
     ]
     return _enforce_set_limit(selected)
 
 
 def _reject_generator(name: str) -> NoReturn:
     if name in _EXTERNAL_GENERATORS:
-        raise ApplicationSetError(
-            f"its {name} generator asks for {_EXTERNAL_GENERATORS[name]}, which the repository "
-            "does not tell"
+        raise TemplateError(
+            f"the {name} generator needs data from outside the repository; {PIPE_ADVICE}"
         )
-    raise ApplicationSetError(f"it has a generator that is not known: '{name}'")
+    raise TemplateError(f"unknown generator '{name}'")
 
 
 def _enforce_set_limit(parameter_sets: list[ParameterSet]) -> list[ParameterSet]:
     if len(parameter_sets) > MAX_PARAMETER_SETS:
-        raise ApplicationSetError(
-            f"its generators yield more than {MAX_PARAMETER_SETS:,} sets of parameters"
+        raise TemplateError(
+            f"the generator produces more than {MAX_PARAMETER_SETS:,} parameter sets"
         )
     return parameter_sets
 
@@ -299,7 +329,7 @@ def _run_list_generator(options: Fields, context: GeneratorContext) -> list[Para
 
 def _parse_list_element(element: object, evaluator: TemplateEvaluator) -> ParameterSet:
     if not isinstance(element, Mapping):
-        raise ApplicationSetError("an element of its list is no mapping")
+        raise TemplateError("each element of a list generator must be a mapping")
     if evaluator.go_template:
         return dict(element)
     parameters: ParameterSet = {}
@@ -307,7 +337,7 @@ def _parse_list_element(element: object, evaluator: TemplateEvaluator) -> Parame
         prefixed = {f"values.{name}": item for name, item in as_mapping(value).items()}
         for name, item in (prefixed if key == "values" else {key: value}).items():
             if not isinstance(item, str):
-                raise ApplicationSetError(f"the value of '{name}' in its list is no text")
+                raise TemplateError(f"'{name}' in the list generator must be a string")
             parameters[name] = item
     return parameters
 
@@ -317,14 +347,22 @@ def _run_matrix_generator(
 ) -> list[ParameterSet]:
     children = list(iter_mappings(options.get("generators")))
     if len(children) != 2:
-        raise ApplicationSetError("its matrix generator needs exactly two generators")
-    combine = _deep_merge if context.evaluator.go_template else _combine_string_maps
+        raise TemplateError("a matrix generator needs exactly 2 generators")
+    combine = merge_maps if context.evaluator.go_template else _combine_string_maps
     parameter_sets: list[ParameterSet] = []
-    for first in run_generator(children[0], context, depth + 1):
-        second = context.evaluator.render_value(children[1], first) if first else children[1]
-        for parameters in run_generator(as_mapping(second), context, depth + 1):
-            parameter_sets.append(combine(parameters, first))
+
+    # `values` can also use the second generator's own parameters, so it is rendered later.
+    kind = get_generator_kind(children[1])
+    values = {kind: {"values": get_field(children[1], kind, "values")}}
+    template = merge_maps(children[1], {kind: {"values": None}})
+
+    def add_row(first: ParameterSet) -> None:
+        second = as_mapping(context.evaluator.render(template, first)) if first else template
+        row = run_generator(merge_maps(second, values), context._replace(outer=first), depth + 1)
+        parameter_sets.extend(combine(parameters, first) for parameters in row)
         _enforce_set_limit(parameter_sets)
+
+    gather(add_row, run_generator(children[0], context, depth + 1))
     return parameter_sets
 
 
@@ -333,7 +371,7 @@ def _combine_string_maps(second: ParameterSet, first: ParameterSet) -> Parameter
     combined = {key: _format_parameter(value) for key, value in first.items()}
     for key, value in second.items():
         if combined.setdefault(key, _format_parameter(value)) != _format_parameter(value):
-            raise ApplicationSetError(f"both generators of its matrix set '{key}', and differently")
+            raise TemplateError(f"the generators of a matrix set different values for '{key}'")
     return dict(combined)
 
 
@@ -341,16 +379,7 @@ def _format_parameter(value: object) -> str:
     try:
         return format_go_value(value)
     except ValueError as error:
-        raise ApplicationSetError("a parameter is a list or a mapping") from error
-
-
-def _deep_merge(base: ParameterSet, override: ParameterSet) -> ParameterSet:
-    merged = dict(base)
-    for key, value in override.items():
-        old = merged.get(key)
-        both = isinstance(old, Mapping) and isinstance(value, Mapping)
-        merged[key] = _deep_merge(dict(as_mapping(old)), dict(as_mapping(value))) if both else value
-    return merged
+        raise TemplateError("a parameter is not a string, a boolean or a finite number") from error
 
 
 def _run_merge_generator(
@@ -359,19 +388,39 @@ def _run_merge_generator(
     children = list(iter_mappings(options.get("generators")))
     keys = [key for key in list_items(options.get("mergeKeys")) if isinstance(key, str)]
     if len(children) < 2 or not keys:
-        raise ApplicationSetError("its merge generator needs two generators and a key")
+        raise TemplateError("a merge generator needs mergeKeys and at least 2 generators")
+    override_context = context._replace(is_override=True)
+    overrides = gather(
+        lambda child: run_generator(child, override_context, depth + 1), children[1:]
+    )
+    siblings = {
+        name: ArgoCluster(name, get_str(parameters, "server"))
+        for parameter_sets in overrides
+        for parameters in parameter_sets
+        if (name := _get_cluster_key(parameters, keys)) and name not in context.assumed
+    }
+    base_context = context._replace(siblings=(*context.siblings, *siblings.values()))
     first, *others = (
-        _index_by_merge_keys(run_generator(child, context, depth + 1), keys) for child in children
+        _index_by_merge_keys(parameter_sets, keys)
+        for parameter_sets in (run_generator(children[0], base_context, depth + 1), *overrides)
     )
     for other in others:
         for key in first.keys() & other.keys():
             base, override = first[key], other[key]
             first[key] = (
-                _deep_merge(base, override)
+                merge_maps(base, override)
                 if context.evaluator.go_template
                 else {**base, **override}
             )
     return list(first.values())
+
+
+def _get_cluster_key(parameters: ParameterSet, keys: list[str]) -> str:
+    """Return the cluster that a parameter set overrides in a merge, or ""."""
+    values = (
+        get_str(parameters, key) for key in ("name", "nameNormalized", "server") if key in keys
+    )
+    return next(values, "").removeprefix("https://")
 
 
 def _index_by_merge_keys(
@@ -381,6 +430,6 @@ def _index_by_merge_keys(
     for parameters in parameter_sets:
         key = json.dumps([parameters.get(name) for name in keys], default=str)
         if key in by_key:
-            raise ApplicationSetError(f"its merge generator finds two sets with the same {keys}")
+            raise TemplateError(f"two parameter sets have the same merge keys ({', '.join(keys)})")
         by_key[key] = parameters
     return by_key

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from functools import lru_cache
 from itertools import chain
 
 from qoslint.render.gitops.argocd import application_set as argocd_application_set
@@ -13,6 +12,7 @@ from qoslint.render.gitops.argocd.application import (
     ArgoContext,
     iter_application_paths,
 )
+from qoslint.render.gitops.argocd.clusters import SECRET_TYPE_LABEL, read_cluster_secret
 from qoslint.render.gitops.argocd.sources import resolve_application
 from qoslint.render.gitops.destinations import add_destination
 from qoslint.render.gitops.objects import (
@@ -26,7 +26,7 @@ from qoslint.render.gitops.repository import (
     limit_targets,
     resolve_source_roots,
 )
-from qoslint.render.target import UnresolvedTarget
+from qoslint.render.records import ArgoCluster
 from qoslint.source.document import Document
 
 
@@ -37,7 +37,8 @@ def resolve_argocd_targets(
 
     Nothing is rendered here. The output of a target may contain more Applications.
     """
-    objects = [obj for obj in iter_gitops_objects(documents) if obj.group == GROUP]
+    declared = list(iter_gitops_objects(documents))
+    objects = [obj for obj in declared if obj.group == GROUP]
     applications = [Application(obj, obj.data) for obj in objects if obj.kind == "Application"]
     application_sets = [obj for obj in objects if obj.kind == "ApplicationSet"]
     paths = chain(
@@ -48,11 +49,8 @@ def resolve_argocd_targets(
     )
     sources = resolve_source_roots(repository, paths)
     yield from sources.notices
-    # Many objects may refer to the same file.
-    cached = repository._replace(read=lru_cache(maxsize=1024)(repository.read))
-    resolutions = _resolve_all(
-        applications, application_sets, ArgoContext(cached, sources, ScanBudget())
-    )
+    context = ArgoContext(repository, sources, ScanBudget(), _list_clusters(declared, repository))
+    resolutions = _resolve_all(applications, application_sets, context)
     yield from limit_targets(resolutions)
 
 
@@ -61,13 +59,25 @@ def _resolve_all(
     application_sets: Sequence[GitOpsObject],
     context: ArgoContext,
 ) -> Iterator[TargetResolution]:
-    for application in applications:
-        for resolution in resolve_application(application, context):
-            yield add_destination(resolution, application.object)
-    for application_set in application_sets:
-        for generated in argocd_application_set.generate_applications(application_set, context):
-            if isinstance(generated, UnresolvedTarget):
-                yield add_destination(generated, application_set)
-            else:
-                for resolution in resolve_application(generated, context):
-                    yield add_destination(resolution, application_set, generated.data)
+    generated = argocd_application_set.generate_applications(application_sets, context)
+    for item in chain(applications, generated):
+        if isinstance(item, Application):
+            for resolution in resolve_application(item, context):
+                yield add_destination(resolution, item.object, item.data)
+        else:
+            yield item
+
+
+def _list_clusters(
+    objects: Sequence[GitOpsObject], repository: LocalRepository
+) -> tuple[ArgoCluster, ...]:
+    """Return the clusters of the Secrets. The configuration adds clusters and metadata."""
+    secrets = filter(None, (read_cluster_secret(obj.data) for obj in objects))
+    clusters = {cluster.name: cluster for cluster in secrets}
+    for cluster in repository.argo_clusters:
+        base = clusters.get(cluster.name, cluster)
+        clusters[cluster.name] = base._replace(
+            labels={SECRET_TYPE_LABEL: "cluster", **base.labels, **cluster.labels},
+            annotations={**base.annotations, **cluster.annotations},
+        )
+    return tuple(clusters[name] for name in sorted(clusters))

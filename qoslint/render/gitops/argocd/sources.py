@@ -29,6 +29,7 @@ from qoslint.render.gitops.argocd.application import (
     get_ref_sources,
     iter_sources,
 )
+from qoslint.render.gitops.argocd.clusters import PLACEHOLDER_VALUE
 from qoslint.render.gitops.argocd.templates import format_go_value
 from qoslint.render.gitops.globs import (
     compile_doublestar_glob,
@@ -54,10 +55,13 @@ from qoslint.render.records import (
     build_chart_remote,
     normalize_repo_url,
 )
-from qoslint.render.target import DirectorySpec
+from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values
+from qoslint.render.target import DirectorySpec, UnresolvedTarget
 from qoslint.source.document import RemoteDependency
 
 _SCHEME = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*):")
+_HELM_SECRETS = re.compile(r"secrets(?:\+(?:age|gpg)-import(?:-kubernetes)?://[^?]*\?|://)(\??)")
+"""The prefix of a file that the helm-secrets plugin decrypts. A final `?` makes it optional."""
 _UNESCAPED_COMMA = re.compile(r"(?<!\\),")
 
 
@@ -82,13 +86,17 @@ def _build_chart_spec(
     version = get_str(helm, "kubeVersion").removeprefix("v")
     if not context.repository.is_file(join_under_root(directory, "Chart.yaml") or ""):
         source.reject(f"directory '{directory or '.'}' has no Chart.yaml", "path")
+    layers = (*files.iter_layers(helm), *merged.iter_inline_layers(source))
+    parameters = (*_iter_helm_parameters(helm, source), *files.iter_file_parameters(helm))
+    texts = (*(layer.text for layer in layers), *(item.value for item in parameters))
     return ChartSpec(
         directory=directory,
         release=release,
         namespace=get_str(helm, "namespace") or _get_destination_namespace(source) or "default",
         kubernetes=version or context.repository.kubernetes,
-        layers=(*files.iter_layers(helm), *merged.iter_inline_layers(source)),
-        parameters=(*_iter_helm_parameters(helm, source), *files.iter_file_parameters(helm)),
+        layers=layers,
+        parameters=parameters,
+        has_unknown_values=any(map(PLACEHOLDER_VALUE.search, texts)),
         api_versions=tuple(iter_strings(helm.get("apiVersions"))),
         skip_crds=is_true(helm, "skipCrds"),
         skip_tests=is_true(helm, "skipTests"),
@@ -175,18 +183,23 @@ class _ValueFileResolver:
                 paths.update(dict.fromkeys(file for file in matched if file not in explicit))
             elif self._context.repository.read(path) is not None:
                 paths.setdefault(path)
-            elif not ignore_missing:
+            elif not ignore_missing and not any(_HELM_SECRETS.findall(name)):
                 self._source.reject(
                     f"values file '{name}' ({path}) does not exist or cannot be read", *field_path
                 )
         for path in paths:
-            yield ValuesLayer(path, self._context.repository.read(path) or "")
+            yield ValuesLayer(
+                path, mask_encrypted_values(self._context.repository.read(path) or "")
+            )
 
     def iter_file_parameters(self, helm: Fields) -> Iterator[HelmParameter]:
         """Yield the parameters whose values are file contents."""
         for number, entry in enumerate(list_items(helm.get("fileParameters"))):
             name, path = get_str(entry, "name"), get_str(entry, "path")
             if not name or not path:
+                continue
+            if path.startswith(("secrets://", "secrets+")):
+                yield HelmParameter(name, UNKNOWN_VALUE, literal=True)
                 continue
             field_path: FieldPath = ("helm", "fileParameters", number)
             file = self._resolve_path(path, field_path)
@@ -199,6 +212,7 @@ class _ValueFileResolver:
         return self._resolve_path(name, ("helm", "valueFiles", number))
 
     def _resolve_path(self, name: str, field_path: FieldPath) -> str:
+        name = _HELM_SECRETS.sub("", name, count=1)
         reference, _, relative_path = name.partition("/")
         if reference.startswith("$") and reference in self._ref_sources:
             url = get_str(self._ref_sources[reference].data, "repoURL")
@@ -310,7 +324,29 @@ def _build_kustomize_spec(
         **_build_labels(source, options),
     }
     additions.update({key: value for key, value in fields.items() if value})
-    return Overlay(directory, additions)
+    unrestricted = context.repository.has_load_restrictor_none()
+    return Overlay(directory, additions, load_restrictor_none=unrestricted)
+
+
+_UNRESTRICTED_BUILD = re.compile(
+    r"^[^#\n]{0,200}[bB]uildOptions[^#]{0,300}?"
+    r"--load[-_]restrictor[=\s]+(?:LoadRestrictionsN|n)one",
+    re.MULTILINE,
+)
+
+
+def has_load_restrictor_none(repository: LocalRepository) -> bool:
+    """Return whether any file lifts Kustomize's load restriction in `kustomize.buildOptions`.
+
+    This is a text search, because the option is rarely in a complete argocd-cm. It is usually in
+    the values of a remote chart, a patch of a remote base, or an ArgoCD object.
+    """
+    texts = (
+        repository.read(file) or ""
+        for file in repository.files
+        if file.endswith((*_MANIFEST_SUFFIXES, ".tf"))
+    )
+    return any("restrictor" in text and _UNRESTRICTED_BUILD.search(text) for text in texts)
 
 
 def parse_image_override(argument: str) -> dict[str, str]:
@@ -383,6 +419,7 @@ def resolve_application(
     ref_sources = get_ref_sources(application)
     namespace = get_str(application.data, "spec", "destination", "namespace") or None
     for source in app_sources:
+        yield from _check_revision(source, context)
         if get_str(source.data, "ref") and not (source.data.keys() & {"chart", "path"}):
             # This source only provides values files to the others.
             continue
@@ -403,13 +440,20 @@ def resolve_application(
             continue
         field = "chart" if get_str(source.data, "chart") else "path"
         target = application.object.build_target(spec, *source.path, field)
-        yield target._replace(name=source.title, namespace=namespace)
-        if context.sources.find_root(get_str(source.data, "repoURL")) == "":
-            revision = source.expand_variables(get_str(source.data, "targetRevision"))
-            file, line = application.object.locate(*source.path, "targetRevision")
-            yield from report_revision_mismatch(
-                source.title, revision, file, line, context.repository
-            )
+        yield target._replace(
+            name=source.title,
+            namespace=namespace,
+            application=application.title if source.number else "",
+            source_number=source.number,
+        )
+
+
+def _check_revision(source: ApplicationSource, context: ArgoContext) -> Iterator[UnresolvedTarget]:
+    url, revision = get_str(source.data, "repoURL"), get_str(source.data, "targetRevision")
+    if context.sources.find_root(url) == "" and not get_str(source.data, "chart"):
+        owner, path = source.application.object, (*source.path, "targetRevision")
+        for item in report_revision_mismatch(owner, path, url, revision, context.repository):
+            yield item._replace(name=source.title)
 
 
 def _build_spec(

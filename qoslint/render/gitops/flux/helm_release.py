@@ -17,24 +17,26 @@ from qoslint.core.fields import (
     iter_mappings,
     iter_strings,
     list_items,
+    secure_join,
 )
 from qoslint.core.findings import Notice
 from qoslint.core.span import FieldPath
 from qoslint.render.gitops import repository
 from qoslint.render.gitops.flux import artifacts
+from qoslint.render.gitops.flux.ignore import find_ignore_rules
 from qoslint.render.gitops.flux.kustomization import translate_common_metadata
 from qoslint.render.gitops.flux.references import (
     DataObject,
     FluxContext,
     FluxSourceRef,
     find_data_object,
+    find_source,
     find_source_url,
     parse_source_ref,
     reject_object,
 )
 from qoslint.render.gitops.objects import (
     GitOpsObject,
-    build_object_key,
 )
 from qoslint.render.gitops.repository import (
     ReferencedPath,
@@ -42,12 +44,13 @@ from qoslint.render.gitops.repository import (
 )
 from qoslint.render.helm.values import merge_maps
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
+from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values
 from qoslint.render.target import PostRenderer, RenderTarget
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 
 _PATH_SEGMENT = re.compile(r"(?:[^.\\]|\\.)+")
-_SECRET_PLACEHOLDER = "held by a secret"
+_VARIABLE = re.compile(r"\$\{\w")
 _MAX_VALUES_REFERENCES = 500
 
 
@@ -82,15 +85,13 @@ def _collect_release_values(obj: GitOpsObject, context: FluxContext) -> ReleaseV
         name = get_str(reference, "valuesKey") or "values.yaml"
         target_path = get_str(reference, "targetPath")
         if data_object is None or name not in data_object.entries:
-            if not is_true(reference, "optional"):
+            if (data_object and name in data_object.encrypted) or not is_true(
+                reference, "optional"
+            ):
                 notices.append(_build_missing_values_notice(obj, reference, name, number))
-                if target_path and get_str(reference, "kind") == "Secret":
-                    # Charts often require such a value, and it does not affect resources.
-                    path_values.append(
-                        _TargetPathValue(
-                            HelmParameter(target_path, _SECRET_PLACEHOLDER, True), len(layers)
-                        )
-                    )
+                if target_path:
+                    parameter = HelmParameter(target_path, UNKNOWN_VALUE, True)
+                    path_values.append(_TargetPathValue(parameter, len(layers)))
         elif target_path:
             literal = is_true(reference, "literal")
             parameter = _build_parameter(target_path, data_object.entries[name], literal)
@@ -104,16 +105,18 @@ def _collect_release_values(obj: GitOpsObject, context: FluxContext) -> ReleaseV
         _iter_effective_parameters(path_values, [content for _, content in layers], inline)
     )
     inline_layers = [obj.build_layer("spec", "values")] if inline else []
-    return ReleaseValues(
-        (*(layer for layer, _ in layers), *inline_layers), parameters, tuple(notices)
+    masked = (
+        layer._replace(text=mask_encrypted_values(layer.text))
+        for layer in (*(layer for layer, _ in layers), *inline_layers)
     )
+    return ReleaseValues(tuple(masked), parameters, tuple(notices))
 
 
 def _build_entry_layer(data_object: DataObject, name: str) -> ValuesLayer:
     if name in data_object.paths:
         return data_object.object.build_layer(*data_object.paths[name])
-    line = data_object.object.locate("data", name).line
-    return ValuesLayer(data_object.object.file, data_object.entries[name], (), line)
+    file, line = data_object.object.locate("data", name)
+    return ValuesLayer(file, data_object.entries[name], (), line, is_generated=True)
 
 
 def _load_entry(data_object: DataObject, name: str, obj: GitOpsObject, number: int) -> Fields:
@@ -222,6 +225,7 @@ class FluxChartRef(NamedTuple):
     """The object with the reference: the HelmRelease or a HelmChart."""
     field_path: FieldPath
     values_files: tuple[str, ...] = ()
+    ignore_missing_files: bool = False
 
 
 def iter_release_paths(obj: GitOpsObject, context: FluxContext) -> Iterator[ReferencedPath]:
@@ -269,8 +273,16 @@ def _resolve_target(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
     base_layers = tuple(_iter_values_files(obj, chart_ref, directory, context))
     values = _collect_release_values(obj, context)
     yield from values.notices
-    values = values._replace(layers=(*base_layers, *values.layers))
     release = _build_chart_spec(obj, spec, directory, values, context)
+    # The files replace the chart's values.yaml, unless that is the first of them.
+    keeps_defaults = not base_layers or base_layers[0].file == secure_join(directory, "values.yaml")
+    release = release._replace(
+        layers=(*(base_layers[1:] if keeps_defaults else base_layers), *values.layers),
+        skip_default_values=not keeps_defaults,
+    )
+    if all(is_true(spec, action, "disableHooks") for action in ("install", "upgrade")):
+        message = f"{obj.title}: disableHooks is not supported, so the chart's hooks are checked."
+        yield Notice(message, *obj.locate("spec", "install", "disableHooks"))
     field_path = chart_ref.field_path if chart_ref.owner is obj else ("spec",)
     yield obj.build_target(release, *field_path)._replace(
         namespace=release.namespace,
@@ -296,7 +308,15 @@ def _build_chart_spec(
         # Flux applies test hooks only if tests are enabled.
         skip_tests=not is_true(spec, "test", "enable"),
         skip_schema=is_true(install, "disableSchemaValidation"),
+        has_unknown_values=bool(values.notices) or any(map(_has_unknown_value, values.layers)),
     )
+
+
+def _has_unknown_value(layer: ValuesLayer) -> bool:
+    """Return whether a layer is partly encrypted, or has a variable that Flux would substitute."""
+    rendered = layer.document.source.rendered if layer.document else None
+    is_incomplete = rendered is None or rendered.has_unknown_variables
+    return UNKNOWN_VALUE in layer.text or (is_incomplete and bool(_VARIABLE.search(layer.text)))
 
 
 def shorten_release_name(name: str) -> str:
@@ -330,9 +350,7 @@ def _find_chart_ref(obj: GitOpsObject, context: FluxContext) -> FluxChartRef | N
         return None
     if source_ref.kind != "HelmChart":
         return FluxChartRef(source_ref, "", "", obj, ("spec", "chartRef"))
-    chart = context.objects.find(
-        build_object_key("HelmChart", source_ref.name), source_ref.namespace, obj
-    )
+    chart = find_source(source_ref, obj, context.objects)
     if chart is None:
         return None
     return _parse_chart_ref(as_mapping(get_field(chart.data, "spec")), chart, ("spec", "chart"))
@@ -345,7 +363,8 @@ def _parse_chart_ref(spec: Fields, owner: GitOpsObject, field_path: FieldPath) -
         get_str(spec, "version"),
         owner,
         field_path,
-        tuple(iter_strings(spec.get("valuesFiles"))),
+        tuple(iter_strings([spec.get("valuesFile"), *list_items(spec.get("valuesFiles"))])),
+        is_true(spec, "ignoreMissingValuesFiles"),
     )
 
 
@@ -360,33 +379,31 @@ def _resolve_chart_directory(
     )
     if not context.repository.is_file(f"{directory}/Chart.yaml" if directory else "Chart.yaml"):
         reject_object(obj, f"directory '{chart_ref.chart}' has no Chart.yaml", *field_path)
+    rules = find_ignore_rules(chart_ref.source, chart_ref.owner, context)
+    templates = context.repository.list_files(secure_join(directory, "templates"))
+    context.budget.spend(len(templates))
+    for file in (secure_join(directory, "Chart.yaml"), *templates):
+        if file.endswith((".yaml", ".yml")) and rules.is_ignored(file, context):
+            message = f"the chart contains '{file}', which {chart_ref.source.title} ignores"
+            reject_object(obj, message, *field_path)
     return directory
 
 
 def _iter_values_files(
     obj: GitOpsObject, chart_ref: FluxChartRef, directory: str, context: FluxContext
 ) -> Iterator[ValuesLayer]:
-    """Yield the `valuesFiles`, which replace the chart's default values.
-
-    Layers can only express this if the first file is the chart's own values.yaml.
-    """
-    default_values_path = f"{directory}/values.yaml".removeprefix("/")
+    """Yield the `valuesFiles`. Paths are relative to the source, or to a packaged chart."""
     field_path = chart_ref.field_path if chart_ref.owner is obj else ("spec", "chartRef")
-    for number, file in enumerate(chart_ref.values_files):
-        path = artifacts.resolve_source_path(chart_ref.source, file, obj, context, *field_path)
+    for file in chart_ref.values_files:
+        if chart_ref.source.kind == "HelmRepository":
+            path = secure_join(directory, secure_join(file))
+        else:
+            path = artifacts.resolve_source_path(chart_ref.source, file, obj, context, *field_path)
         content = context.repository.read(path)
-        if content is None:
-            reject_object(obj, f"its values file '{file}' is not in the repository", *field_path)
-        if number:
+        if content is not None:
             yield ValuesLayer(path, content)
-        elif path != default_values_path:
-            reject_object(
-                obj,
-                f"its valuesFiles put '{file}' in the place of the chart's own values, which "
-                "qoslint does not; name them under `valuesFrom` instead, or pipe the rendered "
-                "chart into `qoslint check -`",
-                *field_path,
-            )
+        elif not chart_ref.ignore_missing_files:
+            reject_object(obj, f"values file '{file}' does not exist", *field_path)
 
 
 def _resolve_registry_chart(
@@ -412,10 +429,6 @@ def _resolve_registry_chart(
 
 
 def _find_source_version(chart_ref: FluxChartRef, context: FluxContext) -> str:
-    source = context.objects.find(
-        build_object_key(chart_ref.source.kind, chart_ref.source.name),
-        chart_ref.source.namespace,
-        chart_ref.owner,
-    )
+    source = find_source(chart_ref.source, chart_ref.owner, context.objects)
     ref = get_field(source.data, "spec", "ref") if source else None
     return get_str(ref, "tag") or get_str(ref, "semver")

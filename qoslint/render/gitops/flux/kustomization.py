@@ -13,19 +13,23 @@ from qoslint.core.fields import (
     as_string_map,
     get_field,
     get_str,
+    is_true,
     iter_mappings,
 )
 from qoslint.core.findings import Notice
 from qoslint.render.gitops.flux import artifacts
+from qoslint.render.gitops.flux.ignore import IgnoreRules, find_ignore_rules
 from qoslint.render.gitops.flux.references import (
     FluxContext,
     find_data_object,
+    find_source,
     parse_source_ref,
     reject_object,
 )
 from qoslint.render.gitops.flux.substitution import is_variable_name
 from qoslint.render.gitops.objects import GitOpsObject
-from qoslint.render.gitops.repository import LocalRepository, ReferencedPath
+from qoslint.render.gitops.repository import ReferencedPath
+from qoslint.render.kustomize.inputs import collect_build_inputs
 from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
 from qoslint.render.records import Overlay
 from qoslint.render.target import RenderTarget
@@ -62,10 +66,11 @@ _COPIED_FIELDS = ("patches", "patchesStrategicMerge", "patchesJson6902", "images
 
 
 class PostBuildVariables(NamedTuple):
-    """The values for `${NAME}`. Unless `all_known`, the cluster may set more."""
+    """The values for `${NAME}`: None for an encrypted one, or None to disable substitution."""
 
-    known: Mapping[str, str] | None
-    all_known: bool = True
+    known: Mapping[str, str | None] | None
+    missing: tuple[Fields, ...] = ()
+    """The `substituteFrom` entries that are not in the repository."""
 
 
 def iter_kustomization_paths(obj: GitOpsObject, context: FluxContext) -> Iterator[ReferencedPath]:
@@ -87,21 +92,39 @@ def resolve_kustomization(
     source_ref = parse_source_ref(obj, spec.get("sourceRef"))
     path = get_str(spec, "path")
     directory = artifacts.resolve_source_path(source_ref, path, obj, context, "spec", "sourceRef")
+    if "${" in path:
+        reject_object(obj, f"path '{path}' contains a variable that is not in Git", "spec", "path")
     if not context.repository.is_directory(directory):
         reject_object(obj, f"directory '{path}' does not exist", "spec", "path")
     variables = _collect_variables(obj, spec, context)
-    if not variables.all_known:
-        yield _build_missing_variables_notice(obj, spec, context)
-    additions = _build_additions(spec, directory, context)
+    for reference in variables.missing:
+        yield Notice(
+            f"{get_str(reference, 'kind')} {get_str(reference, 'name')} is not in the repository, "
+            "so the Flux variables that it sets are unknown.",
+            *obj.locate("spec", "postBuild", "substituteFrom"),
+        )
+    rules = find_ignore_rules(source_ref, obj, context)
+    additions = _build_additions(spec, directory, rules, context)
+    for file in collect_build_inputs(directory, context.kustomizations, additions).files:
+        if rules.is_ignored(file, context):
+            message = f"the build needs '{file}', which {source_ref.title} ignores"
+            reject_object(obj, message, "spec", "path")
+    source = find_source(source_ref, obj, context.objects)
+    if source and get_field(source.data, "spec", "include"):
+        obj = obj._replace(assumption=f"The files that {source.title} includes are missing")
     overlay = Overlay(directory, additions, load_restrictor_none=True)
     yield obj.build_target(overlay, "spec", "path")._replace(
         namespace=get_str(spec, "targetNamespace") or None,
         variables=variables.known,
-        all_variables_known=variables.all_known,
+        all_variables_known=not variables.missing,
+        use_variable_defaults=bool(variables.missing)
+        and all(is_true(item, "optional") for item in variables.missing),
     )
 
 
-def _build_additions(spec: Fields, directory: str, context: FluxContext) -> dict[str, object]:
+def _build_additions(
+    spec: Fields, directory: str, rules: IgnoreRules, context: FluxContext
+) -> dict[str, object]:
     """Return the fields that Flux adds (fluxcd/pkg kustomize GenerateManifest).
 
     They include `resources` if the directory has no kustomization.
@@ -116,17 +139,22 @@ def _build_additions(spec: Fields, directory: str, context: FluxContext) -> dict
     if not any(
         repository.is_file(posixpath.join(directory, name)) for name in KUSTOMIZATION_FILE_NAMES
     ):
-        if directory not in context.resources_cache:
+        if (directory, rules) not in context.resources_cache:
             context.budget.spend(len(repository.list_files(directory)))
-            context.resources_cache[directory] = list(_scan_manifests(directory, repository))
-        fields["resources"] = context.resources_cache[directory]
-    return {key: value for key, value in fields.items() if value}
+            files = [
+                file
+                for file in repository.list_files(directory)
+                if not rules.is_ignored(file, context)
+            ]
+            context.resources_cache[directory, rules] = list(_scan_manifests(directory, files))
+        fields["resources"] = context.resources_cache[directory, rules]
+    return {key: value for key, value in fields.items() if value or key == "resources"}
 
 
-def _scan_manifests(directory: str, repository: LocalRepository) -> Iterator[str]:
+def _scan_manifests(directory: str, files: list[str]) -> Iterator[str]:
     """Yield the YAML files; a directory with a kustomization is one entry (scanManifests)."""
     start = len(directory) + 1 if directory else 0
-    relative_paths = [path[start:] for path in repository.list_files(directory)]
+    relative_paths = [path[start:] for path in files]
     kustomization_directories = {
         posixpath.dirname(path)
         for path in relative_paths
@@ -158,40 +186,24 @@ def _collect_variables(obj: GitOpsObject, spec: Fields, context: FluxContext) ->
     post_build = spec.get("postBuild")
     if not isinstance(post_build, Mapping):
         return PostBuildVariables(None)
-    variables: dict[str, str] = {}
-    all_known = True
+    variables: dict[str, str | None] = {}
+    missing = []
     for reference in iter_mappings(post_build.get("substituteFrom")):
         data_object = find_data_object(
             get_str(reference, "kind"), get_str(reference, "name"), obj, context
         )
         if data_object is not None:
-            variables.update(data_object.entries)
+            variables.update({**data_object.entries, **dict.fromkeys(data_object.encrypted)})
         else:
-            all_known = False
+            missing.append(reference)
     variables.update(as_string_map(post_build.get("substitute")))
     for name in variables:
         if not is_variable_name(name):
             message = f"Flux rejects the postBuild variable name '{name}'"
             reject_object(obj, message, "spec", "postBuild")
     always = get_str(post_build, "substituteStrategy") == "Always"
-    if not variables and not always and all_known:
+    if not variables and not always and not missing:
         return PostBuildVariables(None)
     return PostBuildVariables(
-        {key: value.replace("\n", "") for key, value in variables.items()}, all_known
-    )
-
-
-def _build_missing_variables_notice(
-    obj: GitOpsObject, spec: Fields, context: FluxContext
-) -> Notice:
-    missing = [
-        f"{get_str(reference, 'kind')} {get_str(reference, 'name')}"
-        for reference in iter_mappings(get_field(spec, "postBuild", "substituteFrom"))
-        if find_data_object(get_str(reference, "kind"), get_str(reference, "name"), obj, context)
-        is None
-    ]
-    return Notice(
-        f"{obj.title} takes variables from {', '.join(missing)}, which the repository does not "
-        "hold in plain text; what they replace stays unknown.",
-        *obj.locate("spec", "postBuild", "substituteFrom"),
+        {key: value and value.replace("\n", "") for key, value in variables.items()}, tuple(missing)
     )

@@ -20,7 +20,8 @@ from qoslint.render.gitops.repository import (
     SourceRoots,
     UnresolvedTargetError,
 )
-from qoslint.render.secrets import read_data_entries
+from qoslint.render.kustomize.inputs import KustomizationLoader
+from qoslint.render.secrets import is_encrypted_value, read_data_entries
 from qoslint.source.document import RemoteDependency
 
 SOURCE_GROUP = "source.toolkit.fluxcd.io"
@@ -40,8 +41,9 @@ class FluxContext(NamedTuple):
     objects: GitOpsObjectIndex
     artifacts: ProximityIndex[ArtifactDefinition]
     budget: ScanBudget
-    resources_cache: dict[str, list[str]]
+    resources_cache: dict[object, list[str]]
     """The generated `resources` of each directory that has no kustomization."""
+    kustomizations: KustomizationLoader
     sources: SourceRoots = SourceRoots({})
 
 
@@ -65,13 +67,19 @@ def parse_source_ref(owner: GitOpsObject, data: object) -> FluxSourceRef:
     )
 
 
+def find_source(
+    source_ref: FluxSourceRef, owner: GitOpsObject, objects: GitOpsObjectIndex
+) -> GitOpsObject | None:
+    """Return the object that `owner` refers to, or None if it is not in the repository."""
+    key = build_object_key(source_ref.kind, source_ref.name)
+    return objects.find(key, source_ref.namespace, owner)
+
+
 def find_source_url(
     source_ref: FluxSourceRef, owner: GitOpsObject, objects: GitOpsObjectIndex
 ) -> str:
     """Return the URL of a source, or its title if the object is not found."""
-    obj = objects.find(
-        build_object_key(source_ref.kind, source_ref.name), source_ref.namespace, owner
-    )
+    obj = find_source(source_ref, owner, objects)
     if obj is None:
         return source_ref.title
     if source_ref.kind == "Bucket":
@@ -92,6 +100,8 @@ class DataObject(NamedTuple):
 
     object: GitOpsObject
     entries: Mapping[str, str]
+    encrypted: tuple[str, ...]
+    """The keys that SOPS has encrypted, which are not in `entries`."""
     paths: Mapping[str, FieldPath]
     """The field path of each entry that is not base64-encoded."""
 
@@ -99,16 +109,17 @@ class DataObject(NamedTuple):
 def find_data_object(
     kind: str, object_name: str, owner: GitOpsObject, context: FluxContext
 ) -> DataObject | None:
-    """Find a ConfigMap or Secret in the owner's namespace; None if absent or encrypted."""
+    """Find a ConfigMap or Secret in the owner's namespace, or return None."""
     obj = context.objects.find(build_object_key(kind, object_name), owner.namespace, owner)
-    if obj is None or kind not in ("ConfigMap", "Secret") or "sops" in obj.data:
+    if obj is None or kind not in ("ConfigMap", "Secret"):
         return None
     entries = read_data_entries(obj.data)
     plain_field = "data" if kind == "ConfigMap" else "stringData"
     paths: dict[str, FieldPath] = {
         name: (plain_field, name) for name in as_string_map(obj.data.get(plain_field))
     }
-    return DataObject(obj, entries, paths)
+    plain = {key: value for key, value in entries.items() if not is_encrypted_value(value)}
+    return DataObject(obj, plain, tuple(key for key in entries if key not in plain), paths)
 
 
 def iter_data_references(data: object) -> Iterator[tuple[str, str]]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import lru_cache
 from itertools import chain
 
 from qoslint.core.fields import get_field, get_str
@@ -12,6 +11,11 @@ from qoslint.render.gitops.destinations import add_destination
 from qoslint.render.gitops.flux import artifacts, helm_release, kustomization
 from qoslint.render.gitops.flux.kustomization import KUSTOMIZATION_GROUP
 from qoslint.render.gitops.flux.references import SOURCE_GROUP, FluxContext
+from qoslint.render.gitops.flux.resource_set import (
+    OPERATOR_GROUP,
+    PROVIDER_KIND,
+    resolve_resource_set,
+)
 from qoslint.render.gitops.objects import (
     GitOpsObject,
     ProximityIndex,
@@ -29,6 +33,7 @@ from qoslint.render.gitops.repository import (
     report_revision_mismatch,
     resolve_source_roots,
 )
+from qoslint.render.kustomize.inputs import KustomizationLoader
 from qoslint.render.target import RenderTarget
 from qoslint.source.document import Document
 
@@ -45,7 +50,7 @@ def _expand_flux_instance(obj: GitOpsObject) -> Iterator[GitOpsObject]:
         "apiVersion": f"{SOURCE_GROUP}/v1",
         "kind": kind,
         "metadata": metadata,
-        "spec": {"url": get_str(sync, "url")},
+        "spec": {"url": get_str(sync, "url"), "ref": {"name": get_str(sync, "ref")}},
     }
     sync_kustomization = {
         "apiVersion": f"{KUSTOMIZATION_GROUP}/v1",
@@ -78,7 +83,7 @@ _HANDLERS: Mapping[tuple[str, str], tuple[_IterPaths, _Resolve]] = {
 def resolve_flux_targets(
     documents: Sequence[Document], repository: LocalRepository
 ) -> Iterator[TargetResolution]:
-    """Yield the targets that the Kustomizations and HelmReleases deploy.
+    """Yield the targets that the Kustomizations, HelmReleases and ResourceSets deploy.
 
     Sources, ConfigMaps and Secrets are looked up in `documents`. Nothing is rendered here. The
     output of a target may contain more Flux objects.
@@ -86,12 +91,12 @@ def resolve_flux_targets(
     declared = list(iter_gitops_objects(documents))
     objects = [*declared, *chain.from_iterable(map(_expand_flux_instance, declared))]
     context = FluxContext(
-        # Many objects may refer to the same file.
-        repository._replace(read=lru_cache(maxsize=1024)(repository.read)),
+        repository,
         ProximityIndex((build_object_key(obj.kind, obj.name), obj, obj) for obj in objects),
         artifacts.index_artifacts(objects),
         ScanBudget(),
         {},
+        KustomizationLoader(repository.read),
     )
     deployers = [obj for obj in objects if (obj.group, obj.kind) in _HANDLERS]
     paths = chain.from_iterable(
@@ -100,27 +105,28 @@ def resolve_flux_targets(
     sources = resolve_source_roots(repository, paths)
     yield from sources.notices
     resolutions = chain(
-        _iter_revision_notices(objects, context._replace(sources=sources)),
+        _check_git_repositories(objects, context._replace(sources=sources)),
+        _resolve_resource_sets(objects, context),
         _resolve_all(deployers, context._replace(sources=sources)),
     )
     yield from limit_targets(resolutions)
 
 
-def _iter_revision_notices(
+def _check_git_repositories(
     objects: Sequence[GitOpsObject], context: FluxContext
-) -> Iterator[Notice]:
+) -> Iterator[TargetResolution]:
     for obj in objects:
-        if (
-            obj.kind == "GitRepository"
-            and context.sources.find_root(get_str(obj.data, "spec", "url")) == ""
-        ):
-            ref = get_field(obj.data, "spec", "ref")
-            declared = (
-                get_str(ref, field) for field in ("commit", "name", "semver", "tag", "branch")
-            )
+        url, ref = get_str(obj.data, "spec", "url"), get_field(obj.data, "spec", "ref")
+        if obj.kind == "GitRepository" and context.sources.find_root(url) == "":
+            if get_field(obj.data, "spec", "include"):
+                message = "spec.include is not supported, so the included files are not checked"
+                yield add_destination(obj.build_unresolved(message, "spec", "include"), obj)
+            declared = (get_str(ref, key) for key in ("commit", "name", "semver", "tag", "branch"))
             revision = next(filter(None, declared), "")
-            file, line = obj.locate("spec", "ref")
-            yield from report_revision_mismatch(obj.title, revision, file, line, context.repository)
+            for item in report_revision_mismatch(
+                obj, ("spec", "ref"), url, revision, context.repository
+            ):
+                yield add_destination(item, obj)
 
 
 def _resolve_all(
@@ -133,4 +139,14 @@ def _resolve_all(
         except UnresolvedTargetError as error:
             yield add_destination(error.unresolved, obj)
         except LimitError as error:
-            yield obj.build_unresolved(str(error), "spec")
+            yield add_destination(obj.build_unresolved(str(error), "spec"), obj)
+
+
+def _resolve_resource_sets(
+    objects: Sequence[GitOpsObject], context: FluxContext
+) -> list[TargetResolution]:
+    providers = [obj for obj in objects if obj.kind == PROVIDER_KIND]
+    return context.repository.templates.run(
+        lambda obj: add_destination(resolve_resource_set(obj, providers, context), obj),
+        [obj for obj in objects if (obj.group, obj.kind) == (OPERATOR_GROUP, "ResourceSet")],
+    )

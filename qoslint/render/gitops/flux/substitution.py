@@ -35,17 +35,22 @@ def is_substitution_disabled(data: object) -> bool:
 
 
 def substitute_variables(
-    content: str, variables: Mapping[str, str], *, all_known: bool = True
+    content: str,
+    variables: Mapping[str, str | None],
+    *,
+    all_known: bool = True,
+    use_defaults: bool = False,
 ) -> str:
     """Substitute the variables in the text of one object.
 
     `$${NAME}` escapes `${NAME}`. An unset variable is empty if `all_known`, and is otherwise left
-    as written.
+    as written, unless it has a default and `use_defaults` is set. A variable whose value is None
+    is always left as written.
 
     Raises:
         SubstitutionError: An expression is invalid or exceeds a limit.
     """
-    expander = _Expander(content, variables, all_known)
+    expander = _Expander(content, variables, all_known, use_defaults)
     parts = []
     index = 0
     while (match := _ESCAPE_OR_EXPRESSION.search(content, index)) is not None:
@@ -69,10 +74,13 @@ class _Expansion(NamedTuple):
 class _Expander:
     """A single-pass parser and evaluator for `${...}` (envsubst/parse)."""
 
-    def __init__(self, content: str, variables: Mapping[str, str], all_known: bool) -> None:
+    def __init__(
+        self, content: str, variables: Mapping[str, str | None], all_known: bool, use_defaults: bool
+    ) -> None:
         self._text = content
         self._variables = variables
         self._all_known = all_known
+        self._use_defaults = use_defaults
 
     def expand(self, index: int, depth: int) -> _Expansion:
         """Evaluate the expression whose `${` ends at `index`."""
@@ -87,6 +95,7 @@ class _Expander:
         char = self._peek(index)
         value = self._look_up(name)
         if char == "=" or (char == ":" and self._peek(index + 1) in ("=", "-", "?", "+")):
+            value = self._variables.get(name, "") if self._use_defaults else value
             return self._expand_default(value, index + (1 if char == "=" else 2), depth)
         if char == ":":
             return self._expand_substring(value, index + 1, depth)
@@ -102,8 +111,7 @@ class _Expander:
         return self._text[index : index + 1]
 
     def _look_up(self, name: str) -> str | None:
-        value = self._variables.get(name)
-        return "" if value is None and self._all_known else value
+        return self._variables.get(name, "" if self._all_known else None)
 
     def _read_name(self, index: int) -> tuple[str, int]:
         end = index

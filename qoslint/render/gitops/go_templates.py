@@ -1,0 +1,262 @@
+"""Go templates with Sprig, as Argo CD and Flux use them, evaluated by Helm's template engine.
+
+Helm's delimiters, functions and handling of missing keys are fixed, so each template is translated
+token by token and written to a temporary chart.
+"""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import json
+import re
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import NamedTuple, TypeVar
+
+from qoslint.core.fields import Fields, get_field
+from qoslint.core.process import DEFAULT_LIMITS
+from qoslint.render.errors import RendererUnavailableError
+from qoslint.render.helm.renderers import HelmRequest, HelmResponse
+from qoslint.render.helm.rendering import get_runner
+from qoslint.render.records import HelmRenderer
+
+_Item = TypeVar("_Item")
+_Result = TypeVar("_Result")
+
+MAX_OUTPUT_LENGTH = 1_000_000
+_MAX_TOTAL_LENGTH = 200_000_000
+_MAX_TOTAL_SECONDS = 60
+
+
+class TemplateError(Exception):
+    """A template or its input cannot be evaluated. The message has no final period."""
+
+
+class _PendingError(Exception):
+    """A template is queued for the next batch."""
+
+
+class Dialect(NamedTuple):
+    """The options of a controller's template engine."""
+
+    strict: bool = False
+    """`missingkey=error`."""
+    delimiters: tuple[str, str] = ("{{", "}}")
+    functions: tuple[tuple[str, str], ...] = ()
+    """The controller's own functions, each with its replacement."""
+
+
+class _Job(NamedTuple):
+    templates: tuple[str, ...]
+    dialect: Dialect
+    data: str
+
+
+def _reject_helm() -> HelmRenderer:
+    raise RendererUnavailableError("Go templates need Helm")
+
+
+class GoTemplateEngine:
+    """An evaluator that batches templates, because starting Helm costs more than rendering.
+
+    `render` must be called below `run`. It aborts its caller if the output is not known yet, and
+    `run` repeats the call after evaluating the queued templates.
+    """
+
+    def __init__(self, find_helm: Callable[[], HelmRenderer] = _reject_helm) -> None:
+        """Store a function that returns Helm or raises RendererUnavailableError."""
+        self._find_helm = find_helm
+        self._queue: dict[_Job, None] = {}
+        self._outputs: dict[_Job, list[str] | str] = {}
+        self._seconds = 0.0
+        self._length = 0
+
+    def run(self, function: Callable[[_Item], _Result], items: Sequence[_Item]) -> list[_Result]:
+        """Apply a repeatable function that calls `render` to each item."""
+        results: dict[int, _Result] = {}
+        while len(results) < len(items):
+            if self._queue:
+                self._evaluate_queue()
+            for index, item in enumerate(items):
+                if index not in results:
+                    with contextlib.suppress(_PendingError):
+                        results[index] = function(item)
+        return [results[index] for index in range(len(items))]
+
+    def render(self, templates: Sequence[str], data: Fields, dialect: Dialect) -> list[str]:
+        """Return the output of each template, or raise TemplateError."""
+        with contextlib.suppress(LookupError):
+            return [_substitute_fields(template, data, dialect) for template in templates]
+        job = _Job(tuple(templates), dialect, json.dumps(data, default=dict))
+        if job not in self._outputs:
+            self._length += len(job.data)
+            if self._seconds > _MAX_TOTAL_SECONDS or self._length > _MAX_TOTAL_LENGTH:
+                raise TemplateError("the Go templates of this repository exceed 60 s or 200 MB")
+            self._queue[job] = None
+            raise _PendingError
+        output = self._outputs[job]
+        if isinstance(output, str):
+            raise TemplateError(output)
+        return output
+
+    def _evaluate_queue(self) -> None:
+        jobs, self._queue = list(self._queue), {}
+        try:
+            helm = self._find_helm()
+        except RendererUnavailableError as error:
+            self._outputs.update(dict.fromkeys(jobs, str(error)))
+            return
+        with TemporaryDirectory(prefix="qoslint-") as name:
+            charts = {
+                key: _write_chart(Path(name, str(number)), *key)
+                for number, key in enumerate({job[:2] for job in jobs})
+            }
+            requests = [_build_request(charts[job[:2]], job.data) for job in jobs]
+            responses = get_runner(helm)(helm.command, Path(name), requests, DEFAULT_LIMITS)
+            for job, response in zip(jobs, responses, strict=True):
+                self._outputs[job] = _parse_response(response, len(job.templates))
+                self._seconds += response.seconds
+                self._length += sum(map(len, response.templates.values()))
+                if self._seconds > _MAX_TOTAL_SECONDS or self._length > _MAX_TOTAL_LENGTH:
+                    break
+
+
+def gather(function: Callable[[_Item], _Result], items: Iterable[_Item]) -> list[_Result]:
+    """Apply a function to each item, so that the templates of all items share one batch."""
+    results, is_pending = [], False
+    for item in items:
+        try:
+            results.append(function(item))
+        except _PendingError:
+            is_pending = True
+    if is_pending:
+        raise _PendingError
+    return results
+
+
+def _substitute_fields(template: str, data: Fields, dialect: Dialect) -> str:
+    """Evaluate a template that only prints string fields. Raise LookupError for any other."""
+    left, right = dialect.delimiters
+    first, *chunks = template.split(left)
+    parts = [first]
+    for chunk in chunks:
+        action, closed, text = chunk.partition(right)
+        root, *names = action.strip().split(".")
+        value = get_field(data, *names)
+        if root or not (closed and all(map(str.isidentifier, names)) and isinstance(value, str)):
+            raise LookupError(action)
+        parts += [value, text]
+    return join_output(parts)
+
+
+def join_output(parts: Sequence[str]) -> str:
+    """Concatenate the output of a template, or raise TemplateError if it is too long."""
+    if sum(map(len, parts)) > MAX_OUTPUT_LENGTH:
+        raise TemplateError(f"the output of a template exceeds {MAX_OUTPUT_LENGTH:,} characters")
+    return "".join(parts)
+
+
+_TOKEN = re.compile(
+    r"""/\*.*?(?:\*/|\Z)|"(?:[^"\\]|\\.)*+"?|`[^`]*+`?|'(?:[^'\\]|\\.)*+'?
+    |\)[.\w]*|\d[.\w]*
+    |(?P<string_map>index)(?=\s++\$?\w*+\.metadata\.(?:labels|annotations)\s)
+    |slugify\s++(?P<length>\d{1,4})(?:\s++(?P<smart>true|false))?
+    |(?=[$\w]|\.\w)(?P<root>\$?\w*)(?P<fields>(?:\.\w+)*)
+    |.""",
+    re.VERBOSE | re.DOTALL,
+)
+_SLUG_CALL = re.compile(r'include "(slug (\d{1,4}) (true|false))"')
+
+_HELPERS = """
+{{- define "require" }}{{ $value := first . }}{{ range rest . }}{{ if kindIs "map" $value }}
+  {{- if and (typeIs "map[string]interface {}" $value) (not (hasKey $value .)) }}
+    {{- fail (printf "map has no entry for key %q" .) }}
+  {{- end }}{{ $value = index $value . }}
+{{- end }}{{ end }}{{ end }}
+{{- define "normalize" }}
+  {{- regexReplaceAll "[^-a-z0-9.]" (lower .) "-" | trunc 253 | trimAll "-." }}
+{{- end }}
+{{- define "slug" }}
+  {{- $slug := regexReplaceAll "[^a-z0-9]+" (lower .text) "-" | trimAll "-" }}
+  {{- if and .smart (gt (len $slug) .length) }}
+    {{- $slug = regexReplaceAll "-[^-]*$" (trunc (int (add1 .length)) $slug) "" }}
+  {{- end }}{{ trunc .length $slug }}
+{{- end }}
+"""
+
+
+def _translate(template: str, dialect: Dialect) -> str:
+    left, right = dialect.delimiters
+    functions = dict(dialect.functions)
+    parts, position = [], 0
+    while True:
+        start = template.find(left, position)
+        parts.append(template[position : start if start >= 0 else None].replace("{", '{{"{"}}'))
+        if start < 0:
+            return "".join(parts)
+        parts.append("{{")
+        position = start + len(left)
+        while not template.startswith(right, position):
+            token = _TOKEN.match(template, position)
+            if token is None:
+                return "".join(parts)  # Helm reports the unclosed action.
+            parts.append(_translate_token(token, functions, dialect.strict))
+            position = token.end()
+        parts.append("}}")
+        position += len(right)
+
+
+def _translate_token(token: re.Match[str], functions: Mapping[str, str], strict: bool) -> str:
+    if token["string_map"]:
+        # Labels are a map[string]string in Argo CD, so a missing one is "" rather than nil.
+        return "get"
+    if token["length"]:
+        return f'include "slug {token["length"]} {token["smart"] or "true"}"'
+    if not token["fields"]:
+        return functions.get(token[0], token[0])
+    root, names = functions.get(token["root"], token["root"]), token["fields"].split(".")[1:]
+    if strict:
+        keys = " ".join(map(json.dumps, names))
+        return f'(or (include "require" (list {root or "."} {keys})) {root}{token["fields"]})'
+    # Without parentheses, Helm rejects a field of a missing map.
+    return "(" * (len(names) - 1) + root + "." + ").".join(names)
+
+
+def _write_chart(directory: Path, templates: Sequence[str], dialect: Dialect) -> str:
+    files = {f"_{number}": _translate(text, dialect) for number, text in enumerate(templates)}
+    # Base64 protects the output from Helm, which parses it as YAML and removes "<no value>".
+    outputs = "".join(f',{{{{ include "t/templates/{name}" $data | b64enc }}}}' for name in files)
+    files["_helpers"] = _HELPERS + "".join(
+        f'{{{{ define "{name}" }}}}'
+        f'{{{{ include "slug" (dict "text" . "length" {length} "smart" {smart}) }}}}{{{{ end }}}}'
+        for name, length, smart in set(_SLUG_CALL.findall("".join(files.values())))
+    )
+    files["output.yaml"] = "{{ $data := mustFromJson .Values.data }}output: x" + outputs
+    (directory / "templates").mkdir(parents=True)
+    (directory / "Chart.yaml").write_text("apiVersion: v2\nname: t\nversion: 1.0.0\n", "utf-8")
+    for name, text in files.items():
+        (directory / "templates" / name).write_text(text, "utf-8", "replace")
+    return str(directory)
+
+
+def _build_request(chart: str, data: str) -> HelmRequest:
+    return HelmRequest(chart, json.dumps({"data": data}), "t", "default", "1.30.0", (), False)
+
+
+_ERROR_CONTEXT = re.compile(r".*(?:error at \([^()\s]+\)|>):\s+", re.DOTALL)
+
+
+def _parse_response(response: HelmResponse, count: int) -> list[str] | str:
+    """Return the output of each template, or an error message."""
+    if response.error:
+        error = response.error.split("\n\nUse --debug flag")[0][-2000:]
+        context = _ERROR_CONTEXT.match(error)
+        cause = " ".join(error[context.end() if context else 0 :].split())
+        return f"a Go template failed: {cause[:300]}"
+    encoded = "".join(response.templates.values()).strip().split(",")[1:]
+    with contextlib.suppress(ValueError, TemplateError):
+        if len(encoded) == count:
+            return [join_output([base64.b64decode(text).decode()]) for text in encoded]
+    return f"the output of a template is not text or exceeds {MAX_OUTPUT_LENGTH:,} characters"

@@ -1,0 +1,42 @@
+"""The files of a Git directory that name its remotes and branches."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from qoslint.core.errors import UsageError
+from qoslint.source.worktree import UnreadableFileError, WorkTree
+
+_DEFAULT_HEAD = "refs/remotes/origin/HEAD"
+
+
+def read_git_metadata(root: Path) -> dict[str, str]:
+    """Return `config` and the local and remote `HEAD` by name; "" for a missing file.
+
+    In a linked worktree or a submodule, `.git` is a file that names the Git directory. A commit
+    cannot contain that file, so it is safe to follow.
+    """
+    link = _read(root, ".git")
+    if not link.startswith("gitdir:"):
+        return {name: _read(root, f".git/{name}") for name in ("config", "HEAD", _DEFAULT_HEAD)}
+    private = root / link.removeprefix("gitdir:").strip()
+    common = private / _read(private, "commondir").strip()
+    shared = {name: _read(common, name) for name in ("config", _DEFAULT_HEAD)}
+    return {**shared, "HEAD": _read(private, "HEAD")}
+
+
+def list_head_branches(metadata: dict[str, str]) -> list[str]:
+    """Return the checked-out branch and the default branch of `origin`, where known."""
+    prefixes = {"HEAD": "ref: refs/heads/", _DEFAULT_HEAD: "ref: refs/remotes/origin/"}
+    return [
+        metadata[name].removeprefix(prefix).strip()
+        for name, prefix in prefixes.items()
+        if metadata[name].startswith(prefix)
+    ]
+
+
+def _read(directory: Path, name: str) -> str:
+    try:
+        return WorkTree(directory).read(name).decode(errors="replace")
+    except (UnreadableFileError, UsageError, OSError):
+        return ""

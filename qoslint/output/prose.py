@@ -2,14 +2,10 @@
 
 from __future__ import annotations
 
-import re
-import textwrap
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Mapping
 
-from qoslint.core.schema import Json
 from qoslint.core.text import format_count, join_with_and
-from qoslint.k8s.api.quantity import QuantityError, QuantityFormat, new_quantity, parse_quantity
-from qoslint.output.escaping import sanitize_text
+from qoslint.k8s.api.quantity import QuantityError, parse_quantity
 from qoslint.results.common import LocationJson
 
 BYTE_RESOURCES = ("memory", "ephemeral-storage")
@@ -66,13 +62,6 @@ def format_decimal(whole: int, fraction: int, digits: int) -> str:
     return f"{whole}.{fraction:0{digits}}".rstrip("0").rstrip(".")
 
 
-def describe_memory_size(count: int) -> str:
-    """Describe a byte count: `512Mi of memory`, `1000 bytes of memory`."""
-    if count % 1024:
-        return f"{format_count(count, 'byte')} of memory"
-    return f"{new_quantity(count, QuantityFormat.BINARY_SI).canonical()} of memory"
-
-
 def format_mebibytes(text: str) -> str:
     """Format a quantity in Mi, truncated to one decimal. Values below 1Mi are unchanged."""
     nanos = parse_quantity(text).nanos
@@ -82,37 +71,6 @@ def format_mebibytes(text: str) -> str:
     tenths, rest = divmod(size * 10, _MIB * _NANOS)
     whole = format_decimal(tenths // 10, tenths % 10, 1)
     return f"{sign}{f'{tenths // 10}.{tenths % 10}' if rest else whole}Mi"
-
-
-_LINE_PREFIX = re.compile(r" *(?:[-*] |[0-9]+\. )?")
-"""Indentation and an optional list marker."""
-
-
-def sanitize_document(value: Json) -> Json:
-    """Apply `sanitize_text` to every string and key of a JSON value."""
-    if isinstance(value, str):
-        return sanitize_text(value)
-    if isinstance(value, list):
-        return [sanitize_document(item) for item in value]
-    if isinstance(value, dict):
-        return {sanitize_text(key): sanitize_document(item) for key, item in value.items()}
-    return value
-
-
-def wrap_lines(lines: Iterable[str], width: int) -> Iterator[str]:
-    """Wrap lines to `width` with a hanging indent, without breaking words."""
-    for line in lines:
-        if len(line) <= width:
-            yield line.rstrip(" ")
-            continue
-        prefix = _LINE_PREFIX.match(line)
-        yield from textwrap.wrap(
-            line,
-            width,
-            subsequent_indent=" " * (prefix.end() if prefix else 0),
-            break_long_words=False,
-            break_on_hyphens=False,
-        ) or [""]
 
 
 def format_file_line(at: LocationJson) -> str:

@@ -10,8 +10,6 @@ from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.output.prose import format_mebibytes
 from qoslint.results.ranking import PopulationJson, SignalPressureJson, SortKeysJson, ThresholdJson
 
-NO_RANK = "-"
-"""The placeholder for a rank that no feasible usage produces."""
 UNKNOWN_VALUE = "?"
 """The placeholder for ranks and usage if the node's capacity is unknown."""
 
@@ -38,7 +36,7 @@ def format_signal_amount(signal: str, text: str) -> str:
 def format_rank_range(first: int | None, last: int | None) -> str:
     """Format a range of ranks as `2..5`, or `-` if there is none."""
     if first is None or last is None:
-        return NO_RANK
+        return "-"
     return str(first) if first == last else f"{first}..{last}"
 
 

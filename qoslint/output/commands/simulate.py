@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from qoslint.core.text import format_count, join_truncated, join_with_and
@@ -92,13 +93,10 @@ def _describe_victims(document: SimulationDocument, names: Sequence[str]) -> Ite
         if len(kills) > 1:
             yield f"If {_SCOPES[kill['scope']]} runs out of memory first:"
         candidates = kill["oomCandidates"]
+        scores = Counter(item["badness"] for item in candidates)
         for victim in candidates[: kill["killed"]]:
             within = ", within request" if victim["exceedsRequest"] is False else ""
-            tie = (
-                ", tied"
-                if sum(item["badness"] == victim["badness"] for item in candidates) > 1
-                else ""
-            )
+            tie = ", tied" if scores[victim["badness"]] > 1 else ""
             yield styled(
                 f"{_format_process(victim, document, names)} OOM-killed at {kill['second']} s "
                 f"(oom_score_adj {victim['oomScoreAdj']}{within}{tie})",
@@ -127,7 +125,8 @@ def _format_process(
     if index is None:
         return "system daemons"
     container = f":{process['process']}" if document["pods"][index]["containers"][1:] else ""
-    state = "" if index in document["outcome"]["notEvicted"] else " (terminating)"
+    is_evicted = any(item["pod"] == index for item in document["outcome"]["evicted"])
+    state = " (terminating)" if is_evicted else ""
     return f"{names[index]}{container}{state}"
 
 

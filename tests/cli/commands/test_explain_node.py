@@ -385,4 +385,4 @@ def test_what_if_reports_pods_no_longer_fitting_together(explain_text):
     text = unwrap(explain_text("b", "--what-if", "requests.memory=3Gi", node=SINGLE_NODE))
     before, after = text.split("After the change")
     assert "only node (count: 1) and runs 4 pods" in before
-    assert "They do not fit on one (memory" in after
+    assert "requests exceed allocatable: memory" in after

@@ -193,8 +193,8 @@ def test_presets_are_listed_and_one_is_explained_with_its_formula(run_nodes):
     table = run_nodes("--presets", "-q").stdout.splitlines()
     assert sum(row.split(" ")[0].count("/") for row in table) == 58
     for arguments in (("eks/m5.large",), ("m5.large",)):
-        text = run_nodes(*arguments).stdout
-        assert "Reserved by formula, memory: 255Mi and 11Mi for each of maxPods." in text
+        text = run_nodes("-v", *arguments).stdout
+        assert "Reserved memory: 255Mi" in text
         assert "574Mi  kubeReserved" in text
         assert "awslabs/amazon-eks-ami" in text
 

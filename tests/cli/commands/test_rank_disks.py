@@ -112,4 +112,4 @@ def test_total_disk_usage_is_upper_bound_per_filesystem(run_rank):
 def test_imagefs_capacity_requires_separate_filesystem(run_rank):
     result = run_rank(config=make_config("nodefs", "imagefs: 10Gi"))
     assert result.returncode == 2
-    assert "needs `filesystems: imagefs` or `filesystems: split`" in result.stderr
+    assert "requires `filesystems: imagefs` or `filesystems: split`" in result.stderr

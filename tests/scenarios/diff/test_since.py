@@ -277,7 +277,7 @@ def test_baseline_missing_from_base_suppresses_nothing(history):
     ]
     assert "'known.json' does not exist at HEAD~1; using no baseline." in list_notices(report)
     result = history.run("check", "--since", *arguments, "nkown.json")
-    assert str(result.exception).startswith("the baseline 'nkown.json' does not exist")
+    assert str(result.exception).startswith("baseline 'nkown.json' does not exist")
 
 
 def list_notices(report):

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from types import MappingProxyType
 from typing import NamedTuple
@@ -24,6 +25,7 @@ from qoslint.engine.runner import (
     filter_runnable,
     run_checks,
 )
+from qoslint.engine.source_fixes import plan_fixes
 from qoslint.engine.suppression.baseline import (
     BaselineMatch,
     find_stale_entries,
@@ -76,6 +78,8 @@ class FixResult(NamedTuple):
     fixed: tuple[Finding, ...]
     rewrites: tuple[FileRewrite, ...]
     remaining: CheckResult
+    skipped: Mapping[Finding, str]
+    """The reason for each proposed fix that was not applied."""
 
 
 def check(
@@ -193,28 +197,39 @@ def fix(paths: Sequence[str], config: Config) -> FixResult:
     """
 
     tree = WorkTree(config.root)
-    requested = PathSet.from_paths(paths)
-    initial = remaining = check(paths, config)
-    rewrites: dict[str, FileRewrite] = {}
+    state = original = load_state(paths, config)
+    initial = remaining = check_state(state, paths, config)
+    edited: dict[str, str] = {}
     fixed: list[Finding] = []
+
+    def prepare(texts: Mapping[str, str]) -> Iterator[FileRewrite]:
+        for file, text in sorted(texts.items()):
+            before = initial.texts.get(file) or original.read_text(file) or ""
+            yield prepare_rewrite(tree, file, before, text)
+
+    def reload(texts: Mapping[str, str]) -> ProjectState:
+        contents = {rewrite.path: rewrite.after for rewrite in prepare({**edited, **texts})}
+        return load_state(paths, config, WorkTree(config.root, contents, config.stdin))
+
     for _ in range(_MAX_FIX_PASSES):
-        fixable = (
-            finding
-            for finding in remaining.report.findings
-            if all(requested.contains(replacement.file) for replacement in finding.fixes)
+        plan = plan_fixes(
+            remaining.report.findings,
+            state.documents,
+            remaining.texts,
+            PathSet.from_paths(paths),
+            lambda texts: reload(texts).documents,
         )
-        changed, applied = apply_fixes(fixable, remaining.texts)
+        changed, applied = apply_fixes(plan.fixable, remaining.texts)
         if not applied:
             break
-        for file, text in changed.items():
-            rewrites[file] = prepare_rewrite(tree, file, initial.texts[file], text)
         fixed += applied
-        remaining = check(
-            paths, config, {file: file_rewrite.after for file, file_rewrite in rewrites.items()}
-        )
-    return FixResult(
-        initial, tuple(fixed), tuple(rewrites[file] for file in sorted(rewrites)), remaining
-    )
+        edited |= changed
+        state = reload({})
+        remaining = check_state(state, paths, config)
+    # Do not suggest --fix again for the skipped proposals.
+    findings = tuple(replace(finding, edits=()) for finding in remaining.report.findings)
+    remaining = remaining._replace(report=remaining.report._replace(findings=findings))
+    return FixResult(initial, tuple(fixed), tuple(prepare(edited)), remaining, plan.skipped)
 
 
 def find_rule(name: str, packs: Iterable[RulePack]) -> RulePage | None:

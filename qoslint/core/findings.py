@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import IntEnum, StrEnum
@@ -153,6 +154,8 @@ class Finding:
     related: tuple[RelatedLocation, ...] = ()
     fixes: tuple[Replacement, ...] = ()
     """Replacements that together fix the finding; empty if there is no safe fix."""
+    edits: tuple[Edit, ...] = dataclasses.field(default=(), compare=False, kw_only=True)
+    """The rule's proposed edits. For rendered objects, only `--fix` turns them into `fixes`."""
     group_key: str = ""
     """The `Problem.group_key` that merged several locations into this finding."""
     occurrences: tuple[tuple[FindingKey, str], ...] = ()

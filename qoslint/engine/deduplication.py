@@ -89,6 +89,7 @@ def _build_finding(
         if item.group_key and item.location != first.location
     )
     related = (*others, *(related for item in items for related in item.related))
+    edits = tuple(edit for item in items for edit in item.edits)
     return Finding(
         rule=first.rule.page.code,
         severity=first.severity,
@@ -101,6 +102,7 @@ def _build_finding(
         field=format_field_path(first.ref.path),
         related=tuple(dict.fromkeys(related)),
         fixes=fix,
+        edits=edits if all(item.edits for item in items) else (),
         group_key=first.group_key,
         help=first.help,
         occurrences=tuple(

@@ -29,10 +29,10 @@ def compute_fixes(
             by_document[document_keys.pop()].append((index, edits))
     for key in sorted(by_document):
         document = documents[key]
-        # Rendered output cannot be edited.
+        # Rendered objects are handled by `source_fixes`.
         if not isinstance(document, Document) or document.source.rendered is not None:
             continue
-        changes = [list(map(_resolve_edit, edits)) for _, edits in by_document[key]]
+        changes = [list(map(resolve_edit, edits)) for _, edits in by_document[key]]
         verified = compute_replacements(document, changes)
         for (index, _), replacement in zip(by_document[key], verified, strict=True):
             fixes[index] = replacement
@@ -63,7 +63,8 @@ def apply_fixes(
         changed[file] = apply_splices(
             texts[file], (splice for index in selected for splice in splices[index])
         )
-        fixed += [fixable[index] for index in selected]
+        applied = {fixable[index].fixes for index in selected}
+        fixed += [finding for finding in fixable if finding.fixes in applied]
     return changed, tuple(fixed)
 
 
@@ -72,6 +73,7 @@ def _convert_to_offsets(lines: LineIndex, replacement: Replacement) -> Splice:
     return Splice(lines.index(start), lines.index(end), replacement.text)
 
 
-def _resolve_edit(edit: Edit) -> tuple[FieldPath, NewValue]:
+def resolve_edit(edit: Edit) -> tuple[FieldPath, NewValue]:
+    """Return an edit's path from the document root, and its new value."""
     path = (*edit.ref.object.root, *edit.ref.path)
     return path, NewValue(edit.value) if isinstance(edit, SetField) else DELETE

@@ -132,7 +132,7 @@ def _annotate_finding(finding: Finding, boundaries: Sequence[_TemplateBoundary])
     if finding.location.file != STDIN:
         return finding
     related = (*_find_template(finding.location, boundaries), *finding.related)
-    return replace(finding, related=related, fixes=())
+    return replace(finding, related=related, fixes=(), edits=())
 
 
 def _find_template(

@@ -45,6 +45,7 @@ from qoslint.git.process import find_git
 from qoslint.git.revisions import find_commit, list_staged_files, list_tracked_files
 from qoslint.output.commands.statistics import count_findings, render_statistics
 from qoslint.output.escaping import sanitize_text
+from qoslint.output.formats.findings import format_location
 from qoslint.output.formats.registry import load_reporter, render_report
 from qoslint.output.formats.summary import describe_coverage_gaps
 from qoslint.output.style import PLAIN_STYLE
@@ -86,30 +87,40 @@ def _write_baseline(file: str, report: Report, selection: RuleSelection) -> Repo
 
 def _preview_fixes(paths: Sequence[str], config: Config) -> commands.CheckResult:
     """Print the fixes as a diff and return the findings before fixing."""
-    result = commands.fix(paths, config)
+    with show_progress():
+        result = commands.fix(paths, config)
     for change in result.rewrites:
         lines = format_unified_diff(
             change.path, decode_text(change.before), decode_text(change.after)
         )
         write_output("".join(f"{line}\n" for line in lines))
+    for line in _explain_unfixed(result):
+        print_stderr(line)
     return result.initial
 
 
 def _apply_fixes(paths: Sequence[str], config: Config) -> commands.CheckResult:
     """Rewrite the files, list the fixes on stderr and return the remaining findings."""
-    result = commands.fix(paths, config)
+    with show_progress():
+        result = commands.fix(paths, config)
     tree = WorkTree(config.root)
     for change in result.rewrites:
         rewrite.apply_rewrite(tree, change)
-    for line in _summarize_fixes(result.fixed, len(result.rewrites)):
+    for line in (*_explain_unfixed(result), *_summarize_fixes(result.fixed, len(result.rewrites))):
         print_stderr(line)
     return result.remaining
 
 
+def _explain_unfixed(result: commands.FixResult) -> Iterator[str]:
+    for finding, reason in result.skipped.items():
+        yield f"not fixed {format_location(finding.location)}: {finding.rule}: {reason}"
+    if count := len(result.remaining.report.findings) - len(result.skipped):
+        yield f"No automatic fix for {format_count(count, 'finding')}: no edit is clearly right."
+
+
 def _summarize_fixes(findings: Sequence[Finding], file_count: int) -> Iterator[str]:
     for finding in findings:
-        line, column = finding.location.span.start
-        location = f"{finding.location.file}:{line}:{column}"
+        location = format_location(finding.location)
         yield sanitize_text(f"fixed {location}: {finding.rule} {finding.field}")
     yield f"{format_count(len(findings), 'finding')} fixed in {format_count(file_count, 'file')}."
 
@@ -326,11 +337,11 @@ def _check_working_tree(options: CheckOptions) -> tuple[CheckResult, Report]:
     config = project.config
     options.check_baseline_option(config)
     edited = dict.fromkeys(project.paths, read_stdin()) if options.stdin_filename else {}
-    with show_progress():
-        if options.fixing:
-            run_fix = _preview_fixes if options.dry_run else _apply_fixes
-            result = run_fix(project.paths, config)
-        else:
+    if options.fixing:
+        run_fix = _preview_fixes if options.dry_run else _apply_fixes
+        result = run_fix(project.paths, config)
+    else:
+        with show_progress():
             result = commands.check(project.paths, config, edited) if edited else project.check()
     if options.write_baseline:
         report = _write_baseline(options.write_baseline, result.report, config.selection)

@@ -88,6 +88,7 @@ _FILE_REMEDIES: Mapping[str, str] = {
     UnreadReason.UNREFERENCED: "List it in the kustomization, or exclude it.",
     UnreadReason.KUSTOMIZATION: "Include it in a kustomization that builds, or exclude it.",
     UnreadReason.PATCH: "Use it in a kustomization that builds, or exclude it.",
+    UnreadReason.RAW_INPUT: "Make the target render, or exclude it.",
     UnreadReason.CHART_TEMPLATE: "Configure the chart's values under `charts:`, or exclude it.",
 }
 
@@ -100,7 +101,12 @@ def _group_unread_inputs(discovery: Discovery) -> Iterator[UncheckedGroup]:
     # The templates and patches of a target that did not render are not a separate cause.
     roots = (file for target in discovery.unrendered for file in target.files)
     failed = PathSet.from_paths(posixpath.dirname(file) or "." for file in roots)
-    inputs = (UnreadReason.CHART_TEMPLATE, UnreadReason.KUSTOMIZATION, UnreadReason.PATCH)
+    inputs = (
+        UnreadReason.CHART_TEMPLATE,
+        UnreadReason.KUSTOMIZATION,
+        UnreadReason.PATCH,
+        UnreadReason.RAW_INPUT,
+    )
     for cause, files in discovery.not_understood.items():
         names = tuple(file for file in files if not (cause in inputs and failed.contains(file)))
         remedy = _FILE_REMEDIES.get(cause, "Fix the file, or skip it with --exclude.")

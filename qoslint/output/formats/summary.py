@@ -132,6 +132,8 @@ def _format_conclusion(report: Report, style: Style) -> Cell:
 def _format_remarks(report: Report, style: Style) -> Iterator[str]:
     if fixable := sum(bool(finding.fixes) for finding in report.findings):
         yield f"{fixable} fixable with --fix"
+    if unverified := sum(bool(item.edits and not item.fixes) for item in report.findings):
+        yield f"try --fix for {unverified}{' more' if fixable else ''}"
     if report.suppressed:
         yield f"{len(report.suppressed)} suppressed"
     hidden = {

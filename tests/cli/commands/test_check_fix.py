@@ -199,7 +199,9 @@ class TestUnusualInput:
         text = POD.replace("500m   # measured", value).replace("2 gib", "2Gi")
         app.write_text(text, "utf-8")
         result = qoslint("check", "--fix")
-        assert (result.stderr, result.returncode) == ("0 findings fixed in 0 files.\n", 1)
+        reason, total = result.stderr.splitlines()
+        assert reason.startswith(("not fixed app.yaml:10:19: QOS701: ", "No automatic fix"))
+        assert (total, result.returncode) == ("0 findings fixed in 0 files.", 1)
         assert app.read_text("utf-8") == text
 
     def test_reports_unwritable_file(self, qoslint, app):

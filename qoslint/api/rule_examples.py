@@ -116,9 +116,7 @@ def _create_temp_project(files: Mapping[str, str]) -> Iterator[ProjectInputs]:
 def _write_file(root: Path, name: str, text: str) -> None:
     file = root / name
     if str(file.resolve()) != f"{root}/{name}":
-        raise PluginError(
-            f"the file {name!r} is outside of its example, or its name is no plain path"
-        )
+        raise PluginError(f"the file {name!r} must be a normalized path inside the example")
     file.parent.mkdir(parents=True, exist_ok=True)
     file.write_text(text, "utf-8")
 
@@ -151,16 +149,14 @@ def verify_examples(
         yield example.title, failures
         has_positive_example = has_positive_example or page.code in {code for *_, code in markers}
     if not has_positive_example:
-        yield "all of them", [f"{page.file}:{page.line}: no example shows what {page.code} finds"]
+        yield "(missing)", [f"{page.file}:{page.line}: no example triggers {page.code}"]
 
 
 def _validate_markers(page: RulePage, example: RuleExample, codes: Collection[str]) -> None:
     for file, line, code in example.parse_markers():
         if code not in codes:
             location = f"{page.file}:{example.start_lines[file] + line - 1}"
-            raise PluginError(
-                f"{location}: there is no rule {code!r}{format_suggestion(code, codes)}"
-            )
+            raise PluginError(f"{location}: unknown rule {code!r}{format_suggestion(code, codes)}")
 
 
 def _validate_yaml(page: RulePage, example: RuleExample, plugins: PluginRegistry) -> None:
@@ -175,7 +171,7 @@ def _validate_yaml(page: RulePage, example: RuleExample, plugins: PluginRegistry
             line = item.span.start.line
             if (file, line) not in marked:
                 location = f"{page.file}:{example.start_lines[file] + line - 1}"
-                raise PluginError(f"{location}: the fence is no YAML: {item.message}")
+                raise PluginError(f"{location}: invalid YAML in the example: {item.message}")
 
 
 def _report_finding_mismatches(
@@ -185,9 +181,9 @@ def _report_finding_mismatches(
         return f"{page.file}:{example.start_lines[file] + line - 1}"
 
     for file, line, code in sorted(result.expected - result.actual):
-        yield f"{format_location(file, line)}: {code} was expected here, and not found"
+        yield f"{format_location(file, line)}: {code} was expected here but not reported"
     for file, line, code in sorted(result.actual - result.expected):
-        yield f"{format_location(file, line)}: {code} was found here, and not expected"
+        yield f"{format_location(file, line)}: {code} was reported here but not expected"
     for failure in result.failed_checks:
         yield f"{page.file}: a check failed: {failure}"
 
@@ -199,11 +195,9 @@ def _report_fix_mismatches(
     for file, text in fix_result.files.items():
         if text != expected[file]:
             yield (
-                f"{page.file}:{example.start_lines[file]}: --fix does not make what the diff shows"
+                f"{page.file}:{example.start_lines[file]}: --fix does not produce the expected diff"
             )
     for code, file, field, _ in sorted(fix_result.remaining & fix_result.fixed):
-        yield (
-            f"{page.file}:{example.start_lines[file]}: {code} at {field} stays although it is fixed"
-        )
+        yield (f"{page.file}:{example.start_lines[file]}: {code} at {field} remains after --fix")
     for code, file, field, _ in sorted(fix_result.remaining - fix_result.initial):
-        yield f"{page.file}:{example.start_lines[file]}: the fix makes {code} at {field} appear"
+        yield f"{page.file}:{example.start_lines[file]}: --fix introduces {code} at {field}"

@@ -48,7 +48,7 @@ from qoslint.source.locations import locate_refs
 
 _CHECK_NAME = "check_new_suppression"
 _FORM_PHRASES: Mapping[SuppressionForm, str] = {
-    finding: f"this {finding} accepts" for finding in SuppressionForm
+    form: f"this {form} suppresses" for form in SuppressionForm
 }
 
 
@@ -205,7 +205,7 @@ def _describe_new_suppressions(
     if items:
         file = head.config.selection.baseline_file
         findings = _sort_by_severity(build_findings(group_violations(items), documents))
-        suppression = NewSuppression("the baseline accepts", findings, base.name)
+        suppression = NewSuppression("the baseline suppresses", findings, base.name)
         yield CheckSubject(suppression, (AffectedObject(file, ""),), Location(file, FILE_START))
 
 
@@ -229,7 +229,7 @@ def _describe_relaxations(
     for relaxation, findings in by_relaxation.items():
         rules = sorted({finding.rule for finding in findings})
         names = join_truncated(rules, len(rules))
-        description = f"the settings {relaxation.clause} {names} and so {relaxation.effect}"
+        description = f"{relaxation.clause} {names} {relaxation.effect}"
         location = config.file.locate(relaxation.path) if config.file else findings[0].location
         suppression = NewSuppression(description, _sort_by_severity(findings), base.name)
         yield CheckSubject(suppression, (AffectedObject(location.file, ""),), location)

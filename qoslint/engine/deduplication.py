@@ -84,7 +84,7 @@ def _build_finding(
     first = _pick_primary(items)
     affected_objects = [item.affected for item in items]
     others = (
-        RelatedLocation(item.location, f"the same of {item.affected.label}")
+        RelatedLocation(item.location, f"also affects {item.affected.label}")
         for item in items
         if item.group_key and item.location != first.location
     )

@@ -139,18 +139,17 @@ def import_check(page: RulePage) -> Check:
         PluginError: The import fails, or the module does not define exactly one check.
     """
     if not page.check:
-        raise PluginError(f"{page.file}: names no `check`, and its pack has no package of checks")
+        raise PluginError(f"{page.file}: set `check`, or give the rule pack a package of checks")
     try:
         module = importlib.import_module(page.check)
     except (Exception, SystemExit) as error:
         raise PluginError(
-            f"{page.file}: its check {page.check} cannot be imported: "
-            f"{type(error).__name__}: {error}"
+            f"{page.file}: check {page.check} cannot be imported: {type(error).__name__}: {error}"
         ) from error
     check_names = [name for name in CHECK_SUBJECTS if hasattr(module, name)]
     if len(check_names) != 1:
         raise PluginError(
-            f"{page.file}: its check {page.check} must define one of {', '.join(CHECK_SUBJECTS)}, "
+            f"{page.file}: check {page.check} must define one of {', '.join(CHECK_SUBJECTS)}, "
             f"and defines {' and '.join(check_names) or 'none'}"
         )
     return Check(check_names[0], getattr(module, check_names[0]))
@@ -164,7 +163,7 @@ def load_pages(packs: Iterable[RulePack]) -> Iterator[RulePage]:
             if page.code in by_code:
                 other, other_pack = by_code[page.code]
                 raise PluginError(
-                    f"the rule packs {other_pack.name!r} and {pack.name!r} both have a rule "
+                    f"the rule packs {other_pack.name!r} and {pack.name!r} both define rule "
                     f"{page.code}: {other.file} and {page.file}"
                 )
             by_code[page.code] = page, pack
@@ -182,10 +181,10 @@ def select_rules(selection: RuleSelection, packs: Iterable[RulePack]) -> tuple[R
     prefixes = (*selection.select, *selection.extend, *selection.ignore, *selection.severity)
     for prefix in prefixes:
         if not any(code.startswith(prefix) for code in codes):
-            raise UsageError(f"there is no rule {prefix!r}{format_suggestion(prefix, codes)}")
+            raise UsageError(f"unknown rule {prefix!r}{format_suggestion(prefix, codes)}")
     for code in codes:
         if code.startswith(selection.strict) and code.startswith(selection.ignore):
-            raise UsageError(f"the settings make {code} strict, so that it cannot be ignored")
+            raise UsageError(f"{code} is in rules.strict and cannot be ignored")
     return tuple(
         Rule(page, _resolve_severity(page, selection), _resolve_rule_options(page, selection))
         for page in pages
@@ -208,7 +207,7 @@ def validate_rule_options(
     pages = {page.code: page for page in load_pages(packs)} if options else {}
     for code, values in options.items():
         if code not in pages:
-            yield (code,), f"is no rule{format_suggestion(code, pages)}"
+            yield (code,), f"is not a rule{format_suggestion(code, pages)}"
         elif not pages[code].options:
             yield (code,), "has no options"
         else:

@@ -47,7 +47,7 @@ def validate_options(
     for name, value in values.items():
         if name not in declared:
             yield InvalidOption(
-                name, f"is no option of the rule{format_suggestion(name, declared)}"
+                name, f"is not an option of this rule{format_suggestion(name, declared)}"
             )
         elif requirement := _check_option_value(declared[name], value):
             yield InvalidOption(name, f"must be {requirement}")
@@ -97,7 +97,7 @@ def _check_selectors(value: object) -> str:
         try:
             parse_pod_selector(str(item))
         except ValueError as error:
-            return f"a list of selectors, and one {error}"
+            return f"a list of selectors, but one {error}"
     return ""
 
 
@@ -123,7 +123,7 @@ def apply_diff(text: str, diff: str) -> str:
         old, new = _extract_diff_side("-", lines), _extract_diff_side("+", lines)
         match_count = f"\n{text}".count(f"\n{old}")
         if old and match_count != 1:
-            raise PluginError(f"a diff fits {match_count} places of its file")
+            raise PluginError(f"a diff hunk must match once, but matches {match_count} times")
         text = f"\n{text}".replace(f"\n{old}", f"\n{new}")[1:] if old else text
     return text
 
@@ -329,7 +329,7 @@ def split_page(file: Traversable) -> re.Match[str]:
 def _split_front_matter(file: str, text: str) -> re.Match[str]:
     page = _PAGE.match(text)
     if not page:
-        raise PluginError(f"{file}:1: a rule page starts with front matter between --- lines")
+        raise PluginError(f"{file}:1: a rule page must start with front matter between --- lines")
     return page
 
 
@@ -343,7 +343,7 @@ def _read_page_text(file: Traversable) -> str:
 
 def _read_bounded(file: Traversable) -> str:
     if not file.is_file():
-        raise ValueError("it is no regular file")
+        raise ValueError("not a regular file")
     with file.open("rb") as stream:
         content = stream.read(_MAX_PAGE_BYTES + 1)
     if len(content) > _MAX_PAGE_BYTES:
@@ -360,7 +360,7 @@ def read_page(file: Traversable, package: str) -> RulePage:
 def _parse_page(file: str, text: str, package: str) -> RulePage:
     name_match = _FILE_NAME.fullmatch(file)
     if not name_match:
-        raise PluginError(f"{file}: a rule page is named CODE-name.md, as QOS103-x.md")
+        raise PluginError(f"{file}: the file name must have the form CODE-name.md")
     page = _split_front_matter(file, text)
     title = _TITLE.search(page["body"])
     try:
@@ -385,7 +385,7 @@ def _parse_page(file: str, text: str, package: str) -> RulePage:
         line = error.position.line + 1
         raise PluginError(f"{file}:{line}: front matter: {error.message}") from error
     except (KeyError, TypeError, AttributeError, ValueError) as error:
-        raise PluginError(f"{file}: front matter lacks or misspells {error}") from error
+        raise PluginError(f"{file}: missing or invalid front matter: {error}") from error
 
 
 def _resolve_check_module(declared: str | None, name: str, package: str) -> str:

@@ -41,17 +41,17 @@ def test_configured_options_are_parsed():
 @pytest.mark.parametrize(
     ("values", "message"),
     [
-        ({"flor": "1Mi"}, "is no option of the rule, did you mean 'floor'?"),
+        ({"flor": "1Mi"}, "is not an option of this rule, did you mean 'floor'?"),
         ({"floor": "1 MB"}, "must be a quantity: "),
         ({"ratio": "2"}, "must be a whole number"),
         ({"ratio": True}, "must be a whole number"),
         ({"strict": 1}, "must be true or false"),
         ({"names": "a"}, "must be a list of strings"),
         ({"pods": "kind=Job"}, "must be a list of selectors such as kind=StatefulSet"),
-        ({"pods": ["knd=Job"]}, "must be a list of selectors, and one selects by 'knd', and only"),
+        ({"pods": ["knd=Job"]}, "must be a list of selectors, but one selects by 'knd', and only"),
         (
             {"pods": [1]},
-            "must be a list of selectors, and one is '1', which is no selector such as",
+            "must be a list of selectors, but one is '1', which is no selector such as",
         ),
         ({"policy": "require"}, "must be one of ignore, required, forbidden, did you mean"),
         ({"policy": 1}, "must be one of ignore, required, forbidden"),

@@ -40,5 +40,5 @@ def test_prefix_selects_all_matching_codes():
 
 @pytest.mark.parametrize("field", ["select", "extend", "ignore"])
 def test_rejects_unknown_code(field):
-    with pytest.raises(UsageError, match="there is no rule 'QOS1033', did you mean 'QOS103'"):
+    with pytest.raises(UsageError, match="unknown rule 'QOS1033', did you mean 'QOS103'"):
         select_codes(**{field: ("QOS1033",)})

@@ -92,6 +92,6 @@ def _index_by_name(noun: str, entries: Iterable[tuple[str, str, _T]]) -> Mapping
     by_name: dict[str, _T] = {}
     for plugin, name, value in entries:
         if name in by_name:
-            raise PluginError(f"{owners[name]} and {plugin} both give {noun} {name!r}")
+            raise PluginError(f"{owners[name]} and {plugin} both define {noun} {name!r}")
         owners[name], by_name[name] = plugin, value
     return MappingProxyType(by_name)

@@ -49,12 +49,12 @@ def call_hooks(plugin: object, name: str) -> PluginContribution:
         raise PluginError(" ".join(str(error).split())) from error
     implemented = manager.get_hookcallers(plugin) or ()
     if not implemented:
-        raise PluginError("it implements no hook; each needs qoslint.engine.plugins.hooks.hookimpl")
+        raise PluginError("no hooks found; decorate each with qoslint.plugin.hookimpl")
     for hook in implemented:
         if not hook.has_spec():
             hook_names = [f"{ENTRY_POINT_GROUP}_{field}" for field in HOOK_FIELDS]
             raise PluginError(
-                f"there is no hook {hook.name!r}{format_suggestion(hook.name, hook_names)}"
+                f"unknown hook {hook.name!r}{format_suggestion(hook.name, hook_names)}"
             )
     return PluginContribution(
         name,
@@ -68,7 +68,7 @@ def _call_hook(manager: pluggy.PluginManager, hook: str) -> Json:
     if hook == f"{ENTRY_POINT_GROUP}_reporters":
         return results[0] if results else {}
     if results and isinstance(results[0], Mapping | str | RulePack):
-        raise PluginError(f"{hook} must return several, not {type(results[0]).__name__}")
+        raise PluginError(f"{hook} must return a list, not {type(results[0]).__name__}")
     return tuple(results[0]) if results else ()
 
 
@@ -81,7 +81,7 @@ def validate_contribution(contribution: PluginContribution) -> PluginContributio
     """Return the contribution with its data copied; raise PluginError if it is invalid."""
     for pack in contribution.rule_packs:
         if not isinstance(pack, RulePack):
-            raise PluginError(f"qoslint_rule_packs returns {pack!r}, which is no RulePack")
+            raise PluginError(f"qoslint_rule_packs returns {pack!r}, which is not a RulePack")
         validate_pack(pack)
     _check_reporters(contribution.reporters)
     return contribution._replace(
@@ -95,7 +95,7 @@ def validate_pack(pack: RulePack) -> None:
     """Raise PluginError, naming the page and line, for the first error in a rule pack."""
     files = list(pack.list_files())
     if not files:
-        raise PluginError(f"the rule pack {pack.name!r} has no page in {pack.pages}")
+        raise PluginError(f"the rule pack {pack.name!r} has no pages in {pack.pages}")
     for file in files:
         _check_front_matter(file.name, split_page(file)["front"])
         page = read_page(file, pack.package)
@@ -121,8 +121,8 @@ def _check_import_allowed(page: RulePage, pack: RulePack) -> None:
     )
     if page.check and not (pack.installed or page.check.startswith(allowed_prefixes)):
         raise PluginError(
-            f"{page.file}: its check {page.check} is not imported, for the pack is not installed: "
-            "--package must name the package that holds it"
+            f"{page.file}: check {page.check} was not imported because the pack is not installed: "
+            "allow its package with --package"
         )
 
 
@@ -132,9 +132,9 @@ def _check_options(page: RulePage, check: Callable[..., object]) -> None:
         bool(page.options),
     )
     if takes_options and not declares_options:
-        raise PluginError(f"{page.file}: its check {page.check} has options; the page states none")
+        raise PluginError(f"{page.file}: check {page.check} takes options; the page declares none")
     if declares_options and not takes_options:
-        raise PluginError(f"{page.file}: states options, but its check {page.check} has none")
+        raise PluginError(f"{page.file}: declares options, but check {page.check} has none")
     defaults = {
         name: option.default for name, option in page.options.items() if option.default is not None
     }
@@ -147,7 +147,7 @@ def _check_reporters(reporters: Mapping[str, str]) -> None:
         raise PluginError(f"qoslint_reporters must return a mapping, not {reporters!r}")
     for name, function in reporters.items():
         if not isinstance(name, str) or not _FORMAT_NAME.fullmatch(name):
-            raise PluginError(f"qoslint_reporters: a format cannot be named {name!r}")
+            raise PluginError(f"qoslint_reporters: invalid format name {name!r}")
         if not isinstance(function, str) or not _DOTTED_NAME.fullmatch(function):
             raise PluginError(
                 f"qoslint_reporters: {name!r} must be the dotted name of a function, "
@@ -168,7 +168,7 @@ def _validate_profiles(items: Iterable[object]) -> Iterator[Json]:
                 f"{label}: {format_field_path(error.path)} {error.message}"
             ) from error
         if "kubeletConfig" in profile:
-            raise PluginError(f"{label}: no file of a plugin can be its kubeletConfig; use kubelet")
+            raise PluginError(f"{label}: plugins cannot use kubeletConfig; use kubelet")
         yield profile
 
 
@@ -192,7 +192,7 @@ def _validate_items(
         try:
             data = json.loads(json.dumps(item))
         except (TypeError, ValueError, RecursionError) as error:
-            raise PluginError(f"{label} is no JSON data: {error}") from error
+            raise PluginError(f"{label} is not JSON data: {error}") from error
         for problem in schema.validate_json(data, schema_name):
             raise PluginError(f"{label}: {problem.message}")
         yield label, data

@@ -78,9 +78,9 @@ def report_stale_entries(stale: Mapping[FindingKey, int]) -> Iterator[Notice]:
         verb = "occurs" if total == 1 else "occur"
         first = f"{rule} on {label}{f' at {field}' if field else ''}"
         yield Notice(
-            f"{format_count(total, 'finding')} of the baseline no longer {verb}"
-            f"{': ' if total == 1 else ', such as '}{first}. Give the file as --baseline and as "
-            "--write-baseline to take out what is gone."
+            f"{format_count(total, 'baseline finding')} no longer {verb}"
+            f"{': ' if total == 1 else ', such as '}{first}. To prune the file, pass it to both "
+            "--baseline and --write-baseline."
         )
 
 

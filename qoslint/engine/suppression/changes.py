@@ -202,7 +202,7 @@ def _find_latest_expiry(matching: Iterable[ScopedSuppression]) -> datetime.date:
     return max(scoped.suppression.last_day or datetime.date.min for scoped in matching)
 
 
-_EFFECT_OMITTED = "leave out"
+_EFFECT_OMITTED = "hides"
 
 
 class RuleRelaxation(NamedTuple):
@@ -211,7 +211,7 @@ class RuleRelaxation(NamedTuple):
     path: FieldPath
     """The config field responsible; it may have been deleted."""
     clause: str
-    """The verb phrase that precedes the rule code in a message, such as `ignore`."""
+    """The verb phrase that precedes the rule code in a message, such as `ignoring`."""
     effect: str
     """The verb phrase that precedes the findings in a message."""
 
@@ -240,19 +240,19 @@ def _detect_relaxation(
     if head_rule is None:
         for index, prefix in enumerate(after.ignore):
             if code.startswith(prefix):
-                return RuleRelaxation(("rules", "ignore", index), "ignore", _EFFECT_OMITTED)
+                return RuleRelaxation(("rules", "ignore", index), "ignoring", _EFFECT_OMITTED)
         key = "select" if after.select else "preset"
-        return RuleRelaxation(("rules", key), "no longer select", _EFFECT_OMITTED)
+        return RuleRelaxation(("rules", key), "deselecting", _EFFECT_OMITTED)
     if head_rule.severity < rule.severity:
         longest_prefix = max(
             (prefix for prefix in after.severity if code.startswith(prefix)), key=len, default=""
         )
         field = ("rules", "severity", *([longest_prefix] if longest_prefix else []))
-        return RuleRelaxation(field, "lower the severity of", "tell less severely")
+        return RuleRelaxation(field, "lowering the severity of", "downgrades")
     if head_rule.options != rule.options:
-        return RuleRelaxation(("rules", "options", code), "have other options for", _EFFECT_OMITTED)
+        return RuleRelaxation(("rules", "options", code), "reconfiguring", _EFFECT_OMITTED)
     if code.startswith(before.strict) and not code.startswith(after.strict):
-        return RuleRelaxation(("rules", "strict"), "no longer make strict", _EFFECT_OMITTED)
+        return RuleRelaxation(("rules", "strict"), "allowing suppression of", _EFFECT_OMITTED)
     return None
 
 

@@ -37,8 +37,8 @@ def load_reporter(name: str, formats: Mapping[str, str]) -> Reporter:
         PluginError: The reporter cannot be imported.
     """
     if name not in formats:
-        hint = format_suggestion(name, formats) or f"; there are {', '.join(formats)}"
-        raise UsageError(f"there is no format {name!r}{hint}")
+        hint = format_suggestion(name, formats) or f"; available formats: {', '.join(formats)}"
+        raise UsageError(f"unknown format {name!r}{hint}")
     module, _, function = formats[name].rpartition(".")
     try:
         reporter: Reporter = getattr(import_module(module), function)

@@ -355,8 +355,8 @@ def _build_related_location(number: int, related: RelatedLocation) -> object:
 def _build_notifications(report: Report, dropped: int) -> Iterator[object]:
     if dropped:
         text = (
-            f"{dropped} results are left out, the least severe: code scanning takes "
-            f"{MAX_RESULTS:,} of them, and {MAX_COMPRESSED_BYTES // 1_000_000} MB when compressed."
+            f"{dropped} less severe results were omitted: code scanning accepts at most "
+            f"{MAX_RESULTS:,} results and {MAX_COMPRESSED_BYTES // 1_000_000} MB when compressed."
         )
         yield om.Notification(level="warning", message=om.Message(text=text))
     for line in report.failed_checks:

@@ -77,9 +77,9 @@ def test_exit_status_follows_fail_on(qoslint, repository, text, arguments, statu
         (["missing"], "qoslint: 'missing' does not exist\n"),
         (["--ignore", "QQS901"], "qoslint: unknown rule 'QQS901', did you mean 'QOS901'?\n"),
         (["--output", "pdf"], "--output 'pdf' is not FORMAT:FILE"),
-        (["--output", "pdf:x"], "there is no format 'pdf'; there are text, concise, json, sarif, "),
+        (["--output", "pdf:x"], "unknown format 'pdf'; there are text, concise, json, sarif, "),
         (["--config", "none.yaml"], "'none.yaml' does not exist"),
-        (["--format", "jsno"], "qoslint: there is no format 'jsno', did you mean 'json'?\n"),
+        (["--format", "jsno"], "qoslint: unknown format 'jsno', did you mean 'json'?\n"),
     ],
 )
 def test_invalid_option_exits_with_status_2(qoslint, repository, arguments, message):
@@ -121,9 +121,8 @@ def test_require_current_baseline_lists_stale_entries(qoslint, repository):
     result = qoslint(*arguments, "--format", "concise")
     assert (result.returncode, result.stdout) == (1, "")
     assert re.fullmatch(
-        r"qoslint: --require-current-baseline: \d findings? of the baseline no longer occurs?.*"
-        r"QOS201 on .* Give the file as --baseline and as --write-baseline to take out what is "
-        r"gone\.\n",
+        r"qoslint: --require-current-baseline: \d baseline findings? no longer occurs?.*"
+        r"QOS201 on .* To prune the file, pass it to both --baseline and --write-baseline\.\n",
         result.stderr,
     )
 

@@ -74,8 +74,8 @@ def test_reports_missing_and_unexpected_findings_by_line(run_examples):
         "ACME101-bare.md\n"
         "  ok      Both\n"
         "  FAILED  Wrong\n"
-        f"    ACME101-bare.md:{line}: QOS201 was expected here, and not found\n"
-        f"    ACME101-bare.md:{line}: QOS103 was found here, and not expected\n"
+        f"    ACME101-bare.md:{line}: QOS201 was expected here but not reported\n"
+        f"    ACME101-bare.md:{line}: QOS103 was reported here but not expected\n"
         "2 examples, 1 failed.\n"
     )
 
@@ -83,7 +83,7 @@ def test_reports_missing_and_unexpected_findings_by_line(run_examples):
 def test_page_needs_example_that_triggers_rule(run_examples):
     result = run_examples(make_page())
     assert result.returncode == 1
-    assert "ACME101-bare.md:9: no example shows what ACME101 finds" in result.stdout
+    assert "ACME101-bare.md:9: no example triggers ACME101" in result.stdout
 
 
 INVALID_EXAMPLE = PASSING_EXAMPLE.replace("    - name: app", "    - [name: app")
@@ -93,14 +93,14 @@ INVALID_PAGES = {
         make_page(PASSING_EXAMPLE, front=FRONT_MATTER.replace("since", "sinse")),
         "ACME101-bare.md:6: unknown key 'sinse', did you mean 'since'?",
     ),
-    "no YAML": (make_page(INVALID_EXAMPLE), "ACME101-bare.md:23: the fence is no YAML: "),
+    "no YAML": (make_page(INVALID_EXAMPLE), "ACME101-bare.md:23: invalid YAML in the example: "),
     "a code that does not exist": (
         make_page(PASSING_EXAMPLE.replace("ACME101", "ACME110")),
-        "ACME101-bare.md:22: there is no rule 'ACME110', did you mean 'ACME101'?",
+        "ACME101-bare.md:22: unknown rule 'ACME110', did you mean 'ACME101'?",
     ),
     "a check that does not exist": (
         make_page(PASSING_EXAMPLE, front=FRONT_MATTER.replace("best_effort_pod", "best_effort")),
-        "ACME101-bare.md: its check qoslint.checks.best_effort cannot be imported: ",
+        "ACME101-bare.md: check qoslint.checks.best_effort cannot be imported: ",
     ),
     "settings of an example": (
         make_page(PASSING_EXAMPLE + '\n```yaml title=".qoslint.yaml"\nkubernets: "1.36"\n```\n'),
@@ -116,7 +116,7 @@ INVALID_PAGES = {
     ),
     "a file whose name is another's in the findings": (
         make_page(TITLED_EXAMPLE.format("./manifest.yaml")),
-        "the file './manifest.yaml' is outside of its example, or its name is no plain path",
+        "the file './manifest.yaml' must be a normalized path inside the example",
     ),
     "a file that cannot be written": (
         make_page(TITLED_EXAMPLE.format("x" * 300 + ".yaml")),
@@ -159,7 +159,7 @@ def test_custom_check_is_loaded_from_package(run_examples, tmp_path, monkeypatch
     code = "def check_pod(verdict):\n    yield from {}['missing']\n"
     (tmp_path / "mychecks/bare.py").write_text(code, "utf-8")
     text = make_page(PASSING_EXAMPLE, front=FRONT_MATTER.replace("check: best_effort_pod\n", ""))
-    assert "names no `check`, and its pack has no package of checks" in run_examples(text).stderr
+    assert "set `check`, or give the rule pack a package of checks" in run_examples(text).stderr
     result = run_examples(text, "--package", "mychecks")
     assert result.returncode == 1
     assert "ACME101-bare.md: a check failed: ACME101 on Pod default/bare: KeyError" in result.stdout
@@ -189,7 +189,7 @@ def test_rejects_page_that_is_not_a_regular_file(qoslint, tmp_path):
     (tmp_path / "pack/ACME102-zero.md").symlink_to("/dev/zero")
     result = qoslint("test", "pack")
     assert result.returncode == 2
-    assert "ACME101-pipe.md: the page cannot be read: it is no regular file" in result.stderr
+    assert "ACME101-pipe.md: the page cannot be read: not a regular file" in result.stderr
 
 
 @pytest.mark.parametrize("piece", ["```\n", "```a\n", " ", "#~ ", "# ", "#\t~, "])
@@ -213,7 +213,7 @@ def test_rejects_code_of_built_in_rule(qoslint, tmp_path):
     shutil.copy(find_data_dir("rules") / "QOS103-best-effort-pod.md", tmp_path / "pack")
     result = qoslint("test", "pack", "--package", "qoslint.checks")
     assert result.returncode == 2
-    assert "the rule packs 'qoslint' and 'pack' both have a rule QOS103: " in result.stderr
+    assert "the rule packs 'qoslint' and 'pack' both define rule QOS103: " in result.stderr
 
 
 @pytest.mark.parametrize("directory", ["nowhere", "file.md"])

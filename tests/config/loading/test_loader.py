@@ -100,18 +100,18 @@ def test_chart_uses_kubernetes_version_of_its_cluster(repository):
 
 def test_error_includes_line_of_field(repository):
     config = repository.load_text("rules:\n  ignore:\n  - QOS999\n")
-    error = config.file.error(("rules", "ignore", 0), "there is no rule 'QOS999'")
-    assert str(error) == ".qoslint.yaml:3: there is no rule 'QOS999'"
+    error = config.file.error(("rules", "ignore", 0), "unknown rule 'QOS999'")
+    assert str(error) == ".qoslint.yaml:3: unknown rule 'QOS999'"
 
 
 @pytest.mark.parametrize(
     ("options", "message"),
     [
         ("{QOS702: {floor: 1}}", "rules.options.QOS702 has no options"),
-        ("{QOS799: {floor: 1}}", "rules.options.QOS799 is no rule"),
+        ("{QOS799: {floor: 1}}", "rules.options.QOS799 is not a rule"),
         (
             "{QOS701: {flor: 1}}",
-            "rules.options.QOS701.flor is no option of the rule, did you mean 'floor'?",
+            "rules.options.QOS701.flor is not an option of this rule, did you mean 'floor'?",
         ),
         ("{QOS701: {floor: [1]}}", "rules.options.QOS701.floor must be a quantity: "),
     ],

@@ -28,31 +28,31 @@ INVALID_PLUGINS = {
     "raise ValueError('early')": " cannot be loaded: ValueError: early",
     "raise SystemExit(0)": " cannot be loaded: SystemExit: 0",
     "def a(:": " cannot be loaded: SyntaxError: ",
-    "": ": it implements no hook; each needs qoslint.engine.plugins.hooks.hookimpl",
+    "": ": no hooks found; decorate each with qoslint.plugin.hookimpl",
     "def qoslint_reporters(): return {}": ": it implements no hook",
     "@hookimpl\ndef qoslint_rule_pakcs(): return []": (
-        ": there is no hook 'qoslint_rule_pakcs', did you mean 'qoslint_rule_packs'?"
+        ": unknown hook 'qoslint_rule_pakcs', did you mean 'qoslint_rule_packs'?"
     ),
     "@hookimpl\ndef qoslint_reporters(report): return {}": "Argument(s) {'report'} are declared",
     "@hookimpl\ndef qoslint_reporters(): return {}['x']": "cannot be loaded: KeyError: 'x'",
     "@hookimpl\ndef qoslint_rule_packs():\n yield from ()\n raise OSError('late')": "OSError: late",
     "@hookimpl\ndef qoslint_rule_packs(): return RulePack('a', Path('.'), '')": (
-        ": qoslint_rule_packs must return several, not RulePack"
+        ": qoslint_rule_packs must return a list, not RulePack"
     ),
     "@hookimpl\ndef qoslint_rule_packs(): return ['a']": (
-        ": qoslint_rule_packs returns 'a', which is no RulePack"
+        ": qoslint_rule_packs returns 'a', which is not a RulePack"
     ),
     "@hookimpl\ndef qoslint_rule_packs(): return [RulePack('a', Path('/none'), '')]": (
         ": the rule pack 'a' cannot be read in /none: No such file or directory"
     ),
     "@hookimpl\ndef qoslint_workload_kinds(): return {'kinds': []}": (
-        ": qoslint_workload_kinds must return several, not dict"
+        ": qoslint_workload_kinds must return a list, not dict"
     ),
     "@hookimpl\ndef qoslint_workload_kinds(): return [{'source': 'https://a', 'kinds': {}}]": (
         ": qoslint_workload_kinds: item 0: kinds must be a list, not a mapping"
     ),
     "@hookimpl\ndef qoslint_workload_kinds(): return [{1: {2}}]": (
-        ": qoslint_workload_kinds: item 0 is no JSON data: "
+        ": qoslint_workload_kinds: item 0 is not JSON data: "
     ),
     "@hookimpl\ndef qoslint_node_profiles(): return [{'name': 'a', 'capacity': {}}]": (
         ": qoslint_node_profiles: item 0: missing key 'memory' in capacity"
@@ -66,7 +66,7 @@ INVALID_PLUGINS = {
         ": qoslint_node_profiles: item 0: no file of a plugin can be its kubeletConfig"
     ),
     "@hookimpl\ndef qoslint_injectors(): return [{'a': object()}]": (
-        ": qoslint_injectors: item 0 is no JSON data: "
+        ": qoslint_injectors: item 0 is not JSON data: "
     ),
     "@hookimpl\ndef qoslint_injectors(): return [{'name': 'a', 'containers': []}]": (
         ": qoslint_injectors: item 0: missing key 'selection'"
@@ -75,7 +75,7 @@ INVALID_PLUGINS = {
         ": qoslint_reporters must return a mapping, not ['csv']"
     ),
     "@hookimpl\ndef qoslint_reporters(): return {'a:b': 'c.d'}": (
-        ": qoslint_reporters: a format cannot be named 'a:b'"
+        ": qoslint_reporters: invalid format name 'a:b'"
     ),
     "@hookimpl\ndef qoslint_reporters(): return {'csv': 'acme.table:render'}": (
         ": qoslint_reporters: 'csv' must be the dotted name of a function, not 'acme.table:render'"
@@ -99,11 +99,11 @@ def test_error_names_plugin_with_bad_metadata(installation):
 
 
 INVALID_PACKS = {
-    "no page": ({}, ": the rule pack 'acme' has no page in "),
+    "no page": ({}, ": the rule pack 'acme' has no pages in "),
     "file name": ({"readme.md": PAGE}, ": readme.md: a rule page is named CODE-name.md"),
     "no front matter": (
         {"ACME101-a.md": "# Title\n"},
-        ": ACME101-a.md:1: a rule page starts with front matter",
+        ": ACME101-a.md:1: a rule page must start with front matter",
     ),
     "not UTF-8": ({"ACME101-a.md": PAGE + "\udcff"}, ": ACME101-a.md: the page cannot be read: "),
     "broken front matter": (
@@ -124,15 +124,15 @@ INVALID_PACKS = {
     ),
     "no check": (
         {"ACME101-a.md": PAGE, "__init__.py": ""},
-        ": ACME101-a.md: its check MODULE_checks.a cannot be imported: ModuleNotFoundError: ",
+        ": ACME101-a.md: check MODULE_checks.a cannot be imported: ModuleNotFoundError: ",
     ),
     "no such check": (
         {"ACME101-a.md": PAGE.replace("since", "check: best_effort\nsince")},
-        ": ACME101-a.md: its check qoslint.checks.best_effort cannot be imported: ",
+        ": ACME101-a.md: check qoslint.checks.best_effort cannot be imported: ",
     ),
     "no subject": (
         {"ACME101-a.md": PAGE, "a.py": ""},
-        ": ACME101-a.md: its check MODULE_checks.a must define one of check_document, ",
+        ": ACME101-a.md: check MODULE_checks.a must define one of check_document, ",
     ),
     "two subjects": (
         {"ACME101-a.md": PAGE, "a.py": CHECK + CHECK.replace("pod", "object")},
@@ -140,8 +140,8 @@ INVALID_PACKS = {
     ),
     "options of the check": (
         {"ACME101-a.md": PAGE.replace("since", "check: tiny_memory\nsince")},
-        ": ACME101-a.md: its check "
-        "qoslint.checks.quantities.tiny_memory has options; the page states none",
+        ": ACME101-a.md: check "
+        "qoslint.checks.quantities.tiny_memory takes options; the page declares none",
     ),
     "options of the page": (
         {
@@ -150,7 +150,7 @@ INVALID_PACKS = {
             ),
             "a.py": CHECK,
         },
-        ": ACME101-a.md: states options, but its check MODULE_checks.a has none",
+        ": ACME101-a.md: declares options, but check MODULE_checks.a has none",
     ),
     "default of an option": (
         {
@@ -180,7 +180,7 @@ def test_pack_without_package_requires_check_key(installation):
     )
     installation.write({"pages/ACME101-a.md": PAGE})
     assert installation.load_error().endswith(
-        ": ACME101-a.md: names no `check`, and its pack has no package of checks"
+        ": ACME101-a.md: set `check`, or give the rule pack a package of checks"
     )
 
 
@@ -190,29 +190,29 @@ def test_duplicate_code_error_names_both_packs(installation):
     with pytest.raises(PluginError) as raised:
         select_rules(RuleSelection(), load_plugins().rule_packs)
     assert str(raised.value) == (
-        "the rule packs 'acme' and 'other' both have a rule ACME101: ACME101-a.md and ACME101-b.md"
+        "the rule packs 'acme' and 'other' both define rule ACME101: ACME101-a.md and ACME101-b.md"
     )
 
 
 def test_pack_cannot_reuse_builtin_code(installation):
     installation.add_rule_pack({"QOS103-a.md": PAGE, "a.py": CHECK})
-    with pytest.raises(PluginError, match="'qoslint' and 'acme' both have a rule QOS103"):
+    with pytest.raises(PluginError, match="'qoslint' and 'acme' both define rule QOS103"):
         select_rules(RuleSelection(), load_plugins().rule_packs)
 
 
 CONFLICTS = {
     "qoslint_reporters": (
         "{'csv': 'a.b'}",
-        "acme 1.0 and other 1.0 both give the format 'csv'",
+        "acme 1.0 and other 1.0 both define the format 'csv'",
     ),
     "qoslint_node_profiles": (
         "[{'name': 'a', 'capacity': {'memory': 1}}]",
-        "acme 1.0 and other 1.0 both give the node profile 'a'",
+        "acme 1.0 and other 1.0 both define the node profile 'a'",
     ),
     "qoslint_workload_kinds": (
         "[{'source': 'https://a',"
         " 'kinds': [{'groups': ['a.b'], 'kinds': ['C'], 'builtBy': 'it'}]}]",
-        "acme 1.0 and other 1.0 both give the kind 'C.a.b'",
+        "acme 1.0 and other 1.0 both define the kind 'C.a.b'",
     ),
 }
 
@@ -227,7 +227,7 @@ def test_conflict_error_names_both_plugins(installation, hook):
 
 def test_builtin_format_cannot_be_overridden(installation):
     installation.add_plugin("@hookimpl\ndef qoslint_reporters(): return {'json': 'a.b'}")
-    assert installation.load_error() == "qoslint and acme 1.0 both give the format 'json'"
+    assert installation.load_error() == "qoslint and acme 1.0 both define the format 'json'"
 
 
 def test_error_names_missing_or_failing_reporter(installation):
@@ -245,7 +245,7 @@ def test_error_names_missing_or_failing_reporter(installation):
         load_reporter("none", formats)
     with pytest.raises(PluginError, match=rf"'bad' \({module}\.bad\) failed: ValueError: no rep"):
         render_report("bad", None, None, formats=formats)
-    with pytest.raises(UsageError, match="there is no format 'nome', did you mean 'none'"):
+    with pytest.raises(UsageError, match="unknown format 'nome', did you mean 'none'"):
         load_reporter("nome", formats)
 
 

@@ -217,7 +217,7 @@ def test_result_limit_keeps_most_severe(report):
     notifications = run["invocations"][0]["toolExecutionNotifications"]
     assert len(run["results"]) == MAX_RESULTS
     assert run["results"][-1]["level"] == "error"
-    assert notifications[0]["message"]["text"].startswith("1 results are left out")
+    assert notifications[0]["message"]["text"].startswith("1 less severe results were omitted")
 
 
 @pytest.mark.slow
@@ -234,10 +234,10 @@ def test_size_limit_keeps_most_severe(report, monkeypatch):
     [notification] = [
         item
         for item in run["invocations"][0]["toolExecutionNotifications"]
-        if "left out" in item["message"]["text"]
+        if "omitted" in item["message"]["text"]
     ]
     assert notification["message"]["text"].startswith(
-        f"{800 - len(run['results'])} results are left out"
+        f"{800 - len(run['results'])} less severe results were omitted"
     )
 
 

@@ -258,7 +258,7 @@ def test_reports_remote_chart_at_first_reference(run_check):
     assert (finding.rule, finding.location.file) == ("QOS902", "a.yaml")
     assert finding.objects == ("Application argocd/a", "Application argocd/b")
     assert [(entry.location.file, entry.message) for entry in finding.related] == [
-        ("b.yaml", "the same of Application argocd/b")
+        ("b.yaml", "also affects Application argocd/b")
     ]
 
 

@@ -127,7 +127,7 @@ def test_renamed_workload_is_new(run_check):
         {"a.yaml": make_manifest("shop")}, "--baseline", BASELINE
     )
     assert (status, locations) == (1, ["a.yaml:12", "a.yaml:15"])
-    assert "2 findings of the baseline no longer occur, such as QOS701 on" in notices
+    assert "2 baseline findings no longer occur, such as QOS701 on" in notices
 
 
 @pytest.mark.slow
@@ -140,7 +140,7 @@ def test_fixing_some_findings_keeps_the_rest_suppressed(run_check, read_baseline
     status, locations, notices = run_check({"a.yaml": text}, "--baseline", BASELINE)
     assert (status, locations) == (0, [])
     assert notices.startswith(
-        "5 findings of the baseline no longer occur, such as QOS701 on Deployment shop/web at "
+        "5 baseline findings no longer occur, such as QOS701 on Deployment shop/web at "
         f"{memory_field('c0')}."
     )
     assert run_check({}, "--baseline", BASELINE, "--require-current-baseline")[0] == 1
@@ -206,10 +206,11 @@ def test_reports_stale_entries_only_for_checked_objects(run_check, read_baseline
         "x/a.yaml": make_manifest("a", memory="4Gi"),
         "y/b.yaml": make_manifest("b", memory="4Gi"),
     }
-    assert run_check(fixed, "x", "--baseline", BASELINE)[2].count("2 findings of the baseline") == 1
-    assert run_check({}, "x/a.yaml", "--baseline", BASELINE)[2].count("of the baseline") == 0
+    assert run_check(fixed, "x", "--baseline", BASELINE)[2].count("2 baseline findings") == 1
+    assert run_check({}, "x/a.yaml", "--baseline", BASELINE)[2].count("baseline finding") == 0
     assert (
-        run_check({}, "--baseline", BASELINE, "--ignore", "QOS701")[2].count("of the baseline") == 0
+        run_check({}, "--baseline", BASELINE, "--ignore", "QOS701")[2].count("baseline finding")
+        == 0
     )
     broken = {"z.yaml": "kind: Pod\nspec: [\n"}
     run_check(broken, "x", "--baseline", BASELINE, "--write-baseline", BASELINE)
@@ -219,7 +220,7 @@ def test_reports_stale_entries_only_for_checked_objects(run_check, read_baseline
 def test_entries_are_not_stale_while_a_file_is_unreadable(run_check):
     run_check({"a.yaml": make_manifest()}, "--write-baseline", BASELINE)
     files = {"z.yaml": "kind: Pod\nspec: [\n"}
-    assert "of the baseline" not in run_check(files, "--baseline", BASELINE, deleted=["a.yaml"])[2]
+    assert "baseline finding" not in run_check(files, "--baseline", BASELINE, deleted=["a.yaml"])[2]
 
 
 def test_omits_findings_suppressed_by_comments(run_check, read_baseline):

@@ -25,7 +25,7 @@ def test_reports_new_baseline_entries_at_first_line(history, list_new_suppressio
     history.commit({})
     ((file, line, message),) = list_new_suppressions("--baseline", "known.json")
     assert (file, line) == ("known.json", 1)
-    assert message == (f"Since HEAD~1, the baseline accepts 2 errors: {WEB_FINDING}.")
+    assert message == (f"Since HEAD~1, the baseline suppresses 2 errors: {WEB_FINDING}.")
     assert list_new_suppressions("--baseline", "known.json", since="HEAD") == []
     renamed = make_deployment().replace("name: web", "name: shop")
     history.commit({"b.yaml": renamed}, "a.yaml")
@@ -36,7 +36,7 @@ def test_reports_new_baseline_entries_at_first_line(history, list_new_suppressio
     history.run("check", "--write-baseline", "known.json")
     history.commit({})
     ((*_, message),) = list_new_suppressions("--baseline", "known.json", since="HEAD~2")
-    assert "accepts 2 errors: QOS701 on Deployment other/other" in message
+    assert "suppresses 2 errors: QOS701 on Deployment other/other" in message
 
 
 def test_ignores_move_from_comment_to_baseline(history, list_new_suppressions):
@@ -55,18 +55,18 @@ def test_ignores_move_from_comment_to_baseline(history, list_new_suppressions):
         (
             f"{RULES_PREFIX}  ignore:\n    - QOS903\n    - QOS70\n",
             5,
-            "ignore QOS701 and so leave out",
+            "ignoring QOS701 hides",
         ),
-        ("rules:\n  select: [QOS903]\n", 2, "no longer select QOS701 and so leave out"),
+        ("rules:\n  select: [QOS903]\n", 2, "deselecting QOS701 hides"),
         (
             f"{RULES_PREFIX}  severity:\n    QOS701: note\n",
             4,
-            "lower the severity of QOS701 and so tell less severely",
+            "lowering the severity of QOS701 downgrades",
         ),
         (
             "rules:\n  ignore: [QOS701]\n  select: [QOS903, QOS701]\n",
             2,
-            "ignore QOS701 and so leave out",
+            "ignoring QOS701 hides",
         ),
     ],
 )
@@ -80,7 +80,7 @@ def test_reports_relaxed_rule_at_its_config_line(
         (
             ".qoslint.yaml",
             line,
-            f"Since HEAD~1, the settings {expected} 2 errors: {WEB_FINDING}.",
+            f"Since HEAD~1, {expected} 2 errors: {WEB_FINDING}.",
         )
     ]
 
@@ -120,7 +120,7 @@ def test_reports_deleted_config_at_hidden_finding(history, list_new_suppressions
     history.commit({}, ".qoslint.yaml")
     ((file, line, message),) = list_new_suppressions()
     assert (file, line) == ("a.yaml", 15)
-    assert message.startswith("Since HEAD~1, the settings no longer select QOS808 and so leave out")
+    assert message.startswith("Since HEAD~1, deselecting QOS808 hides")
 
 
 def test_reports_rule_that_is_no_longer_strict(history, list_new_suppressions):
@@ -129,7 +129,7 @@ def test_reports_rule_that_is_no_longer_strict(history, list_new_suppressions):
     history.commit({".qoslint.yaml": RULES})
     ((file, line, message),) = list_new_suppressions()
     assert (file, line) == (".qoslint.yaml", 1)
-    assert "no longer make strict QOS701 and so leave out 2 errors" in message
+    assert "allowing suppression of QOS701 hides 2 errors" in message
 
 
 def test_reports_option_change_only_if_it_hides_findings(history, list_new_suppressions):
@@ -141,7 +141,7 @@ def test_reports_option_change_only_if_it_hides_findings(history, list_new_suppr
     assert list_new_suppressions() == []
     history.commit({".qoslint.yaml": options.format(20)})
     ((*_, message),) = list_new_suppressions()
-    assert "other options for QOS403 and so leave out 1 warning" in message
+    assert "reconfiguring QOS403 hides 1 warning" in message
 
 
 def test_ignores_comment_for_strict_rule(history, list_new_suppressions):

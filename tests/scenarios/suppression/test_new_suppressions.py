@@ -19,7 +19,7 @@ def test_reports_new_comment_with_finding_and_reason(history, list_new_suppressi
     ((file, line, message),) = list_new_suppressions()
     assert (file, line) == ("a.yaml", 17)
     assert message.startswith(
-        f"Since HEAD~1, this comment accepts 1 error: {WEB_FINDING} (requests.memory of "
+        f"Since HEAD~1, this comment suppresses 1 error: {WEB_FINDING} (requests.memory of "
         "Deployment shop/web is 400, which is 400 bytes"
     )
     assert message.endswith("No expiry, reason: 'the load test wants it'.")
@@ -32,7 +32,7 @@ def test_reports_comment_once_with_count(history, list_new_suppressions):
     ((file, line, message),) = list_new_suppressions()
     assert (file, line) == ("a.yaml", 12)
     assert message == (
-        f"Since HEAD~1, this comment accepts 2 errors: {WEB_FINDING}. Expires 9999-01-01, no "
+        f"Since HEAD~1, this comment suppresses 2 errors: {WEB_FINDING}. Expires 9999-01-01, no "
         "reason."
     )
 
@@ -137,7 +137,7 @@ def test_reports_exception_at_its_line(history, list_new_suppressions):
     )
     ((file, line, message),) = list_new_suppressions()
     assert (file, line) == (".qoslint.yaml", 5)
-    assert message.startswith(f"Since HEAD~1, this exception accepts 2 errors: {WEB_FINDING}.")
+    assert message.startswith(f"Since HEAD~1, this exception suppresses 2 errors: {WEB_FINDING}.")
 
 
 @pytest.mark.parametrize(
@@ -157,7 +157,7 @@ def test_reports_widened_exception(history, list_new_suppressions, before, after
     history.commit({".qoslint.yaml": make_exceptions_config(before), "a.yaml": make_deployment()})
     history.commit({".qoslint.yaml": make_exceptions_config(after)})
     messages = [message for *_, message in list_new_suppressions()]
-    assert [f"accepts {count} error" in finding for finding in messages] == [True] * bool(count)
+    assert [f"suppresses {count} error" in finding for finding in messages] == [True] * bool(count)
 
 
 def test_existing_exception_covers_new_workload(history, list_new_suppressions):
@@ -176,10 +176,10 @@ def test_reports_annotation_at_its_line(history, list_new_suppressions):
     history.commit({"a.yaml": make_annotated_deployment(name="qoslint.dev/ignore.app")})
     ((file, line, message),) = list_new_suppressions()
     assert (file, line) == ("a.yaml", 5)
-    assert message.startswith(f"Since HEAD~1, this annotation accepts 1 error: {WEB_FINDING}")
+    assert message.startswith(f"Since HEAD~1, this annotation suppresses 1 error: {WEB_FINDING}")
     history.commit({"a.yaml": make_annotated_deployment()})
     ((*_, message),) = list_new_suppressions()
-    assert message.startswith(f"Since HEAD~1, this annotation accepts 1 error: {WEB_FINDING}")
+    assert message.startswith(f"Since HEAD~1, this annotation suppresses 1 error: {WEB_FINDING}")
     history.commit(
         {"b/b.yaml": make_annotated_deployment().replace("name: web", "name: shop")}, "a.yaml"
     )
@@ -242,7 +242,7 @@ def test_reports_annotation_from_chart_values(history, list_new_suppressions):
     history.commit({".qoslint.yaml": RULES, **CHART})
     history.commit({"values.yaml": "memory: 400\nok: QOS701 the load test\n"})
     ((*_, message),) = list_new_suppressions()
-    assert message.startswith("Since HEAD~1, this annotation accepts 1 error: QOS701 on Pod")
+    assert message.startswith("Since HEAD~1, this annotation suppresses 1 error: QOS701 on Pod")
     history.commit({"values.yaml": "memory: 300\nok: QOS701 the load test\n"})
     assert list_new_suppressions() == []
 

@@ -157,8 +157,8 @@ def check_since(base: RevisionInput, head: RevisionInput) -> ChangeCheckResult:
         filter_changed_findings(result.report.findings, base_findings, touches, renames.clusters)
     )
     notices = (
-        *result.report.notices,
         *_report_omitted_findings(len(result.report.findings) - len(findings), base),
+        *result.report.notices,
     )
     report = result.report._replace(findings=findings, notices=notices)
     full_report = _drop_change_rules(

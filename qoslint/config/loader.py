@@ -14,7 +14,7 @@ from qoslint.config.clusters import ClusterEntry, parse_clusters
 from qoslint.config.file import ConfigFile, locate_config_refs
 from qoslint.config.lookup import ProjectInputs
 from qoslint.core.errors import format_suggestion
-from qoslint.core.findings import FieldRef, Location, Notice, Severity
+from qoslint.core.findings import FieldRef, Location, Notice, NoticeKind, Severity
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.engine.plugins.registry import PluginRegistry
@@ -251,7 +251,8 @@ def _report_unverified_versions(clusters: Iterable[ClusterSpec]) -> Iterator[Not
     ):
         yield Notice(
             f"Results for Kubernetes {version} follow its source code but are unverified; "
-            f"{VERIFIED_VERSIONS[0]} to {VERIFIED_VERSIONS[-1]} are verified."
+            f"{VERIFIED_VERSIONS[0]} to {VERIFIED_VERSIONS[-1]} are verified.",
+            kind=NoticeKind.ASSUMPTION,
         )
 
 
@@ -265,4 +266,5 @@ def report_approximate_nodes(clusters: Iterable[ClusterSpec]) -> Iterator[Notice
                 f"{node.approximate.max_memory} of memory; scores use the minimum. Set the "
                 "capacity for exact scores.",
                 node.ref.object.source,
+                kind=NoticeKind.ASSUMPTION,
             )

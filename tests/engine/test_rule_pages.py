@@ -39,5 +39,5 @@ def test_diff_replaces_matching_lines(diff, expected):
 
 @pytest.mark.parametrize("diff", ["-  x: 1\n+  x: 2\n", "-z: 1\n", "-: 2\n+: 3\n"])
 def test_hunk_must_match_exactly_once(diff):
-    with pytest.raises(PluginError, match=r"a diff fits [02] places of its file"):
+    with pytest.raises(PluginError, match=r"a diff hunk must match once, but matches [02] times"):
         apply_diff(TEXT, diff)

@@ -145,12 +145,12 @@ def summarize_pods(clusters: Iterable[EvaluatedCluster]) -> Iterator[PodSummary]
     """Yield a summary per pod template, sorted by cluster, namespace, kind and name."""
     for cluster in sorted(clusters, key=lambda entry: entry.cluster.name):
         evaluations = {
-            id(evaluated): evaluation
+            evaluated: evaluation
             for evaluation, workloads in cluster.evaluations
             for evaluated in workloads
         }
         for evaluated in cluster.workloads:
-            yield _summarize_pod(evaluated, evaluations.get(id(evaluated)))
+            yield _summarize_pod(evaluated, evaluations.get(evaluated))
 
 
 def _summarize_pod(evaluated: EvaluatedWorkload, evaluation: PodEvaluation | None) -> PodSummary:

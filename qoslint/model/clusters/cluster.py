@@ -10,7 +10,7 @@ from itertools import groupby
 from operator import attrgetter, itemgetter
 from typing import NamedTuple
 
-from qoslint.core.findings import FieldRef, Notice
+from qoslint.core.findings import FieldRef, Notice, NoticeKind
 from qoslint.core.text import join_truncated
 from qoslint.k8s.api.features import Features, resolve_features
 from qoslint.k8s.api.priority import (
@@ -369,7 +369,8 @@ def _report_missing_namespaces(clusters: Sequence[Cluster]) -> Iterator[Notice]:
             f"Namespace {join_truncated(namespaces, len(namespaces))} is not defined in "
             f"{'clusters' if len(names) > 1 else 'cluster'} {join_truncated(names, len(names))}. "
             "Assuming that it has no labels or annotations that enable "
-            f"{join_truncated(mutators, len(mutators))}."
+            f"{join_truncated(mutators, len(mutators))}.",
+            kind=NoticeKind.ASSUMPTION,
         )
 
 

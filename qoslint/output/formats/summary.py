@@ -91,9 +91,14 @@ def _select_notices(report: Report, kind: NoticeKind) -> list[Notice]:
     return [notice for notice in report.notices if notice.kind is kind]
 
 
+def _get_notice_limit(report: Report) -> int:
+    """Keep a clean run to three lines."""
+    return _MAX_LISTED if report.findings or _is_incomplete(report) else 1
+
+
 def _format_notices(report: Report, style: Style) -> Iterator[Cell]:
     if style.verbosity == 0:  # with -v, `format_details` lists them all
-        for notice in _select_notices(report, NoticeKind.INFO)[:_MAX_LISTED]:
+        for notice in _select_notices(report, NoticeKind.INFO)[: _get_notice_limit(report)]:
             yield join(styled("note:", "note"), f" {format_notice(notice)}")
 
 
@@ -139,7 +144,7 @@ def _format_remarks(report: Report, style: Style) -> Iterator[str]:
     hidden = {
         "summarized finding": len(report.findings)
         - len(omit_summarized_findings(report, style).findings),
-        "more notice": len(_select_notices(report, NoticeKind.INFO)[_MAX_LISTED:]),
+        "more notice": len(_select_notices(report, NoticeKind.INFO)[_get_notice_limit(report) :]),
         "assumption": len(_select_notices(report, NoticeKind.ASSUMPTION)),
     }
     if style.verbosity <= 0 and any(hidden.values()):

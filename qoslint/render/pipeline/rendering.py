@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
-from qoslint.core.findings import Notice
+from qoslint.core.findings import Notice, NoticeKind
 from qoslint.render.errors import RenderError, RendererUnavailableError
 from qoslint.render.gitops.argocd.sources import iter_deployed_files
 from qoslint.render.gitops.repository import LocalRepository
@@ -140,7 +140,9 @@ def _parse_overlay_output(
 ) -> RenderResult:
     source_map.builds[prepared.target.id] = prepared.overlay, built
     skipped = tuple(
-        Notice(item.message, item.file, item.line) for item in prepared.omissions if not item.remote
+        Notice(item.message, item.file, item.line, kind=NoticeKind.ASSUMPTION)
+        for item in prepared.omissions
+        if not item.remote
     )
     output = RenderOutput(
         prepared.inputs, (RenderedText("", built.text),), skipped, prepared.remote_errors
@@ -152,7 +154,10 @@ def _parse_overlay_output(
         first, *others = sorted(prepared.absent.files)
         more = f" and {len(others)} more" if others else ""
         notice = Notice(
-            f"Missing generator input is assumed to be empty: {first}{more}.", kustomization, 1
+            f"Missing generator input is assumed to be empty: {first}{more}.",
+            kustomization,
+            1,
+            kind=NoticeKind.ASSUMPTION,
         )
         output = output._replace(
             assumptions=(*output.assumptions, notice),

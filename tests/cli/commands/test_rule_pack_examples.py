@@ -108,11 +108,11 @@ INVALID_PAGES = {
     ),
     "a file elsewhere": (
         make_page(TITLED_EXAMPLE.format("../elsewhere.yaml")),
-        "ACME101-bare.md:16: Both: the file '../elsewhere.yaml' is outside of its example",
+        "ACME101-bare.md:16: Both: the file '../elsewhere.yaml' must be a normalized path",
     ),
     "an absolute file": (
         make_page(TITLED_EXAMPLE.format("/tmp/elsewhere.yaml")),
-        "the file '/tmp/elsewhere.yaml' is outside of its example",
+        "the file '/tmp/elsewhere.yaml' must be a normalized path",
     ),
     "a file whose name is another's in the findings": (
         make_page(TITLED_EXAMPLE.format("./manifest.yaml")),
@@ -179,7 +179,7 @@ def test_untrusted_page_cannot_import_other_modules(run_examples, tmp_path, monk
         )
         result = run_examples(text, *arguments)
         assert result.returncode == 2
-        assert f"its check {package}.bare is not imported" in result.stderr
+        assert f"check {package}.bare was not imported" in result.stderr
     assert not (tmp_path / "run").exists()
 
 
@@ -245,10 +245,12 @@ def test_fix_must_match_diff(run_examples):
     for wrong in (FIXABLE_PAGE, FIXABLE_PAGE + DIFF.replace("500Mi", "500M")):
         result = run_examples(wrong)
         assert result.returncode == 1
-        assert re.search(r"ACME101-bare\.md:\d+: --fix does not make what the diff", result.stdout)
+        assert re.search(
+            r"ACME101-bare\.md:\d+: --fix does not produce the expected diff", result.stdout
+        )
 
 
 def test_inapplicable_diff_names_its_example(run_examples):
     result = run_examples(FIXABLE_PAGE + DIFF.replace("-      resources", "-      res"))
     assert result.returncode == 2
-    assert "Milli-bytes: a diff fits 0 places of its file" in result.stderr
+    assert "Milli-bytes: a diff hunk must match once, but matches 0 times" in result.stderr

@@ -29,7 +29,7 @@ INVALID_PLUGINS = {
     "raise SystemExit(0)": " cannot be loaded: SystemExit: 0",
     "def a(:": " cannot be loaded: SyntaxError: ",
     "": ": no hooks found; decorate each with qoslint.plugin.hookimpl",
-    "def qoslint_reporters(): return {}": ": it implements no hook",
+    "def qoslint_reporters(): return {}": ": no hooks found",
     "@hookimpl\ndef qoslint_rule_pakcs(): return []": (
         ": unknown hook 'qoslint_rule_pakcs', did you mean 'qoslint_rule_packs'?"
     ),
@@ -63,7 +63,7 @@ INVALID_PLUGINS = {
     ),
     "@hookimpl\ndef qoslint_node_profiles():"
     " return [{'name': 'a', 'capacity': {'memory': 1}, 'kubeletConfig': 'a.yaml'}]": (
-        ": qoslint_node_profiles: item 0: no file of a plugin can be its kubeletConfig"
+        ": qoslint_node_profiles: item 0: plugins cannot use kubeletConfig"
     ),
     "@hookimpl\ndef qoslint_injectors(): return [{'a': object()}]": (
         ": qoslint_injectors: item 0 is not JSON data: "
@@ -100,7 +100,10 @@ def test_error_names_plugin_with_bad_metadata(installation):
 
 INVALID_PACKS = {
     "no page": ({}, ": the rule pack 'acme' has no pages in "),
-    "file name": ({"readme.md": PAGE}, ": readme.md: a rule page is named CODE-name.md"),
+    "file name": (
+        {"readme.md": PAGE},
+        ": readme.md: the file name must have the form CODE-name.md",
+    ),
     "no front matter": (
         {"ACME101-a.md": "# Title\n"},
         ": ACME101-a.md:1: a rule page must start with front matter",

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from qoslint.core.findings import Severity
+from qoslint.core.findings import Notice, Severity
 from qoslint.output.formats.registry import render_report
 from qoslint.output.style import Style
 
@@ -81,3 +81,9 @@ def test_unsupported_tool_is_not_a_clean_run(repository):
     report = repository.write({"pod.yaml": POD, "app.jsonnet": "{}"}).check()
     assert render(report, "concise").startswith("Not checked: app.jsonnet")
     assert render(report).endswith("No findings in what was checked\n")
+
+
+def test_clean_run_with_notices_is_three_lines(repository):
+    report = repository.write({"pod.yaml": POD}).check()._replace(notices=(*map(Notice, "abc"),))
+    note, _, result = render(report).splitlines()
+    assert (note, result) == ("note: a", "No findings (-v shows 2 more notices)")

@@ -49,7 +49,7 @@ def test_shared_finding_remains_for_unsuppressed_object(repository):
 @pytest.mark.parametrize("ignored", ["QOS701", "QOS7"])
 def test_strict_rule_cannot_be_ignored(repository, ignored):
     config = f"rules: {{strict: [QOS7], ignore: [{ignored}]}}\n"
-    with pytest.raises(UsageError, match="QOS701 is in rules.strict and cannot be ignored"):
+    with pytest.raises(UsageError, match=r"QOS701 is in rules\.strict and cannot be ignored"):
         repository.write({".qoslint.yaml": config, "a.yaml": make_deployment()}).check()
 
 

@@ -206,7 +206,7 @@ def test_reports_comment_that_targets_qos007(history):
     text = add_ignore_comments(make_deployment(), {17: "behind"}).replace("[QOS701", "[QOS007")
     history.commit({".qoslint.yaml": RULES, "a.yaml": text})
     report = json.loads(history.run("check", "--format", "json").stdout)
-    assert "This comment accepts nothing, for no comment accepts what QOS007 finds." in {
+    assert "Suppression comment has no effect: QOS007 cannot be suppressed this way." in {
         finding["message"] for finding in report["findings"]
     }
 

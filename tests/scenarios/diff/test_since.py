@@ -181,7 +181,7 @@ def test_rejects_incompatible_options(history):
     history.commit({"api.yaml": API})
     for arguments, expected in (
         (("--since", "HEAD", "--fix"), "--since cannot be used with --fix"),
-        (("--config-from", "HEAD"), "give --since too"),
+        (("--config-from", "HEAD"), "requires --since"),
     ):
         result = history.run("check", *arguments)
         assert expected in str(result.exception)

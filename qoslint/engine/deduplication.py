@@ -11,7 +11,14 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import TypeAlias
 
-from qoslint.core.findings import Finding, FindingKey, Location, RelatedLocation, Replacement
+from qoslint.core.findings import (
+    OBJECT,
+    Finding,
+    FindingKey,
+    Location,
+    RelatedLocation,
+    Replacement,
+)
 from qoslint.core.span import FieldPath, Span, format_field_path, get_at_path
 from qoslint.engine.fixes import compute_fixes
 from qoslint.engine.runner import Violation
@@ -47,7 +54,9 @@ def group_violations(items: Iterable[Violation]) -> ViolationGroups:
     """Group equivalent violations, sorted by location."""
     groups: dict[tuple[object, ...], list[Violation]] = {}
     for item in items:
-        identity = (item.group_key,) if item.group_key else (item.location, item.template)
+        identity = (
+            (item.group_key,) if item.group_key else (item.location, item.template, item.help)
+        )
         groups.setdefault((item.rule.page.code, *identity), []).append(item)
     return sorted(_merge_across_clusters(groups.values()), key=_group_sort_key)
 
@@ -104,7 +113,7 @@ def _build_finding(
         fixes=fix,
         edits=edits if all(item.edits for item in items) else (),
         group_key=first.group_key,
-        help=first.help,
+        help=first.help.replace(OBJECT, first.affected.label),
         occurrences=tuple(
             dict.fromkeys(
                 (build_finding_key(item, documents), item.affected.cluster) for item in items

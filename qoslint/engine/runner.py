@@ -269,7 +269,7 @@ def _build_violation(
         affected=affected,
         edits=problem.edits,
         group_key=problem.group_key,
-        help=problem.help.replace(OBJECT, affected.label),
+        help=problem.help,
     )
 
 

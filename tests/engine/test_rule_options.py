@@ -48,10 +48,10 @@ def test_configured_options_are_parsed():
         ({"strict": 1}, "must be true or false"),
         ({"names": "a"}, "must be a list of strings"),
         ({"pods": "kind=Job"}, "must be a list of selectors such as kind=StatefulSet"),
-        ({"pods": ["knd=Job"]}, "must be a list of selectors, but one selects by 'knd', and only"),
+        ({"pods": ["knd=Job"]}, "must be a list of selectors, but one has unknown key 'knd'"),
         (
             {"pods": [1]},
-            "must be a list of selectors, but one is '1', which is no selector such as",
+            "must be a list of selectors, but one is '1', which is not a selector such",
         ),
         ({"policy": "require"}, "must be one of ignore, required, forbidden, did you mean"),
         ({"policy": 1}, "must be one of ignore, required, forbidden"),

@@ -21,7 +21,7 @@ def check_pod(evaluation: PodEvaluation) -> Iterator[Problem]:
     change = find_limit_range_qos_change(evaluation)
     if change is None or change.steps_from_max:
         return
-    weaker = evaluation.qos.is_weaker_than(change.before)
+    weaker = evaluation.qos.strength < change.before.strength
     limit_range, container_path = change.steps[0].actor, change.steps[0].path[:2]
     container_steps = [
         step

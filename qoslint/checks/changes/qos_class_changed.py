@@ -7,11 +7,8 @@ from collections.abc import Iterator
 from qoslint.analysis.diff.messages import describe_change_causes
 from qoslint.analysis.diff.records import ExpectationState, WorkloadChange, WorkloadChangeType
 from qoslint.core.findings import OBJECT, Problem, Severity
-from qoslint.k8s.api.qos import QOSClass
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.clusters.expectations import ExpectQos
-
-_STRENGTH = {QOSClass.BEST_EFFORT: 1, QOSClass.BURSTABLE: 2, QOSClass.GUARANTEED: 3}
 
 
 def check_change(change: WorkloadChange) -> Iterator[Problem]:
@@ -40,4 +37,4 @@ def check_change(change: WorkloadChange) -> Iterator[Problem]:
 
 def _get_min_strength(evaluated: EvaluatedWorkload | None) -> int:
     classes = evaluated.effective.possible_classes if evaluated and evaluated.effective else ()
-    return min((_STRENGTH[qos] for qos in classes), default=0)
+    return min((qos.strength for qos in classes), default=0)

@@ -24,10 +24,10 @@ class QOSClass(StrEnum):
     BURSTABLE = "Burstable"
     BEST_EFFORT = "BestEffort"
 
-    def is_weaker_than(self, other: QOSClass) -> bool:
-        """Return whether this class comes after `other`; members are listed strongest first."""
-        order = list(QOSClass)
-        return order.index(self) > order.index(other)
+    @property
+    def strength(self) -> int:
+        """The protection level, from 1 for BestEffort to 3 for Guaranteed."""
+        return len(QOSClass) - list(QOSClass).index(self)
 
 
 def compute_pod_qos(pod: Pod, features: Features) -> QOSClass:

@@ -148,9 +148,9 @@ def _parse_annotation(key: str, value: str) -> Iterator[ExpectedCondition]:
         hint = (
             f"Did you mean {ANNOTATION_PREFIX}{suggestion}?"
             if suggestion
-            else f"Known are {join_with_and(_PARSERS)}."
+            else f"Valid keys: {join_with_and(_PARSERS)}."
         )
-        yield InvalidExpectation(_truncate(key), f"has no meaning. {hint}")
+        yield InvalidExpectation(_truncate(key), f"is not a known annotation. {hint}")
     elif not has_placeholder(value):
         try:
             yield from parser(value)
@@ -178,7 +178,7 @@ def parse_priority_comparison(value: str) -> ExpectPriority:
     """Parse a comparison such as `>=1000`. Raises ValueError like `parse_pod_selector`."""
     match = _COMPARISON.fullmatch(value.strip())
     if not match:
-        raise _build_value_error(value, "no comparison such as >=1000")
+        raise _build_value_error(value, "not a comparison such as >=1000")
     return ExpectPriority(match[1], int(match[2]))
 
 
@@ -192,7 +192,7 @@ def _parse_protected(value: str) -> Iterator[ExpectedCondition]:
 def _parse_fits(value: str) -> Iterator[ExpectedCondition]:
     names = tuple(name.strip() for name in value.split(","))
     if not all(names):
-        raise _build_value_error(value, "no list of node profiles such as n16,n32")
+        raise _build_value_error(value, "not a list of node profiles such as n16,n32")
     yield ExpectFits(names)
 
 
@@ -215,7 +215,7 @@ def parse_pod_selector(value: str) -> PodSelector:
     for part in value.split(","):
         key, separator, operand = (piece.strip() for piece in part.partition("="))
         if not separator or not operand:
-            raise _build_value_error(value, "no selector such as namespace=batch,kind=Job")
+            raise _build_value_error(value, "not a selector such as namespace=batch,kind=Job")
         if key.startswith(_LABEL_PREFIX):
             labels[key[len(_LABEL_PREFIX) :]] = operand
         elif key in _SELECTOR_KEYS:
@@ -223,8 +223,8 @@ def parse_pod_selector(value: str) -> PodSelector:
         else:
             suggestion = find_closest_match(key, (*_SELECTOR_KEYS, f"{_LABEL_PREFIX}{key}"))
             hint = f"; did you mean {suggestion}?" if suggestion else "."
-            known = f"{join_with_and(_SELECTOR_KEYS)} and {_LABEL_PREFIX}KEY"
-            raise ValueError(f"selects by {_truncate(key)!r}, and only {known} are known{hint}")
+            known = join_with_and((*_SELECTOR_KEYS, f"{_LABEL_PREFIX}KEY"))
+            raise ValueError(f"has unknown key {_truncate(key)!r} (valid keys: {known}){hint}")
     return PodSelector(**fields, labels=tuple(sorted(labels.items())))
 
 

@@ -227,13 +227,17 @@ def test_evictable_neighbors_do_not_violate_protection(check_expectations):
 @pytest.mark.parametrize(
     ("annotation", "value", "expected"),
     [
-        ("expect-outlive", "name=x", "has no meaning. Did you mean qoslint.dev/expect-outlives?"),
-        ("expect-outlives", "name", "is 'name', which is no selector such as namespace=batch"),
+        (
+            "expect-outlive",
+            "name=x",
+            "is not a known annotation. Did you mean qoslint.dev/expect-outlives?",
+        ),
+        ("expect-outlives", "name", "is 'name', which is not a selector such as namespace=batch"),
         ("expect-outlives", "nmae=x", "did you mean name?"),
-        ("expect-priority", "1000", "is '1000', which is no comparison such as >=1000."),
-        ("expect-fits", "n16,,", "which is no list of node profiles such as n16,n32."),
+        ("expect-priority", "1000", "is '1000', which is not a comparison such as >=1000."),
+        ("expect-fits", "n16,,", "which is not a list of node profiles such as n16,n32."),
         ("expect-protected", "yes", "is 'yes', which is neither true nor false."),
-        ("zzz", "1", "has no meaning. Known are"),
+        ("zzz", "1", "is not a known annotation. Valid keys:"),
     ],
 )
 def test_reports_invalid_annotation(check_expectations, annotation, value, expected):

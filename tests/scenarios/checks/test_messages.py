@@ -198,3 +198,34 @@ def test_conflicting_defaults_list_every_value(repository):
         "LimitRange default/a and LimitRange default/b have conflicting defaults: requests.cpu 1 "
         "or 2 and limits.cpu 1 or 2."
     )
+
+
+SHARED_CONTAINERS = """
+apiVersion: v1
+kind: List
+items:
+  - apiVersion: v1
+    kind: LimitRange
+    metadata: {name: pods}
+    spec: {limits: [{type: Pod, max: {memory: 1Gi}}]}
+  - apiVersion: v1
+    kind: Pod
+    metadata: {name: a}
+    spec: &spec
+      containers:
+        - {name: app, image: x, resources: {requests: {memory: 64Mi}, limits: {memory: 2Gi}}}
+  - apiVersion: v1
+    kind: Pod
+    metadata: {name: b}
+    spec:
+      <<: *spec
+      initContainers: [{name: init, image: x, resources: {limits: {memory: 96Mi}}}]
+"""
+
+
+def test_findings_with_different_help_are_not_merged(repository):
+    report = repository.write({"app.yaml": SHARED_CONTAINERS}).check()
+    first, second = (finding for finding in report.findings if finding.rule == "QOS207")
+    assert first.location == second.location
+    assert "requests total 64Mi" in first.help
+    assert "requests total 96Mi" in second.help

@@ -10,14 +10,12 @@ from typing import Generic, NamedTuple, TypeAlias, TypeVar, Unpack
 
 from qoslint.analysis.eviction.node_ranking import RankingQuery, rank_nodes
 from qoslint.analysis.eviction.simulation import (
-    NodeChoice,
     SimulationPlan,
     parse_growth,
     parse_ramp,
     run_simulation,
     select_node,
 )
-from qoslint.analysis.eviction.workload_rank import filter_by_node
 from qoslint.api.commands import CheckResult, check_state
 from qoslint.api.plugin_loader import load_plugins
 from qoslint.api.state import ProjectState, load_state
@@ -213,9 +211,9 @@ class Project:
             if len(names) != 1:
                 raise UsageError("an eviction rank requires exactly one --node")
             (name,) = names
-            if not any(item.kubelets for _, item in matches):
+            matches = tuple((match, owner) for match, owner in matches if owner.kubelets)
+            if not matches:
                 raise UsageError(f"no cluster that runs {workload!r} has the node profile {name!r}")
-            matches = filter_by_node(name, matches)
             query, notices = _build_query(clusters, signal, scenario, usage)
             node = NodeRankQuery(name, query)
         return self._build_result(
@@ -256,7 +254,7 @@ class Project:
             raise UsageError("--scenario usage requires --usage FILE")
         ramp = None if daemons is None else parse_ramp(daemons)
         plan = SimulationPlan(scenario, tuple(map(parse_growth, ramps)), ramp, seconds)
-        owner, kubelet = select_node(NodeChoice(None, None), self._select_clusters(cluster))
+        owner, kubelet = select_node(self._select_clusters(cluster))
         measured = load_usage(list_paths(usage), (owner,))
         simulation = run_simulation(owner, kubelet, plan, measured.for_cluster(owner))
         return self._build_result(build_simulation_document(simulation), measured.notices)
@@ -307,6 +305,4 @@ def _build_query(
     name = _parse_scenario(scenario)
     leaking = tuple(workload for workload, _ in find_workload(name, clusters)) if name else ()
     measured = load_usage(list_paths(usage), clusters)
-    return RankingQuery(
-        Signal(signal), scenario, leaking, (), measured.by_cluster
-    ), measured.notices
+    return RankingQuery(Signal(signal), scenario, leaking, measured.by_cluster), measured.notices

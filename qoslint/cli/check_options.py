@@ -10,7 +10,7 @@ import click
 from click.core import ParameterSource
 
 from qoslint.api.project import Project, load
-from qoslint.cli.options import Output
+from qoslint.cli.output import Output
 from qoslint.config.loader import Config
 from qoslint.config.overrides import Options
 from qoslint.core.errors import UsageError

@@ -1,39 +1,25 @@
-"""Options, shell completion and console output shared by the commands."""
+"""Options and shell completion shared by the commands."""
 
 from __future__ import annotations
 
-import json
-import os
-import shutil
-import sys
-import tempfile
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from functools import wraps
-from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING
 
 import click
 
 from qoslint.api.plugin_loader import load_plugins
-from qoslint.api.project import SIGNALS, Result, load
-from qoslint.cli.progress import show_progress
-from qoslint.cli.streams import print_stderr
+from qoslint.api.project import SIGNALS, load
+from qoslint.cli.output import (
+    Output,
+    choose_style,
+)
 from qoslint.config.overrides import PRESETS, Options
-from qoslint.config.paths import escapes_repository
 from qoslint.core.errors import UsageError
-from qoslint.core.findings import Coverage, Notice
 from qoslint.engine.registry import load_pages
 from qoslint.model.nodes.presets import load_node_profiles
-from qoslint.output.escaping import escape_ci_commands
-from qoslint.output.formats.summary import (
-    describe_coverage_gaps,
-    describe_unread_files,
-    format_notice,
-)
-from qoslint.output.style import ANSI_PALETTE, PLAIN_PALETTE, Style
 
 if TYPE_CHECKING:
-    import click
     from click.shell_completion import CompletionItem
 
 COMPLETION_ENV_VAR = "_QOSLINT_COMPLETE"
@@ -75,144 +61,6 @@ def _delegate_to_shell(incomplete: str, kind: str) -> list[CompletionItem]:
 DEFAULT_SCENARIO = "peak"
 
 _Callback = Callable[..., int]
-_Document = TypeVar("_Document")
-
-
-def choose_style(color: str, verbosity: int = 0) -> Style:
-    """Choose colors by --color, then NO_COLOR, FORCE_COLOR and terminal detection."""
-
-    palette = ANSI_PALETTE if _is_color_enabled(color) else PLAIN_PALETTE
-    if sys.stdout is not None and sys.stdout.isatty():
-        return Style(palette, shutil.get_terminal_size().columns, verbosity, is_terminal=True)
-    return Style(palette, verbosity=verbosity)
-
-
-def _is_color_enabled(color: str) -> bool:
-    if color != "auto":
-        return color == "always"
-    if os.environ.get("NO_COLOR"):
-        return False
-    return bool(os.environ.get("FORCE_COLOR")) or (sys.stdout is not None and sys.stdout.isatty())
-
-
-def print_notices_and_gaps(notices: Iterable[Notice], coverage: Coverage) -> None:
-    """Print notices to stderr, followed by the coverage gaps they do not mention."""
-
-    reported_unread = print_notices(notices)
-    if gaps := describe_coverage_gaps(coverage, reported_unread):
-        unread = sum(coverage.not_understood.values()) - reported_unread
-        print_stderr(
-            f"qoslint: not checked: {gaps}{'.' if unread else ''}{describe_unread_files(unread)}"
-        )
-
-
-def print_notices(notices: Iterable[Notice]) -> int:
-    """Print notices to stderr and return the number of unread files they mention."""
-
-    reported_unread = 0
-    for notice in notices:
-        reported_unread += notice.unread_count
-        print_stderr(
-            f"qoslint: {format_notice(notice)}{describe_unread_files(notice.unread_count)}"
-        )
-    return reported_unread
-
-
-def dump_json(document: object) -> str:
-    """Serialize a document as ASCII JSON with all control characters escaped."""
-
-    return json.dumps(document, indent=1).replace("\x7f", "\\u007f") + "\n"
-
-
-def print_text(text: str) -> None:
-    """Print human-readable text to stdout, escaping CI commands.
-
-    Use `write_output` for machine-readable documents.
-    """
-
-    write_output(escape_ci_commands(text))
-
-
-def write_output(text: str, file: str = "-") -> None:
-    """Write `text` unchanged to stdout (`-`), or atomically to a file.
-
-    Raises:
-        UsageError: The write fails, for example on a full disk.
-    """
-    content = text.encode("utf-8", "backslashreplace")
-    if file == "-":
-        if sys.stdout is None:
-            return  # stdout was closed at startup (`>&-`)
-        try:
-            sys.stdout.buffer.write(content)
-            sys.stdout.buffer.flush()
-        except BrokenPipeError:
-            # The reader closed the pipe. Prevent the flush at exit from failing too.
-            os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
-        except OSError as error:
-            os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
-            raise UsageError(f"cannot write to standard output: {error.strerror}") from error
-        return
-    _write_atomically(file, content)
-
-
-def _write_atomically(file: str, content: bytes) -> None:
-
-    target = Path(file)
-    if escapes_repository(target):
-        raise UsageError(f"cannot write {file!r}: a symbolic link leads out of the repository")
-    try:
-        if target.exists() and not target.is_file():
-            target.write_bytes(content)  # do not replace a device or pipe with a file
-            return
-        descriptor, name = tempfile.mkstemp(dir=target.parent)
-        temporary = Path(name)
-        try:
-            with os.fdopen(descriptor, "wb") as stream:
-                stream.write(content)
-            temporary.chmod(_get_file_mode(target))
-            temporary.replace(target)
-        finally:
-            temporary.unlink(missing_ok=True)
-    except OSError as error:
-        raise UsageError(f"cannot write {file!r}: {error.strerror}") from error
-
-
-def _get_file_mode(target: Path) -> int:
-    """Return the existing or default mode: later CI steps may run as another user."""
-    if target.exists():
-        return target.stat().st_mode & 0o777
-    mask = os.umask(0)
-    os.umask(mask)
-    return 0o666 & ~mask
-
-
-class Output(NamedTuple):
-    """The output options of a command."""
-
-    format: str
-    style: Style
-
-    def print(
-        self,
-        document: _Document,
-        render: Callable[[_Document, Style], str],
-        render_markdown: Callable[[_Document, Style], str] | None = None,
-    ) -> None:
-        """Print a document as JSON, Markdown or text."""
-        if self.format == "json":
-            write_output(dump_json(document))
-        elif self.format == "markdown" and render_markdown:
-            print_text(render_markdown(document, self.style))
-        else:
-            print_text(render(document, self.style))
-
-    def run(self, compute: Callable[[], Result[_Document]]) -> _Document:
-        """Compute a document with a progress indicator, and print its caveats to stderr."""
-        with show_progress():
-            document, coverage, notices = compute()
-        print_notices_and_gaps(notices if self.style.verbosity >= 0 else (), coverage)
-        return document
 
 
 def output_options(*formats: str, extensible: bool = False) -> Callable[[_Callback], _Callback]:

@@ -202,8 +202,6 @@ class Notice(NamedTuple):
     message: str
     file: str | None = None
     line: int | None = None
-    unread_count: int = 0
-    """The number of files that this notice reports as not understood."""
     kind: NoticeKind = NoticeKind.INFO
 
 

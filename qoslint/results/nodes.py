@@ -320,21 +320,15 @@ def _serialize_kubepods(kubelet: Kubelet) -> KubepodsJson | None:
 _SCHEMA_VERSION = 1
 
 
-def build_nodes_document(
-    clusters: Iterable[ClusterSpec], selected: Collection[str] = ()
-) -> NodesDocument:
-    """Build the document of the `selected` profiles, or all, with unresolved references.
+def build_nodes_document(clusters: Iterable[ClusterSpec]) -> NodesDocument:
+    """Build the document of the profiles, with unresolved references.
 
     Raises:
-        UsageError: There is no profile, or a selected name is unknown.
+        UsageError: There is no profile.
     """
     profiles = list(_group_profiles(clusters))
-    known = list(dict.fromkeys(kubelet.node.name for _, kubelet, _ in profiles))
-    if not known:
+    if not profiles:
         raise UsageError(f"no node profiles are configured: {NO_PROFILE_HELP}")
-    for name in selected:
-        if name not in known:
-            raise UsageError(f"unknown node profile {name!r}{format_suggestion(name, known)}")
     return {
         "schemaVersion": _SCHEMA_VERSION,
         "nodes": [
@@ -344,7 +338,6 @@ def build_nodes_document(
                 **serialize_node_profile(kubelet, defer_location),
             }
             for version, kubelet, names in profiles
-            if not selected or kubelet.node.name in selected
         ],
         "presets": [],
     }

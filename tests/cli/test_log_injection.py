@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from qoslint.cli.options import print_text
+from qoslint.cli.output import print_text
 from qoslint.output.escaping import escape_ci_commands
 
 HOSTILE_NAME = "##vso[task.setvariable variable=A]1"

@@ -35,7 +35,7 @@ from qoslint.analysis.eviction.usage import (
     compute_usage_range,
     get_usages_at_requests,
 )
-from qoslint.core.errors import UsageError, format_suggestion
+from qoslint.core.errors import UsageError
 from qoslint.core.text import join_with_and
 from qoslint.k8s.eviction.pod_stats import has_partial_disk_usage
 from qoslint.k8s.kubelet.thresholds import Signal, StarvedResource, signal_to_resource
@@ -60,8 +60,6 @@ class RankingQuery(NamedTuple):
     scenario: str
     """`peak`, `requests`, `usage` or `leak:WORKLOAD`."""
     leaking: tuple[EvaluatedWorkload, ...] = ()
-    nodes: tuple[str, ...] = ()
-    """Names of profiles; empty for all."""
     measured: Mapping[str, ClusterMeasurements] = MappingProxyType({})
     """Measurements by cluster name."""
 
@@ -82,28 +80,24 @@ class NodeRanking(NamedTuple):
 
 
 def rank_nodes(clusters: Sequence[EvaluatedCluster], query: RankingQuery) -> Iterator[NodeRanking]:
-    """Yield a ranking for each node profile that `query` selects.
+    """Yield a ranking for each node profile.
 
     Raises:
-        UsageError: There is no profile, a named one is unknown, or none runs the leaking pods.
+        UsageError: There is no profile, or none runs the leaking pods.
     """
     profiles = [(cluster, kubelet) for cluster in clusters for kubelet in cluster.kubelets]
     known = list(dict.fromkeys(kubelet.node.name for _, kubelet in profiles))
     if not known:
         raise UsageError(f"eviction ranking requires a node profile: {NO_PROFILE_HELP}")
-    for name in query.nodes:
-        if name not in known:
-            raise UsageError(f"unknown node profile {name!r}{format_suggestion(name, known)}")
     rankings = [
         node_ranking
         for cluster, kubelet in profiles
-        if not query.nodes or kubelet.node.name in query.nodes
         if (node_ranking := rank_node(cluster, kubelet, query))
     ]
     if not rankings:
         raise UsageError(
             f"the pods of {query.leaking[0].label} run on none of these nodes: "
-            f"{join_with_and(query.nodes or known)}"
+            f"{join_with_and(known)}"
         )
     yield from rankings
 

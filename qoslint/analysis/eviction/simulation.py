@@ -252,13 +252,6 @@ _NANOS = 10**9
 _LEAK_PREFIX = "leak:"
 
 
-class NodeChoice(NamedTuple):
-    """The `--node` and `--cluster` options; either may be None if unambiguous."""
-
-    node: str | None = None
-    cluster: str | None = None
-
-
 class SimulationPlan(NamedTuple):
     """The inputs of a simulation."""
 
@@ -292,31 +285,21 @@ class Simulation:
     steps: tuple[KubeletPass | OOMKill, ...]
 
 
-def select_node(
-    choice: NodeChoice, clusters: Sequence[EvaluatedCluster]
-) -> tuple[EvaluatedCluster, Kubelet]:
-    """Return the node profile matching `choice`; raise UsageError unless exactly one does."""
-    if choice.cluster is not None:
-        names = [cluster.cluster.name for cluster in clusters]
-        clusters = [cluster for cluster in clusters if cluster.cluster.name == choice.cluster]
-        if not clusters:
-            hint = format_suggestion(choice.cluster, names)
-            raise UsageError(f"unknown cluster {choice.cluster!r}{hint}")
+def select_node(clusters: Sequence[EvaluatedCluster]) -> tuple[EvaluatedCluster, Kubelet]:
+    """Return the only node profile; raise UsageError unless there is exactly one."""
     profiles = [(cluster, kubelet) for cluster in clusters for kubelet in cluster.kubelets]
     if not profiles:
         raise UsageError(f"simulation requires a node profile: {NO_PROFILE_HELP}")
-    matches = [pair for pair in profiles if choice.node in (None, pair[1].node.name)]
-    labels = [
-        f"{kubelet.node.name} (cluster {cluster.cluster.name})" for cluster, kubelet in profiles
-    ]
-    listed = join_truncated(labels, len(labels))
-    if not matches:
-        hint = format_suggestion(str(choice.node), [kubelet.node.name for _, kubelet in profiles])
-        raise UsageError(f"unknown node profile {choice.node!r}{hint or f'; choose from {listed}'}")
-    if len(matches) > 1:
-        option = "--node NAME" if choice.node is None else "--cluster NAME"
-        raise UsageError(f"choose one of {len(matches)} nodes with {option}: {listed}")
-    return matches[0]
+    if len(profiles) > 1:
+        labels = [
+            f"{kubelet.node.name} (cluster {owner.cluster.name})" for owner, kubelet in profiles
+        ]
+        option = (
+            "--node" if len({kubelet.node.name for _, kubelet in profiles}) > 1 else "--cluster"
+        )
+        listed = join_truncated(labels, len(labels))
+        raise UsageError(f"choose one of {len(profiles)} nodes with {option} NAME: {listed}")
+    return profiles[0]
 
 
 @stage("simulating the node")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -15,8 +15,7 @@ from qoslint.analysis.eviction.measurements import (
 from qoslint.analysis.eviction.node_ranking import NodeRanking, RankingQuery, rank_node
 from qoslint.analysis.eviction.population import build_population
 from qoslint.analysis.eviction.ranking import Ranking, RankingRow
-from qoslint.core.errors import UsageError, format_suggestion
-from qoslint.core.text import join_with_and
+from qoslint.core.errors import UsageError
 from qoslint.k8s.api.priority import HIGHEST_USER_DEFINABLE_PRIORITY
 from qoslint.k8s.api.quantity import QuantityFormat, new_quantity
 from qoslint.k8s.eviction.ranking import NANOS_PER_UNIT, RankInput, RankKey, get_rank_key_function
@@ -25,7 +24,6 @@ from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.admission.pod_evaluation import evaluate_pod
 from qoslint.model.nodes.kubelet import Kubelet
-from qoslint.model.nodes.profile import NO_PROFILE_HELP
 
 
 class RankImprovement(NamedTuple):
@@ -196,23 +194,6 @@ class WorkloadRank(NamedTuple):
     def _iter_other_rows(self) -> Iterator[RankingRow]:
         indexes = {row.pod for row in self.rows}
         return (row for row in self.node_ranking.ranking.rows if row.pod not in indexes)
-
-
-def filter_by_node(
-    name: str, matches: Sequence[tuple[EvaluatedWorkload, EvaluatedCluster]]
-) -> tuple[tuple[EvaluatedWorkload, EvaluatedCluster], ...]:
-    """Return the matches whose cluster has node profile `name`; raise UsageError if none."""
-    with_profile = tuple(pair for pair in matches if _find_kubelets(name, pair[1]))
-    if not with_profile:
-        clusters = dict.fromkeys(cluster for _, cluster in matches)
-        known = [kubelet.node.name for owner in clusters for kubelet in owner.kubelets]
-        if not known:
-            raise UsageError(f"eviction ranking requires a node profile: {NO_PROFILE_HELP}")
-        cluster_names = join_with_and(f"cluster {owner.cluster.name}" for owner in clusters)
-        raise UsageError(
-            f"unknown node profile {name!r} in {cluster_names}{format_suggestion(name, known)}"
-        )
-    return with_profile
 
 
 def get_kubelet(name: str, cluster: EvaluatedCluster) -> Kubelet:

@@ -18,15 +18,13 @@ from qoslint.api.revisions import ComparisonRequest, check_out_revisions
 from qoslint.cli.check_options import CheckOptions, find_option_conflicts, select_report
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import (
-    Output,
     complete_files,
     config_from_option,
     load_options,
     output_options,
     paths_argument,
-    print_notices_and_gaps,
-    write_output,
 )
+from qoslint.cli.output import Output, write_output
 from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr
 from qoslint.config.baseline_file import format_baseline
@@ -295,7 +293,7 @@ def command(**params: Any) -> int:  # noqa: ANN401 - click converts each paramet
         style = options.output.style if file == "-" else PLAIN_STYLE
         if options.statistics and file == "-":
             Output(format_name, style).print(count_findings(selected), render_statistics)
-            print_notices_and_gaps((), selected.coverage)
+            options.output.print_caveats(selected.notices, selected.coverage)
         else:
             write_output(
                 render_report(format_name, selected, texts.get, style, plugins.formats), file

@@ -6,7 +6,8 @@ import click
 
 from qoslint.api.project import Project
 from qoslint.cli.help import GroupedCommand
-from qoslint.cli.options import Output, output_options, pass_project
+from qoslint.cli.options import output_options, pass_project
+from qoslint.cli.output import Output
 from qoslint.output.commands.clusters import render_clusters
 
 

@@ -6,10 +6,8 @@ import click
 from click.shell_completion import get_completion_class
 
 from qoslint.cli.help import GroupedCommand
-from qoslint.cli.options import (
-    COMPLETION_ENV_VAR,
-    write_output,
-)
+from qoslint.cli.options import COMPLETION_ENV_VAR
+from qoslint.cli.output import write_output
 
 _SHELLS = ("bash", "zsh", "fish")
 

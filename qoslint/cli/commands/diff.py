@@ -10,12 +10,11 @@ from qoslint.api.revisions import diff
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import (
     PROJECT_OPTIONS,
-    Output,
     config_from_option,
     load_options,
     output_options,
-    print_notices_and_gaps,
 )
+from qoslint.cli.output import Output
 from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr
 from qoslint.config.overrides import Options
@@ -51,8 +50,8 @@ def command(options: Options, output: Output, **request: Any) -> int:  # noqa: A
     with show_progress():
         result = diff(**request, **options)
     if coverage := result.head or result.base:
-        print_notices_and_gaps(result.notices if output.style.verbosity >= 0 else (), coverage)
-    if result.base and result.head and (gaps := describe_coverage_gaps(result.base, 0)):
+        output.print_caveats(result.notices, coverage)
+    if result.base and result.head and (gaps := describe_coverage_gaps(result.base)):
         print_stderr(f"qoslint: not checked at the base revision: {gaps}")
     output.print(result.document, render_diff, render_diff_markdown)
     return 0

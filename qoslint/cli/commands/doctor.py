@@ -8,13 +8,8 @@ import click
 
 from qoslint.api.doctor import diagnose
 from qoslint.cli.help import GroupedCommand
-from qoslint.cli.options import (
-    RENDERER_OPTIONS,
-    Output,
-    load_options,
-    output_options,
-    paths_argument,
-)
+from qoslint.cli.options import RENDERER_OPTIONS, load_options, output_options, paths_argument
+from qoslint.cli.output import Output
 from qoslint.config.overrides import Options, resolve_cache_dir
 from qoslint.output.commands.doctor import render_doctor
 from qoslint.results.doctor import is_healthy

@@ -11,7 +11,6 @@ from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import (
     DEFAULT_SCENARIO,
     PROJECT_OPTIONS,
-    Output,
     cluster_option,
     complete_rule_codes,
     load_options,
@@ -22,6 +21,7 @@ from qoslint.cli.options import (
     signal_option,
     usage_option,
 )
+from qoslint.cli.output import Output
 from qoslint.config.overrides import Options
 from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.engine.registry import load_pages

@@ -6,13 +6,8 @@ import click
 
 from qoslint.api.project import Project
 from qoslint.cli.help import GroupedCommand
-from qoslint.cli.options import (
-    Output,
-    dump_json,
-    output_options,
-    pass_project,
-    write_output,
-)
+from qoslint.cli.options import output_options, pass_project
+from qoslint.cli.output import Output, dump_json, write_output
 
 
 @click.command("facts", cls=GroupedCommand)

@@ -8,12 +8,8 @@ import click
 
 from qoslint.api.plugin_loader import load_plugins
 from qoslint.cli.help import GroupedCommand
-from qoslint.cli.options import (
-    RENDERER_OPTIONS,
-    complete_directories,
-    load_options,
-    write_output,
-)
+from qoslint.cli.options import RENDERER_OPTIONS, complete_directories, load_options
+from qoslint.cli.output import write_output
 from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr
 from qoslint.config.init.generator import generate_config

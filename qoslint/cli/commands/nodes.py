@@ -10,15 +10,8 @@ import click
 from qoslint.api.plugin_loader import load_plugins
 from qoslint.api.project import load
 from qoslint.cli.help import GroupedCommand
-from qoslint.cli.options import (
-    Output,
-    complete_files,
-    dump_json,
-    load_options,
-    output_options,
-    print_notices,
-    write_output,
-)
+from qoslint.cli.options import complete_files, load_options, output_options
+from qoslint.cli.output import Output, dump_json, write_output
 from qoslint.config.nodes import read_kubectl_nodes
 from qoslint.config.overrides import Options
 from qoslint.core.errors import UsageError, format_suggestion
@@ -71,7 +64,7 @@ def command(
     else:
         project = load(paths, **options)
         document = project.nodes()
-        print_notices(project.config.notices if output.style.verbosity >= 0 else ())
+        output.print_caveats(project.config.notices)
         output.print(document, render_nodes)
     return 0
 
@@ -92,7 +85,7 @@ def _print_imported_profiles(files: tuple[str, ...], output: Output) -> None:
 
     imported = read_kubectl_nodes(files)
     if output.format == "json":
-        print_notices(Notice(remark) for remark in imported.notes)
+        output.print_caveats([Notice(note) for note in imported.notes])
         write_output(dump_json({"nodes": list(imported.profiles)}))
     else:
         write_output(format_profiles_yaml(imported))

@@ -9,15 +9,8 @@ import click
 
 from qoslint.api.project import Project
 from qoslint.cli.help import GroupedCommand
-from qoslint.cli.options import (
-    Output,
-    cluster_option,
-    namespace_option,
-    output_options,
-    pass_project,
-    print_text,
-    write_output,
-)
+from qoslint.cli.options import cluster_option, namespace_option, output_options, pass_project
+from qoslint.cli.output import Output, print_text, write_output
 from qoslint.config.annotated_yaml import format_flow_value
 from qoslint.output.commands.pods import render_pods, render_pods_csv
 from qoslint.results.pods import PodsDocument

@@ -9,7 +9,6 @@ import click
 from qoslint.api.project import Project
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import (
-    Output,
     cluster_option,
     output_options,
     pass_project,
@@ -17,6 +16,7 @@ from qoslint.cli.options import (
     signal_option,
     usage_option,
 )
+from qoslint.cli.output import Output
 from qoslint.output.commands.rank import render_rankings, render_rankings_markdown
 
 

@@ -8,13 +8,8 @@ import click
 
 from qoslint.api.project import Project
 from qoslint.cli.help import GroupedCommand
-from qoslint.cli.options import (
-    Output,
-    cluster_option,
-    output_options,
-    pass_project,
-    usage_option,
-)
+from qoslint.cli.options import cluster_option, output_options, pass_project, usage_option
+from qoslint.cli.output import Output
 from qoslint.output.commands.simulate import render_simulation, render_simulation_markdown
 
 _MAX_SECONDS = 86400

@@ -12,10 +12,8 @@ import click
 from qoslint.api.plugin_loader import load_builtin_plugins, load_plugins
 from qoslint.api.rule_examples import verify_examples
 from qoslint.cli.help import GroupedCommand
-from qoslint.cli.options import (
-    Output,
-    output_options,
-)
+from qoslint.cli.options import output_options
+from qoslint.cli.output import Output
 from qoslint.core.errors import UsageError
 from qoslint.core.text import format_count
 from qoslint.engine.plugins.registry import PluginRegistry

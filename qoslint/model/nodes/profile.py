@@ -99,9 +99,8 @@ _MEMORY_BOUND_NANOS = 2**63 * 10**9
 
 
 NO_PROFILE_HELP = (
-    "list `nodes` for the cluster in .qoslint.yaml, for example `nodes: [eks/m5.large]`; "
-    "`qoslint nodes --presets` lists what is shipped, and `kubectl get nodes -o json | qoslint "
-    "nodes --from -` prints the profiles of a cluster"
+    "pass --node m6i.2xlarge or --node cpu=8,memory=32Gi, or set `nodes: [eks/m5.large]` in "
+    ".qoslint.yaml (see `qoslint nodes --presets`)"
 )
 """Help text for a cluster without node profiles."""
 

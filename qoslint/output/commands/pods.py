@@ -32,7 +32,8 @@ def render_pods(document: PodsDocument, style: Style, *, wide: bool = False) -> 
         if any(pod["qos"] == "Burstable" and pod["minOomScoreAdj"] is None for pod in pods):
             hint = "OOM scores of Burstable pods need a matching node, such as --node m6i.2xlarge."
             blocks.append(styled(hint, "faint"))
-    return render(blocks, style)
+    # As in kubectl, wide output is never truncated.
+    return render(blocks, style._replace(is_terminal=False) if wide else style)
 
 
 def _build_cells(pod: PodRow, *, show_cluster: bool, wide: bool) -> dict[Column, Cell]:
@@ -52,8 +53,8 @@ def _build_cells(pod: PodRow, *, show_cluster: bool, wide: bool) -> dict[Column,
             Column("REPLICAS", "right"): _format_optional(pod["replicas"]),
             Column("CPU", "right"): _format_optional(pod["cpuRequest"]),
             Column("MEMORY", "right"): _format_optional(pod["memoryRequest"]),
-            Column("PRIORITYCLASS", shrink=2): _format_optional(pod["priorityClassName"]),
-            Column("FILE", shrink=2): pod["file"],
+            Column("PRIORITYCLASS"): _format_optional(pod["priorityClassName"]),
+            Column("FILE"): pod["file"],
         }
     return {**cells, Column("REASON", shrink=2): pod["reason"]}
 

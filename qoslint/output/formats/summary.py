@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Mapping
 
-from qoslint.core.findings import GAP_NOT_UNDERSTOOD, Coverage, Notice, NoticeKind, Report, Severity
+from qoslint.core.findings import Coverage, Notice, NoticeKind, Report, Severity
 from qoslint.core.text import format_count
 from qoslint.output.console import Cell, Role, join, styled
 from qoslint.output.escaping import sanitize_text
@@ -193,24 +193,11 @@ def format_notice(notice: Notice) -> str:
     return sanitize_text(": ".join(filter(None, [":".join(location), notice.message])))
 
 
-def describe_coverage_gaps(coverage: Coverage, reported_unread: int = 0) -> str:
-    """List what was not checked, or return "" if coverage is complete.
-
-    `reported_unread` is the number of unread files to omit because notices cover them.
-    """
-    gaps = coverage.gaps.items()
-    remaining = (
-        (phrase, count - reported_unread if phrase == GAP_NOT_UNDERSTOOD else count)
-        for phrase, count in gaps
+def describe_coverage_gaps(coverage: Coverage) -> str:
+    """List what was not checked, or return "" if coverage is complete."""
+    return ", ".join(
+        _pluralize_phrase(count, phrase) for phrase, count in coverage.gaps.items() if count
     )
-    return ", ".join(_pluralize_phrase(count, phrase) for phrase, count in remaining if count)
-
-
-def describe_unread_files(unread: int) -> str:
-    """Return a sentence warning that unread files are missing, or "" if there are none."""
-    if not unread:
-        return ""
-    return " The result may be incomplete."
 
 
 def _pluralize_phrase(count: int, phrase: str) -> str:

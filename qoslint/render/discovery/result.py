@@ -357,7 +357,6 @@ def _iter_coverage_notices(discovery: Discovery) -> Iterator[Notice]:
             f"{_format_count(len(discovery.charts), 'chart')} went unread, for what is not "
             "rendered says nothing.",
             templates[0],
-            unread_count=len(templates),
         )
     if discovery.kustomizations:
         number = _format_count(len(discovery.kustomizations), "kustomization")
@@ -371,7 +370,6 @@ def _iter_coverage_notices(discovery: Discovery) -> Iterator[Notice]:
             yield Notice(
                 f"Not understood: {_format_count(len(files), 'file')} {reason}.",
                 files[0],
-                unread_count=len(files),
             )
 
 

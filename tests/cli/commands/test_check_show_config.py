@@ -40,11 +40,13 @@ expect:
   - {pods: {namespace: payments}, qos: Guaranteed}
 baseline: known.json
 exclude: [/old]
+revisions: [main]
 """
 EXPECTED_OUTPUT = """\
 # Effective configuration. Paths are relative to ROOT. File: deploy/.qoslint.yaml.
 renderer: none # --renderer
 remotes: {"https://git.example/a/b": deploy/vendor} # deploy/.qoslint.yaml:12
+revisions: [main] # deploy/.qoslint.yaml:30
 baseline: deploy/known.json # deploy/.qoslint.yaml:28
 exclude: [/deploy/old] # deploy/.qoslint.yaml:29
 clusters: # deploy/.qoslint.yaml:4

@@ -55,13 +55,11 @@ def test_shows_oom_score_formula(qoslint, shop):
     assert formula in qoslint("explain", "web", "-v").stdout
 
 
-def test_accepts_name_from_check_table(qoslint, shop):
-    table = qoslint("check", "--fail-on", "never").stdout
-    assert "shop/Pod/web" in table
-    assert qoslint("explain", "shop/Pod/web").stdout == qoslint("explain", "Pod/shop/web").stdout
-    assert "as in the table of `qoslint check`" in " ".join(
-        qoslint("explain", "--help").stdout.split()
-    )
+def test_accepts_name_from_pods_table(qoslint, shop):
+    assert "pod/web" in qoslint("pods").stdout
+    expected = qoslint("explain", "Pod/shop/web").stdout
+    assert qoslint("explain", "pod/web").stdout == expected
+    assert qoslint("explain", "shop/Pod/web").stdout == expected
 
 
 @pytest.mark.parametrize(
@@ -73,7 +71,7 @@ def test_accepts_name_from_check_table(qoslint, shop):
         (["Deployment/web"], "there is no workload 'Deployment/web'"),
         (["QOS199"], "unknown rule 'QOS199', did you mean 'QOS1"),
         (["qos1033"], "unknown rule 'qos1033', did you mean 'QOS103'"),
-        (["QOS103", "app.yaml"], "QOS103 is a rule: it takes no PATH and no --what-if"),
+        (["QOS103", "app.yaml"], "QOS103 is a rule; PATH, --what-if and --node do not apply"),
         (["web", "missing.yaml"], "'missing.yaml' does not exist"),
         (["web", "--what-if", "limits.cpu"], "'limits.cpu' is not [CONTAINER:]FIELD=VALUE"),
         (["web", "--what-if", ":limits.cpu=1"], "':limits.cpu=1' is not [CONTAINER:]FIELD=VALUE"),
@@ -239,13 +237,10 @@ def test_unparsed_file_is_reported_once(qoslint, shop):
     shop.write(TEMPLATE)
     lines = qoslint("explain", "web").stderr.splitlines()
     (line,) = (line for line in lines if "chart/a.yaml" in line)
-    assert line.endswith(" The result may be incomplete.")
+    assert line.startswith("qoslint: not checked: ")
     assert not [line for line in lines if "not understood" in line]
 
 
 def test_unparsed_file_without_notice_is_counted(qoslint, shop):
     shop.write({**TEMPLATE, "broken.yaml": "apiVersion: v1\nkind: Pod\nspec: [\n"})
-    assert (
-        "qoslint: not checked: 1 file not understood. The result may be incomplete."
-        in qoslint("explain", "web").stderr.splitlines()
-    )
+    assert "qoslint: not checked: broken.yaml" in qoslint("explain", "web", "-q").stderr

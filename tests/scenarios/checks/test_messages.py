@@ -108,7 +108,7 @@ def test_facts_reports_gaps_on_stderr(repository, capfd):
     repository.write({"broken.yaml": "apiVersion: v1\nkind: Pod\nspec: [\n"})
     result = CliRunner().invoke(cli, ["facts", str(repository.root)])
     assert result.exit_code == 0
-    assert "qoslint: not checked: 1 file not understood" in result.stderr
+    assert "qoslint: not checked: broken.yaml (does not parse)" in result.stderr
 
 
 def check_pods(repository, text, **files):

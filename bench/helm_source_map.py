@@ -21,13 +21,14 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
+from collections.abc import Sequence
+
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.render.helm.renderers import find_helm_renderer
 from qoslint.render.helm.rendering import render_charts
-from qoslint.render.helm.sourcemap.key_search import TemplateField
-from qoslint.render.helm.sourcemap.locations import ChartTrace, HelmFieldOrigin, trace_chart
+from qoslint.render.helm.sourcemap.locations import ChartQuery, HelmFieldOrigin, trace_charts
 from qoslint.render.records import ChartSpec, HelmRenderer, RenderedChart, ValuesLayer
-from qoslint.source.document import Document, Source, parse_documents
+from qoslint.source.document import Document, LocationQuery, Source, parse_documents
 
 _MIN_ACCURACY = 0.99
 _QUANTITY = re.compile(r"\d+(?:\.\d+)?(?=[A-Za-z]*\b)")
@@ -54,10 +55,10 @@ def find_containers(data: object, path: FieldPath = ()) -> Iterator[tuple[FieldP
             yield from find_containers(item, (*path, index))
 
 
-def iter_memory_fields(rendered: RenderedChart) -> Iterator[TemplateField]:
+def iter_memory_fields(rendered: RenderedChart) -> Iterator[LocationQuery]:
     """Yield a query for each container's memory limit, or request if it has only that."""
     for template in rendered.templates:
-        source = Source(template.name, template.file, template.text)
+        source = Source(template.name, template.file, template.text, name=template.name)
         for document in parse_documents(source, _AllKinds()):
             if isinstance(document, Document):
                 for path, container in find_containers(document.data):
@@ -67,14 +68,12 @@ def iter_memory_fields(rendered: RenderedChart) -> Iterator[TemplateField]:
                         get_at_path(container, limit) is None
                         and get_at_path(container, request) is not None
                     )
-                    yield TemplateField(
-                        template.name, document, (*path, *(request if request_only else limit))
-                    )
+                    yield LocationQuery(document, (*path, *(request if request_only else limit)))
 
 
 def get_memory_values(rendered: RenderedChart) -> list[object]:
     """Return the memory of each container, in order."""
-    return [get_at_path(query.document.data, query.path) for query in iter_memory_fields(rendered)]
+    return [get_at_path(query.data, query.path) for query in iter_memory_fields(rendered)]
 
 
 def edit_source_line(root: Path, origin: HelmFieldOrigin) -> bool:
@@ -98,11 +97,11 @@ def verify_chart(root: Path, chart: ChartSpec, renderer: HelmRenderer) -> Iterat
     queries = list(iter_memory_fields(rendered))
     if not queries:
         return
-    traced = trace_chart(root, chart, rendered, queries, renderer)
-    for index, (item, origin) in enumerate(zip(queries, traced.origins, strict=True)):
+    [traced] = trace_charts(root, [ChartQuery(chart, rendered, queries)], renderer)
+    for index, (item, origin) in enumerate(zip(queries, traced, strict=True)):
         layers = " ".join(item.file for item in chart.layers)
-        label = f"{chart.directory} {layers} {item.template} {item.path}"
-        value = get_at_path(item.document.data, item.path)
+        label = f"{chart.directory} {layers} {item.document.source.name} {item.path}"
+        value = get_at_path(item.data, item.path)
         key = ".".join(map(str, origin.key or ()))
         line = f"{origin.location.file}:{origin.location.span.start.line}"
         if value is None or (origin.key is not None and not origin.location.exact):
@@ -122,7 +121,7 @@ def _verify_by_override(
     chart: ChartSpec,
     renderer: HelmRenderer,
     rendered: RenderedChart,
-    query: TemplateField,
+    query: LocationQuery,
     origin: HelmFieldOrigin,
 ) -> str:
     if origin.key is None:
@@ -136,10 +135,10 @@ def _verify_by_override(
     [rerendered] = render_charts(root, [layered], renderer)
     if not isinstance(rerendered, RenderedChart):
         return "WRONG: no render"
-    after = {(w.template, w.path): w for w in iter_memory_fields(rerendered)}.get(
-        (query.template, query.path)
+    after = {(w.document.source.name, w.path): w for w in iter_memory_fields(rerendered)}.get(
+        (query.document.source.name, query.path)
     )
-    correct = after is not None and _MARKER in str(get_at_path(after.document.data, query.path))
+    correct = after is not None and _MARKER in str(get_at_path(after.data, query.path))
     return "not stated, key proven" if correct else "WRONG: key without effect"
 
 
@@ -148,10 +147,10 @@ def _verify_by_edit(
     chart: ChartSpec,
     renderer: HelmRenderer,
     rendered: RenderedChart,
-    traced: ChartTrace,
+    traced: Sequence[HelmFieldOrigin],
     index: int,
 ) -> str:
-    origin = traced.origins[index]
+    origin = traced[index]
     with tempfile.TemporaryDirectory() as scratch:
         shutil.copytree(root / chart.directory, Path(scratch, chart.directory), symlinks=True)
         if not edit_source_line(Path(scratch), origin):
@@ -166,7 +165,7 @@ def _verify_by_edit(
     different = {
         at for at, pair in enumerate(zip(before, after, strict=True)) if pair[0] != pair[1]
     }
-    same = {at for at, item in enumerate(traced.origins) if item.location == origin.location}
+    same = {at for at, item in enumerate(traced) if item.location == origin.location}
     if index not in different:
         return "WRONG: unchanged"
     kind = "hard-coded, proven" if origin.key is None else "key proven"

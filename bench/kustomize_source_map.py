@@ -27,12 +27,17 @@ from qoslint.core.span import LineIndex, get_at_path
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize.build import build_overlay, collect_overlay_inputs
 from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
-from qoslint.render.kustomize.inputs import find_root_kustomizations
-from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES, is_kustomization
+from qoslint.render.kustomize.references import (
+    KUSTOMIZATION_FILE_NAMES,
+    find_root_kustomizations,
+    is_kustomization,
+)
 from qoslint.render.kustomize.renderers import KustomizeRenderer, find_kustomize_renderer
 from qoslint.render.kustomize.sourcemap.leaves import iter_leaf_values
-from qoslint.render.kustomize.sourcemap.locations import OverlayField, locate_overlay_fields
+from qoslint.render.kustomize.sourcemap.locations import locate_overlay_fields
+from qoslint.render.parsing import get_kind
 from qoslint.render.records import Overlay
+from qoslint.source.document import LocationQuery
 
 FIELDS = frozenset({"cpu", "memory", "ephemeral-storage"})
 
@@ -68,17 +73,15 @@ def parse_stream(stream: str) -> list[object]:
     return [document.data for document in parse_valid_documents("stream", stream)]
 
 
-def iter_field_queries(
-    documents: Sequence[object], keys: Collection[str]
-) -> Iterator[OverlayField]:
+def iter_field_queries(text: str, keys: Collection[str]) -> Iterator[LocationQuery]:
     """Yield a query for each field with one of `keys`, by default for requests and limits."""
-    for index, data in enumerate(documents):
-        if isinstance(data, dict) and data.get("kind") == "CustomResourceDefinition":
+    for document in parse_valid_documents("", text):
+        if get_kind(document.data) == "CustomResourceDefinition":
             continue
-        for path, _ in iter_leaf_values((), data):
+        for path, _ in iter_leaf_values((), document.data):
             is_resource = path[-1] in FIELDS and path[-2:-1] in (("requests",), ("limits",))
             if path[-1] in keys if keys else is_resource:
-                yield OverlayField(index, path, FieldPart.VALUE)
+                yield LocationQuery(document, path, FieldPart.VALUE)
 
 
 def measure_overlay(
@@ -91,7 +94,7 @@ def measure_overlay(
     except RenderError as error:
         return OverlayResult(directory, failure=f"{error.file}:{error.line} {error.message}")
     documents = parse_stream(built.text)
-    queries = list(iter_field_queries(documents, keys))
+    queries = list(iter_field_queries(built.text, keys))
     numbered = sum(origin.number is not None for origin in built.origins)
     if not queries:
         return OverlayResult(directory, len(built.origins), numbered)
@@ -119,14 +122,14 @@ def find_wrong_locations(
     root: Path,
     overlay: Overlay,
     before: Sequence[object],
-    queries: Sequence[OverlayField],
+    queries: Sequence[LocationQuery],
     locations: Sequence[Location],
     kubectl: KustomizeRenderer,
     allow_substring: bool,
 ) -> Iterator[str]:
     """Yield a message for each field that misses its marker or changes unexpectedly."""
     markers = {
-        location: make_marker(index, get_at_path(before[query.document], query.path))
+        location: make_marker(index, get_at_path(before[query.document.number], query.path))
         for index, (location, query) in enumerate(zip(locations, queries, strict=True))
     }
     with tempfile.TemporaryDirectory(prefix="qoslint-") as scratch:
@@ -142,15 +145,15 @@ def find_wrong_locations(
             yield from (f"{query}: {error.message}" for query in queries)
             return
     for query, location in zip(queries, locations, strict=True):
-        actual = get_at_path(after[query.document], query.path)
+        actual = get_at_path(after[query.document.number], query.path)
         if str(actual) != markers[location] and not (
             allow_substring and markers[location] in str(actual)
         ):
             yield (
-                f"{query.document} {query.path}: {location} made it {actual}, not "
+                f"{query.document.number} {query.path}: {location} made it {actual}, not "
                 f"{markers[location]}"
             )
-    queried = {(query.document, query.path) for query in queries}
+    queried = {(query.document.number, query.path) for query in queries}
     for index, data in enumerate(after):
         for path, value in iter_leaf_values((), data):
             if (index, path) not in queried and get_at_path(before[index], path) != value:

@@ -83,6 +83,8 @@ class RenderedChart(NamedTuple):
     assumptions: tuple[Notice, ...] = ()
     omitted: tuple[RenderError, ...] = ()
     """An error for each remote subchart that was left out."""
+    tested_groups: frozenset[str] = frozenset()
+    """The API groups that the chart looks for in `.Capabilities`."""
 
 
 class HelmRenderer(NamedTuple):

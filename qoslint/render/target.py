@@ -184,6 +184,8 @@ class RenderOutput(NamedTuple):
     """The (kind, name) of the ConfigMaps and Secrets whose data was removed."""
     errors: tuple[RenderError, ...] = ()
     """The errors of a failed render, which has no texts."""
+    tested_groups: frozenset[str] = frozenset()
+    """The API groups that the chart looks for in `.Capabilities`."""
 
 
 class RenderResult(NamedTuple):

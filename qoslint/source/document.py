@@ -24,7 +24,12 @@ class LocationQuery(NamedTuple):
 
     document: Document | InvalidDocument
     path: FieldPath
-    part: FieldPart
+    part: FieldPart = FieldPart.ENTRY
+
+    @property
+    def data(self) -> object:
+        """The JSON value of the whole document, or None if it is invalid."""
+        return self.document.data if isinstance(self.document, Document) else None
 
 
 class SourceMap(Protocol):
@@ -83,6 +88,8 @@ class Source(NamedTuple):
     path: str
     text: str
     rendered: RenderInfo | None = None
+    name: str = ""
+    """The template or file that a rendered text comes from; "" if it is the whole output."""
 
     @property
     def route(self) -> Route:

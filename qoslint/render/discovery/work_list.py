@@ -9,6 +9,7 @@ from functools import partial
 from qoslint.core.cache import Cache
 from qoslint.core.findings import Notice
 from qoslint.render.discovery.chart_values import render_standalone
+from qoslint.render.discovery.crds import CustomApis
 from qoslint.render.discovery.failures import apply_failures, find_failed_inputs
 from qoslint.render.discovery.gitops_resolver import (
     GitOpsResolver,
@@ -16,12 +17,17 @@ from qoslint.render.discovery.gitops_resolver import (
     has_gitops_object,
 )
 from qoslint.render.discovery.graph import build_graph
+from qoslint.render.discovery.gitops_resolver import GitOpsResolver, has_gitops_object
+from qoslint.render.discovery.graph import DeploymentGraph, build_graph
 from qoslint.render.discovery.layout import CHART_FILE, RepositoryLayout
 from qoslint.render.discovery.remote_values import build_values_documents
 from qoslint.render.discovery.result import EMPTY_BATCH, RenderBatch
 from qoslint.render.gitops.objects import TargetResolution
-from qoslint.render.kustomize.inputs import find_root_kustomizations
-from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES, Kustomizations
+from qoslint.render.kustomize.references import (
+    KUSTOMIZATION_FILE_NAMES,
+    Kustomizations,
+    find_root_kustomizations,
+)
 from qoslint.render.options import ChartEnvironment, RenderOptions
 from qoslint.render.parsing import KindFilter, ParsedFile
 from qoslint.render.pipeline.checkout import Checkout
@@ -48,10 +54,10 @@ from qoslint.source.worktree import WorkTree
 
 
 def _iter_root_overlays(
-    kustomizations: Kustomizations, files: Container[str]
+    kustomizations: Kustomizations, files: Container[str], tree: WorkTree
 ) -> Iterator[RenderTarget]:
     """Yield a target for each standalone kustomization that no other includes."""
-    for directory in find_root_kustomizations(kustomizations):
+    for directory in find_root_kustomizations(kustomizations, tree.resolve):
         name = next(
             name
             for name in sorted(KUSTOMIZATION_FILE_NAMES)
@@ -145,10 +151,11 @@ class WorkList:
             shared,
         )
         self._path_clusters = options.path_clusters
+        self._custom_apis = CustomApis()
         self._known: dict[str, RenderResult] = {}
         candidates = (
             *_iter_root_charts(layout.charts, options, checkout.read_text),
-            *_iter_root_overlays(layout.kustomizations, layout.kustomization_files),
+            *_iter_root_overlays(layout.kustomizations, layout.kustomization_files, tree),
         )
         self._unresolved = tuple(item for item in candidates if isinstance(item, UnresolvedTarget))
         roots = [item for item in candidates if isinstance(item, RenderTarget)]
@@ -193,7 +200,8 @@ class WorkList:
             self._known.update((result.target.id, result) for result in current)
             is_stable = _identify_outputs(current) == _identify_outputs(results)
             results = current
-            if is_stable:
+            graph = partial(self._build_graph, results, resolutions, plain, ())
+            if is_stable and not self._custom_apis.update(results, plain, graph):
                 break
         else:
             resolutions.append(Notice(_TOO_DEEP, results[-1].target.file, results[-1].target.line))
@@ -217,16 +225,27 @@ class WorkList:
     ) -> RenderBatch:
         """Add the deployment graph to the last batch, and decide which failures count."""
         failed = find_failed_inputs(batch.results, self._checkout)
-        graph = build_graph(
-            [*(result.target for result in batch.results), *batch.unresolved],
-            failed.readers,
-            self._gitops.list_registered_clusters(_collect_gitops_sources(plain, batch.results)),
+        graph = self._build_graph(batch.results, batch.unresolved, plain, paths)
+        return apply_failures(batch, graph, failed, self._runner.context)
+
+    def _build_graph(
+        self,
+        results: Sequence[RenderResult],
+        resolutions: Iterable[TargetResolution],
+        plain: Mapping[str, ParsedFile],
+        paths: Iterable[str],
+    ) -> DeploymentGraph:
+        unresolved = (item for item in resolutions if isinstance(item, UnresolvedTarget))
+        return build_graph(
+            [*(result.target for result in results), *unresolved],
+            find_failed_inputs(results, self._checkout).readers,
+            self._gitops.list_registered_clusters(_collect_gitops_sources(plain, results)),
             paths,
         )
-        return apply_failures(batch, graph, failed, self._runner.context)
 
     def _render(self, targets: Sequence[RenderTarget]) -> list[RenderResult]:
         """Return the result of each target, reusing those of earlier rounds."""
+        targets = [*map(self._custom_apis.apply, targets)]
         known = self._known
         pending = [
             item for item in targets if item.id not in known or known[item.id].target != item

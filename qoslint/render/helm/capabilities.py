@@ -16,6 +16,7 @@ from qoslint.source.document import load_yaml
 
 CRD_KIND = "CustomResourceDefinition"
 
+_CRD_SCHEMA = re.compile(r"^( ++)openAPIV3Schema:\n(?:\1 .*+\n?|\n)*+", re.MULTILINE)
 _API_TEST = re.compile(rb'APIVersions\.Has\s+\(?"([\w-]++\.[\w.-]++/v\w+(?:/\w+)?)"')
 _API_GROUP = re.compile(rb'"([\w-]++\.[\w.-]++)/v\d')
 _LOOKUP = re.compile(rb'(?:\{\{-?|[(=|]|\b(?:if|with|range))\s*+lookup\s+["`$.(]')
@@ -41,6 +42,11 @@ def list_builtin_apis(kubernetes: str) -> tuple[str, ...]:
     return tuple(sorted(apis))
 
 
+def strip_crd_schemas(text: str) -> str:
+    """Remove the schemas from the YAML of a CRD, which makes it cheap to parse and store."""
+    return _CRD_SCHEMA.sub("", text)
+
+
 def iter_crd_apis(crd: object) -> Iterator[str]:
     """Yield each `group/version` and `group/version/Kind` that a CRD serves."""
     group, kind = get_str(crd, "spec", "group"), get_str(crd, "spec", "names", "kind")
@@ -50,12 +56,13 @@ def iter_crd_apis(crd: object) -> Iterator[str]:
             yield from (group_version, f"{group_version}/{kind}")
 
 
-def find_tested_groups(contents: Iterable[bytes]) -> frozenset[str]:
+def find_tested_groups(tree: ChartTree) -> frozenset[str]:
     """Return the API groups that templates may test for, directly or through a helper."""
     return frozenset(
         group.decode()
-        for content in contents
-        if b"apiversions" in content.lower()
+        for node in walk_charts(tree)
+        for name, content in node.files.items()
+        if name.startswith("templates/") and b"apiversions" in content.lower()
         for group in _API_GROUP.findall(content)
     )
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from qoslint.core.process import DEFAULT_LIMITS, MIB, ProcessLimits
 from qoslint.render.errors import FileLine, RenderError
 from qoslint.render.helm import renderers
-from qoslint.render.helm.capabilities import find_absent_apis
+from qoslint.render.helm.capabilities import find_absent_apis, find_tested_groups
 from qoslint.render.helm.charts import ChartTree, load_chart, walk_charts
 from qoslint.render.helm.preparation import PreparedChart, copy_chart, is_copy_needed, prepare_chart
 from qoslint.render.helm.renderers import HelmRequest, HelmResponse, HelmRunner, build_helm_request
@@ -237,7 +237,10 @@ def build_render_result(
             return prepared.omitted[0]
         return error
     return RenderedChart(
-        tuple(_collect_templates(prepared, response)), prepared.assumptions, prepared.omitted
+        tuple(_collect_templates(prepared, response)),
+        prepared.assumptions,
+        prepared.omitted,
+        find_tested_groups(prepared.tree),
     )
 
 

@@ -154,7 +154,7 @@ def read_checkout_file(checkout: Path, file: str) -> str | None:
         return None
 
 
-def parse_valid_documents(file: str, content: str) -> tuple[Document, ...]:
-    """Parse the documents of a file, dropping invalid ones."""
-    items = parse_documents(Source(file, file, content), _AllKindsExceptCrd())
+def parse_valid_documents(file: str, content: str, name: str = "") -> tuple[Document, ...]:
+    """Parse the documents of a file, dropping invalid ones. `name` becomes `Source.name`."""
+    items = parse_documents(Source(file, file, content, name=name), _AllKindsExceptCrd())
     return tuple(item for item in items if isinstance(item, Document))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import posixpath
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
@@ -26,9 +26,10 @@ from qoslint.render.kustomize.kustomization import (
     iter_path_references,
 )
 from qoslint.render.kustomize.references import (
+    ALL_INCLUDE_FIELDS,
     KUSTOMIZATION_FILE_NAMES,
-    Kustomizations,
     is_kustomization,
+    walk_includes,
 )
 from qoslint.render.records import build_chart_remote
 from qoslint.source.document import Document, RemoteDependency
@@ -52,7 +53,6 @@ _MAX_PATH_BYTES = 900
 
 _DIRECTORY_ROLES = (InputRole.BASE, InputRole.COMPONENT, InputRole.PLUGIN_CONFIG)
 _Locator: TypeAlias = Callable[[FieldPath], tuple[str, int]]
-_INCLUDE_FIELDS = ("resources", "bases", "components", "generators", "transformers", "validators")
 
 
 class Omission(NamedTuple):
@@ -122,36 +122,6 @@ def collect_build_inputs(
     )
 
 
-def find_root_kustomizations(kustomizations: Kustomizations) -> tuple[str, ...]:
-    """Return the directories to build: those neither included elsewhere nor components.
-
-    One member of each unreachable cycle is also returned, so that the cycle gets reported.
-    """
-    includes = {
-        directory: {
-            path
-            for key in _INCLUDE_FIELDS
-            for item in list_items(content.get(key))
-            if isinstance(item, str) and (path := join_path(directory, item)) in kustomizations
-        }
-        for directory, content in kustomizations.items()
-    }
-    included = set().union(*includes.values()) if includes else set()
-    roots = [
-        directory
-        for directory in sorted(kustomizations)
-        if directory not in included and not _is_component(kustomizations[directory])
-    ]
-    seen = _find_reachable(roots, includes)
-    for directory in sorted(kustomizations):
-        if directory in included and directory not in seen:
-            reachable = _find_reachable([directory], includes)
-            if directory in set().union(*(includes[member] for member in reachable)):
-                roots.append(directory)
-            seen |= reachable
-    return tuple(roots)
-
-
 def is_remote_reference(value: str) -> bool:
     """Return whether Kustomize would fetch `value` from the network."""
     return _REMOTE.match(value) is not None
@@ -170,20 +140,6 @@ def _get_remote_base(value: str) -> str:
 def find_value_line(document: Document, field: FieldPath) -> int:
     """Return the line on which a field's value starts."""
     return locate_field(document, field, FieldPart.VALUE)[0].start.line
-
-
-def _is_component(content: Mapping[str, object]) -> bool:
-    return content.get("kind") == "Component"
-
-
-def _find_reachable(starts: Iterable[str], includes: Mapping[str, set[str]]) -> set[str]:
-    pending = list(starts)
-    seen = set(pending)
-    while pending:
-        unvisited = includes[pending.pop()] - seen
-        seen |= unvisited
-        pending.extend(unvisited)
-    return seen
 
 
 class _ParsedKustomization(NamedTuple):
@@ -334,9 +290,8 @@ class _InputCollector:
 
     def _iter_plugin_files(self, path: str) -> Iterator[str]:
         """Yield `path` if it is a file, or else all files that its kustomization includes."""
-        pending, seen = [path], {path}
-        while pending:
-            current = pending.pop()
+        contents = {key: as_mapping(item.data) for key, item in self.kustomizations.items()}
+        for current in walk_includes([path], contents, ALL_INCLUDE_FIELDS):
             document = self.kustomizations.get(current)
             if document is None:
                 yield current
@@ -347,13 +302,6 @@ class _InputCollector:
             ]:
                 self.omissions.remove(omission)
                 self.errors.append(omission.to_error())
-            content = as_mapping(document.data)
-            entries = (item for key in _INCLUDE_FIELDS for item in list_items(content.get(key)))
-            unvisited = {
-                join_path(current, item) for item in entries if isinstance(item, str)
-            } - seen
-            seen |= unvisited
-            pending += sorted(unvisited)
 
     def _visit_plugin_config(
         self, directory: str, text: str, locate: _Locator, field: FieldPath

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import islice
 from typing import NamedTuple
 
-from qoslint.core.fields import list_items
-from qoslint.render.kustomize.kustomization import InputRole, iter_path_references
+from qoslint.core.fields import iter_strings
+from qoslint.render.kustomize.kustomization import PLUGIN_FIELDS, InputRole, iter_path_references
 from qoslint.source.paths import join_path
 
 KUSTOMIZATION_FILE_NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
@@ -76,6 +76,7 @@ Kustomizations = Mapping[str, Mapping[str, object]]
 """Parsed kustomizations by directory."""
 
 _INCLUDE_FIELDS = ("resources", "bases", "components")
+ALL_INCLUDE_FIELDS = (*_INCLUDE_FIELDS, *PLUGIN_FIELDS)
 _MAX_NAMESPACE_ASSIGNMENTS = 100_000
 
 
@@ -103,36 +104,66 @@ def _iter_namespace_assignments(kustomizations: Kustomizations) -> Iterator[tupl
 
 def iter_components(directory: str, kustomizations: Kustomizations) -> Iterator[str]:
     """Yield the directories of a kustomization's components, recursively."""
-    direct = tuple(_resolve_entries(directory, kustomizations[directory].get("components")))
-    yield from dict.fromkeys(
-        current for name in direct for current in _walk_includes(name, kustomizations)
-    )
+    direct = _iter_includes(directory, kustomizations, ["components"])
+    return (path for path in walk_includes(direct, kustomizations) if path in kustomizations)
 
 
 def iter_included_files(directory: str, kustomizations: Kustomizations) -> Iterator[str]:
     """Yield the resource files that a kustomization includes, recursively."""
-    for current in _walk_includes(directory, kustomizations):
-        for key in _INCLUDE_FIELDS:
-            for path in _resolve_entries(current, kustomizations[current].get(key)):
-                if path not in kustomizations:
-                    yield path
+    direct = _iter_includes(directory, kustomizations, _INCLUDE_FIELDS)
+    return (path for path in walk_includes(direct, kustomizations) if path not in kustomizations)
 
 
-def _walk_includes(directory: str, kustomizations: Kustomizations) -> Iterator[str]:
-    """Yield `directory` and every kustomization directory it includes, once each."""
-    pending, seen = [directory], {directory}
-    while pending:
-        current = pending.pop()
-        if current not in kustomizations:
-            continue
-        yield current
-        for key in _INCLUDE_FIELDS:
-            unvisited = set(_resolve_entries(current, kustomizations[current].get(key))) - seen
-            seen |= unvisited
-            pending.extend(unvisited)
+def find_root_kustomizations(
+    kustomizations: Kustomizations, resolve: Callable[[str], str | None] = str
+) -> tuple[str, ...]:
+    """Return the directories to build: those neither included elsewhere nor components.
+
+    One member of each unreachable cycle is also returned, so that the cycle gets reported.
+    `resolve` follows the symlinks in a path.
+    """
+    includes = {
+        directory: [
+            real
+            for path in _iter_includes(directory, kustomizations, ALL_INCLUDE_FIELDS)
+            if (real := resolve(path)) is not None
+        ]
+        for directory in sorted(kustomizations)
+    }
+    included = {path for paths in includes.values() for path in paths}
+    roots = [
+        directory
+        for directory in includes
+        if directory not in included and kustomizations[directory].get("kind") != "Component"
+    ]
+    seen = set(_walk(roots, includes.get))
+    for directory, paths in includes.items():
+        if directory in included and directory not in seen:
+            reachable = set(_walk(paths, includes.get))
+            if directory in reachable:
+                roots.append(directory)
+            seen |= reachable
+    return tuple(roots)
 
 
-def _resolve_entries(directory: str, value: object) -> Iterator[str]:
-    for item in list_items(value):
-        if isinstance(item, str) and item:
-            yield join_path(directory, item)
+def walk_includes(
+    paths: Iterable[str], kustomizations: Kustomizations, fields: Sequence[str] = _INCLUDE_FIELDS
+) -> Iterator[str]:
+    """Yield `paths` and every file and directory that they include through `fields`, once each."""
+    return _walk(paths, lambda path: _iter_includes(path, kustomizations, fields))
+
+
+def _walk(paths: Iterable[str], expand: Callable[[str], Iterable[str] | None]) -> Iterator[str]:
+    pending, seen = list(paths), set()
+    for path in pending:
+        if path not in seen:
+            seen.add(path)
+            yield path
+            pending += expand(path) or ()
+
+
+def _iter_includes(
+    directory: str, kustomizations: Kustomizations, fields: Sequence[str]
+) -> Iterator[str]:
+    content = kustomizations.get(directory, {})
+    return (join_path(directory, item) for key in fields for item in iter_strings(content.get(key)))

@@ -60,8 +60,8 @@ class CachedSourceMap:
 
     def register(self, key: RenderKey, result: RenderResult) -> None:
         """Associate the texts of a result with its cache key."""
-        for source, text in zip(result.sources, result.output.texts, strict=True):
-            self._text_refs[source.id] = RenderedTextRef(key, result.target, text.name)
+        for source in result.sources:
+            self._text_refs[source.id] = RenderedTextRef(key, result.target, source.name)
 
     def get_text_ref(self, document: Document | InvalidDocument) -> RenderedTextRef:
         """Return the rendered text that contains the document."""
@@ -147,7 +147,7 @@ def _translate_query(query: LocationQuery, name: str, result: RenderResult) -> L
     """Return the query for the same field in the unredacted result, or None if absent."""
     document = query.document
     for source, parsed_file in zip(result.sources, result.parsed_files, strict=True):
-        if source.id != result.target.get_source_id(name):
+        if source.name != name:
             continue
         if (source.id, source.text) == (document.source.id, document.source.text):
             return query

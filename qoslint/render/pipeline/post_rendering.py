@@ -68,7 +68,7 @@ def parse_output(
         uncertainty=target.output_caveat,
     )
     sources = tuple(
-        Source(target.get_source_id(name), target.file, text, render_info)
+        Source(target.get_source_id(name), target.file, text, render_info, name)
         for name, text in substituted
     )
     parsed_files = tuple(
@@ -141,7 +141,7 @@ def _apply_post_renderer(
     stream = [
         document
         for name, text in texts
-        for document in parse_valid_documents(target.get_source_id(name), text)
+        for document in parse_valid_documents(target.get_source_id(name), text, name)
     ]
     try:
         output = _kustomize_documents(stream, kustomization, renderer)

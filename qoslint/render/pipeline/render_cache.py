@@ -18,7 +18,7 @@ from qoslint.core.fields import Fields, as_string_map, get_field, get_str, list_
 from qoslint.core.findings import Notice
 from qoslint.render.errors import RenderError
 from qoslint.render.gitops.objects import DATA_KINDS, GITOPS_KINDS
-from qoslint.render.helm.capabilities import list_builtin_apis
+from qoslint.render.helm.capabilities import CRD_KIND, list_builtin_apis, strip_crd_schemas
 from qoslint.render.parsing import KindFilter, ParsedFile, UnreadReason, get_kind
 from qoslint.render.pipeline.checkout import CopyLimitError
 from qoslint.render.pipeline.context import RenderContext
@@ -192,6 +192,7 @@ def encode_cache_entry(entry: RenderOutput) -> object:
         **entry._asdict(),
         "omitted": [_encode_error(error) for error in entry.omitted],
         "stubbed_documents": sorted(entry.stubbed_documents),
+        "tested_groups": sorted(entry.tested_groups),
         "redacted": sorted(entry.redacted),
         "errors": [_encode_error(error) for error in entry.errors],
     }
@@ -207,6 +208,7 @@ def decode_cache_entry(data: CachedJson) -> RenderOutput:
         frozenset(data["stubbed_documents"]),
         frozenset((kind, name) for kind, name in data["redacted"]),
         tuple(map(_decode_error, data["errors"])),
+        frozenset(data["tested_groups"]),
     )
 
 
@@ -245,7 +247,9 @@ def _redact_document(
 ) -> str:
     if item is None:  # not a Kubernetes object
         return "{}\n"
-    if isinstance(item, SkippedDocument) and item.kind not in GITOPS_KINDS:
+    if isinstance(item, SkippedDocument) and item.kind == CRD_KIND:
+        content = strip_crd_schemas(content)
+    elif isinstance(item, SkippedDocument) and item.kind not in GITOPS_KINDS:
         return f"kind: {item.kind}\n"
     data = load_yaml(content)
     data_objects = list(_iter_data_objects(data))

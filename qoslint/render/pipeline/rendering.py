@@ -237,7 +237,11 @@ def _parse_chart_output(
         )
     texts = tuple(RenderedText(template.name, template.text) for template in rendered.templates)
     output = RenderOutput(
-        prepared.inputs, texts, (*prepared.assumptions, *rendered.assumptions), rendered.omitted
+        prepared.inputs,
+        texts,
+        (*prepared.assumptions, *rendered.assumptions),
+        rendered.omitted,
+        tested_groups=rendered.tested_groups,
     )
     return post_render_and_parse(target, output, source_map, context)
 

@@ -10,7 +10,6 @@ from typing import NamedTuple
 from qoslint.core.findings import FieldPart, Location
 from qoslint.core.span import FILE_START, FieldPath, Position, Span, get_at_path
 from qoslint.render.helm.sourcemap import locations as helm_locations
-from qoslint.render.helm.sourcemap.key_search import TemplateField
 from qoslint.render.helm.sourcemap.template_lines import guess_template_span
 from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
 from qoslint.render.kustomize.renderers import KustomizeRenderer
@@ -97,17 +96,17 @@ class ChartSourceMap:
     def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
         """Return the location to edit for each field. This renders the charts again."""
         requests: dict[str, helm_locations.ChartQuery] = {}
-        for document, path, part in queries:
-            if isinstance(document, Document):
-                target_id, chart, rendered, template = self.outputs[document.source.id]
+        for query in queries:
+            if isinstance(query.document, Document):
+                target_id, chart, rendered, _ = self._get_output(query)
                 request = requests.setdefault(
                     target_id, helm_locations.ChartQuery(chart, rendered, [])
                 )
-                request.fields.append(TemplateField(template.name, document, path, part))
+                request.fields.append(query)
         traced = helm_locations.trace_charts(
             self.checkout.directory, list(requests.values()), self.renderer
         )
-        origins = {key: iter(item.origins) for key, item in zip(requests, traced, strict=True)}
+        origins = {key: iter(item) for key, item in zip(requests, traced, strict=True)}
         return [
             self.guess_location(item)
             if isinstance(item.document, InvalidDocument)
@@ -157,10 +156,9 @@ class OverlaySourceMap:
 
     def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
         """Return the location to edit for each field. This may run Kustomize again."""
-        by_source: dict[str, list[kustomize_locations.OverlayField]] = {}
-        for document, path, part in queries:
-            fields = by_source.setdefault(document.source.id, [])
-            fields.append(kustomize_locations.OverlayField(document.number, path, part))
+        by_source: dict[str, list[LocationQuery]] = {}
+        for query in queries:
+            by_source.setdefault(query.document.source.id, []).append(query)
         with ThreadPoolExecutor(MAX_PARALLEL_BUILDS) as pool:
             located = pool.map(self._locate_in_build, by_source, by_source.values())
             iterators = {
@@ -168,9 +166,7 @@ class OverlaySourceMap:
             }
         return [next(iterators[query.document.source.id]) for query in queries]
 
-    def _locate_in_build(
-        self, source: str, fields: Sequence[kustomize_locations.OverlayField]
-    ) -> Sequence[Location]:
+    def _locate_in_build(self, source: str, fields: Sequence[LocationQuery]) -> Sequence[Location]:
         overlay, output = self.builds[source]
         return kustomize_locations.locate_overlay_fields(
             self.checkout.directory, overlay, output, fields, self.renderer

@@ -14,10 +14,10 @@ from qoslint.render.helm.charts import load_chart
 from qoslint.render.helm.preparation import prepare_chart
 from qoslint.render.helm.rendering import render_charts
 from qoslint.render.helm.semver import is_version_in_range
-from qoslint.render.helm.sourcemap.key_search import TemplateField, _identify_object
-from qoslint.render.helm.sourcemap.locations import trace_chart
+from qoslint.render.helm.sourcemap.locations import ChartQuery, trace_charts
+from qoslint.render.kustomize.documents import get_resource_id
 from qoslint.render.records import ChartSpec, HelmParameter, RenderedChart, ValuesLayer
-from qoslint.source.document import Document, Source, load_yaml, parse_documents
+from qoslint.source.document import Document, LocationQuery, Source, load_yaml, parse_documents
 from qoslint.source.stream import split_documents
 from tests.corpus import CORPUS
 from tests.render.conftest import BINARIES_VARIABLE, find_helm_binaries, write_files
@@ -107,15 +107,17 @@ def test_source_locations_match_binary(checkout, embedded_helm, binary):
         [output] = render_charts(checkout, [EVERYTHING], renderer)
         by_template = {}
         for template in output.templates:
-            source = Source(template.name, template.file, template.text)
+            source = Source(template.name, template.file, template.text, name=template.name)
             for document in parse_documents(source, AllKinds()):
                 assert isinstance(document, Document)
                 for path in iter_memory_limit_paths(document.data, ()):
-                    query = TemplateField(template.name, document, path)
-                    by_template[template.name, *_identify_object(document.data), path] = query
-        traced = trace_chart(checkout, EVERYTHING, output, list(by_template.values()), renderer)
-        traces.append((dict(zip(by_template, traced.origins, strict=True)), traced.ineffective))
-    assert len(traces[0][0]) >= 10
+                    query = LocationQuery(document, path)
+                    by_template[template.name, *get_resource_id(document.data), path] = query
+        [traced] = trace_charts(
+            checkout, [ChartQuery(EVERYTHING, output, list(by_template.values()))], renderer
+        )
+        traces.append(dict(zip(by_template, traced, strict=True)))
+    assert len(traces[0]) >= 10
     assert traces[0] == traces[1]
 
 

@@ -8,10 +8,9 @@ import pytest
 from qoslint.core.findings import Location
 from qoslint.core.span import Position, Span
 from qoslint.render.helm.rendering import render_charts
-from qoslint.render.helm.sourcemap.key_search import TemplateField
-from qoslint.render.helm.sourcemap.locations import locate_chart_fields, trace_chart
+from qoslint.render.helm.sourcemap.locations import ChartQuery, trace_charts
 from qoslint.render.records import ChartSpec, HelmParameter, RenderedChart, ValuesLayer
-from qoslint.source.document import Document, Source, parse_documents
+from qoslint.source.document import Document, LocationQuery, Source, parse_documents
 from tests.render.conftest import CHARTS, package_chart, write_files
 
 pytestmark = pytest.mark.slow
@@ -46,7 +45,7 @@ def collect_resource_fields(rendered):
     fields = {}
     for template in rendered.templates:
         for document in parse_documents(
-            Source(template.name, template.file, template.text), AllKinds()
+            Source(template.name, template.file, template.text, name=template.name), AllKinds()
         ):
             if not isinstance(document, Document):
                 continue
@@ -54,7 +53,7 @@ def collect_resource_fields(rendered):
                 for field in FIELDS:
                     kind, name = field[1:]
                     value = ((container.get("resources") or {}).get(kind) or {}).get(name)
-                    query = TemplateField(template.name, document, (*path, *field))
+                    query = LocationQuery(document, (*path, *field))
                     owner = document.data["metadata"]["name"]
                     key = (template.name, owner, container["name"], kind, name)
                     fields[key] = (value, query)
@@ -68,8 +67,10 @@ def render_fields(root, chart, renderer):
 
 def trace_resource_fields(root, chart, renderer):
     fields, output = render_fields(root, chart, renderer)
-    traced = trace_chart(root, chart, output, [query for _, query in fields.values()], renderer)
-    return fields, dict(zip(fields, traced.origins, strict=True)), traced.ineffective
+    [traced] = trace_charts(
+        root, [ChartQuery(chart, output, [query for _, query in fields.values()])], renderer
+    )
+    return fields, dict(zip(fields, traced, strict=True))
 
 
 @pytest.fixture(scope="module")
@@ -86,7 +87,7 @@ def find_changed_fields(before, after):
 
 
 def test_editing_line_changes_exactly_its_fields(traced_chart, tmp_path, embedded_helm):
-    root, before, located, _ = traced_chart
+    root, before, located = traced_chart
     lines = {}
     for key, origin in located.items():
         if before[key][0] is not None and origin.location.exact:
@@ -108,7 +109,7 @@ def test_editing_line_changes_exactly_its_fields(traced_chart, tmp_path, embedde
 
 
 def test_setting_reported_key_adds_absent_field(traced_chart, embedded_helm):
-    root, before, located, _ = traced_chart
+    root, before, located = traced_chart
     absent = [
         key for key, item in located.items() if before[key][0] is None and item.key is not None
     ]
@@ -124,7 +125,7 @@ def test_setting_reported_key_adds_absent_field(traced_chart, embedded_helm):
 
 
 def test_field_without_values_key_is_hardcoded(traced_chart):
-    _, _, located, _ = traced_chart
+    _, _, located = traced_chart
     hardcoded = {(name.split("/", 1)[1], container) for (name, _, container, _, _), origin
             in located.items() if origin.key is None}  # fmt: skip
     assert hardcoded == {
@@ -180,10 +181,11 @@ PRIORITY = ("spec", "template", "spec", "priorityClassName")
 def render_and_locate(root, renderer, chart, *paths):
     [output] = render_charts(root, [chart], renderer)
     [template] = output.templates
-    source = Source(template.name, template.file, template.text)
+    source = Source(template.name, template.file, template.text, name=template.name)
     [document] = parse_documents(source, AllKinds())
-    queries = [TemplateField(template.name, document, path) for path in paths]
-    return locate_chart_fields(root, chart, output, queries, renderer)
+    queries = [LocationQuery(document, path) for path in paths]
+    [origins] = trace_charts(root, [ChartQuery(chart, output, queries)], renderer)
+    return [origin.location for origin in origins]
 
 
 def test_field_maps_to_last_layer_that_sets_it(tmp_path, embedded_helm):
@@ -273,16 +275,6 @@ def test_values_in_quoted_string_fall_back_to_template(tmp_path, embedded_helm):
     chart = CHART._replace(layers=(ValuesLayer("app.yaml", text, ("values",)),))
     [located] = render_and_locate(tmp_path, embedded_helm, chart, MEMORY)
     assert located.file == "web/templates/a.yaml"
-
-
-def test_misindented_resources_are_ineffective(traced_chart):
-    _, _, _, ineffective = traced_chart
-    [located] = ineffective
-    assert located.key == ("indented", "resources")
-    values = (CHARTS / "everything/values.yaml").read_text().split("\n")
-    template = (CHARTS / "everything/templates/web.yaml").read_text().split("\n")
-    assert values[located.location.span.start.line - 2 :][:2] == ["indented:", "  resources:"]
-    assert template[located.template.span.start.line - 1] == "          resources:"
 
 
 def test_exhausted_render_budget_falls_back_to_guess(tmp_path, embedded_helm, monkeypatch):

@@ -15,8 +15,11 @@ from qoslint.render.helm.renderers import find_helm_renderer
 from qoslint.render.kustomize.build import build_overlay
 from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
 from qoslint.render.kustomize.helm_command import write_helm_command
-from qoslint.render.kustomize.inputs import find_root_kustomizations
-from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES, is_kustomization
+from qoslint.render.kustomize.references import (
+    KUSTOMIZATION_FILE_NAMES,
+    find_root_kustomizations,
+    is_kustomization,
+)
 from qoslint.render.kustomize.renderers import KustomizeRenderer, find_kustomize_renderer
 from qoslint.render.records import Overlay
 from tests.corpus import CORPUS

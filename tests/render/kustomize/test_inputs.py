@@ -7,11 +7,8 @@ import pytest
 
 from qoslint.render.kustomize.build import build_overlay
 from qoslint.render.kustomize.documents import read_checkout_file
-from qoslint.render.kustomize.inputs import (
-    KustomizationLoader,
-    collect_build_inputs,
-    find_root_kustomizations,
-)
+from qoslint.render.kustomize.inputs import KustomizationLoader, collect_build_inputs
+from qoslint.render.kustomize.references import find_root_kustomizations
 from qoslint.render.kustomize.renderers import KustomizeRenderer, find_kustomize_renderer
 from qoslint.render.records import Overlay
 from tests.render.conftest import get_unavailable_reason

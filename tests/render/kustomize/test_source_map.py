@@ -16,11 +16,11 @@ from qoslint.render.kustomize.helm_command import write_helm_command
 from qoslint.render.kustomize.renderers import find_kustomize_renderer
 from qoslint.render.kustomize.sourcemap.leaves import iter_leaf_values
 from qoslint.render.kustomize.sourcemap.locations import (
-    OverlayField,
     get_merge_key,
     locate_overlay_fields,
 )
 from qoslint.render.records import DocumentOrigin, Overlay
+from qoslint.source.document import LocationQuery, Source, parse_documents
 
 pytestmark = pytest.mark.slow
 
@@ -43,6 +43,10 @@ def built(kubectl):
 
 def parse_objects(built):
     return [document.data for document in parse_valid_documents("stream", built.text)]
+
+
+def get_document(built, number):
+    return list(parse_documents(Source("", "", built.text), ()))[number]
 
 
 def find_document_number(built, kind, name):
@@ -94,7 +98,9 @@ def test_editing_reported_line_changes_field(built, kubectl, tmp_path):
         for path, value in iter_leaf_values((), data)
         if not is_identifying_field(data, path) and path != ("data", "level")
     }
-    queries = [OverlayField(number, path, FieldPart.VALUE) for number, path in fields]
+    queries = [
+        LocationQuery(get_document(built, number), path, FieldPart.VALUE) for number, path in fields
+    ]
     locations = dict(
         zip(fields, locate_overlay_fields(ROOT, PROD, built, queries, kubectl), strict=True)
     )
@@ -190,7 +196,7 @@ def test_editing_reported_line_changes_field(built, kubectl, tmp_path):
     ],
 )
 def test_field_maps_to_line_to_edit(kind, name, path, line, built, kubectl):
-    query = OverlayField(find_document_number(built, kind, name), path)
+    query = LocationQuery(get_document(built, find_document_number(built, kind, name)), path)
     (location,) = locate_overlay_fields(ROOT, PROD, built, [query], kubectl)
     assert format_source_line(location).startswith(line)
     assert location.exact
@@ -229,7 +235,9 @@ def test_field_maps_to_line_to_edit(kind, name, path, line, built, kubectl):
     ],
 )
 def test_absent_field_maps_to_nearest_parent(kind, name, path, line, built, kubectl):
-    query = OverlayField(find_document_number(built, kind, name), path, FieldPart.KEY)
+    query = LocationQuery(
+        get_document(built, find_document_number(built, kind, name)), path, FieldPart.KEY
+    )
     (location,) = locate_overlay_fields(ROOT, PROD, built, [query], kubectl)
     assert format_source_line(location).startswith(line)
     assert not location.exact
@@ -286,9 +294,11 @@ def test_controller_additions_map_to_gitops_object(repository, kubectl):
         overlay,
         built,
         [
-            OverlayField(number, ("metadata", "namespace")),
-            OverlayField(number, (*POD, "containers", 0, "resources", "requests", "cpu")),
-            OverlayField(number, ("spec", "replicas")),
+            LocationQuery(get_document(built, number), ("metadata", "namespace")),
+            LocationQuery(
+                get_document(built, number), (*POD, "containers", 0, "resources", "requests", "cpu")
+            ),
+            LocationQuery(get_document(built, number), ("spec", "replicas")),
         ],
         kubectl,
     )
@@ -317,7 +327,7 @@ def test_inflated_chart_maps_to_values_templates_and_patches(kubectl, tmp_path):
         (*POD, "terminationGracePeriodSeconds"),
         (*POD, "containers", 0, "livenessProbe"),
     ]
-    queries = [OverlayField(number, path) for path in paths]
+    queries = [LocationQuery(get_document(built, number), path) for path in paths]
     locations = locate_overlay_fields(CHARTS, overlay, built, queries, kubectl)
     assert [(format_source_line(location, CHARTS), location.exact) for location in locations] == [
         ("prod/kustomization.yaml: replicas: 4", True),

@@ -175,3 +175,42 @@ def test_secret_generator_is_skipped(deploy, entry):
     findings, notices = deploy(files)
     assert findings == ["QOS201 base/pod.yaml:8"]
     assert "Generator plugin ksops is not run" in notices
+
+
+CRD = """
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: widgets.a.example}
+spec:
+  group: a.example
+  names: {kind: Widget}
+  versions: [{name: v1, served: true, schema: {openAPIV3Schema: {type: object}}}]
+"""
+
+
+@pytest.mark.parametrize(
+    ("destination", "expected"), [("", ["QOS201 web/templates/a.yaml:9"]), ("name: other, ", [])]
+)
+def test_chart_sees_only_crds_of_its_cluster(deploy, destination, expected):
+    template = '{{ if .Capabilities.APIVersions.Has "a.example/v1/Widget" }}\n' + POD + "{{ end }}"
+    files = {
+        "crds/kustomization.yaml": "resources: [crd.yaml]",
+        "crds/crd.yaml": CRD,
+        "crds.yaml": make_application("crds", "crds").replace(
+            "destination: {", "destination: {" + destination
+        ),
+    }
+    assert deploy(make_chart("web", template) | files)[0] == expected
+
+
+def test_base_included_through_symlink_is_not_built_alone(repository):
+    repository.write(
+        {
+            "prod/kustomization.yaml": "resources: [base]\nnamespace: shop",
+            "lib/kustomization.yaml": "resources: [pod.yaml]",
+            "lib/pod.yaml": POD,
+        }
+    )
+    (repository.root / "prod/base").symlink_to("../lib")
+    pods = [pod for cluster in repository.facts()["clusters"] for pod in cluster["pods"]]
+    assert [pod["namespace"] for pod in pods] == ["shop"]

@@ -9,7 +9,6 @@ from functools import partial
 from pathlib import Path as FilePath
 from typing import NamedTuple
 
-from qoslint.core.findings import FieldPart
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.render.helm import values
 from qoslint.render.helm.preparation import PreparedChart
@@ -22,8 +21,8 @@ from qoslint.render.helm.sourcemap.trials import (
     TrialTask,
     render_trials,
 )
-from qoslint.render.records import RenderedChart
-from qoslint.source.document import Document, load_yaml
+from qoslint.render.kustomize.documents import get_resource_id
+from qoslint.source.document import LocationQuery, load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.stream import split_documents
 
@@ -37,21 +36,21 @@ class TrialDocuments:
         """Store the rendered text by template name and the tokens to search for."""
         self.templates = templates
         self.tokens = tokens
-        self._cache: dict[str, list[tuple[int, object]]] = {}
+        self._cache: dict[str, list[object]] = {}
 
-    def get_documents(self, name: str) -> Sequence[tuple[int, object]]:
-        """Return (start line, data) for each document of a template that contains a token."""
+    def get_documents(self, name: str) -> Sequence[object]:
+        """Return the data of each document of a template that contains a token."""
         if name not in self._cache:
             self._cache[name] = list(self._parse_documents(self.templates.get(name, "")))
         return self._cache[name]
 
-    def _parse_documents(self, text: str) -> Iterator[tuple[int, object]]:
+    def _parse_documents(self, text: str) -> Iterator[object]:
         if not find_tokens(text, self.tokens):
             return
         for chunk in split_documents(text):
             if find_tokens(chunk.text, self.tokens):
                 with contextlib.suppress(YamlError):
-                    yield chunk.line, load_yaml(chunk.text)
+                    yield load_yaml(chunk.text)
 
 
 def find_tokens(value: object, tokens: Collection[str]) -> set[str]:
@@ -63,66 +62,12 @@ def find_tokens(value: object, tokens: Collection[str]) -> set[str]:
     return {item for item in _NUMBER.findall(str(value)) if item in tokens}
 
 
-def find_tokens_at_field(
-    trial: TrialDocuments, template: str, document: Document, path: FieldPath
-) -> set[str]:
-    """Return the tokens at `path` in the trial's version of `document`."""
-    for _, data in trial.get_documents(template):
-        if _identify_object(data) == _identify_object(document.data):
-            return find_tokens(_get_matching_value(document.data, data, path), trial.tokens)
+def find_tokens_at_field(trial: TrialDocuments, field: LocationQuery) -> set[str]:
+    """Return the tokens in the trial's version of a field."""
+    for data in trial.get_documents(field.document.source.name):
+        if get_resource_id(data) == get_resource_id(field.data):
+            return find_tokens(_get_matching_value(field.data, data, field.path), trial.tokens)
     return set()
-
-
-def find_misplaced_resources(trial: TrialDocuments) -> tuple[str, int] | None:
-    """Find `limits` or `requests` rendered directly under a container.
-
-    Return the template name and line, or None if the tokens also appear anywhere else.
-    """
-    first_match: tuple[str, int] | None = None
-    for name in trial.templates:
-        for line, data in trial.get_documents(name):
-            for path, value in _iter_leaves(data, ()):
-                if not find_tokens(value, trial.tokens):
-                    continue
-                if not _is_misplaced_resource(path):
-                    return None
-                first_match = first_match or (
-                    name,
-                    line + _find_line_offset(trial, name, line, value),
-                )
-    return first_match
-
-
-def _is_misplaced_resource(path: FieldPath) -> bool:
-    """Return whether a path looks like `containers[i].limits.memory`, without `resources`."""
-    return len(path) >= 4 and path[-4] in _CONTAINER_FIELDS and path[-2] in ("limits", "requests")
-
-
-_CONTAINER_FIELDS = ("containers", "initContainers")
-
-
-def _find_line_offset(trial: TrialDocuments, name: str, start: int, value: object) -> int:
-    lines = trial.templates[name].split("\n")[start - 1 :]
-    return next((offset for offset, line in enumerate(lines) if str(value) in line), 0)
-
-
-def _iter_leaves(value: object, path: FieldPath) -> Iterator[tuple[FieldPath, object]]:
-    if isinstance(value, dict):
-        for key, child in value.items():
-            yield from _iter_leaves(child, (*path, key))
-    elif isinstance(value, list):
-        for index, child in enumerate(value):
-            yield from _iter_leaves(child, (*path, index))
-    else:
-        yield path, value
-
-
-def _identify_object(data: object) -> tuple[object, ...]:
-    if not isinstance(data, dict):
-        return ()
-    metadata = data.get("metadata")
-    fields = metadata if isinstance(metadata, dict) else {}
-    return (data.get("kind"), fields.get("namespace"), fields.get("name"))
 
 
 def _get_matching_value(original: object, data: object, path: FieldPath) -> object:
@@ -150,22 +95,11 @@ def _find_matching_item(item: object, items: object, index: int) -> object:
     return items[index] if index < len(items) else None
 
 
-class TemplateField(NamedTuple):
-    """A field of a rendered document. `template` is a `RenderedTemplate.name`."""
-
-    template: str
-    document: Document
-    path: FieldPath
-    part: FieldPart = FieldPart.ENTRY
-
-
 class KeySearchResult(NamedTuple):
     """The values keys found for the queried fields."""
 
     sentinels: tuple[tuple[ValueSentinel, ...], ...]
     """For each field, the sentinels that appeared in it, best match first."""
-    misplaced: tuple[tuple[CandidateKey, str, int], ...]
-    """Resource keys rendered outside `resources`, with the template name and line."""
     guessed: frozenset[int] = frozenset()
     """Indexes of the fields matched by value alone because the budget ran out."""
 
@@ -176,8 +110,7 @@ class KeySearch:
     def __init__(
         self,
         prepared: PreparedChart,
-        rendered: RenderedChart,
-        fields: Sequence[TemplateField],
+        fields: Sequence[LocationQuery],
         directory: FilePath,
         budget: TrialBudget,
     ) -> None:
@@ -186,9 +119,8 @@ class KeySearch:
         self._prepared = prepared
         self._directory = directory
         self._fields = fields
-        self._template_names = {template.name for template in rendered.templates}
         self._merged = values.coalesce_values(prepared.tree, prepared.values)
-        self._field_values = [get_at_path(field.document.data, field.path) for field in fields]
+        self._field_values = [get_at_path(field.data, field.path) for field in fields]
         paths_and_values = list(
             zip((field.path for field in fields), self._field_values, strict=True)
         )
@@ -204,7 +136,6 @@ class KeySearch:
         self._hits: list[list[tuple[CandidateKey, tuple[ValueSentinel, ...]]]] = [
             [] for _ in fields
         ]
-        self._misplaced: list[tuple[CandidateKey, str, int]] = []
 
     def build_screening_trials(self) -> list[TrialRender]:
         """Return trials that change all candidates at once, to narrow down the search."""
@@ -244,7 +175,6 @@ class KeySearch:
                 tuple(sentinel for _, values_tried in hits for sentinel in values_tried)
                 for hits in ordered
             ),
-            tuple(self._misplaced),
             guessed,
         )
 
@@ -257,7 +187,7 @@ class KeySearch:
 
     def _find_field_tokens(self, trial: TrialDocuments) -> set[str]:
         tokens = (
-            find_tokens_at_field(trial, field.template, field.document, field.path)
+            find_tokens_at_field(trial, field)
             for field, is_traceable in zip(self._fields, self._traceable, strict=True)
             if is_traceable
         )
@@ -285,15 +215,12 @@ class KeySearch:
             ):
                 if not is_traceable:
                     continue
-                tokens = find_tokens_at_field(trial, item.template, item.document, item.path)
+                tokens = find_tokens_at_field(trial, item)
                 matched = tuple(
                     sentinel for sentinel in candidate.sentinels if sentinel.token in tokens
                 )
                 if matched:
                     hits.append((candidate, matched))
-            position = find_misplaced_resources(trial) if len(candidate.sentinels) > 1 else None
-            if candidate.exists and position is not None and position[0] in self._template_names:
-                self._misplaced.append((candidate, *position))
 
     def _guess_by_value(self) -> Iterator[int]:
         """Match unresolved fields to the only key with their value, and yield their indexes."""
@@ -308,7 +235,7 @@ class KeySearch:
                 self._hits[index] = matches
                 yield index
 
-    def _iter_unresolved(self) -> Iterator[TemplateField]:
+    def _iter_unresolved(self) -> Iterator[LocationQuery]:
         """Yield the resource fields for which no key has been found."""
         for field, hits in zip(self._fields, self._hits, strict=True):
             if "resources" in field.path and not hits:

@@ -7,18 +7,18 @@ controls the fields in which its sentinel appears.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Sequence
-from pathlib import Path as FilePath
+from collections.abc import Sequence
+from pathlib import Path
 from typing import NamedTuple
 
-from qoslint.core.findings import FieldPart, Location
+from qoslint.core.findings import Location
 from qoslint.core.span import FILE_START, FieldPath, get_at_path
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.charts import load_chart
 from qoslint.render.helm.preparation import PreparedChart, copy_chart, prepare_chart
 from qoslint.render.helm.sourcemap import template_lines
-from qoslint.render.helm.sourcemap.key_search import KeySearch, TemplateField
-from qoslint.render.helm.sourcemap.sentinels import CandidateKey, ValueSentinel
+from qoslint.render.helm.sourcemap.key_search import KeySearch
+from qoslint.render.helm.sourcemap.sentinels import ValueSentinel
 from qoslint.render.helm.sourcemap.template_lines import TemplateLineMap
 from qoslint.render.helm.sourcemap.trials import (
     TrialBudget,
@@ -29,6 +29,7 @@ from qoslint.render.helm.sourcemap.trials import (
 )
 from qoslint.render.helm.sourcemap.value_keys import locate_values_key
 from qoslint.render.records import ChartSpec, HelmRenderer, RenderedChart
+from qoslint.source.document import Document, LocationQuery
 
 
 class ChartQuery(NamedTuple):
@@ -36,7 +37,7 @@ class ChartQuery(NamedTuple):
 
     chart: ChartSpec
     rendered: RenderedChart
-    fields: list[TemplateField]
+    fields: list[LocationQuery]
 
 
 class HelmFieldOrigin(NamedTuple):
@@ -47,78 +48,33 @@ class HelmFieldOrigin(NamedTuple):
     template: Location
     key: FieldPath | None = None
     """The controlling key, prefixed by subchart names, or None if there is none."""
-    other_keys: tuple[FieldPath, ...] = ()
-
-
-class IneffectiveKey(NamedTuple):
-    """A resources key whose values are rendered where Kubernetes ignores them."""
-
-    key: FieldPath
-    location: Location
-    template: Location
-    """The template line that renders the key."""
-
-
-class ChartTrace(NamedTuple):
-    """The origins of the queried fields, in order, and the ineffective keys."""
-
-    origins: tuple[HelmFieldOrigin, ...]
-    ineffective: tuple[IneffectiveKey, ...]
-
-
-def locate_chart_fields(
-    checkout: FilePath,
-    chart: ChartSpec,
-    rendered: RenderedChart,
-    fields: Sequence[TemplateField],
-    renderer: HelmRenderer,
-) -> Sequence[Location]:
-    """Return the location to edit for each field."""
-    if not fields:
-        return []
-    return [
-        origin.location
-        for origin in trace_chart(checkout, chart, rendered, fields, renderer).origins
-    ]
-
-
-def trace_chart(
-    checkout: FilePath,
-    chart: ChartSpec,
-    rendered: RenderedChart,
-    fields: Sequence[TemplateField],
-    renderer: HelmRenderer,
-) -> ChartTrace:
-    """Find the origin of each field, and the resource keys that have no effect."""
-    [trace] = trace_charts(checkout, [ChartQuery(chart, rendered, list(fields))], renderer)
-    return trace
 
 
 def trace_charts(
-    checkout: FilePath, queries: Sequence[ChartQuery], renderer: HelmRenderer
-) -> Sequence[ChartTrace]:
-    """Run `trace_chart` for several charts, sharing renderer processes."""
+    checkout: Path, queries: Sequence[ChartQuery], renderer: HelmRenderer
+) -> Sequence[Sequence[HelmFieldOrigin]]:
+    """Return the origin of each field of each chart. The charts share renderer processes."""
     return run_trial_tasks(
         [_trace_or_fall_back(checkout, *query) for query in queries], checkout, renderer
     )
 
 
 def _trace_or_fall_back(
-    checkout: FilePath, chart: ChartSpec, rendered: RenderedChart, fields: Sequence[TemplateField]
-) -> TrialTask[ChartTrace]:
+    checkout: Path, chart: ChartSpec, rendered: RenderedChart, fields: Sequence[LocationQuery]
+) -> TrialTask[Sequence[HelmFieldOrigin]]:
     try:
         prepared = prepare_chart(load_chart(checkout, chart.directory), chart)
         return (yield from _trace_fields(prepared, rendered, fields, TrialBudget()))
     except RenderError:
-        return ChartTrace(tuple(_build_fallback_origin(rendered, field) for field in fields), ())
+        return [_build_fallback_origin(rendered, field) for field in fields]
 
 
 def _trace_fields(
     prepared: PreparedChart,
     rendered: RenderedChart,
-    fields: Sequence[TemplateField],
+    fields: Sequence[LocationQuery],
     budget: TrialBudget,
-) -> TrialTask[ChartTrace]:
+) -> TrialTask[Sequence[HelmFieldOrigin]]:
     # Drop the Int64 types. The copy would hard-code those values and override the sentinels.
     prepared = prepared._replace(values=json.loads(json.dumps(prepared.values)))
     sources = template_lines.collect_template_sources(prepared.tree)
@@ -127,36 +83,41 @@ def _trace_fields(
         copy_chart(prepared, marked, keep_schema=False) as marked_copy,
         copy_chart(prepared, {}, keep_schema=False) as plain_copy,
     ):
-        search = KeySearch(prepared, rendered, fields, plain_copy, budget)
+        search = KeySearch(prepared, fields, plain_copy, budget)
         first_trials = [TrialRender(marked_copy, prepared.values), *search.build_screening_trials()]
         outputs = yield from render_trials(search.budget, prepared, first_trials)
         line_map = TemplateLineMap(rendered, sources)
         yield from line_map.build(prepared, outputs[0], search.budget)
         result = yield from search.run(outputs[1:])
-    template_locations = [
-        line_map.locate_field(field.template, field.document, field.path, field.part)
-        for field in fields
+    return [
+        _build_origin(
+            prepared,
+            field,
+            line_map.locate_field(
+                field.document.source.name, field.document, field.path, field.part
+            ),
+            result.sentinels[index],
+            guessed=index in result.guessed,
+        )
+        if isinstance(field.document, Document)
+        else _build_fallback_origin(rendered, field)
+        for index, field in enumerate(fields)
     ]
-    return ChartTrace(
-        tuple(
-            _build_origin(prepared, field, location, sentinels, guessed=index in result.guessed)
-            for index, (field, location, sentinels) in enumerate(
-                zip(fields, template_locations, result.sentinels, strict=True)
-            )
-        ),
-        tuple(_locate_ineffective_keys(prepared, line_map, result.misplaced)),
+
+
+def _build_fallback_origin(rendered: RenderedChart, field: LocationQuery) -> HelmFieldOrigin:
+    file = next(
+        template.file
+        for template in rendered.templates
+        if template.name == field.document.source.name
     )
-
-
-def _build_fallback_origin(rendered: RenderedChart, field: TemplateField) -> HelmFieldOrigin:
-    file = next(template.file for template in rendered.templates if template.name == field.template)
     location = Location(file, FILE_START, exact=False)
     return HelmFieldOrigin(location, location)
 
 
 def _build_origin(
     prepared: PreparedChart,
-    field: TemplateField,
+    field: LocationQuery,
     template: Location,
     sentinels: Sequence[ValueSentinel],
     *,
@@ -164,7 +125,7 @@ def _build_origin(
 ) -> HelmFieldOrigin:
     if not sentinels:
         return HelmFieldOrigin(template, template)
-    value = get_at_path(field.document.data, field.path)
+    value = get_at_path(field.data, field.path)
     keys = list(dict.fromkeys(sentinel.key for sentinel in sentinels))
     if isinstance(value, dict | list) or (value is None and len(keys) > 1):
         keys = list(dict.fromkeys(key[:-2] for key in keys))
@@ -174,14 +135,4 @@ def _build_origin(
     elif not location.exact and value is not None and template.exact:
         # The key is unset, so the value is the template's default.
         location = template
-    return HelmFieldOrigin(location, template, keys[0], tuple(keys[1:]))
-
-
-def _locate_ineffective_keys(
-    prepared: PreparedChart,
-    line_map: TemplateLineMap,
-    misplaced: Iterable[tuple[CandidateKey, str, int]],
-) -> Iterable[IneffectiveKey]:
-    for candidate, name, line in misplaced:
-        location = locate_values_key(prepared, candidate.key, FieldPart.KEY)
-        yield IneffectiveKey(candidate.key, location, line_map.locate_line(name, line))
+    return HelmFieldOrigin(location, template, keys[0])

@@ -10,7 +10,6 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import NamedTuple
 
 from qoslint.core.findings import EditValue, FieldPart, Location
 from qoslint.core.process import DEFAULT_LIMITS, ProcessLimits
@@ -32,7 +31,7 @@ from qoslint.render.kustomize.sourcemap.leaves import (
     locate_input_field,
 )
 from qoslint.render.records import BuiltOverlay, DocumentOrigin, Overlay
-from qoslint.source.document import Document, load_yaml
+from qoslint.source.document import Document, LocationQuery, load_yaml
 from qoslint.source.loader import YamlError
 
 # Keys that identify list items in a merge, in order of preference.
@@ -86,19 +85,11 @@ _MAX_LEAVES_PER_FIELD = 40
 _IDENTITY_FIELDS = frozenset({("metadata", "name"), ("kind",), ("apiVersion",)})
 
 
-class OverlayField(NamedTuple):
-    """A field of the build output. `document` is a 0-based index."""
-
-    document: int
-    path: FieldPath
-    part: FieldPart = FieldPart.ENTRY
-
-
 def locate_overlay_fields(
     checkout: Path,
     overlay: Overlay,
     built: BuiltOverlay,
-    fields: Sequence[OverlayField],
+    fields: Sequence[LocationQuery],
     renderer: KustomizeRenderer,
     limits: ProcessLimits = DEFAULT_LIMITS,
 ) -> Sequence[Location]:
@@ -171,30 +162,30 @@ class _BuildSources:
                 self._values[document] = None
         return self._values[document]
 
-    def iter_targets(self, field: OverlayField) -> Iterator[tuple[OutputLeaf, object]]:
+    def iter_targets(self, field: LocationQuery) -> Iterator[tuple[OutputLeaf, object]]:
         """Yield the leaves to search for at or under a field, with their values."""
         if field.path in _IDENTITY_FIELDS or _is_merge_key(
-            self.load_built(field.document), field.path
+            self.load_built(field.document.number), field.path
         ):
             return  # Patches match on these fields, so changing them proves nothing.
-        value = get_at_path(self.load_built(field.document), field.path)
+        value = get_at_path(self.load_built(field.document.number), field.path)
         is_item = field.path != () and isinstance(field.path[-1], int)
         if value is None or (is_item and get_merge_key(value) is not None):
             return  # List items are located by merge key.
         for index, (path, leaf_value) in enumerate(iter_leaf_values(field.path, value)):
             if index >= _MAX_LEAVES_PER_FIELD:
                 return
-            if not _is_merge_key(self.load_built(field.document), path):
-                yield OutputLeaf(field.document, path), leaf_value
+            if not _is_merge_key(self.load_built(field.document.number), path):
+                yield OutputLeaf(field.document.number, path), leaf_value
 
-    def locate(self, field: OverlayField, matches: Mapping[OutputLeaf, InputLeaf]) -> Location:
+    def locate(self, field: LocationQuery, matches: Mapping[OutputLeaf, InputLeaf]) -> Location:
         """Return a field's location, preferring matches in the object's source document."""
         proven = [
             (target.path, matches[target])
             for target, _ in self.iter_targets(field)
             if target in matches
         ]
-        origin_document = self._get_origin_document(field.document)
+        origin_document = self._get_origin_document(field.document.number)
         if not proven:
             return self._locate_by_structure(field)
         path, leaf = next(
@@ -249,11 +240,11 @@ class _BuildSources:
             InputDocument(inline, (InputDocument(document), full_path)), path, part
         )
 
-    def _locate_by_structure(self, field: OverlayField) -> Location:
+    def _locate_by_structure(self, field: LocationQuery) -> Location:
         """Locate a field that the search did not match, such as a name or a missing field."""
-        value = self.load_built(field.document)
-        origin_document = self._get_origin_document(field.document)
-        root = self._built.origins[field.document].root
+        value = self.load_built(field.document.number)
+        origin_document = self._get_origin_document(field.document.number)
+        root = self._built.origins[field.document.number].root
         if origin_document is None:
             return self._locate_generated(field)
         matched_path = translate_path(
@@ -294,13 +285,13 @@ class _BuildSources:
                     return leaf.source, leaf.path[:-1], path[end:]
         return None
 
-    def _locate_generated(self, field: OverlayField) -> Location:
+    def _locate_generated(self, field: LocationQuery) -> Location:
         """Locate the template line or generator entry that produced an object."""
-        file = self._built.origins[field.document].file
+        file = self._built.origins[field.document.number].file
         item = self._locate_template_item(field, file)
         if item is not None:
             return item
-        name = str(get_at_path(self.load_built(field.document), ("metadata", "name")) or "")
+        name = str(get_at_path(self.load_built(field.document.number), ("metadata", "name")) or "")
         candidates = [
             leaf
             for leaf in self.leaves
@@ -315,9 +306,9 @@ class _BuildSources:
         is_name = field.path == ("metadata", "name")
         return self._locate_path(best.source, best.path, field.part)._replace(exact=is_name)
 
-    def _locate_template_item(self, field: OverlayField, file: str) -> Location | None:
+    def _locate_template_item(self, field: LocationQuery, file: str) -> Location | None:
         """Locate the template line that names the innermost list item on the path."""
-        value = self.load_built(field.document)
+        value = self.load_built(field.document.number)
         for end in range(len(field.path), 0, -1):
             name = get_merge_key(get_at_path(value, field.path[:end]))
             if not isinstance(name, tuple):

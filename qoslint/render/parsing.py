@@ -24,7 +24,7 @@ class UnreadReason(StrEnum):
 
     EMPTY = "empty"
     NO_KIND = "without a Kubernetes kind"
-    CONFIG = "settings of qoslint"
+    CONFIG = "qoslint configuration"
     CHART = "Helm chart metadata"
     VALUES = "Helm values"
     KUSTOMIZATION = "kustomization that is not built"
@@ -33,12 +33,12 @@ class UnreadReason(StrEnum):
     PATCH = "patch of a kustomization that is not built"
     RAW_INPUT = "input of a target that did not render"
     UNDEPLOYED = "not deployed"
-    TEST_INPUT = "input of a test"
-    UNREFERENCED = "not named by the kustomization around it"
+    TEST_INPUT = "test input"
+    UNREFERENCED = "not listed in a kustomization"
     INVALID = "does not parse"
-    RENDER_FAILED = "for an error in rendering"
-    REMOTE = "for a source that is not in the repository"
-    UNSUPPORTED = "that nothing here renders as it stands"
+    RENDER_FAILED = "because rendering failed"
+    REMOTE = "because of a remote source"
+    UNSUPPORTED = "because of an unsupported feature"
 
 
 _HARMLESS_REASONS = frozenset(

@@ -8,7 +8,7 @@ from enum import StrEnum
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
-from qoslint.core.findings import Notice
+from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.span import FieldPath
 from qoslint.render.errors import RenderError
 from qoslint.render.parsing import ParsedFile, UnreadReason
@@ -117,8 +117,8 @@ class RenderTarget(NamedTuple):
         if self.caveat or self.variant or not is_standalone or not isinstance(self.spec, ChartSpec):
             return self.caveat
         return (
-            f"{self.name}, the chart that this comes from, is rendered with nothing but its own "
-            "values; name those of its environments under `charts` in the settings"
+            f"{self.name} is rendered only with its default "
+            "values; list its environments under `charts` in the configuration"
         )
 
     @property
@@ -217,4 +217,4 @@ class RenderResult(NamedTuple):
     @property
     def notices(self) -> tuple[Notice, ...]:
         """The assumptions that the render made."""
-        return self.output.assumptions
+        return tuple(item._replace(kind=NoticeKind.ASSUMPTION) for item in self.output.assumptions)

@@ -16,8 +16,6 @@ from qoslint.render.discovery.gitops_resolver import (
     drop_overridden_objects,
     has_gitops_object,
 )
-from qoslint.render.discovery.graph import build_graph
-from qoslint.render.discovery.gitops_resolver import GitOpsResolver, has_gitops_object
 from qoslint.render.discovery.graph import DeploymentGraph, build_graph
 from qoslint.render.discovery.layout import CHART_FILE, RepositoryLayout
 from qoslint.render.discovery.remote_values import build_values_documents

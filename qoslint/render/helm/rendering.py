@@ -117,35 +117,31 @@ def get_hook_events(data: object) -> frozenset[str]:
     return frozenset(event.strip().lower() for event in value.split(","))
 
 
-def is_test_hook(data: object) -> bool:
-    """Return whether `helm template --skip-tests` omits the object."""
-    return not _TEST_HOOK_EVENTS.isdisjoint(get_hook_events(data))
-
-
-def strip_test_hooks(text: str) -> str:
-    """Replace test hooks with blank lines, preserving line numbers."""
+def strip_hooks(text: str, *, only_tests: bool) -> str:
+    """Replace hooks (`--no-hooks`, `--skip-tests`) with blank lines, preserving line numbers."""
     if _HOOK_ANNOTATION not in text:
         return text
     start, chunks = 0, []
     for marker in [*_DOCUMENT_MARKER.finditer(text), None]:
         end = len(text) if marker is None else marker.start()
-        chunks.append(_blank_if_test(text[start:end]))
+        chunks.append(_blank_hook(text[start:end], only_tests))
         if marker is not None:
             chunks.append(marker[0])
             start = marker.end()
     return "".join(chunks)
 
 
-def _blank_if_test(chunk: str) -> str:
+def _blank_hook(chunk: str, only_tests: bool) -> str:
     try:
-        is_test = is_test_hook(load_yaml(chunk))
+        events = get_hook_events(load_yaml(chunk))
     except YamlError:
-        is_test = False
-    return "\n" * chunk.count("\n") if is_test else chunk
+        return chunk
+    if only_tests:
+        events &= _TEST_HOOK_EVENTS
+    return "\n" * chunk.count("\n") if events else chunk
 
 
 _MAX_BATCH_BYTES = 64 * MIB
-_MAX_BATCH_CHARTS = 200
 
 _MIN_PARALLEL_REQUESTS = 8
 """Starting a second process costs as much as rendering several charts."""
@@ -188,7 +184,7 @@ def _prepare_batches(
         size += sum(len(layer.text) for layer in chart.layers)
         if isinstance(prepared, PreparedChart) and is_copy_needed(prepared):
             size += _count_bytes(prepared.tree)
-        if size >= _MAX_BATCH_BYTES or len(batch) >= _MAX_BATCH_CHARTS:
+        if size >= _MAX_BATCH_BYTES or len(batch) >= renderers.MAX_REQUESTS_PER_PROCESS:
             yield batch
             batch, trees, size = [], {}, 0
     yield batch
@@ -278,7 +274,7 @@ def _collect_templates(
         path, file = _split_template_name(name)
         output = _JOINED_MARKER.sub("---\n", text)
         if prepared.chart.skip_tests:
-            output = strip_test_hooks(output)
+            output = strip_hooks(output, only_tests=True)
         if output.strip() and not name.endswith("NOTES.txt") and path in nodes:
             source_file, archive_path = nodes[path].locate_file(file)
             yield RenderedTemplate(name, source_file, archive_path, output)

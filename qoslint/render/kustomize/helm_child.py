@@ -12,12 +12,9 @@ from pathlib import Path
 
 from qoslint.core.process import DEFAULT_LIMITS
 from qoslint.render.errors import RenderError
-from qoslint.render.helm.rendering import get_hook_events, render_charts
+from qoslint.render.helm.rendering import render_charts, strip_hooks
 from qoslint.render.kustomize.helm_command import RECORD_DIR_VARIABLE
 from qoslint.render.records import ChartSpec, HelmRenderer, RenderedTemplate, ValuesLayer
-from qoslint.source.document import load_yaml
-from qoslint.source.loader import YamlError
-from qoslint.source.stream import split_documents
 
 _DEFAULT_RELEASE = "release-name"
 """The default of `helm template`."""
@@ -79,7 +76,8 @@ def _run_template(config: dict[str, object], arguments: Namespace) -> None:
     templates = result.templates
     if arguments.no_hooks:
         templates = tuple(
-            template._replace(text=_strip_hooks(template.text)) for template in templates
+            template._replace(text=strip_hooks(template.text, only_tests=False))
+            for template in templates
         )
     _record_templates(chart, templates)
     sys.stdout.write("".join(_format_output(templates)))
@@ -88,19 +86,6 @@ def _run_template(config: dict[str, object], arguments: Namespace) -> None:
 def _format_output(templates: Sequence[RenderedTemplate]) -> Iterator[str]:
     for template in templates:
         yield f"---\n# Source: {template.name}\n{template.text.removeprefix('---')}\n"
-
-
-def _strip_hooks(text: str) -> str:
-    return "\n".join(
-        f"---\n{chunk.text}" for chunk in split_documents(text) if not _is_hook(chunk.text)
-    )
-
-
-def _is_hook(text: str) -> bool:
-    try:
-        return bool(get_hook_events(load_yaml(text)))
-    except YamlError:
-        return False
 
 
 def _record_templates(chart: Path, templates: Sequence[RenderedTemplate]) -> None:

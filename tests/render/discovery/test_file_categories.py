@@ -9,13 +9,13 @@ CONFIG_MAP = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata: {a: b}
 CHART_TEMPLATE = "not understood: template of a chart that is not rendered"
 PATCH = "not understood: patch of a kustomization that is not built"
 TEMPLATE = "not understood: a template, not plain YAML"
-UNNAMED = "not understood: not named by the kustomization around it"
+UNNAMED = "not understood: not listed in a kustomization"
 GENERATED = "skipped: content of a generated ConfigMap or Secret"
 VALUES = "skipped: Helm values"
 KUSTOMIZATION = "not understood: kustomization that is not built"
 SOPS = "\nsops:\n  mac: z\n"
 CHART = "skipped: Helm chart metadata"
-CONFIG = "skipped: settings of qoslint"
+CONFIG = "skipped: qoslint configuration"
 INVALID = "not understood: does not parse"
 VALUES_TEXT = "kind: DaemonSet\nmetadata: {}\nresources: {limits: {cpu: 1}}\n"
 NO_KIND = "skipped: without a Kubernetes kind"
@@ -44,7 +44,7 @@ def list_categorized_files(discovery):
         ("cm.yaml", CONFIG_MAP, "read"),
         ("list.yaml", "{apiVersion: v1, kind: List, items: []}", "read"),
         ("a.txt", POD, "skipped: not YAML or JSON"),
-        (".qoslint.yaml", "kubernetes: '1.36'", "skipped: settings of qoslint"),
+        (".qoslint.yaml", "kubernetes: '1.36'", "skipped: qoslint configuration"),
         ("empty.yaml", "", "skipped: empty"),
         ("empty.yaml", "# only a kind of comment\n---\n", "skipped: empty"),
         ("compose.yaml", "services: {a: {image: b}}", NO_KIND),

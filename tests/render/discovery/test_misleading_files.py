@@ -12,7 +12,7 @@ CONFIG_MAP = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata: {a: b}
 VALUES = "skipped: Helm values"
 SOPS = "\nsops:\n  mac: z\n"
 CHART = "skipped: Helm chart metadata"
-CONFIG = "skipped: settings of qoslint"
+CONFIG = "skipped: qoslint configuration"
 INVALID = "not understood: does not parse"
 VALUES_TEXT = "kind: DaemonSet\nmetadata: {}\nresources: {limits: {cpu: 1}}\n"
 

@@ -283,8 +283,8 @@ def test_failure_with_default_values_suggests_environments(run_check):
     }
     [finding] = run_check(files).findings
     assert finding.message.endswith(
-        "apps, the chart that this comes from, is rendered with nothing but its own values; name "
-        "those of its environments under `charts` in the settings."
+        "apps is rendered only with its default values; "
+        "list its environments under `charts` in the configuration."
     )
     config = "charts: [{path: apps, environments: {prod: {values: [prod.yaml]}}}]\n"
     [finding] = run_check({**files, ".qoslint.yaml": config}).findings

@@ -177,3 +177,25 @@ def has_relevant_objects(parsed_file: ParsedFile, kinds: Container[str]) -> bool
 def _is_object(data: object) -> bool:
     """Return whether the value looks like an object. Values files can have a `kind` too."""
     return isinstance(data, dict) and get_kind(data) != "" and not _OBJECT_FIELDS.isdisjoint(data)
+
+
+class ResourceId(NamedTuple):
+    """The identity of an object. Missing fields are empty strings."""
+
+    group: str
+    kind: str
+    namespace: str
+    name: str
+
+
+def get_resource_id(data: object) -> ResourceId:
+    """Return the ID of a parsed object."""
+    mapping = data if isinstance(data, dict) else {}
+    metadata = mapping.get("metadata")
+    fields = metadata if isinstance(metadata, dict) else {}
+    return ResourceId(
+        str(mapping.get("apiVersion", "")).rpartition("/")[0],
+        str(mapping.get("kind", "")),
+        str(fields.get("namespace") or ""),
+        str(fields.get("name") or ""),
+    )

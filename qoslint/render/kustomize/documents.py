@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import NamedTuple
 
+from qoslint.render.parsing import ResourceId
 from qoslint.source.document import Document, Source, load_yaml, parse_documents
 from qoslint.source.encoding import NotTextError, decode_text
 from qoslint.source.loader import YamlError
@@ -16,28 +17,6 @@ _VALUE = r"""(["']?)([\w.:/-]+)\1[ \t]*(?:#.*)?$"""
 _API_VERSION = re.compile(rf"^apiVersion:[ \t]+{_VALUE}", re.MULTILINE)
 _METADATA = re.compile(r"^metadata:[ \t]*(?:#.*)?\n((?:[ #].*\n|\n)*)", re.MULTILINE)
 _FIRST_INDENT = re.compile(r"^( +)[^ #\n]", re.MULTILINE)
-
-
-class ResourceId(NamedTuple):
-    """The identity of an object. Missing fields are empty strings."""
-
-    group: str
-    kind: str
-    namespace: str
-    name: str
-
-
-def get_resource_id(data: object) -> ResourceId:
-    """Return the ID of a parsed object."""
-    mapping = data if isinstance(data, dict) else {}
-    metadata = mapping.get("metadata")
-    fields = metadata if isinstance(metadata, dict) else {}
-    return ResourceId(
-        str(mapping.get("apiVersion", "")).rpartition("/")[0],
-        str(mapping.get("kind", "")),
-        str(fields.get("namespace") or ""),
-        str(fields.get("name") or ""),
-    )
 
 
 def scan_source_id(text: str) -> ResourceId | None:

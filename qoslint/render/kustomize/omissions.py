@@ -12,10 +12,11 @@ from qoslint.core.fields import (
     iter_strings,
     list_items,
 )
-from qoslint.render.kustomize.documents import get_resource_id, parse_valid_documents
+from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.kustomize.inputs import BuildInputs, Omission, TextReader
 from qoslint.render.kustomize.kustomization import GENERATED_KINDS, InputRole
 from qoslint.render.kustomize.origins import iter_source_objects
+from qoslint.render.parsing import get_resource_id
 from qoslint.source.paths import join_path
 
 _LOCAL_CONFIG = {"config.kubernetes.io/local-config": "true"}

@@ -15,7 +15,7 @@ from qoslint.render.helm.preparation import prepare_chart
 from qoslint.render.helm.rendering import render_charts
 from qoslint.render.helm.semver import is_version_in_range
 from qoslint.render.helm.sourcemap.locations import ChartQuery, trace_charts
-from qoslint.render.kustomize.documents import get_resource_id
+from qoslint.render.parsing import get_resource_id
 from qoslint.render.records import ChartSpec, HelmParameter, RenderedChart, ValuesLayer
 from qoslint.source.document import Document, LocationQuery, Source, load_yaml, parse_documents
 from qoslint.source.stream import split_documents

@@ -21,7 +21,7 @@ def test_vanished_directory_is_render_error(tmp_path):
         assert checkout.add_chart(directory) == ()
     checkout.add(["/file", "../root/file", "web/../file", "//file", "link/root/file", "."])
     assert list(checkout.directory.iterdir()) == []
-    with pytest.raises(RenderError, match="cannot be read"):
+    with pytest.raises(RenderError, match="cannot read chart"):
         charts.read_chart_directory(checkout.directory, "gone", charts.ChartSizeBudget())
 
 

@@ -21,7 +21,7 @@ from qoslint.render.helm.sourcemap.trials import (
     TrialTask,
     render_trials,
 )
-from qoslint.render.kustomize.documents import get_resource_id
+from qoslint.render.parsing import get_resource_id
 from qoslint.source.document import LocationQuery, load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.stream import split_documents

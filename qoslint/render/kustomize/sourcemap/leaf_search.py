@@ -11,8 +11,8 @@ from typing import NamedTuple, TypeAlias
 from qoslint.core.findings import EditValue, FieldPart
 from qoslint.core.span import FieldPath, LineIndex, get_at_path
 from qoslint.render.kustomize import documents as kustomize_documents
-from qoslint.render.kustomize.documents import ResourceId
 from qoslint.render.kustomize.sourcemap.leaves import InputDocument, InputLeaf, get_last_key
+from qoslint.render.parsing import ResourceId
 from qoslint.source.document import Document, load_yaml
 from qoslint.source.edit.replacements import apply_splices
 from qoslint.source.edit.splices import Splice

@@ -36,6 +36,7 @@ from qoslint.model.clusters.expectations import (
 from qoslint.model.clusters.spec import ClusterSpec
 from qoslint.model.manifests.selectors import build_pod_selector
 from qoslint.model.nodes.profile import freeze_json
+from qoslint.render.gitops.destinations import normalize_destination
 from qoslint.render.options import DEFAULT_RENDER_OPTIONS, RenderOptions
 from qoslint.render.records import ArgoCluster
 from qoslint.source.document import Document
@@ -154,6 +155,11 @@ def load_config(project: ProjectInputs, plugins: PluginRegistry) -> Config:
         remotes={url: file.resolve_path(("remotes", url)) for url in file.data.get("remotes", {})},
         charts=charts.environments,
         path_clusters=frozenset(spec.name for spec in clusters if clusters[-1].declared),
+        cluster_versions={
+            normalize_destination(spec.destination or spec.name): spec.kubernetes
+            for spec in clusters
+            if spec.declared and (spec.destination or not spec.paths)
+        },
         revisions=tuple(file.data.get("revisions", ())),
         argo_clusters=tuple(_iter_argo_clusters(file, zip(entries, specs, strict=True))),
         exclude=tuple(_parse_exclude(file)),

@@ -45,6 +45,8 @@ class RenderOptions(NamedTuple):
     """The cluster names, if the configuration defines all clusters by their paths."""
     exclude: tuple[str, ...] = ()
     """Root-relative gitignore patterns of files that discovery skips. Renderers may read them."""
+    cluster_versions: Mapping[str, str] = MappingProxyType({})
+    """The Kubernetes versions of the configured clusters, by normalized destination or name."""
     revisions: tuple[str, ...] = ()
     """Patterns for the branches and tags that the checked files represent."""
     argo_clusters: tuple[ArgoCluster, ...] = ()

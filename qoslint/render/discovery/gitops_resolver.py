@@ -3,25 +3,25 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import cache, cached_property, lru_cache
 
 from qoslint.core.fields import as_mapping
-from qoslint.core.findings import Notice
 from qoslint.render.gitops.argocd.clusters import read_cluster_secret
 from qoslint.render.gitops.argocd.resolver import resolve_argocd_targets
 from qoslint.render.gitops.argocd.sources import has_load_restrictor_none
+from qoslint.render.gitops.destinations import normalize_destination
 from qoslint.render.gitops.flux.references import iter_data_references
 from qoslint.render.gitops.flux.resolver import resolve_flux_targets
 from qoslint.render.gitops.go_templates import GoTemplateEngine
-from qoslint.render.gitops.objects import DATA_KINDS, GITOPS_KINDS, GitOpsObject
+from qoslint.render.gitops.objects import DATA_KINDS, GITOPS_KINDS, GitOpsObject, TargetResolution
 from qoslint.render.gitops.repository import LocalRepository, parse_remote_urls
 from qoslint.render.options import RenderOptions
 from qoslint.render.parsing import ParsedFile, get_kind, has_any_kind
 from qoslint.render.pipeline.checkout import Checkout
 from qoslint.render.pipeline.renderers import Renderers
-from qoslint.render.records import ArgoCluster
-from qoslint.render.target import RenderResult, RenderTarget, UnresolvedTarget
+from qoslint.render.records import ArgoCluster, ChartSpec
+from qoslint.render.target import RenderResult, RenderTarget
 from qoslint.source.document import Document, Source, parse_documents
 from qoslint.source.git_metadata import list_head_branches, read_git_metadata
 from qoslint.source.worktree import WorkTree
@@ -40,16 +40,35 @@ class GitOpsResolver:
         self._renderers = renderers
         self._parsed: dict[Source, tuple[Document, ...]] = {}
 
-    def resolve_targets(
-        self, sources: Sequence[Source]
-    ) -> Iterator[RenderTarget | UnresolvedTarget | Notice]:
+    def resolve_targets(self, sources: Sequence[Source]) -> Iterator[TargetResolution]:
         """Yield the targets that the Argo CD and Flux objects in `sources` deploy."""
         gitops_documents = [
             document for source in sources for document in self._parse_objects(source)
         ]
         if any(get_kind(document.data) not in DATA_KINDS for document in gitops_documents):
-            yield from resolve_argocd_targets(gitops_documents, self.repository)
-            yield from resolve_flux_targets(gitops_documents, self.repository)
+            names = {
+                normalize_destination(cluster.server): cluster.name
+                for cluster in self.list_registered_clusters(sources)
+                if cluster.server
+            }
+            for resolve in (resolve_argocd_targets, resolve_flux_targets):
+                for resolution in resolve(gitops_documents, self.repository):
+                    yield self._add_cluster_version(resolution, names)
+
+    def _add_cluster_version(
+        self, target: TargetResolution, names: Mapping[str, str]
+    ) -> TargetResolution:
+        """Give a chart the Kubernetes version of its cluster. `names` maps servers to clusters."""
+        if not isinstance(target, RenderTarget) or not isinstance(target.spec, ChartSpec):
+            return target
+        # A Flux cluster is named after the directory of its entry point.
+        local = (target.variant, *reversed(target.file.split("/")))
+        remote = (target.destination, names.get(target.destination, ""))
+        versions = map(self._options.cluster_versions.get, remote if target.destination else local)
+        version = next(filter(None, versions), self._options.kubernetes(target.file))
+        return target._replace(
+            spec=target.spec._replace(kubernetes=target.spec.kubernetes or version)
+        )
 
     def find_data_references(self, sources: Sequence[Source]) -> frozenset[tuple[str, str]]:
         """Return (kind, name) of the ConfigMaps and Secrets that Flux objects read."""
@@ -89,7 +108,7 @@ class GitOpsResolver:
                 if not _is_directory(item.path)
             ),
             read=lru_cache(maxsize=1024)(self._checkout.read_text),
-            kubernetes=self._options.kubernetes("."),
+            kubernetes="",
             remotes=self._options.remotes,
             origins=parse_remote_urls(git["config"]),
             revisions=(*self._options.revisions, *list_head_branches(git)),

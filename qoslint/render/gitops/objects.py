@@ -7,7 +7,7 @@ from typing import Generic, NamedTuple, TypeAlias, TypeVar
 
 from qoslint.core.fields import Fields, as_mapping, get_str
 from qoslint.core.findings import FieldPart, Notice
-from qoslint.core.span import FieldPath
+from qoslint.core.span import FieldPath, get_at_path
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.metadata import LabelSelector, decode_label_selector
 from qoslint.render.errors import FileLine
@@ -116,10 +116,18 @@ class GitOpsObject(NamedTuple):
     ) -> UnresolvedTarget:
         """Describe why the object cannot be rendered, pointing at the field `path`."""
         file, line = self.locate(*path)
-        if self.assumption or (self.caveat and not remote):
+        if self.caveat and not remote:
             message = f"{message}. {self.caveat}"
         parent_file = "" if file == self.file else self.file
         return UnresolvedTarget(self.title, file, line, message, remote, parent_file=parent_file)
+
+    def report_unsupported(self, root: FieldPath, *fields: str) -> Iterator[Notice]:
+        """Yield a notice for each of the dotted `fields` below `root` that is set."""
+        for field in fields:
+            path = (*root, *field.split("."))
+            if get_at_path(self.data, path):
+                message = f"{self.kind} field {field} is not supported and was ignored."
+                yield Notice(message, *self.locate(*path))
 
     def build_layer(self, *path: str | int) -> ValuesLayer:
         """Return the Helm values in a field."""

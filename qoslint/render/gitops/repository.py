@@ -11,10 +11,11 @@ from typing import NamedTuple, TypeAlias
 
 from qoslint.core.fields import Fields, get_str, is_true, iter_strings, join_under_root
 from qoslint.core.findings import Notice
-from qoslint.core.span import FieldPath
+from qoslint.core.span import FieldPath, get_at_path
 from qoslint.render.gitops.go_templates import GoTemplateEngine
 from qoslint.render.gitops.objects import GitOpsObject, TargetResolution
-from qoslint.render.records import ArgoCluster, normalize_repo_url
+from qoslint.render.kustomize.documents import parse_valid_documents
+from qoslint.render.records import ArgoCluster, DocumentOrigin, normalize_repo_url
 from qoslint.render.target import UnresolvedTarget
 from qoslint.source.document import RemoteDependency, load_yaml
 from qoslint.source.loader import YamlError
@@ -73,7 +74,7 @@ class LocalRepository(NamedTuple):
     """All files, sorted."""
     read: ReadText
     kubernetes: str
-    """The Kubernetes version passed to charts, such as `1.36`."""
+    """The Kubernetes version passed to charts, such as `1.36`; "" if the caller sets it later."""
     remotes: Mapping[str, str] = MappingProxyType({})
     """The directories of vendored repositories and charts, by URL."""
     origins: tuple[str, ...] = ()
@@ -126,6 +127,19 @@ class LocalRepository(NamedTuple):
         """Return the sorted names of the files directly in a directory."""
         start = len(directory) + 1 if directory else 0
         return [path[start:] for path in self.list_files(directory) if "/" not in path[start:]]
+
+
+def find_patch_origins(
+    owner: GitOpsObject, path: FieldPath, repository: LocalRepository
+) -> dict[str, DocumentOrigin]:
+    """Return the `Overlay.addition_origins` for the `patches` below `path`, if written verbatim."""
+    path = (*path, "patches")
+    if patches := get_at_path(owner.data, path):
+        file, line = owner.locate(*path)
+        for document in reversed(parse_valid_documents(file, repository.read(file) or "")):
+            if document.line <= line and get_at_path(document.data, path) == patches:
+                return {"patches": DocumentOrigin(file, document.number, path)}
+    return {}
 
 
 def parse_remote_urls(git_config: str) -> tuple[str, ...]:

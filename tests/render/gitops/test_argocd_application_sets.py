@@ -293,3 +293,71 @@ def test_fast_template_replaces_whole_names_only(engine, template, expected):
             TemplateEvaluator(engine, go_template=False).render(template, parameters)
     else:
         assert TemplateEvaluator(engine, go_template=False).render(template, parameters) == expected
+
+
+CLUSTER_SECRETS = {
+    f"{name}.yaml": f"""
+        kind: Secret
+        metadata:
+          labels: {{argocd.argoproj.io/secret-type: cluster, app: {app}}}
+        stringData: {{name: {name}, server: 'https://{name}.test'}}
+    """
+    for name, app in (("east", "api"), ("west", "web"))
+}
+MERGED_CLUSTERS = """\
+- merge:
+    mergeKeys: [name]
+    generators:
+      - clusters: {values: {app: api}}
+      - list: {elements: [{name: east, values.app: web}]}
+"""
+SELECTED_CLUSTERS = """\
+- matrix:
+    generators:
+      - list: {elements: [{want: web}]}
+      - clusters:
+          selector: {matchLabels: {app: '{{want}}'}}
+          values: {app: '{{metadata.labels.app}}'}
+"""
+
+
+@pytest.mark.parametrize(
+    ("secrets", "generator", "expected"),
+    [
+        (CLUSTER_SECRETS, MERGED_CLUSTERS, {"in-cluster": "api", "east": "web", "west": "api"}),
+        (CLUSTER_SECRETS, SELECTED_CLUSTERS, {"west": "web"}),
+        ({}, MERGED_CLUSTERS, {"east": "web", "unknown-cluster": "api"}),
+        ({}, SELECTED_CLUSTERS, {"unknown-cluster-web": "web"}),
+    ],
+)
+def test_clusters_generator_uses_secrets_or_reports_assumption(argo, secrets, generator, expected):
+    text = make_application_set(generator, "'apps/{{values.app}}'", "'{{name}}'")
+    targets = argo({**APPS, **secrets, "set.yaml": text})
+    if not secrets:
+        assert "unknown-cluster" in targets.pop().message
+    assert {item.name.split("/")[1]: item.directory.split("/")[1] for item in targets} == expected
+
+
+def test_selector_that_matches_no_known_cluster_is_reported(argo):
+    text = make_application_set("- clusters: {selector: {matchLabels: {app: other}}}")
+    (notice,) = argo({**CLUSTER_SECRETS, "set.yaml": text})
+    assert "produces no Applications" in notice.message
+
+
+def test_path_that_depends_on_unknown_cluster_is_unresolved(argo):
+    text = make_application_set("- clusters: {}", "'apps/{{metadata.labels.app}}'")
+    unresolved, _ = argo({**APPS, "set.yaml": text})
+    assert "The cluster is a placeholder" in unresolved.message
+
+
+@pytest.mark.slow
+def test_elements_yaml_is_rendered_from_flat_cluster_list(argo):
+    matrix = """\
+- matrix:
+    generators:
+      - clusters: {flatList: true, selector: {matchExpressions: [{key: app, operator: Exists}]}}
+      - list: {elementsYaml: '{{ .clusters | toJson }}'}
+"""
+    text = make_application_set(matrix, "'apps/{{.metadata.labels.app}}'", "x", "goTemplate: true")
+    targets = argo({**APPS, **CLUSTER_SECRETS, "set.yaml": text})
+    assert _get_directories(targets) == ["apps/api", "apps/web"]

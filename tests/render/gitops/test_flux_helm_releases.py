@@ -222,3 +222,9 @@ def test_chart_ref_resolves_through_helm_chart(flux):
 def test_missing_chart_is_reported(flux, release):
     (unresolved,) = flux({**CHART, "r.yaml": release(chart="charts/gone")})
     assert (unresolved.line, unresolved.remote) == (9, None)
+
+
+def test_unsupported_field_is_reported(flux, release):
+    notice, _ = flux({**CHART, "r.yaml": release("upgrade: {preserveValues: true}")})
+    assert "upgrade.preserveValues is not supported" in notice.message
+    assert notice.line == 14

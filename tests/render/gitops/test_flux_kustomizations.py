@@ -8,7 +8,7 @@ from textwrap import indent
 import pytest
 
 from qoslint.core.findings import Notice
-from qoslint.render.records import Overlay
+from qoslint.render.records import DocumentOrigin, Overlay
 from qoslint.render.target import RenderTarget, UnresolvedTarget
 
 APPS = {"apps/kustomization.yaml": "resources: []\n"}
@@ -56,6 +56,7 @@ def test_spec_fields_are_added_to_kustomization(flux, kustomization):
             "patches": [{"patch": "x", "target": {"kind": "Deployment"}}],
             "labels": [{"pairs": {"team": "a"}, "includeSelectors": False}],
         },
+        {"patches": DocumentOrigin("sync.yaml", 0, ("spec", "patches"))},
         load_restrictor_none=True,
     )
 
@@ -270,3 +271,40 @@ def test_revision_mismatch_is_unchecked(flux, kustomization):
     assert "deploys revision 'v1'" in notice.message
     assert notice.line == 19
     assert len(flux({**APPS, "sync.yaml": text.replace("tag: v1", "branch: main")})) == 1
+
+
+@pytest.mark.parametrize(
+    ("files", "source_spec", "expected"),
+    [
+        ({}, "", ["a.yaml", "old/a.yaml", "old/b.yaml"]),
+        ({".sourceignore": "# a.yaml\nold/\na.yaml/"}, "", ["a.yaml"]),
+        ({".sourceignore": "/*\n!/apps/old/b.yaml"}, "", ["old/b.yaml"]),
+        ({".sourceignore": "a.*", "apps/.sourceignore": "!/a.yaml"}, "", ["a.yaml", "old/b.yaml"]),
+        ({".sourceignore": "!old"}, "ignore: '**/old'", [".sops.yaml", "a.yaml"]),
+        ({}, "sparseCheckout: [./apps/old]", ["old/a.yaml", "old/b.yaml"]),
+    ],
+)
+def test_ignored_files_are_not_resources(flux, kustomization, files, source_spec, expected):
+    apps = {f"apps/{name}.yaml": "" for name in (".sops", "a", "old/a", "old/b")}
+    (target,) = flux({**apps, **files, "sync.yaml": f"{kustomization()}  {source_spec}\n"})
+    assert target.spec.additions["resources"] == [f"./{name}" for name in expected]
+
+
+def test_build_that_needs_an_ignored_file_is_unresolved(flux, kustomization):
+    files = {"apps/kustomization.yaml": "resources: [../lib/a.yaml]", "lib/a.yaml": ""}
+    (unresolved,) = flux({**files, ".sourceignore": "lib", "sync.yaml": kustomization()})
+    assert "needs 'lib/a.yaml'" in unresolved.message
+
+
+def test_bootstrap_source_stays_local_if_one_path_is_wrong(flux, kustomization):
+    files = {
+        f"{name}.yaml": kustomization(f"path: {name}", name).split("---")[0]
+        for name in ("apps", "gone")
+    }
+    _, target, unresolved = flux({**APPS, **files})
+    assert (target.directory, unresolved.message) == ("apps", "directory 'gone' does not exist")
+
+
+def test_substitute_strategy_always_needs_no_variables(flux, kustomization):
+    text = kustomization("path: apps\npostBuild: {substituteStrategy: Always}")
+    assert flux({**APPS, "sync.yaml": text})[0].variables == {}

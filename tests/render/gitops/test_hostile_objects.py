@@ -8,6 +8,7 @@ from collections.abc import Iterator
 import pytest
 
 from qoslint.core.findings import Notice
+from qoslint.render.gitops.go_templates import GoTemplateEngine
 from qoslint.render.gitops.repository import ScanBudget
 from qoslint.render.target import RenderTarget, UnresolvedTarget
 
@@ -98,7 +99,11 @@ ARGO = {
     "plain set": {
         **APPLICATION_SET,
         "spec": {
-            "generators": [LIST_GENERATOR, DIRECTORY_GENERATOR],
+            "generators": [
+                LIST_GENERATOR,
+                DIRECTORY_GENERATOR,
+                {"clusters": {"selector": LIST_GENERATOR["selector"], "values": {"a": "b"}}},
+            ],
             "template": make_application(path="{{path}}", helm={"values": "a: {{a}}"}),
         },
     },
@@ -183,7 +188,26 @@ INSTANCE = {
     "metadata": {"name": "flux", "namespace": "flux-system"},
     "spec": {"sync": {"kind": "GitRepository", "url": ORIGIN, "path": "plain"}},
 }
-FLUX = (SOURCE, VALUES, VARIABLES, ARTIFACT_GENERATOR, KUSTOMIZATION, RELEASE, INSTANCE)
+RESOURCE_SET = {
+    **INSTANCE,
+    "kind": "ResourceSet",
+    "spec": {
+        "inputs": [{"a": "b"}],
+        "inputsFrom": [],
+        "inputStrategy": {"name": "Permute"},
+        "steps": [{"resources": [{"kind": "A"}], "resourcesTemplate": "kind: B"}],
+    },
+}
+FLUX = (
+    RESOURCE_SET,
+    SOURCE,
+    VALUES,
+    VARIABLES,
+    ARTIFACT_GENERATOR,
+    KUSTOMIZATION,
+    RELEASE,
+    INSTANCE,
+)
 
 
 def _iter_mutations(value: object) -> Iterator[object]:
@@ -210,7 +234,11 @@ def test_malformed_argocd_field_does_not_crash(argo, case):
     assert any(isinstance(entry, RenderTarget) for entry in resolutions), resolutions
     for mutation in _iter_mutations(ARGO[case]):
         assert _are_resolutions(
-            argo({**REPOSITORY_FILES, "a.json": json.dumps(mutation)}, origins=())
+            argo(
+                {**REPOSITORY_FILES, "a.json": json.dumps(mutation)},
+                origins=(),
+                templates=GoTemplateEngine(),
+            )
         )
 
 
@@ -220,7 +248,7 @@ def test_malformed_argocd_field_does_not_crash(argo, case):
 def test_malformed_flux_field_does_not_crash(flux, number):
     others = {f"{index}.json": json.dumps(entry) for index, entry in enumerate(FLUX)}
     resolutions = flux({**REPOSITORY_FILES, **others})
-    assert [type(entry) for entry in resolutions] == [RenderTarget] * 3, resolutions
+    assert [type(entry) for entry in resolutions] == [RenderTarget] * 4, resolutions
     for mutation in _iter_mutations(FLUX[number]):
         resolutions = flux({**REPOSITORY_FILES, **others, f"{number}.json": json.dumps(mutation)})
         assert _are_resolutions(resolutions)

@@ -18,7 +18,7 @@ from qoslint.core.fields import (
     join_under_root,
     list_items,
 )
-from qoslint.core.span import FieldPath
+from qoslint.core.span import FieldPath, get_at_path
 from qoslint.render.gitops import repository
 from qoslint.render.gitops.argocd.application import (
     Application,
@@ -44,6 +44,7 @@ from qoslint.render.gitops.repository import (
     LimitError,
     LocalRepository,
     UnresolvedTargetError,
+    find_patch_origins,
     report_revision_mismatch,
 )
 from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
@@ -325,7 +326,11 @@ def _build_kustomize_spec(
     }
     additions.update({key: value for key, value in fields.items() if value})
     unrestricted = context.repository.has_load_restrictor_none()
-    return Overlay(directory, additions, load_restrictor_none=unrestricted)
+    owner, path = source.application.object, (*source.path, "kustomize")
+    # Generator parameters and override files change the patches.
+    is_verbatim = get_at_path(owner.data, (*path, "patches")) == options.get("patches")
+    origins = find_patch_origins(owner, path, context.repository) if is_verbatim else {}
+    return Overlay(directory, additions, origins, load_restrictor_none=unrestricted)
 
 
 _UNRESTRICTED_BUILD = re.compile(
@@ -438,6 +443,12 @@ def resolve_application(
         except LimitError as error:
             yield source.build_unresolved(str(error))
             continue
+        yield from application.object.report_unsupported(
+            source.path, "kustomize.version", "kustomize.kubeVersion", "kustomize.apiVersions"
+        )
+        yield from application.object.report_unsupported(
+            (*application.root, "spec"), "syncPolicy.managedNamespaceMetadata"
+        )
         field = "chart" if get_str(source.data, "chart") else "path"
         target = application.object.build_target(spec, *source.path, field)
         yield target._replace(
@@ -494,6 +505,8 @@ def _locate_source(source: ApplicationSource, context: ArgoContext) -> tuple[str
     if not url:
         source.reject("repoURL is not set")
     root = context.sources.find_root(url)
+    if root is None and PLACEHOLDER_VALUE.search(url):
+        source.reject("repoURL depends on the labels or annotations of the cluster", "repoURL")
     if root is None:
         source.reject(
             f"the source is another repository, {url}; {REMOTES_ADVICE}",

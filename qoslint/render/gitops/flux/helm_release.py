@@ -280,9 +280,13 @@ def _resolve_target(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
         layers=(*(base_layers[1:] if keeps_defaults else base_layers), *values.layers),
         skip_default_values=not keeps_defaults,
     )
-    if all(is_true(spec, action, "disableHooks") for action in ("install", "upgrade")):
-        message = f"{obj.title}: disableHooks is not supported, so the chart's hooks are checked."
-        yield Notice(message, *obj.locate("spec", "install", "disableHooks"))
+    yield from obj.report_unsupported(
+        ("spec",),
+        "install.disableHooks",
+        "upgrade.disableHooks",
+        "upgrade.preserveValues",
+        "test.filters",
+    )
     field_path = chart_ref.field_path if chart_ref.owner is obj else ("spec",)
     yield obj.build_target(release, *field_path)._replace(
         namespace=release.namespace,

@@ -48,6 +48,7 @@ class IgnoreRules(NamedTuple):
             )
             for depth in range(len(names))
         ]
+        # Flux also drops its defaults for a .sourceignore. Those files never contain pods.
         is_ignored = not self.patterns and not _DEFAULT_NAMES.isdisjoint(names)
         for text, depth in (*texts, (self.patterns, 0)):
             context.budget.spend(len(text or "") // 4)

@@ -28,7 +28,7 @@ from qoslint.render.gitops.flux.references import (
 )
 from qoslint.render.gitops.flux.substitution import is_variable_name
 from qoslint.render.gitops.objects import GitOpsObject
-from qoslint.render.gitops.repository import ReferencedPath
+from qoslint.render.gitops.repository import ReferencedPath, find_patch_origins
 from qoslint.render.kustomize.inputs import collect_build_inputs
 from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
 from qoslint.render.records import Overlay
@@ -112,7 +112,8 @@ def resolve_kustomization(
     source = find_source(source_ref, obj, context.objects)
     if source and get_field(source.data, "spec", "include"):
         obj = obj._replace(assumption=f"The files that {source.title} includes are missing")
-    overlay = Overlay(directory, additions, load_restrictor_none=True)
+    origins = find_patch_origins(obj, ("spec",), context.repository)
+    overlay = Overlay(directory, additions, origins, load_restrictor_none=True)
     yield obj.build_target(overlay, "spec", "path")._replace(
         namespace=get_str(spec, "targetNamespace") or None,
         variables=variables.known,

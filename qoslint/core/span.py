@@ -97,3 +97,11 @@ class LineIndex:
             return ""
         end = self._starts[number] if number < len(self._starts) else len(self._text)
         return self._text[self._starts[number - 1] : end].rstrip("\r\n")
+
+
+def get_line_span(text: str, number: int) -> Span:
+    """Return the span of a 1-based line, without surrounding whitespace."""
+    line = LineIndex(text).line(number)
+    start = len(line) - len(line.lstrip()) + 1
+    end = max(len(line.rstrip()) + 1, start + 1)
+    return Span(Position(number, start), Position(number, end))

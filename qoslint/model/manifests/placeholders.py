@@ -14,7 +14,7 @@ from qoslint.model.manifests.objects import as_list, as_mapping, iter_authored_c
 _BRACKETS = (("${", "}"), ("{{", "}}"))
 
 # Commands, arguments and environment variables often contain such syntax, so only the fields that
-# affect QoS class, admission and rank are searched.
+# affect QoS class, admission, placement and rank are searched.
 _POD_FIELDS = (
     "resources",
     "overhead",
@@ -23,6 +23,9 @@ _POD_FIELDS = (
     "preemptionPolicy",
     "runtimeClassName",
     "restartPolicy",
+    "nodeName",
+    "nodeSelector",
+    "tolerations",
 )
 _CONTAINER_FIELDS = ("resources", "restartPolicy")
 
@@ -33,6 +36,8 @@ def find_pod_placeholders(pod_spec: object) -> Iterator[FieldPath]:
         return
     for key in _POD_FIELDS:
         yield from find_placeholders(pod_spec.get(key), (key,))
+    node_affinity = as_mapping(pod_spec.get("affinity")).get("nodeAffinity")
+    yield from find_placeholders(node_affinity, ("affinity", "nodeAffinity"))
     for path, container in iter_authored_containers(pod_spec):
         for key in _CONTAINER_FIELDS:
             yield from find_placeholders(container.get(key), (*path, key))

@@ -17,7 +17,7 @@ from qoslint.render.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.records import ArgoCluster, DocumentOrigin, normalize_repo_url
 from qoslint.render.target import UnresolvedTarget
-from qoslint.source.document import RemoteDependency, load_yaml
+from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 
 ReadText: TypeAlias = Callable[[str], str | None]
@@ -253,11 +253,11 @@ def _has_most_paths(source: str, paths: set[str], repository: LocalRepository) -
 
 
 def report_revision_mismatch(
-    owner: GitOpsObject, path: FieldPath, url: str, revision: str, repository: LocalRepository
+    owner: GitOpsObject, path: FieldPath, revision: str, repository: LocalRepository
 ) -> Iterator[UnresolvedTarget]:
     """Yield an unresolved target if the checked files do not represent `revision`.
 
-    `path` is the field of `owner` that sets the revision, and `url` is this repository.
+    `path` is the field of `owner` that sets the revision.
     """
     name = revision.removeprefix("refs/heads/").removeprefix("refs/tags/")
     is_checked = name in ("", "HEAD", "main", "master") or "${" in name
@@ -266,7 +266,6 @@ def report_revision_mismatch(
             f"it deploys revision '{revision}', but the working tree was checked instead; "
             "check out that revision, or add it to `revisions` in the configuration",
             *path,
-            remote=RemoteDependency(f"{normalize_repo_url(url)}@{revision}"),
         )
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from qoslint.core.findings import OBJECT
-from qoslint.core.span import LineIndex, Position, Span
+from qoslint.core.span import get_line_span
 from qoslint.render.errors import FileLine, RenderError
 from qoslint.render.parsing import KindFilter, UnreadReason
 from qoslint.render.pipeline.checkout import Checkout
@@ -80,11 +80,3 @@ class RenderContext(NamedTuple):
         source = Source(key, target.file, text, render_info)
         full_message = f"{OBJECT} is not rendered: {message}"
         return InvalidDocument(source, 0, get_line_span(text, line), full_message, reason=reason)
-
-
-def get_line_span(text: str, number: int) -> Span:
-    """Return the span of a 1-based line, without surrounding whitespace."""
-    line = LineIndex(text).line(number)
-    start = len(line) - len(line.lstrip()) + 1
-    end = max(len(line.rstrip()) + 1, start + 1)
-    return Span(Position(number, start), Position(number, end))

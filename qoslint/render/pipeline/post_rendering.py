@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from qoslint.core.findings import Location
-from qoslint.core.span import get_at_path
+from qoslint.core.span import get_at_path, get_line_span
 from qoslint.render.errors import RenderError, RendererUnavailableError
 from qoslint.render.gitops.flux.substitution import (
     SubstitutionError,
@@ -21,7 +21,7 @@ from qoslint.render.kustomize.build import build_overlay
 from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.kustomize.renderers import KustomizeRenderer
 from qoslint.render.parsing import parse_source
-from qoslint.render.pipeline.context import RenderContext, get_line_span
+from qoslint.render.pipeline.context import RenderContext
 from qoslint.render.records import BuiltOverlay, Overlay
 from qoslint.render.target import (
     PostRenderer,

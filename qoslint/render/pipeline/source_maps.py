@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from qoslint.core.findings import FieldPart, Location
-from qoslint.core.span import FILE_START, FieldPath, Position, Span, get_at_path
+from qoslint.core.span import FILE_START, FieldPath, get_at_path, get_line_span
 from qoslint.render.helm.sourcemap import locations as helm_locations
 from qoslint.render.helm.sourcemap.template_lines import guess_template_span
 from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
@@ -133,7 +133,7 @@ class ChartSourceMap:
         """Follow a location in the values of a rendered object to that object's source."""
         for layer in self._get_output(query).chart.layers:
             if layer.is_generated and layer.file == origin.location.file:
-                span = Span(Position(layer.line, 1), Position(layer.line, 2))
+                span = get_line_span(self.checkout.read_text(layer.file) or "", layer.line)
                 return Location(layer.file, span, exact=False)
             if layer.document is not None and layer.file == origin.location.file:
                 rendered = layer.document.source.rendered

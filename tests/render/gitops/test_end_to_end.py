@@ -44,7 +44,7 @@ def memory(repository):
     def run(files):
         repository.write({".git/config": f'[remote "origin"]\nurl = {ORIGIN}\n', **files})
         pods = [pod for cluster in repository.facts()["clusters"] for pod in cluster["pods"]]
-        return sorted((pod["name"], (pod["requests"] or {}).get("memory")) for pod in pods)
+        return sorted((pod["name"], pod.get("requests", {}).get("memory")) for pod in pods)
 
     return run
 
@@ -186,3 +186,9 @@ def test_resource_set_output_determines_types(flux):
     assert json.loads(manifest.text)["spec"] == [1, "1", "on", "n: 1\n"]
     (unresolved,) = flux({"set.yaml": text.replace("inputs.n", "inputs.gone")})
     assert 'no entry for key "gone"' in unresolved.message
+
+
+@pytest.mark.parametrize("field", ['nodeSelector: {pool: "${POOL}"}', 'nodeName: "${NODE}"'])
+def test_placeholder_in_placement_is_unknown_rather_than_invalid(repository, memory, field):
+    assert memory({"pod.yaml": POD % ("web", "1Gi") + f"  {field}\n"}) == [("web", None)]
+    assert "QOS213" not in {finding.rule for finding in repository.check().findings}

@@ -463,7 +463,7 @@ def _check_revision(source: ApplicationSource, context: ArgoContext) -> Iterator
     url, revision = get_str(source.data, "repoURL"), get_str(source.data, "targetRevision")
     if context.sources.find_root(url) == "" and not get_str(source.data, "chart"):
         owner, path = source.application.object, (*source.path, "targetRevision")
-        for item in report_revision_mismatch(owner, path, url, revision, context.repository):
+        for item in report_revision_mismatch(owner, path, revision, context.repository):
             yield item._replace(name=source.title)
 
 

@@ -124,7 +124,7 @@ def _check_git_repositories(
             declared = (get_str(ref, key) for key in ("commit", "name", "semver", "tag", "branch"))
             revision = next(filter(None, declared), "")
             for item in report_revision_mismatch(
-                obj, ("spec", "ref"), url, revision, context.repository
+                obj, ("spec", "ref"), revision, context.repository
             ):
                 yield add_destination(item, obj)
 

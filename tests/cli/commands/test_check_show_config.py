@@ -10,6 +10,7 @@ from qoslint.source.document import load_yaml
 
 SCHEMA = "settings.schema.json"
 INHERITED_KEYS = ("kubernetes", "featureGates", "nodes", "injectors")
+ARGO_CD_FIELDS = {"destination": "prod", "labels": {"env": "prod"}, "annotations": {"a": "b"}}
 CONFIG = """\
 kubernetes: "1.35"
 featureGates: {PodLevelResources: false}
@@ -46,8 +47,8 @@ EXPECTED_OUTPUT = """\
 # Effective configuration. Paths are relative to ROOT. File: deploy/.qoslint.yaml.
 renderer: none # --renderer
 remotes: {"https://git.example/a/b": deploy/vendor} # deploy/.qoslint.yaml:12
-revisions: [main] # deploy/.qoslint.yaml:30
 baseline: deploy/known.json # deploy/.qoslint.yaml:28
+revisions: [main] # deploy/.qoslint.yaml:30
 exclude: [/deploy/old] # deploy/.qoslint.yaml:29
 clusters: # deploy/.qoslint.yaml:4
   - name: prod # deploy/.qoslint.yaml:5
@@ -130,7 +131,7 @@ def test_output_covers_schema():
     rules, cluster = definition["properties"]["rules"], definition["$defs"]["cluster"]
     # Inherited keys are shown per cluster, `each` is expanded, and `select` is unused here.
     assert definition["properties"].keys() - output.keys() == {*INHERITED_KEYS}
-    assert cluster["properties"].keys() - output["clusters"][0].keys() == {"each"}
+    assert cluster["properties"].keys() - output["clusters"][0].keys() == {"each", *ARGO_CD_FIELDS}
     assert rules["properties"].keys() - output["rules"].keys() == {"select"}
 
 
@@ -211,3 +212,9 @@ charts:
         "path: charts/api # .qoslint.yaml:2 and .qoslint.yaml:6",
         "path: charts/api/charts/cache # .qoslint.yaml:4",
     ]
+
+
+def test_shows_argo_cd_fields(qoslint, repository):
+    repository.write({".qoslint.yaml": json.dumps({"clusters": [{"name": "a", **ARGO_CD_FIELDS}]})})
+    (cluster,) = load_yaml(qoslint("check", "--show-config").stdout)["clusters"]
+    assert {key: cluster[key] for key in ARGO_CD_FIELDS} == ARGO_CD_FIELDS

@@ -20,7 +20,7 @@ from qoslint.source.worktree import SkipReason
 
 
 class UnreadReason(StrEnum):
-    """A reason why a file or target was not read, worded to follow a count."""
+    """A reason why a file or target was not read."""
 
     EMPTY = "empty"
     NO_KIND = "without a Kubernetes kind"

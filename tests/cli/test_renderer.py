@@ -53,7 +53,7 @@ def test_every_command_that_renders_has_the_option(qoslint, repository, command)
     assert result.returncode == 0
     assert "bare" in result.stdout
     assert "built-bare" not in result.stdout
-    assert "Nothing that was built includes" in result.stdout + result.stderr
+    assert "not built" in result.stdout + result.stderr
 
 
 def test_rejects_unknown_renderer(qoslint):

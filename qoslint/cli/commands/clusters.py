@@ -8,6 +8,7 @@ from qoslint.api.project import Project
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import output_options, pass_project
 from qoslint.cli.output import Output
+from qoslint.cli.progress import show_progress
 from qoslint.output.commands.clusters import render_clusters
 
 
@@ -20,5 +21,8 @@ def command(project: Project, output: Output) -> int:
     Clusters come from the configuration, from Argo CD destinations and Flux entry points, or from
     sibling overlays and values files. Use -v to list every target.
     """
-    output.print(output.run(project.clusters), render_clusters)
+    with show_progress():
+        document, _, notices = project.clusters()
+    output.print_caveats(notices)
+    output.print(document, render_clusters)
     return 0

@@ -8,8 +8,8 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import partial
 
 from qoslint.core.errors import format_suggestion
-from qoslint.core.findings import Notice
-from qoslint.core.text import join_truncated
+from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.text import format_count, join_truncated
 from qoslint.model.clusters.inventory import Inventory, InventoryItem
 from qoslint.model.clusters.members import ClusterMembers, add_context, collect_members
 from qoslint.model.clusters.spec import ClusterSpec
@@ -68,7 +68,10 @@ def assign_members(
             yield default, members
     for name, spec in configured.items():
         hint = format_suggestion(name, [members.name for members in detected]) or "."
-        notice = Notice(f"Nothing is deployed to the configured cluster {name!r}{hint}")
+        notice = Notice(
+            f"Nothing is deployed to the configured cluster {name!r}{hint}",
+            kind=NoticeKind.UNCHECKED,
+        )
         yield spec, ClusterMembers(spec.name, (), (), notices=(notice,), evidence="configuration")
 
 
@@ -143,10 +146,15 @@ def _collect_by_graph(
         yield members._replace(contains=partial(contains, name), evidence=graph.evidence[name])
     undeployed = by_cluster[NOT_DEPLOYED]
     if not all(item.is_namespace for item in undeployed):
+        message = (
+            f"{format_count(len(undeployed), 'object')} not deployed by Argo CD or Flux, and "
+            "checked in isolation. See `qoslint clusters`."
+        )
         yield ClusterMembers(
             NOT_DEPLOYED,
             tuple(item for item in undeployed if not item.is_supporting),
             tuple(item for item in undeployed if item.is_supporting),
             is_environment=False,
             is_deployed=False,
+            notices=(Notice(message, undeployed[0].object.file),),
         )

@@ -226,9 +226,9 @@ def _collect_members(spec: ClusterSpec, group: LabelGroup, index: LabelIndex) ->
         supporting=tuple(item for item in selected if item.is_supporting),
         conflicts=tuple(conflicts),
         is_variant=True,
-        evidence=f"overlay or values {group.items[0].directory.rstrip('/')}"
+        evidence=f"paths or values files named {', '.join(group.ordered_labels)}"
         if group.labels
-        else "files of no particular environment",
+        else "no destination or environment found",
         contains=partial(index.is_within, group.labels),
     )
 

@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator, Sequence
 
 from qoslint.render.discovery.failures import downgrade_failures
 from qoslint.render.discovery.result import has_deploying_object
+from qoslint.render.options import RenderOptions
 from qoslint.render.pipeline.checkout import Checkout
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.target import RenderResult, RenderTarget
@@ -26,17 +27,18 @@ def render_standalone(
     roots: Sequence[RenderTarget],
     render: Callable[[Sequence[RenderTarget]], list[RenderResult]],
     checkout: Checkout,
-    clusters: frozenset[str],
+    options: RenderOptions,
 ) -> Iterator[RenderResult]:
     """Render the roots, and each chart among them also with each of its `values-*.yaml`.
 
-    A chart that renders with none of these is tried with its `ci/*-values.yaml`. If `clusters`
-    has names, only the values files named after one of them are used.
+    A chart that renders with none of these is tried with its `ci/*-values.yaml`. If all clusters
+    have paths, only the values files named after one of them are used.
     """
+    clusters = options.path_clusters
     variants = [
         target
         for root in roots
-        for target in _iter_variants(root, _VALUES_FILE, checkout)
+        for target in _iter_variants(root, _VALUES_FILE, checkout, options)
         if not clusters or target.variant in clusters
     ]
     results = render([*roots, *variants])
@@ -45,7 +47,7 @@ def render_standalone(
         target
         for root in roots
         if root.file not in rendered
-        for target in _iter_variants(root, _CI_VALUES_FILE, checkout)
+        for target in _iter_variants(root, _CI_VALUES_FILE, checkout, options)
     ]
     alternatives = defaultdict(list)
     for result in (*results[len(roots) :], *render(fallbacks)):
@@ -61,7 +63,7 @@ def render_standalone(
 
 
 def _iter_variants(
-    root: RenderTarget, pattern: re.Pattern[str], checkout: Checkout
+    root: RenderTarget, pattern: re.Pattern[str], checkout: Checkout, options: RenderOptions
 ) -> Iterator[RenderTarget]:
     if not isinstance(root.spec, ChartSpec) or root.is_configured:
         return
@@ -69,8 +71,9 @@ def _iter_variants(
         name = file.removeprefix(posixpath.join(root.directory, ""))
         match = pattern.fullmatch(name)
         if match and (text := checkout.read_text(file)) is not None and not is_sops_encrypted(text):
-            spec = root.spec._replace(layers=(ValuesLayer(file, text),))
             variant = match[1] if pattern is _VALUES_FILE else ""
+            version = options.cluster_versions.get(variant, root.spec.kubernetes)
+            spec = root.spec._replace(layers=(ValuesLayer(file, text),), kubernetes=version)
             yield root._replace(name=f"{root.name} ({name})", spec=spec, variant=variant)
 
 

@@ -10,6 +10,7 @@ from types import MappingProxyType
 from typing import NamedTuple, TypeVar
 
 from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.text import format_count, join_truncated
 from qoslint.render.discovery.graph import DeploymentGraph
 from qoslint.render.discovery.patches import PatchedObject
 from qoslint.render.gitops.objects import DEPLOYING_KINDS
@@ -66,14 +67,11 @@ def report_unsupported_tools(files: Iterable[str]) -> Iterator[Notice]:
                 if directory not in tanka
             }
         if by_directory:
-            more = len(by_directory) - 1
-            others = f" and {more} more folder{'' if more == 1 else 's'}" if more else ""
-            (directory, file), *_ = by_directory.items()
-            verb = "deploy" if more else "deploys"
+            directories = join_truncated((name or "." for name in by_directory), len(by_directory))
             yield Notice(
-                f"qoslint does not run {tool}: what {directory or 'the root'}{others} {verb} is "
-                f"not checked. Pipe it in: `{command} ... | qoslint check -`.",
-                file,
+                f"qoslint does not run {tool} (in {directories}). "
+                f"Pipe it in: `{command} ... | qoslint check -`.",
+                next(iter(by_directory.values())),
                 kind=NoticeKind.UNCHECKED,
             )
 
@@ -90,7 +88,6 @@ def _detect_tool(file: str) -> str | None:
 
 _NO_REFERENCES = ReferencedFiles()
 
-# Argo CD and Flux kinds. Kustomize's own Kustomization is recognized by its file name.
 
 # Charts and kustomizations have their own notices, and a parse error is a finding.
 _REPORTED_ELSEWHERE = frozenset(
@@ -103,7 +100,6 @@ _REPORTED_ELSEWHERE = frozenset(
     }
 )
 
-_MAX_LISTED_NAMES = 3
 
 _Item = TypeVar("_Item", Document, InvalidDocument, SkippedDocument)
 
@@ -341,34 +337,29 @@ def _iter_coverage_notices(discovery: Discovery) -> Iterator[Notice]:
     for target_reason in dict.fromkeys(target.reason for target in discovery.unrendered):
         targets = [target for target in discovery.unrendered if target.reason is target_reason]
         names = list(dict.fromkeys(target.name for target in targets))
-        more = (
-            f" and {len(names) - _MAX_LISTED_NAMES} more" if len(names) > _MAX_LISTED_NAMES else ""
-        )
         code = "QOS902" if target_reason is UnreadReason.REMOTE else "QOS901"
         yield Notice(
-            f"{len(targets)} of {_format_count(discovery.target_count, 'target')} went unchecked "
-            f"{target_reason} ({code}): {', '.join(names[:_MAX_LISTED_NAMES])}{more}.",
+            f"{len(targets)} of {format_count(discovery.target_count, 'target')} not checked "
+            f"{target_reason} ({code}): {join_truncated(names, len(names))}.",
             targets[0].files[-1],
         )
     templates = discovery.not_understood.get(UnreadReason.CHART_TEMPLATE, ())
     if templates:
         yield Notice(
-            f"{_format_count(len(templates), 'template')} of "
-            f"{_format_count(len(discovery.charts), 'chart')} went unread, for what is not "
-            "rendered says nothing.",
+            f"{format_count(len(templates), 'template')} of "
+            f"{format_count(len(discovery.charts), 'chart')} not rendered.",
             templates[0],
         )
     if discovery.kustomizations:
-        number = _format_count(len(discovery.kustomizations), "kustomization")
+        number = format_count(len(discovery.kustomizations), "kustomization")
         yield Notice(
-            f"Nothing that was built includes {number}, so that files there were read as they are, "
-            "without patches, namespaces, components and generators.",
+            f"{number} not built; the manifests there are checked as written.",
             discovery.kustomizations[0],
         )
     for reason, files in discovery.not_understood.items():
         if reason not in _REPORTED_ELSEWHERE:
             yield Notice(
-                f"Not understood: {_format_count(len(files), 'file')} {reason}.",
+                f"{format_count(len(files), 'file')} not checked: {reason}.",
                 files[0],
             )
 
@@ -381,11 +372,7 @@ def _iter_gitops_notices(documents: Iterable[Document]) -> Iterator[Notice]:
         listed = ", ".join(f"{count} {kind}" for kind, count in sorted(kinds.items()))
         path = deployers[0].source.path
         yield Notice(
-            f"What GitOps objects deploy is not rendered: {listed}.",
+            f"GitOps objects not rendered: {listed}.",
             path,
             kind=NoticeKind.UNCHECKED,
         )
-
-
-def _format_count(number: int, noun: str) -> str:
-    return f"{number} {noun}" if number == 1 else f"{number} {noun}s"

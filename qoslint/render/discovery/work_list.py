@@ -148,7 +148,7 @@ class WorkList:
             Cache(options.cache),
             shared,
         )
-        self._path_clusters = options.path_clusters
+        self._options = options
         self._custom_apis = CustomApis()
         self._known: dict[str, RenderResult] = {}
         candidates = (
@@ -184,15 +184,9 @@ class WorkList:
         results = list(previous.results)
         resolutions: list[RenderTarget | UnresolvedTarget | Notice] = []
         for _ in range(_MAX_ROUNDS):
-            resolutions = [
-                *_deduplicate_targets(
-                    self._gitops.resolve_targets(_collect_gitops_sources(plain, results))
-                )
-            ]
-            deployed = [
-                resolution for resolution in resolutions if isinstance(resolution, RenderTarget)
-            ]
-            current = self._render(deployed)
+            sources = _collect_gitops_sources(plain, results)
+            resolutions = [*_deduplicate_targets(self._gitops.resolve_targets(sources))]
+            current = self._render([item for item in resolutions if isinstance(item, RenderTarget)])
             current += self._render_standalone(current, resolutions)
             current = self._restore_redacted_data(current, plain)
             self._known.update((result.target.id, result) for result in current)
@@ -280,7 +274,7 @@ class WorkList:
             or root.file in origins
             or (root.directory not in directories and root.file not in covered)
         ]
-        return [*render_standalone(roots, self._render, self._checkout, self._path_clusters)]
+        return [*render_standalone(roots, self._render, self._checkout, self._options)]
 
     def _restore_redacted_data(
         self, results: list[RenderResult], plain: Mapping[str, ParsedFile]

@@ -178,7 +178,7 @@ def test_inherited_version_error_points_at_top_level(repository):
 def test_unknown_feature_gate_gets_suggestion(repository):
     text = "clusters:\n- name: a\n  paths: [.]\n  featureGates:\n    PodLevelResource: true\n"
     assert repository.load_error(text) == (
-        ".qoslint.yaml:5: clusters[0].featureGates.PodLevelResource does not work in"
+        ".qoslint.yaml:5: clusters[0].featureGates.PodLevelResource is invalid in"
         " Kubernetes 1.36: unrecognized feature gate: PodLevelResource"
         ", did you mean 'PodLevelResources'?"
     )
@@ -200,7 +200,7 @@ def test_rejects_feature_gate_with_disabled_dependency(repository):
     )
     message = repository.load_error(text)
     assert message.startswith(
-        ".qoslint.yaml:2: featureGates.InPlacePodLevelResourcesVerticalScaling does not work"
+        ".qoslint.yaml:2: featureGates.InPlacePodLevelResourcesVerticalScaling is invalid"
     )
     assert message.endswith("depends on features that are disabled: [PodLevelResources]")
 

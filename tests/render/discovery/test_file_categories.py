@@ -251,9 +251,7 @@ def test_unrendered_targets_produce_notices(repository):
     repository.write("c/templates/a.yaml", POD)
     repository.write("k/kustomization.yaml", "resources: []")
     charts, kustomizations = repository.discover().notices
-    assert charts.message == (
-        "1 template of 1 chart went unread, for what is not rendered says nothing."
-    )
+    assert charts.message == ("1 template of 1 chart not rendered.")
     assert kustomizations.file == "k"
 
 
@@ -316,7 +314,9 @@ def test_unsupported_tools_produce_notices(repository, deployment):
     repository.write("apps/helmfile.yaml", "releases: [{name: web, chart: ./web}]")
     repository.write("tanka/environments/prod/main.jsonnet", "{}")
     repository.write("tanka/environments/prod/lib.jsonnet", "{}")
-    notices = [(entry.file, entry.message.split(":")[0]) for entry in repository.discover().notices]
+    notices = [
+        (entry.file, entry.message.split(" (")[0]) for entry in repository.discover().notices
+    ]
     assert notices == [
         ("apps/helmfile.yaml", "qoslint does not run helmfile"),
         ("tanka/environments/prod/main.jsonnet", "qoslint does not run Tanka"),

@@ -149,22 +149,22 @@ def test_unsupported_tools_are_detected_by_file_name():
     assert [(notice.file, notice.message) for notice in notices] == [
         (
             "helmfile.yaml",
-            "qoslint does not run helmfile: what the root and 1 more folder deploy is not checked. "
+            "qoslint does not run helmfile (in . and x/helmfile.d). "
             "Pipe it in: `helmfile template ... | qoslint check -`.",
         ),
         (
             "k/.kluctl.yaml",
-            "qoslint does not run kluctl: what k deploys is not checked. "
+            "qoslint does not run kluctl (in k). "
             "Pipe it in: `kluctl render --print-all ... | qoslint check -`.",
         ),
         (
             "environments/prod/main.jsonnet",
-            "qoslint does not run Tanka: what environments/prod deploys is not checked. "
+            "qoslint does not run Tanka (in environments/prod). "
             "Pipe it in: `tk show ... | qoslint check -`.",
         ),
         (
             "lib/a.jsonnet",
-            "qoslint does not run Jsonnet: what lib deploys is not checked. "
+            "qoslint does not run Jsonnet (in lib). "
             "Pipe it in: `jsonnet -y ... | qoslint check -`.",
         ),
     ]

@@ -365,6 +365,22 @@ def test_values_files_of_standalone_chart(repository, files, clusters):
     assert list_rules(repository) == []
 
 
+@slow
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"argo.yaml": app("a", "chart", "name: east") + app("b", "chart", "name: west")},
+        {"chart/values-east.yaml": "size: 1", "chart/values-west.yaml": "size: 2"},
+    ],
+)
+def test_chart_gets_the_version_of_its_cluster(repository, files):
+    config = "clusters: [{name: east, kubernetes: '1.33'}, {name: west, kubernetes: '1.35'}]"
+    template = pod("x", "{{ .Capabilities.KubeVersion.Minor }}Mi")
+    clusters = repository.write({**chart(template), **files, ".qoslint.yaml": config}).facts()
+    memory = {item["name"]: item["pods"][0]["requests"]["memory"] for item in clusters["clusters"]}
+    assert (memory["east"], memory["west"]) == ("33Mi", "35Mi")
+
+
 def test_clusters_command(run_command):
     plugin = app("c", "a", "name: east", "plugin: {name: vault}")
     files = {**FLEET, "argo/c.yaml": plugin, "old/pod.yaml": pod("old")}

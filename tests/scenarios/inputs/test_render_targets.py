@@ -111,7 +111,7 @@ def test_counts_unrendered_targets_with_same_name(run_check):
     missing = make_application("web", "web").replace("path: web", "chart: web")
     report = run_check({f"clusters/{name}/app.yaml": missing for name in "abc"})
     assert report.coverage.gaps == {"target not rendered": 3}
-    assert any("3 of 3 targets went unchecked" in entry.message for entry in report.notices)
+    assert any("3 of 3 targets not checked" in entry.message for entry in report.notices)
 
 
 def test_reports_duplicate_generated_application_name(run_check):
@@ -135,7 +135,7 @@ def test_reports_duplicate_generated_application_name(run_check):
         }
     )
     assert "prod/a" in list_pods(report)
-    assert "is deployed by the same name" in report.findings[-1].message
+    assert "same cluster has this name" in report.findings[-1].message
     assert report.coverage.gaps == {"target not rendered": 1}
 
 

@@ -5,7 +5,5 @@ kubernetes: "1.36" # assumed; see `kubectl version`
 clusters:
   - name: eu # destination of Application argocd/web-eu
     complete: false
-  - name: in-cluster # Argo CD entry point argo/eu/web.yaml
-    complete: false
   - name: "us.example:6443" # destination of Application argocd/web-us
     complete: false

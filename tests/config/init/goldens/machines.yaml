@@ -5,7 +5,7 @@ nodes:
 
 # With `complete: true`, a PriorityClass that is not in Git is an error.
 clusters:
-  - name: default # files of no particular environment
+  - name: default # no destination or environment found
     complete: false
     context:
       - exported/limits.yaml

@@ -3,7 +3,7 @@ kubernetes: "1.36" # assumed; see `kubectl version`
 
 # With `complete: true`, a PriorityClass that is not in Git is an error.
 clusters:
-  - name: prod # overlay or values web/overlays/prod
+  - name: prod # paths or values files named prod
     complete: false
-  - name: staging # overlay or values web/overlays/staging
+  - name: staging # paths or values files named staging
     complete: false

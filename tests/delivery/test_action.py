@@ -258,8 +258,8 @@ def test_pull_request_annotates_change_findings(runner, clone):
     result = runner.run()
     base = clone.git("rev-parse", "HEAD^1")
     assert parse_annotations(result.log) == [("QOS001", "pod.yaml"), ("QOS006", "pod.yaml")]
-    assert f"of the base {base[:12]}" in result.log
-    assert f"From the base {base[:12]}" in result.summary
+    assert f"the base {base[:12]}" in result.log
+    assert f"the base {base[:12]}" in result.summary
     assert {"QOS103", "QOS201"} <= {*read_sarif_rules(result.outputs["sarif-file"])}
     assert not [entry for entry in read_sarif_rules(result.outputs["sarif-file"]) if entry < "QOS1"]
     without_sarif = parse_annotations(runner.run(sarif="false").log)

@@ -11,6 +11,7 @@ import nox
 nox.options.default_venv_backend = "none"
 
 TOOLS = Path(".nox/tools").resolve()
+FRONTEND_TOOLS = ("@biomejs/biome@2.6.11", "axe-core@4.14.1", "lit-html@3.3.3", "typescript@7.1.2")
 RENDERERS = {
     "helm-3": "kubernetes-helm ==3.19.0",
     "helm-4": "kubernetes-helm ==4.2.0",
@@ -36,6 +37,15 @@ def types(session: nox.Session) -> None:
 def layers(session: nox.Session) -> None:
     """Check that imports follow the layers in pyproject.toml."""
     session.run("lint-imports", "--no-cache", silent=True)
+
+
+@nox.session
+def frontend(session: nox.Session) -> None:
+    """Lint and type-check the front end of the HTML report. Needs npm."""
+    programs = _install_npm(session, "frontend", *FRONTEND_TOOLS) / ".bin"
+    session.chdir("qoslint/output/html")
+    session.run(programs / "biome", "check", "--error-on-warnings")
+    session.run(programs / "tsc")
 
 
 @nox.session
@@ -104,14 +114,15 @@ def _install_tools(session: nox.Session) -> dict[str, str]:
     for name, spec in RENDERERS.items():
         if not (renderers / name).exists():
             (renderers / name).symlink_to(_install_conda(session, name, spec) / name.split("-")[0])
+    modules = _install_npm(session, "frontend", *FRONTEND_TOOLS)
     env = {
         "QOSLINT_TEST_RENDERERS": str(renderers),
         "QOSLINT_TOOLS": str(Path(sys.executable).parent),
+        "QOSLINT_TEST_AXE": str(modules / "axe-core/axe.min.js"),
     }
-    if shutil.which("npm") and (platform.system(), platform.machine()) == ("Linux", "x86_64"):
+    if (platform.system(), platform.machine()) == ("Linux", "x86_64"):
         name = "@microsoft/sarif-multitool-linux"
-        session.run("npm", "install", "--silent", "--no-save", "--prefix", TOOLS, f"{name}@5")
-        multitool = TOOLS / "node_modules" / name / "Sarif.Multitool"
+        multitool = _install_npm(session, "sarif", f"{name}@5") / name / "Sarif.Multitool"
         multitool.chmod(0o755)
         env["QOSLINT_SARIF_MULTITOOL"] = str(multitool)
     return env
@@ -123,3 +134,11 @@ def _install_conda(session: nox.Session, name: str, *specs: str) -> Path:
     if not programs.exists():
         session.run("python", ".ci/conda_install.py", programs.parent, *specs)
     return programs
+
+
+def _install_npm(session: nox.Session, name: str, *specs: str) -> Path:
+    """Install npm packages once, and return their node_modules directory."""
+    modules = TOOLS / name / "node_modules"
+    if not modules.exists():
+        session.run("npm", "install", "--silent", "--no-save", "--prefix", modules.parent, *specs)
+    return modules

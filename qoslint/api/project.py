@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shlex
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from functools import cached_property
@@ -41,6 +42,7 @@ from qoslint.model.admission.cluster_evaluation import (
 )
 from qoslint.model.admission.what_if import parse_what_if
 from qoslint.model.manifests.selectors import parse_selector_argument
+from qoslint.output.html.page import render_html
 from qoslint.results.clusters import ClustersDocument, build_clusters_document
 from qoslint.results.common import iter_document_refs, resolve_document_refs
 from qoslint.results.eviction_message import (
@@ -49,6 +51,7 @@ from qoslint.results.eviction_message import (
     parse_eviction_argument,
 )
 from qoslint.results.explain import ExplainDocument, NodeRankQuery, build_explain_document
+from qoslint.results.explorer import build_explorer_document
 from qoslint.results.facts import FactsDocument, build_facts_document
 from qoslint.results.nodes import NodesDocument, build_nodes_document
 from qoslint.results.pods import QOS_VALUES, PodsDocument, iter_pod_rows
@@ -258,6 +261,14 @@ class Project:
         measured = load_usage(list_paths(usage), (owner,))
         simulation = run_simulation(owner, kubelet, plan, measured.for_cluster(owner))
         return self._build_result(build_simulation_document(simulation), measured.notices)
+
+    def report(self, *, usage: Paths = ()) -> Result[str]:
+        """Build the self-contained HTML report. `usage` lists measurement files."""
+        measured = load_usage(list_paths(usage), self.state.clusters)
+        document = build_explorer_document(self.state.clusters, measured.for_cluster)
+        title = ", ".join((self.config.root / path).name for path in self.paths[:3])
+        page = render_html(document, *self.check(), title, shlex.join(self.paths))
+        return self._build_result(page, measured.notices)
 
     def _select_clusters(
         self, name: str | None, namespace: str | None = None

@@ -23,6 +23,7 @@ _COMMANDS = (
     "rank",
     "simulate",
     "diff",
+    "report",
     "nodes",
     "clusters",
     "facts",

@@ -1,0 +1,1 @@
+"""The self-contained HTML report. `static/` contains the front end."""

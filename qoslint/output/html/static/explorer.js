@@ -1,0 +1,249 @@
+/** The node explorer: memory usage, eviction order and OOM order on one node. */
+
+import { html } from "lit-html";
+import { createPodLookup, renderEditor } from "qoslint/editor";
+import {
+  computeMaxUsage,
+  computeQos,
+  isCritical,
+  rankForEviction,
+  rankForOomKill,
+  selectEvictions,
+} from "qoslint/kubelet";
+import { bind, data, state, update } from "qoslint/state";
+import {
+  formatBytes,
+  formatNode,
+  MIB,
+  paginate,
+  renderBadge,
+  renderSegment,
+} from "qoslint/widgets";
+
+const MAX_NAMED_EVICTIONS = 6;
+const MAX_BAR_PODS = 120;
+
+/** @typedef {ReturnType<typeof buildScenario>} Scenario */
+
+/** @param {NodeProfile} node */
+function buildScenario(node) {
+  const getPod = createPodLookup();
+  const replicas = new Map();
+  const members = node.members.map(([workload, initialUsage, isSelected], id) => {
+    const { namespace, name } = data.workloads[workload];
+    const replica = (replicas.get(workload) ?? 0) + 1;
+    replicas.set(workload, replica);
+    const pod = getPod(workload);
+    const maxUsage = Math.min(computeMaxUsage(pod, node), node.memory);
+    return {
+      id,
+      workload,
+      name: `${namespace}/${name}${replica > 1 ? ` #${replica}` : ""}`,
+      pod,
+      maxUsage,
+      // A running pod uses some memory, so one without a request always exceeds it.
+      usage: Math.max(1, Math.min(getBytes(`usage.${id}`, initialUsage), maxUsage)),
+      isSelected: Boolean(Number(state.get(`on.${id}`) ?? isSelected)),
+    };
+  });
+  const daemons = Math.min(getBytes("daemons", node.daemons), node.memory);
+  const ranked = rankForEviction(
+    members.filter((member) => member.isSelected),
+    node,
+  );
+  const used = ranked.reduce((bytes, member) => bytes + member.usage, daemons);
+  const current = members[Number(state.get("pod"))] ?? members.find((member) => member.isSelected);
+  return {
+    node,
+    members,
+    daemons,
+    ranked,
+    used,
+    current,
+    ...selectEvictions(ranked, node, daemons),
+  };
+}
+
+/** @type {(key: string, initial: number) => number} */
+const getBytes = (key, initial) => (state.has(key) ? Number(state.get(key)) * MIB : initial);
+
+/** @param {number} node */
+function resetTo(node) {
+  state.clear();
+  update({ view: "nodes", node });
+}
+
+export function renderExplorer() {
+  const index = Number(state.get("node") ?? 0);
+  if (!data.nodes.length) {
+    return html`<p class="notice">
+      The explorer needs a Linux node profile. Run <code>qoslint report --node m6i.2xlarge</code>
+      with your instance type, or add <code>nodes</code> to the configuration.
+    </p>`;
+  }
+  const scenario = buildScenario(data.nodes[index]);
+  const { node, daemons, ranked } = scenario;
+  /** @param {{target: HTMLSelectElement}} event */
+  const selectNode = ({ target }) => resetTo(target.selectedIndex);
+  const options = data.nodes.map(
+    (other) => html`<option .selected=${other === node}>${formatNode(other)}</option>`,
+  );
+  const empty = html`<p class="notice">No pods are on this node.</p>`;
+  return html`<section>
+      <div class="toolbar">
+        <h2>Node memory</h2>
+        <select aria-label="Node profile" @change=${selectNode}>${options}</select>
+        <button @click=${() => resetTo(index)}>Reset</button>
+      </div>
+      ${renderMemoryBar(scenario)}
+      ${renderSlider("System daemons", "daemons", daemons, node.memory)}
+      ${renderOutcome(scenario)}
+    </section>
+    <div class="columns explorer">
+      ${ranked.length ? [renderCurrentPod(scenario), renderRanking(scenario), renderOomOrder(scenario)] : empty}
+    </div>
+    ${renderMembers(scenario)}`;
+}
+
+/** @type {(label: string, key: string, bytes: number, maximum: number) => unknown} */
+const renderSlider = (label, key, bytes, maximum) =>
+  html`<label>${label}: <b>${formatBytes(bytes)}</b>
+    <input type="range" max=${Math.ceil(maximum / MIB)} .value=${String(Math.round(bytes / MIB))}
+      aria-valuetext=${formatBytes(bytes)} @input=${bind(key)}>
+  </label>`;
+
+/** @param {Scenario} scenario */
+function renderMemoryBar({ node, daemons, ranked, used }) {
+  const scale = Math.max(node.memory, used);
+  const shown = ranked.slice(0, MAX_BAR_PODS).sort((a, b) => a.id - b.id);
+  const others = shown.reduce((bytes, { usage }) => bytes - usage, used - daemons);
+  const pods = shown.map(({ name, pod, usage, request, workload }) => {
+    const title = `${name}: uses ${formatBytes(usage)}, requests ${formatBytes(request)}`;
+    return html`<span class=${computeQos(pod)} title=${title} .style=${`width:${(100 * usage) / scale}%`}>
+      ${renderSegment("over", Math.max(0, 1 - request / usage), title)}
+      <b>${data.workloads[workload].name}</b>
+    </span>`;
+  });
+  const threshold = Math.min(
+    ...node.thresholds.map((t) => t.capacity - t.level + (t.podsOnly ? daemons : 0)),
+  );
+  const summary = `${formatBytes(used)} of ${formatBytes(node.memory)} used`;
+  return html`<div class="bar memory" role="img" aria-label=${summary}>
+      ${renderSegment("daemons", daemons / scale, "System daemons")}${pods}
+      ${renderSegment("note", others / scale, "Other pods")}
+      <i class="threshold" ?hidden=${threshold > scale} .style=${`left:${(100 * threshold) / scale}%`}></i>
+    </div>
+    <p class="legend">
+      <b>${summary}</b>
+      <span><i class="daemons"></i>System daemons</span>
+      ${["Guaranteed", "Burstable", "BestEffort"].map((qos) => html`<span><i class=${qos}></i>${qos}</span>`)}
+      <span><i class="over"></i>Over request</span>
+      <span><i class="threshold"></i>${threshold > scale ? "No eviction threshold" : `Eviction above ${formatBytes(threshold)}`}</span>
+    </p>`;
+}
+
+/** @param {Scenario} scenario */
+function renderOutcome({ node, used, evicted, met, isResolved }) {
+  const names = evicted.slice(0, MAX_NAMED_EVICTIONS).map(({ name }) => name);
+  if (evicted.length > names.length) names.push(`${evicted.length - names.length} more`);
+  const caveats = [
+    met.length ? "" : "Raise the usage of the daemons or a pod to cause memory pressure.",
+    isResolved ? "" : "Eviction cannot relieve the pressure.",
+    used > node.memory
+      ? "If usage grows faster than the kubelet evicts, the OOM killer acts first."
+      : "",
+  ];
+  return html`<p class="outcome ${met.length ? "error" : "Guaranteed"}" role="status">
+    <b>${names.length ? `The kubelet evicts ${names.join(", then ")}.` : "No pod is evicted."}</b>
+    ${caveats.join(" ")}
+  </p>`;
+}
+
+/** @param {Scenario} scenario */
+function renderRanking({ ranked, evicted, current }) {
+  const { visible, more } = paginate("ranking", ranked, 20);
+  const rows = visible.map((row, i) => {
+    const overage = row.usage - row.request;
+    const keys = [
+      overage > 0 ? "yes" : "no",
+      row.pod.priority,
+      `${overage > 0 ? "+" : ""}${formatBytes(overage)}`,
+    ];
+    const isTied = [ranked[i - 1]?.rank, ranked[i + 1]?.rank].includes(row.rank);
+    return html`<tr class=${row.id === current.id ? "selected" : ""}>
+      <td>${row.rank}${isTied ? "=" : ""}</td>
+      <td class="name">
+        <button class="link" @click=${() => update({ pod: row.id })}>${row.name}</button>
+        ${evicted.includes(row) ? renderBadge("evicted") : ""}
+        <small>${formatBytes(row.usage)} used, ${formatBytes(row.request)} requested</small>
+        <small>${isCritical(row.pod) ? "Critical: never evicted" : ""}</small>
+      </td>
+      <td>${renderBadge(computeQos(row.pod))}</td>
+      ${keys.map((key, k) => html`<td>${k === row.decidedBy ? html`<mark>${key}</mark>` : key}</td>`)}
+    </tr>`;
+  });
+  return html`<section id="ranking">
+    <h2>Kubelet eviction order</h2>
+    <p class="muted">
+      Sorted by the last three columns. The <mark>marked</mark> key puts a pod before the next one.
+      Ties (=) are evicted in any order.
+    </p>
+    <div class="scroll"><table>
+      <thead><tr>
+        <th>#</th><th>Pod</th><th>QoS class</th><th>Over request</th><th>Priority</th><th>Usage − request</th>
+      </tr></thead>
+      <tbody>${rows}</tbody>
+    </table></div>${more}
+  </section>`;
+}
+
+/** @param {Scenario} scenario */
+function renderOomOrder({ node, ranked, current }) {
+  const { visible, more } = paginate("oom", rankForOomKill(ranked, node), 20);
+  const rows = visible.map(
+    ({ entry, container, score }, i) => html`<tr class=${entry.id === current.id ? "selected" : ""}>
+      <td>${i + 1}</td><td class="name">${entry.name}<small>${container.name}</small></td><td>${score}</td>
+    </tr>`,
+  );
+  return html`<section id="oom">
+    <h2>Kernel OOM order</h2>
+    <p class="muted">Sorted by memory plus oom_score_adj. A pod's usage is split by container requests.</p>
+    <table>
+      <thead><tr><th>#</th><th>Container</th><th>oom_score_adj</th></tr></thead>
+      <tbody>${rows}</tbody>
+    </table>${more}
+  </section>`;
+}
+
+/** @param {Scenario} scenario */
+function renderCurrentPod({ current }) {
+  return html`<section id="editor">
+    <h2>${current.name} ${renderBadge(computeQos(current.pod))}</h2>
+    <p class="muted">Select a pod in the eviction order to edit it.</p>
+    ${renderSlider("Memory usage", `usage.${current.id}`, current.usage, current.maxUsage)}
+    ${renderEditor(current.workload)}
+  </section>`;
+}
+
+/** @param {Scenario} scenario */
+function renderMembers({ node, members, ranked }) {
+  const filter = state.get("filter") ?? "";
+  const { visible, more } = paginate(
+    "members",
+    members.filter(({ name }) => name.includes(filter)),
+    40,
+  );
+  const boxes = visible.map(
+    ({ id, name, isSelected }) => html`<label class="check">
+      <input type="checkbox" .checked=${isSelected} @change=${bind(`on.${id}`)}>${name}
+    </label>`,
+  );
+  return html`<section id="members">
+    <div class="toolbar">
+      <h2>Pods on this node: ${ranked.length} of ${members.length}</h2>
+      <input type="search" aria-label="Filter pods" placeholder="Filter" .value=${filter} @input=${bind("filter")}>
+    </div>
+    <div class="checks">${boxes}</div>${more}
+    <p class="muted">${node.assumptions.join(" ")}</p>
+  </section>`;
+}

@@ -1,0 +1,79 @@
+// The embedded report data. qoslint/results/explorer.py documents the fields.
+
+type Resource = "cpu" | "memory";
+type ResourceList = "requests" | "limits";
+
+interface Block extends Record<ResourceList, Record<string, string>> {
+  name: string;
+  type: "container" | "init" | "sidecar" | "pod";
+  sources: Record<string, string>;
+}
+
+interface Pod {
+  containers: Block[];
+  podLevel: Block | null;
+  overhead: string;
+  priority: number;
+  priorityClass: string;
+  static: boolean;
+}
+
+interface Workload {
+  cluster: string;
+  namespace: string;
+  kind: string;
+  name: string;
+  status: string;
+  reason: string;
+  priority: number | null;
+  pod: Pod | null;
+}
+
+interface Threshold {
+  capacity: number;
+  podsOnly: boolean;
+  level: number;
+  minReclaim: number;
+}
+
+interface NodeProfile {
+  name: string;
+  cluster: string;
+  minor: number;
+  podLevelResources: boolean;
+  memory: number;
+  daemons: number;
+  thresholds: Threshold[];
+  totals: {
+    resource: Resource;
+    allocatable: number;
+    requests: number;
+    limits: number;
+    unlimited: number;
+  }[];
+  members: [workload: number, usage: number, isSelected: boolean][];
+  assumptions: string[];
+}
+
+interface Finding {
+  rule: string;
+  severity: string;
+  message: string;
+  help: string;
+  location: string;
+  excerpt: string;
+}
+
+interface ReportData {
+  title: string;
+  arguments: string;
+  workloads: Workload[];
+  nodes: NodeProfile[];
+  findings: Finding[];
+  unchecked: string[];
+}
+
+interface RunningPod {
+  pod: Pod;
+  usage: number;
+}

@@ -1,0 +1,289 @@
+"""The workloads and nodes of the HTML report (`output/html/static/types.d.ts`)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from operator import le, sub
+from typing import TypedDict
+
+from qoslint.analysis.eviction.measurements import ClusterMeasurements
+from qoslint.analysis.eviction.node_ranking import build_candidate_set
+from qoslint.analysis.eviction.population import (
+    Population,
+    build_population,
+    get_allocatable,
+    get_request_vector,
+)
+from qoslint.core.text import format_count
+from qoslint.k8s.api.features import Features
+from qoslint.k8s.api.pod import CPU, MEMORY, NO_RESOURCES, FieldPath, Pod, Resources
+from qoslint.k8s.api.pod_resources import pod_limits, pod_requests
+from qoslint.k8s.api.qos import iter_qos_blocks, uses_pod_level_qos
+from qoslint.k8s.api.quantity import ZERO
+from qoslint.k8s.eviction.ranking import NANOS_PER_UNIT
+from qoslint.k8s.kubelet.thresholds import Signal, get_threshold_quantity
+from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.model.admission.effective_pod import (
+    EffectivePod,
+    EvaluatedWorkload,
+    explain_unknown_rank,
+)
+from qoslint.model.nodes.kubelet import Kubelet
+from qoslint.model.nodes.placement import DAEMON_SET
+from qoslint.results.common import QuantitiesJson, serialize_quantities
+from qoslint.results.pods import iter_pod_rows
+
+
+class ExplorerBlock(TypedDict):
+    """The resources of a container, or those of the pod if `type` is `pod`."""
+
+    name: str
+    type: str
+    requests: QuantitiesJson
+    limits: QuantitiesJson
+    sources: dict[str, str]
+    """The LimitRange or injector that supplied each field."""
+
+
+class ExplorerPod(TypedDict):
+    """The fields of an admitted pod that determine its class, scores and rank."""
+
+    containers: list[ExplorerBlock]
+    """Init containers and sidecars first."""
+    podLevel: ExplorerBlock | None
+    """Set only if pod-level resources determine the class."""
+    overhead: str
+    """The memory overhead of the RuntimeClass."""
+    priority: int
+    priorityClass: str
+    static: bool
+
+
+class ExplorerWorkload(TypedDict):
+    """A pod template. `pod` is None if it is rejected or unknown."""
+
+    cluster: str
+    namespace: str
+    kind: str
+    name: str
+    status: str
+    reason: str
+    priority: int | None
+    pod: ExplorerPod | None
+
+
+class ExplorerThreshold(TypedDict):
+    """A memory threshold in bytes: of the node, or of the kubepods cgroup if `podsOnly`."""
+
+    capacity: int
+    podsOnly: bool
+    level: int
+    minReclaim: int
+
+
+class ExplorerTotal(TypedDict):
+    """Sums over a node's members, in cores or bytes. `unlimited` counts pods without a limit."""
+
+    resource: str
+    allocatable: float
+    requests: float
+    limits: float
+    unlimited: int
+
+
+class ExplorerNode(TypedDict):
+    """A Linux node profile. Memory is in bytes."""
+
+    name: str
+    cluster: str
+    minor: int
+    podLevelResources: bool
+    memory: int
+    daemons: int
+    thresholds: list[ExplorerThreshold]
+    totals: list[ExplorerTotal]
+    members: list[tuple[int, int, bool]]
+    """For each eligible pod: its workload's index, its usage, and whether it starts on the node."""
+    assumptions: list[str]
+
+
+class ExplorerDocument(TypedDict):
+    """The workloads and node profiles of all clusters."""
+
+    workloads: list[ExplorerWorkload]
+    nodes: list[ExplorerNode]
+
+
+def build_explorer_document(
+    clusters: Sequence[EvaluatedCluster],
+    get_usage: Callable[[EvaluatedCluster], ClusterMeasurements],
+) -> ExplorerDocument:
+    """Collect the inputs of the report's overview and node explorer."""
+    workloads = (workload for cluster in clusters for workload in cluster.workloads)
+    indexes = {workload: index for index, workload in enumerate(workloads)}
+    return {
+        "workloads": [row for cluster in clusters for row in _serialize_workloads(cluster)],
+        "nodes": [
+            _serialize_node(cluster, kubelet, get_usage(cluster), indexes)
+            for cluster in clusters
+            for kubelet in cluster.kubelets
+            if kubelet.node.os == "linux"
+        ],
+    }
+
+
+def serialize_pod(
+    pod: Pod, features: Features, sources: Iterable[tuple[FieldPath, str, str]] = ()
+) -> ExplorerPod:
+    """Serialize a pod. `sources` has the path, field name and origin of each added value."""
+    by_block: dict[FieldPath, dict[str, str]] = {}
+    for path, field, origin in sources:
+        by_block.setdefault(() if path[0] == "resources" else path[:2], {})[field] = origin
+
+    def serialize(path: FieldPath, name: str, kind: str, resources: Resources) -> ExplorerBlock:
+        return {
+            "name": name,
+            "type": kind,
+            "requests": serialize_quantities(resources.requests),
+            "limits": serialize_quantities(resources.limits),
+            "sources": by_block.get(path, {}),
+        }
+
+    pod_level = None
+    if pod.resources is not None and uses_pod_level_qos(pod.resources, features):
+        pod_level = serialize((), "", "pod", pod.resources)
+    return {
+        "containers": [
+            serialize(path, container.name, container.type, container.resources)
+            for path, container in pod.containers_with_paths()
+        ],
+        "podLevel": pod_level,
+        "overhead": (pod.overhead or NO_RESOURCES).get(MEMORY, ZERO).canonical(),
+        "priority": pod.priority or 0,
+        "priorityClass": pod.priority_class_name,
+        "static": pod.static or pod.mirror,
+    }
+
+
+def _iter_sources(effective: EffectivePod) -> Iterator[tuple[FieldPath, str, str]]:
+    for path, injector in effective.injected_containers:
+        yield path, "container", f"injector {injector}"
+    for step in effective.steps:
+        if step.path[-1] in (CPU, MEMORY):
+            yield step.path, step.field, step.actor
+
+
+def _serialize_workloads(cluster: EvaluatedCluster) -> Iterator[ExplorerWorkload]:
+    pods: dict[EvaluatedWorkload, ExplorerPod] = {}
+    for evaluation, workloads in cluster.evaluations:
+        effective = evaluation.effective
+        pod = serialize_pod(effective.pod, evaluation.features, _iter_sources(effective))
+        pods |= dict.fromkeys(workloads, pod)
+    for workload, row in zip(cluster.workloads, iter_pod_rows([cluster], ()), strict=True):
+        yield {
+            "cluster": row["cluster"],
+            "namespace": row["namespace"],
+            "kind": row["kind"],
+            "name": row["name"],
+            "status": row["qos"],
+            "reason": row["reason"],
+            "priority": row["priority"],
+            "pod": pods.get(workload),
+        }
+
+
+def _serialize_node(
+    cluster: EvaluatedCluster,
+    kubelet: Kubelet,
+    measured: ClusterMeasurements,
+    indexes: Mapping[EvaluatedWorkload, int],
+) -> ExplorerNode:
+    population = build_population(cluster, kubelet)
+    candidates = build_candidate_set(population, kubelet, Signal.MEMORY, measured, ())
+    selected = set(_select_fitting_members(population, kubelet))
+    return {
+        "name": kubelet.node.name,
+        "cluster": cluster.cluster.name,
+        "minor": kubelet.features.version.minor,
+        "podLevelResources": kubelet.features.is_enabled("PodLevelResources"),
+        "memory": kubelet.node.memory_bytes,
+        "daemons": kubelet.node.daemons.get(MEMORY, ZERO).value(),
+        "thresholds": list(_serialize_thresholds(kubelet)),
+        "totals": [
+            _sum_resource(name, population, kubelet)
+            for name in (CPU, MEMORY)
+            if get_allocatable(kubelet).get(name, ZERO).nanos
+        ],
+        "members": [
+            (indexes[member.evaluated], candidates.baseline[index], index in selected)
+            for index, member in enumerate(population.members)
+        ],
+        "assumptions": list(_describe_assumptions(population, kubelet, len(candidates.measured))),
+    }
+
+
+def _select_fitting_members(population: Population, kubelet: Kubelet) -> Iterator[int]:
+    """Yield the indexes of the pods known to share the node, or else of a set that fits on it."""
+    free = [quantity.nanos for quantity in get_allocatable(kubelet).values()]
+    daemon_sets_first = sorted(
+        enumerate(population.members),
+        key=lambda item: item[1].evaluated.workload.object.kind != DAEMON_SET,
+    )
+    for index, member in daemon_sets_first:
+        requests = get_request_vector(member, kubelet)
+        if population.known or all(map(le, requests, free)):
+            free = list(map(sub, free, requests))
+            yield index
+
+
+def _serialize_thresholds(kubelet: Kubelet) -> Iterator[ExplorerThreshold]:
+    kubepods = kubelet.resources.kubepods
+    capacities = {
+        Signal.MEMORY: kubelet.node.memory_bytes,
+        Signal.ALLOCATABLE_MEMORY: kubepods.memory_max if kubepods else None,
+    }
+    for threshold in kubelet.resources.thresholds or ():
+        if capacity := capacities.get(threshold.signal):
+            reclaim = threshold.min_reclaim
+            yield {
+                "capacity": capacity,
+                "podsOnly": threshold.signal is Signal.ALLOCATABLE_MEMORY,
+                "level": threshold.resolve(capacity).value(),
+                "minReclaim": get_threshold_quantity(reclaim, capacity).value() if reclaim else 0,
+            }
+
+
+def _sum_resource(name: str, population: Population, kubelet: Kubelet) -> ExplorerTotal:
+    requests = limits = unlimited = 0
+    for member in population.members:
+        pod, features = member.evaluation.effective.pod, kubelet.features
+        requests += pod_requests(pod, features).get(name, ZERO).nanos
+        limits += pod_limits(pod, features).get(name, ZERO).nanos
+        unlimited += any(
+            name not in block.resources.limits for block in iter_qos_blocks(pod, features)
+        )
+    return {
+        "resource": name,
+        "allocatable": get_allocatable(kubelet)[name].nanos / NANOS_PER_UNIT,
+        "requests": requests / NANOS_PER_UNIT,
+        "limits": limits / NANOS_PER_UNIT,
+        "unlimited": unlimited,
+    }
+
+
+def _describe_assumptions(population: Population, kubelet: Kubelet, measured: int) -> Iterator[str]:
+    if not population.known:
+        yield "The node starts with one pod of each eligible workload, as far as the requests fit."
+    if measured < len(population.members):
+        yield "Pods without measured usage (--usage) start at their memory request."
+    if excluded := len(population.excluded):
+        yield f"Omitted: {format_count(excluded, 'workload')} (rejected, unknown or not eligible)."
+    if uncertain := sum(bool(explain_unknown_rank(pod.evaluated)) for pod in population.members):
+        yield (
+            f"The rank of {format_count(uncertain, 'pod')} depends on objects outside the "
+            "repository."
+        )
+    if any(not threshold.is_hard for threshold in kubelet.resources.thresholds or ()):
+        yield "Soft thresholds are applied as if their grace period had passed."
+    if kubelet.node.approximate:
+        yield "The memory capacity of this profile is approximate."

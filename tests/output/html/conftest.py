@@ -1,0 +1,34 @@
+"""A headless Chromium that opens reports."""
+
+import shutil
+
+import pytest
+
+import qoslint
+
+
+@pytest.fixture(scope="module")
+def browser():
+    sync_api = pytest.importorskip("playwright.sync_api")
+    program = shutil.which("chromium") or pytest.skip("chromium is not on PATH")
+    with sync_api.sync_playwright() as playwright:
+        yield playwright.chromium.launch(executable_path=program)
+
+
+@pytest.fixture
+def open_report(browser, tmp_path):
+    """Return a function that opens a report. A console message or a request fails the test."""
+    page, problems, file = browser.new_page(), [], tmp_path / "report.html"
+    page.on("console", lambda message: problems.append(message.text))
+    page.on("pageerror", lambda error: problems.append(error.message))
+    page.on("request", lambda request: problems.append(request.url))
+
+    def open_page(path, fragment="", usage=(), **options):
+        file.write_text(qoslint.load(path, **options).report(usage=usage).document, "utf-8")
+        page.goto("about:blank")
+        page.goto(f"{file.as_uri()}#{fragment}")
+        return page
+
+    yield open_page
+    page.close()
+    assert [text for text in problems if not text.startswith((file.as_uri(), "data:"))] == []

@@ -35,6 +35,9 @@ inputs:
   summary:
     description: Write a job summary with the findings and the changed pods (true or false).
     default: "true"
+  report:
+    description: Upload the interactive HTML report as an artifact (true or false).
+    default: "false"
   args:
     description: Additional arguments for `qoslint check`, one per line, or on one line separated by spaces.
     default: ""
@@ -101,6 +104,7 @@ runs:
         SARIF: ${{ inputs.sarif }}
         ANNOTATIONS: ${{ inputs.annotations }}
         SUMMARY: ${{ inputs.summary }}
+        REPORT: ${{ inputs.report }}
         ARGS: ${{ inputs.args }}
       run: |
         list() { # Print the items of $1: its lines if it has several, otherwise its words.
@@ -165,6 +169,14 @@ runs:
         echo "upload=$upload" >> "$GITHUB_OUTPUT"
         if [[ $SARIF == true ]]; then echo "sarif-file=$SCRATCH/qoslint.sarif" >> "$GITHUB_OUTPUT"; fi
 
+        if [[ $REPORT == true ]]; then
+          echo "::stop-commands::$token"
+          if "$SCRATCH/venv/bin/qoslint" report --output "$SCRATCH/qoslint.html" ${CONFIG:+--config "$CONFIG"} -- "${paths[@]}"; then
+            echo "report-file=$SCRATCH/qoslint.html" >> "$GITHUB_OUTPUT"
+          fi
+          echo "::$token::"
+        fi
+
         if [[ $SINCE && $SUMMARY == true ]]; then
           within=()
           for item in "${paths[@]}"; do within+=(--path "$item"); done
@@ -186,6 +198,13 @@ runs:
       with:
         sarif_file: ${{ steps.check.outputs.sarif-file }}
         category: ${{ inputs.category }}
+
+    - name: Upload the HTML report
+      if: ${{ steps.check.outputs.report-file != '' }}
+      uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+      with:
+        name: ${{ inputs.category }}-report
+        path: ${{ steps.check.outputs.report-file }}
 
     - name: Report the result
       if: ${{ !cancelled() }}

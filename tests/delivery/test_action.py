@@ -412,3 +412,10 @@ def test_used_actions_are_pinned():
     for action, comment in used:
         assert re.fullmatch(r"[\w./-]+@[0-9a-f]{40}", action)
         assert re.fullmatch(r" # v\d+\.\d+\.\d+", comment)
+
+
+def test_uploads_html_report_even_if_the_check_fails(runner, workspace):
+    write_files(workspace, {"pod.yaml": REJECTED})
+    result = runner.run(report="true")
+    assert result.failed
+    assert "QOS201" in Path(result.used["actions/upload-artifact"]["path"]).read_text("utf-8")

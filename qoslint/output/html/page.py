@@ -20,7 +20,7 @@ from qoslint.output.formats.findings import (
     make_line_lookup,
     prepare_findings_by_severity,
 )
-from qoslint.output.formats.summary import format_unchecked_lines
+from qoslint.output.formats.summary import describe_unchecked
 from qoslint.results.explorer import ExplorerDocument
 
 _STATIC = Path(__file__).with_name("static")
@@ -52,7 +52,10 @@ def render_html(
         "title": title,
         "arguments": arguments,
         "findings": list(_serialize_findings(report, make_line_lookup(texts.get))),
-        "unchecked": [*format_unchecked_lines(report), *report.failed_checks],
+        "unchecked": [
+            *(join_sentences(*gap) for gap in describe_unchecked(report)),
+            *report.failed_checks,
+        ],
     }
     modules = {f"qoslint/{file.stem}": file for file in sorted(_STATIC.glob("*.js"))}
     modules["lit-html"] = _STATIC / "vendor/lit-html.js"
@@ -105,6 +108,7 @@ def _format_excerpt(location: Location, lines: LineLookup) -> Iterator[str]:
         line = lines(location.file).line(number).rstrip()
         public = _PUBLIC_PREFIX.findall(line[:_MAX_LINE_LENGTH])[0]
         if public != line:
-            yield f"{number} | {public}…"
+            if public.strip():
+                yield f"{number} | {public}…"
             return
         yield f"{number} | {line}"

@@ -39,7 +39,8 @@ function applyEdits(index) {
       for (const list of LISTS) {
         const text = state.get(`edit.${index}.${position}.${list}.${resource}`)?.trim();
         if (text === undefined || text === (block[list][resource] ?? "")) continue;
-        if (block.type !== "pod") assignments.push(`${block.name}:${list}.${resource}=${text}`);
+        const prefix = block.type === "pod" ? "resources." : `${block.name}:`;
+        assignments.push(`${prefix}${list}.${resource}=${text}`);
         if (!text) delete block[list][resource];
         else if (parseQuantity(text) !== null) block[list][resource] = text;
         else errors.push(`"${text}" is not a quantity. Use a value such as 500m or 512Mi.`);
@@ -100,7 +101,7 @@ export function renderEditor(index) {
     ${errors.map((error) => html`<p class="notice" role="alert">${error} The edits are not applied.</p>`)}
     <p class="muted">
       Edits do not rerun admission, so LimitRanges and quotas are not applied to them. To rerun it
-      with the edited container resources and priority:
+      with the edited resources and priority:
     </p>
     <pre>qoslint explain ${words.map(quoteForShell).join(" ")} ${data.arguments}</pre>`;
 }

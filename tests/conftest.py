@@ -25,8 +25,10 @@ _CACHE_IDS = itertools.count()
 def scrubbed_environment(monkeypatch, tmp_path_factory):
     for name in _SCRUBBED_VARIABLES:
         monkeypatch.delenv(name, raising=False)
+    # Without cached bytecode, every child process would compile the package again.
+    monkeypatch.delenv("PYTHONDONTWRITEBYTECODE", raising=False)
     # Give each test its own render cache.
-    cache_dir = tmp_path_factory.getbasetemp() / f"kept-{next(_CACHE_IDS)}"
+    cache_dir = tmp_path_factory.getbasetemp() / f"cache-{next(_CACHE_IDS)}"
     monkeypatch.setenv("XDG_CACHE_HOME", str(cache_dir))
 
 

@@ -9,12 +9,11 @@ from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import (
     complete_files,
     pass_project,
-    print_notices,
     usage_option,
-    write_output,
 )
-from qoslint.cli.progress import show_progress
+from qoslint.cli.output import Output, write_output
 from qoslint.cli.streams import print_stderr
+from qoslint.output.style import Style
 
 
 @click.command("report", cls=GroupedCommand)
@@ -37,10 +36,8 @@ def command(project: Project, usage: tuple[str, ...], output: str) -> int:
       qoslint report --node m6i.2xlarge
       qoslint report apps/ --usage top.txt --output incident.html
     """
-    with show_progress():
-        result = project.report(usage=usage)
-    print_notices(result.notices)
-    write_output(result.document, output)
+    page = Output("html", Style()).run(lambda: project.report(usage=usage))
+    write_output(page, output)
     if output != "-":
         print_stderr(f"Wrote {output}")
     return 0

@@ -156,6 +156,8 @@ def _format_finding(finding: Finding, lines: LineLookup, style: Style) -> Iterat
     related = finding.related if style.verbosity > 0 else finding.related[:_MAX_RELATED]
     for note in related:
         text = f" {format_location(note.location)}: {sanitize_text(note.message)}"
+        if finding.message.rstrip(".").endswith(f": {note.message}"):
+            text = f" see {format_location(note.location)}"
         yield join("  ", styled("note:", "note"), text)
         if style.verbosity > 0:
             yield from _format_source(note.location, lines, style, "note")

@@ -10,7 +10,7 @@ from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.fields import Fields, get_str, is_true, iter_strings, join_under_root
-from qoslint.core.findings import Notice
+from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.render.gitops.go_templates import GoTemplateEngine
 from qoslint.render.gitops.objects import GitOpsObject, TargetResolution
@@ -232,7 +232,8 @@ def resolve_source_roots(
     notices = tuple(
         Notice(
             f"'{original_urls[key]}' is assumed to be this repository because its paths exist "
-            "here. Map it under `remotes` to confirm or change this."
+            "here. Map it under `remotes` to confirm or change this.",
+            kind=NoticeKind.ASSUMPTION,
         )
         for key in assumed
     )

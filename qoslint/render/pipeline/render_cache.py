@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from qoslint.core.cache import CachedJson
 from qoslint.core.fields import Fields, as_string_map, get_field, get_str, list_items
-from qoslint.core.findings import Notice
+from qoslint.core.findings import Notice, NoticeKind
 from qoslint.render.errors import RenderError
 from qoslint.render.gitops.objects import DATA_KINDS, GITOPS_KINDS
 from qoslint.render.helm.capabilities import CRD_KIND, list_builtin_apis, strip_crd_schemas
@@ -203,7 +203,9 @@ def decode_cache_entry(data: CachedJson) -> RenderOutput:
     return RenderOutput(
         tuple(data["inputs"]),
         tuple(RenderedText(*text) for text in data["texts"]),
-        tuple(Notice(message, file, line) for message, file, line, *_ in data["assumptions"]),
+        tuple(
+            Notice(*fields)._replace(kind=NoticeKind(kind)) for *fields, kind in data["assumptions"]
+        ),
         tuple(map(_decode_error, data["omitted"])),
         frozenset(data["stubbed_documents"]),
         frozenset((kind, name) for kind, name in data["redacted"]),

@@ -26,7 +26,7 @@ def make_pod(name, **scores):
 
 def make_clean_report(report, **changes):
     coverage = report.coverage._replace(**changes)
-    return report._replace(findings=(), failed_checks=(), pods=(), coverage=coverage)
+    return report._replace(findings=(), notices=(), failed_checks=(), pods=(), coverage=coverage)
 
 
 def test_color_only_adds_escape_sequences(report, texts):

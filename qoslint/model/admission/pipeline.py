@@ -37,7 +37,7 @@ from qoslint.model.clusters.expectations import (
 )
 from qoslint.model.clusters.scopes import NamespaceScope
 from qoslint.model.injection.webhooks import InjectionPlan
-from qoslint.model.manifests.placeholders import find_placeholders
+from qoslint.model.manifests.placeholders import find_placeholders, has_placeholder
 from qoslint.model.manifests.workloads import (
     KUSTOMIZED,
     PARTIAL_APPLY,
@@ -117,6 +117,21 @@ def _fill_names_and_images(pod: Pod) -> Pod:
     return pod._replace(
         containers=complete(pod.containers, "container"),
         init_containers=complete(pod.init_containers, "init"),
+    )
+
+
+def _replace_placeholder_names(pod: Pod) -> Pod:
+    """Give a valid name to each container that is named like `${APP}`."""
+
+    def rename(containers: tuple[Container, ...], kind: str) -> tuple[Container, ...]:
+        return tuple(
+            item._replace(name=f"unknown-{kind}-{index}") if has_placeholder(item.name) else item
+            for index, item in enumerate(containers)
+        )
+
+    return pod._replace(
+        containers=rename(pod.containers, "container"),
+        init_containers=rename(pod.init_containers, "init"),
     )
 
 
@@ -244,6 +259,7 @@ def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
         if pod is None:
             reported = tuple(collect_object_rejections(workload, rejections))
             return EvaluatedWorkload(workload, cluster.name, namespace, reported)
+        pod = _replace_placeholder_names(pod)
         injection = cluster.webhooks.plan_injection(workload, namespace)
         effective = build_effective_pod(pod, rejections, namespace_scope, namespace, injection)
         if is_namespace_dependent(workload, pod, rejections, effective):

@@ -192,3 +192,8 @@ def test_resource_set_output_determines_types(flux):
 def test_placeholder_in_placement_is_unknown_rather_than_invalid(repository, memory, field):
     assert memory({"pod.yaml": POD % ("web", "1Gi") + f"  {field}\n"}) == [("web", None)]
     assert "QOS213" not in {finding.rule for finding in repository.check().findings}
+
+
+def test_placeholder_in_container_name_is_harmless(memory):
+    pod = (POD % ("web", "1Gi")).replace("name: app", "name: ${APP}")
+    assert memory({"pod.yaml": pod}) == [("web", "1Gi")]

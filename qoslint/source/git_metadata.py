@@ -16,7 +16,7 @@ def read_git_metadata(root: Path) -> dict[str, str]:
     In a linked worktree or a submodule, `.git` is a file that names the Git directory. A commit
     cannot contain that file, so it is safe to follow.
     """
-    link = _read(root, ".git")
+    link = _read(root, ".git") if (root / ".git").is_file() else ""
     if not link.startswith("gitdir:"):
         return {name: _read(root, f".git/{name}") for name in ("config", "HEAD", _DEFAULT_HEAD)}
     private = root / link.removeprefix("gitdir:").strip()

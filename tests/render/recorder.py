@@ -56,7 +56,7 @@ def find_strace():
     return program if probe.returncode == 0 else None
 
 
-def record_check(method, root, scratch):
+def record_check(method, root, scratch, paths=()):
     """Record `qoslint check`, run with an empty PATH and an unreachable proxy."""
     record = scratch / "record"
     record.touch()
@@ -72,7 +72,7 @@ def record_check(method, root, scratch):
         command = [sys.executable, "-c", _AUDIT_SCRIPT, record]
     dead_proxy = "http://127.0.0.1:9"
     process = subprocess.run(
-        [*map(str, command), "check", "--format", "json"],
+        [*map(str, command), "check", "--format", "json", *paths],
         cwd=root,
         capture_output=True,
         text=True,

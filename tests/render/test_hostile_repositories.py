@@ -30,7 +30,8 @@ POD = (
     "  containers:\n  - {name: a, image: a}\n"
 )
 ORIGIN_PATCH = (
-    '[{op: add, path: /metadata/annotations, value: {"config.kubernetes.io/origin": "path: %s"}}]'
+    '[{"op": "add", "path": "/metadata/annotations", '
+    '"value": {"config.kubernetes.io/origin": "path: %s"}}]'
 )
 PARENT_DIRECTORIES = "../../../../../../../../../.."
 ALIAS_BOMB = "\n".join(
@@ -337,7 +338,8 @@ def recorded(request, tmp_path_factory):
     (root / ".git/config").write_text(remote, "utf-8")
     before = sorted(base.rglob("*"))
     scratch = tmp_path_factory.mktemp("scratch")
-    run = recorder.record_check(request.param, root, scratch)
+    # Name the cases, because the failure of an undeployed target is otherwise no finding.
+    run = recorder.record_check(request.param, root, scratch, (".", *REJECTED_CASES))
     assert sorted(base.rglob("*")) == before
     return run, root, scratch
 

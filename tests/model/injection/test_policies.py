@@ -265,7 +265,7 @@ def test_notice_names_policies_with_namespace_selectors(policy, repository):
     repository.write("workload.yaml", POD)
     repository.write("policy.yaml", policy)
     _, (notice,) = repository.assemble(ClusterSpec())
-    assert " by ClusterPolicy p. No" in notice.message or " by SidecarSet p. No" in notice.message
+    assert notice.message.endswith(("enable ClusterPolicy p.", "enable SidecarSet p."))
 
 
 def test_known_injector_webhook_is_skipped(evaluate_with_policy):

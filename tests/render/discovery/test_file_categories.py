@@ -22,9 +22,9 @@ NO_KIND = "skipped: without a Kubernetes kind"
 
 
 def count_files(root):
-    """Count regular files independently, with find(1)."""
+    """Count files and links to files independently, with find(1)."""
     process = subprocess.run(
-        ["find", str(root), "-type", "f", "-printf", "."], capture_output=True, check=True
+        ["find", str(root), "-xtype", "f", "-printf", "."], capture_output=True, check=True
     )
     return len(process.stdout)
 

@@ -1,6 +1,7 @@
 """Generate the reference pages: `python docs/generate.py`. Also the MkDocs hooks of the site."""
 
 import inspect
+import io
 import json
 import posixpath
 import re
@@ -8,9 +9,13 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import click
+from click.testing import CliRunner
 from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files
 from mkdocs.structure.pages import Page
+from rich.console import Console
+from rich.terminal_theme import MONOKAI
+from rich.text import Text
 
 import qoslint
 from qoslint.api.plugin_loader import load_builtin_plugins
@@ -103,13 +108,26 @@ def generate_pages() -> Iterator[tuple[Path, str]]:
         yield ROOT / f"docs/reference/{name}.md", "\n".join(lines)
 
 
+def draw_check_output() -> str:
+    """Return an SVG picture of the output of `qoslint check`, for the README."""
+    arguments = ["check", "examples/shop", "--select", "QOS202,QOS701"]
+    output = CliRunner().invoke(cli, [*arguments, "--color=always"], color=True).output
+    console = Console(record=True, width=100, file=io.StringIO())
+    console.print(Text.from_ansi(f"$ qoslint {' '.join(arguments)}\n{output.rstrip()}"))
+    svg = console.export_svg(title="", theme=MONOKAI, unique_id="check")
+    return re.sub(r"@font-face \{.*?\}", "", svg, flags=re.DOTALL)
+
+
 def on_files(files: Files, config: MkDocsConfig) -> None:
-    """Verify that the generated pages are current, and add the rule pages to the site."""
+    """Verify that the generated pages are current, and add the rule pages and a live report."""
     for path, text in generate_pages():
         if path.read_text("utf-8") != text:
             raise SystemExit(f"{path} is out of date; run `python docs/generate.py`")
     for rule in RULES:
         files.append(File.generated(config, f"rules/{rule.file}", content=rule.text))
+    example = ROOT / "examples/pressure"
+    report = qoslint.load(example).report(usage=example / "usage.yaml")
+    files.append(File.generated(config, "example-report.html", content=report.document))
 
 
 def on_page_markdown(markdown: str, page: Page, **_: object) -> str:
@@ -121,9 +139,12 @@ def on_page_markdown(markdown: str, page: Page, **_: object) -> str:
             return link[0].replace("(../", "(", 1)
         return link[0] if target.startswith("docs/") else link[1]
 
+    link = "**[Open the live example](../example-report.html)**"
+    markdown = markdown.replace("<!-- live example -->", link)
     return re.sub(r"\[([^\]]+)\]\((\.\./[^)]+)\)", adapt, markdown)
 
 
 if __name__ == "__main__":
     for path, text in generate_pages():
         path.write_text(text, "utf-8")
+    (ROOT / "docs/images/check.svg").write_text(draw_check_output(), "utf-8")

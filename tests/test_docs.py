@@ -1,8 +1,14 @@
-"""Consistency of the README with the code."""
+"""The links, commands, output and configuration files shown in the documentation."""
 
+import os
 import re
+import shlex
+import shutil
+import subprocess
 from pathlib import Path
 
+import click
+import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
@@ -10,23 +16,59 @@ from qoslint.core.schema import validate_json
 from qoslint.source.document import load_yaml
 
 ROOT = Path(__file__).parent.parent
-README = (ROOT / "README.md").read_text("utf-8")
+PAGES = sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")])
+GIT = "git -c user.name=a -c user.email=a@example.org -c commit.gpgsign=false"
 
 
-def test_readme_links_resolve():
-    links = re.findall(r"\]\((?!https?:)([^)]+)\)", README)
-    assert [link for link in links if not (ROOT / link).exists()] == []
+def for_each_block(info):
+    """Parametrize a test with the code blocks whose info string matches a pattern."""
+    return pytest.mark.parametrize(
+        ("page", "block"),
+        [
+            pytest.param(page, block, id=page.name)
+            for page in PAGES
+            for block in re.findall(rf"(?ms)^```{info}\n(.*?)^```", page.read_text("utf-8"))
+        ],
+    )
 
 
-def test_readme_options_exist():
-    check = CliRunner().invoke(cli, ["check", "--help"]).output
-    options = set(re.findall(r"--[a-z-]+", "\n".join(re.findall(r"qoslint check[^\n]*", README))))
-    assert options
-    assert [option for option in options if option not in check] == []
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
+def test_links_resolve(page):
+    links = re.findall(r"\]\((?!https?:)([^)#]+)", page.read_text("utf-8"))
+    assert [link for link in links if not (page.parent / link).exists()] == []
 
 
-def test_readme_config_is_valid():
+@for_each_block("sh")
+def test_commands_have_valid_options(page, block):
+    for line in re.findall(r"(?m)(?:^|\| |bin/)qoslint (\w[^|<>\n]*)", block.replace("\\\n", "")):
+        name, *arguments = shlex.split(line, comments=True)
+        cli.get_command(click.Context(cli), name).make_context(name, arguments)
 
-    configs = re.findall(r"```yaml\n(kubernetes:.*?)```", README, re.DOTALL)
-    assert len(configs) == 1
-    assert list(validate_json(load_yaml(configs[0]), "settings")) == []
+
+@for_each_block(r'yaml title="\.qoslint\.yaml"')
+def test_configuration_is_valid(page, block):
+    assert list(validate_json(load_yaml(block), "config")) == []
+
+
+@for_each_block("console")
+def test_session_shows_real_output(page, block, tmp_path, monkeypatch):
+    shutil.copytree(ROOT / "examples", tmp_path / "examples", ignore=lambda *_: ["plugin"])
+    monkeypatch.chdir(tmp_path)
+    subprocess.run(
+        f"git init -q && git add -A && {GIT} commit -q -m examples", shell=True, check=True
+    )
+    transcript = ""
+    for command in re.findall(r"(?m)^\$ (.*)", block):
+        transcript += f"$ {command}\n"
+        match shlex.split(command):
+            case ["cd", directory]:
+                monkeypatch.chdir(directory)
+            case ["qoslint", *arguments]:
+                transcript += CliRunner().invoke(cli, arguments, catch_exceptions=False).output
+            case _:
+                subprocess.run(command, shell=True, check=True)
+    transcript = re.sub(r"(?<=HEAD \()\w+", "a63d6f0a7688", transcript)  # The hash varies.
+    if os.environ.get("QOSLINT_UPDATE_GOLDENS"):
+        page.write_text(page.read_text("utf-8").replace(block, transcript), "utf-8")
+    else:
+        assert block == transcript

@@ -140,7 +140,7 @@ def load_config(project: ProjectInputs, plugins: PluginRegistry) -> Config:
         return _add_stdin_and_context(
             Config(project.root, None, (_IMPLICIT_CLUSTER,), RuleSelection(), plugins), project
         )
-    file.validate("settings")
+    file.validate("config")
     entries, specs = zip(*parse_clusters(file, plugins), strict=True)
     expectations = _parse_expect_section(file, specs)
     charts = parse_charts(file, specs)

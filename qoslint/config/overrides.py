@@ -129,7 +129,7 @@ def _override_file(inputs: ProjectInputs, options: Options) -> ConfigFile | None
     if not version and not has_chart_values(options):
         return inputs.file
     file = inputs.file or ConfigFile(inputs.root, "<options>", "", "", {})
-    file.validate("settings")
+    file.validate("config")
     data = dict(file.data)
     if has_chart_values(options):
         # As with `helm template`, the release belongs to none of the configured clusters.

@@ -22,7 +22,7 @@ spec: {containers: [{name: app, image: x, resources: {requests: {memory: 1Gi}}}]
 @pytest.mark.slow
 def test_documented_example(monkeypatch):
     monkeypatch.chdir(ROOT)
-    result = doctest.testfile("docs/reference/api.md", module_relative=False)
+    result = doctest.testfile("docs/guides/python.md", module_relative=False)
     assert result.attempted
     assert not result.failed
 

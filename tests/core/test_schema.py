@@ -27,7 +27,7 @@ def walk_mappings(value):
             yield from walk_mappings(item)
 
 
-def collect_errors(data, name="settings"):
+def collect_errors(data, name="config"):
     return [problem.message for problem in validate_json(data, name)]
 
 
@@ -47,7 +47,7 @@ def test_ref_has_only_annotation_siblings(name):
     assert all(set(part) <= allowed for part in walk_mappings(SCHEMAS[name]) if "$ref" in part)
 
 
-@pytest.mark.parametrize("name", ["settings", "node-profile", "rule", "usage"])
+@pytest.mark.parametrize("name", ["config", "node-profile", "rule", "usage"])
 def test_pattern_examples_match(name):
     patterned = [
         part for part in walk_mappings(SCHEMAS[name]) if isinstance(part.get("pattern"), str)
@@ -57,7 +57,7 @@ def test_pattern_examples_match(name):
             assert Draft202012Validator(part).is_valid(example)
 
 
-@pytest.mark.parametrize("name", ["settings", "node-profile", "rule", "usage"])
+@pytest.mark.parametrize("name", ["config", "node-profile", "rule", "usage"])
 def test_user_facing_keys_have_descriptions(name):
     documented = [
         (key, value)
@@ -85,7 +85,7 @@ def test_cli_option_in_config_gets_hint():
 
 
 def test_unknown_key_path_includes_key():
-    (problem,) = validate_json({"rules": {"presset": "strict"}}, "settings")
+    (problem,) = validate_json({"rules": {"presset": "strict"}}, "config")
     assert problem.path == ("rules", "presset")
     assert problem.message == "unknown key 'presset' in rules, did you mean 'preset'?"
 
@@ -99,7 +99,7 @@ def test_unknown_key_is_reported_before_missing_key():
 
 def test_errors_are_capped_in_path_order():
     invalid = {"featureGates": {f"Gate{number:04}": "on" for number in reversed(range(2000))}}
-    reported = [problem.path[1] for problem in validate_json(invalid, "settings")]
+    reported = [problem.path[1] for problem in validate_json(invalid, "config")]
     assert reported == [f"Gate{number:04}" for number in range(1000)]
 
 
@@ -269,7 +269,7 @@ JSON = st.recursive(
 @given(path=st.sampled_from(list(walk_paths(CONFIG))), new=JSON)
 def test_every_violation_has_a_message(path, new):
     data = replace_at(CONFIG, path, new)
-    schema = _load_schema("settings")
+    schema = _load_schema("config")
     assert (not collect_errors(data)) == Draft202012Validator(schema).is_valid(data)
 
 

@@ -12,7 +12,7 @@ import pytest
 pytestmark = pytest.mark.slow
 
 ROOT = Path(__file__).parent.parent.parent
-README = (ROOT / "README.md").read_text("utf-8")
+GUIDE = (ROOT / "docs/guides/ci.md").read_text("utf-8")
 LIMITS = """
     apiVersion: v1
     kind: LimitRange
@@ -93,9 +93,9 @@ class HookedRepository:
         self.tool = tool
 
     def install_hook(self, snapshot, name, arguments=""):
-        """Install the hook using the README's configuration."""
+        """Install the hook using the guide's configuration."""
         revision = run("git", "rev-parse", "HEAD", directory=snapshot).stdout.strip()
-        (text,) = re.findall(r"```yaml\n(repos:.*?)```", README, re.DOTALL)
+        (text,) = re.findall(r"```yaml\n(repos:\n  - repo: https.*?)```", GUIDE, re.DOTALL)
         for old, new in (
             ("https://github.com/OWNER/qoslint", f"file://{snapshot}"),
             ("v0.1.0", revision),

@@ -8,7 +8,7 @@ import pytest
 from qoslint.core.package_data import find_data_dir
 from qoslint.source.document import load_yaml
 
-SCHEMA = "settings.schema.json"
+SCHEMA = "config.schema.json"
 INHERITED_KEYS = ("kubernetes", "featureGates", "nodes", "injectors")
 ARGO_CD_FIELDS = {"destination": "prod", "labels": {"env": "prod"}, "annotations": {"a": "b"}}
 CONFIG = """\

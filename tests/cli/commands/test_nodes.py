@@ -223,7 +223,7 @@ def test_from_converts_live_nodes_to_profiles(run_nodes, tmp_path):
     profiles = parse_profiles(run_nodes("--format", "json", config=result.stdout))
     assert get_resource(profiles["a"], "memory")["allocatable"] == "7992Mi"
     piped = run_nodes("--from", "-", "--format", "json", input=json.dumps(NODE_OBJECT))
-    assert list(validate_json(json.loads(piped.stdout), "settings")) == []
+    assert list(validate_json(json.loads(piped.stdout), "config")) == []
 
 
 @pytest.mark.parametrize(

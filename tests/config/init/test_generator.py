@@ -275,4 +275,4 @@ def test_config_is_valid_when_uncommented(name):
     lines = (HERE / "goldens" / f"{name}.yaml").read_text("utf-8").splitlines()
     uncommented = load_yaml("\n".join(re.sub(r"^( *)# (?=\w+:)", r"\1", line) for line in lines))
     assert all(cluster["name"] for cluster in uncommented["clusters"])
-    assert not [*schema.validate_json(uncommented, "settings")]
+    assert not [*schema.validate_json(uncommented, "config")]

@@ -1,0 +1,58 @@
+site_name: qoslint
+site_description: Static linter for Kubernetes QoS classes, admission, eviction order and OOM scores.
+use_directory_urls: false
+theme:
+  name: material
+  font: false
+  features: [content.code.copy, navigation.sections]
+  palette:
+    - {media: "(prefers-color-scheme: light)", scheme: default}
+    - {media: "(prefers-color-scheme: dark)", scheme: slate}
+hooks: [docs/generate.py]
+exclude_docs: |
+  *.py
+  __pycache__/
+not_in_nav: /rules/*
+validation: {omitted_files: warn, anchors: warn}
+markdown_extensions:
+  - pymdownx.superfences
+  - toc: {permalink: true}
+nav:
+  - index.md
+  - Concepts:
+      - concepts/qos.md
+      - concepts/eviction.md
+      - concepts/oom.md
+  - Using qoslint:
+      - guides/check.md
+      - guides/command-line.md
+      - guides/explain.md
+      - guides/report.md
+      - guides/configuration.md
+      - guides/suppressions.md
+      - guides/ci.md
+  - Sources:
+      - guides/helm.md
+      - guides/kustomize.md
+      - guides/argocd.md
+      - guides/flux.md
+      - guides/other-tools.md
+      - guides/remote-sources.md
+  - Clusters:
+      - guides/clusters.md
+      - guides/nodes.md
+      - guides/operators.md
+      - guides/policies.md
+      - guides/live-cluster.md
+  - Extending:
+      - guides/custom-rules.md
+      - guides/python.md
+  - Reference:
+      - reference/rules.md
+      - reference/cli.md
+      - reference/configuration.md
+      - reference/gitops-fields.md
+      - reference/api.md
+  - Project:
+      - architecture.md
+      - precision.md

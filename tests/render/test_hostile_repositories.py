@@ -150,11 +150,11 @@ REJECTED_CASES = {
     "tar-in-tar": (make_chart_with_archive(gzip.compress(make_archive())), UNREADABLE),
     "tar-file-in-file": (
         make_chart_with_archive(make_archive(("sub/a", "x"), ("sub/a/b", "x"))),
-        "cannot be copied",
+        "cannot copy chart",
     ),
     "tar-long-name": (
         make_chart_with_archive(make_archive((f"sub/{'a' * 300}", "x"))),
-        "cannot be copied",
+        "cannot copy chart",
     ),
     "gzip-bomb": (
         make_chart_with_archive(gzip.compress(bytes(200 << 20))),
@@ -181,6 +181,16 @@ REJECTED_CASES = {
         make_chart(POD, **{"Chart.yaml": CHART.replace("web", "../../x")}),
         "is invalid",
     ),
+    "file-dependency": (
+        make_chart(
+            POD,
+            **{
+                "Chart.yaml": CHART
+                + "dependencies: [{name: a, repository: 'file://../../outside'}]"
+            },
+        ),
+        "is not in charts/",
+    ),
     # Kustomizations
     "k-outside": (
         make_kustomization("resources: [pod.yaml, ../../outside/canary.yaml]"),
@@ -200,10 +210,10 @@ REJECTED_CASES = {
         "is out",
     ),
     "k-remote": (make_kustomization("resources: [https://example.com/a]"), "is not available"),
-    "k-zero": (make_kustomization('resources: ["a\\0b"]'), "as no file can be called"),
+    "k-zero": (make_kustomization('resources: ["a\\0b"]'), "invalid character"),
     "k-zero-data": (
         make_kustomization('configMapGenerator: [{name: a, files: ["a\\0"]}]'),
-        "as no file",
+        "invalid character",
     ),
     "k-zero-chart": (make_kustomization('helmCharts: [{name: "a\\0b"}]'), "is not rendered"),
     "k-plugin": (
@@ -241,6 +251,8 @@ HARMLESS_CASES = {
     "outside-by-files": make_chart(
         POD + '# {{ .Files.Get "{outside}" }}{{ .Files.Get "../../outside/canary.yaml" }}\n'
     ),
+    "schema-url": make_chart(POD, **{"values.schema.json": '{"$ref": "http://127.0.0.1:9/a"}'}),
+    "schema-file": make_chart(POD, **{"values.schema.json": '{"$ref": "file://{outside}"}'}),
     "lookup": make_chart(
         POD + '# {{ lookup "v1" "Secret" "" "" }}{{ getHostByName "example.com" }}\n'
     ),
@@ -333,6 +345,9 @@ def recorded(request, tmp_path_factory):
     (root / "linked-k/link.yaml").symlink_to(outside)
     (root / "linked-folder").symlink_to(outside.parent)
     (root / "neighbour.yaml").write_text(POD.replace("{case}", "neighbour"), "utf-8")
+    # A target that nothing deploys reports its failure only if it is named.
+    cluster = {"name": "all", "paths": [".", *REJECTED_CASES, *HARMLESS_CASES]}
+    (root / ".qoslint.yaml").write_text(json.dumps({"clusters": [cluster]}), "utf-8")
     (root / ".git").mkdir()
     remote = '[remote "origin"]\n\turl = https://example.com/acme/deploy\n'
     (root / ".git/config").write_text(remote, "utf-8")
@@ -410,7 +425,9 @@ def test_nothing_outside_root_is_opened(recorded):
     chart_files = (sys.prefix, sys.base_prefix, str(recorder.ROOT), str(root), str(scratch))
     for path in run.opened | run.written:
         assert "canary" not in path
-        assert path.startswith((*chart_files, *ALWAYS_OPENED)) or not Path(path).is_file(), path
+        assert path.startswith((*chart_files, *ALWAYS_OPENED)) or not (scratch / path).is_file(), (
+            path
+        )
 
 
 def test_only_temporary_files_are_written(recorded):

@@ -287,7 +287,7 @@ def build_discovery(
         values=batch.values,
         graph=batch.graph,
         statuses=batch.statuses,
-        failed_routes=frozenset(item.target.route for item in failed if item.errors)
+        failed_routes=frozenset(item.target.route for item in failed)
         | {item.route for item in batch.unresolved if not item.remote},
         detected_variants=_index_detected_variants(batch.results),
     )

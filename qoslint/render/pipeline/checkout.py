@@ -110,7 +110,7 @@ class Checkout:
         Other files remain ordinary manifests: a chart at the root contains the whole repository.
         """
         self.add(self.list_chart_inputs(directory))
-        return self.list_chart_files(directory)
+        return self.filter_copied(self.list_chart_files(directory))
 
     def list_chart_files(self, directory: str) -> tuple[str, ...]:
         """Return the metadata, values and templates of a chart and its `file://` dependencies."""

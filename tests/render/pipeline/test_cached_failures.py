@@ -55,7 +55,7 @@ def test_failed_kustomization_is_retried_when_input_appears(repository, run):
     overlay = {"over/kustomization.yaml": "resources: [../base, more]\n"}
     repository.write({**OVERLAY, **overlay})
     first = assert_second_run_is_cached(run)
-    assert any("refers to 'over/more', which does not exist" in m for m in _get_messages(first))
+    assert any("'over/more' does not exist" in m for m in _get_messages(first))
     repository.write({"over/more/readme.txt": "a folder without a kustomization\n"})
     unfixed, started = run()
     assert started > 0

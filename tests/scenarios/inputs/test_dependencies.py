@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from qoslint.core.findings import Severity
 from tests.render.cache_helpers import make_application
 
 pytestmark = pytest.mark.slow
@@ -214,3 +215,16 @@ def test_base_included_through_symlink_is_not_built_alone(repository):
     (repository.root / "prod/base").symlink_to("../lib")
     pods = [pod for cluster in repository.facts()["clusters"] for pod in cluster["pods"]]
     assert [pod["namespace"] for pod in pods] == ["shop"]
+
+
+def test_omitted_base_may_define_a_priority_class(repository):
+    pod = POD.replace("2Gi", "1Gi") + "  priorityClassName: remote\n"
+    repository.write(
+        {
+            ".qoslint.yaml": "clusters: [{name: c, paths: [web], complete: true}]",
+            "web/pod.yaml": pod,
+        }
+    )
+    for resources, is_error in (("pod.yaml", True), (f"pod.yaml, {REMOTE_BASE}", False)):
+        report = repository.write({"web/kustomization.yaml": f"resources: [{resources}]"}).check()
+        assert any(item.severity is Severity.ERROR for item in report.findings) is is_error

@@ -321,8 +321,8 @@ def _deduplicate_targets(
             yield UnresolvedTarget(resolution.name, resolution.file, resolution.line, message)
 
 
-def _identify_outputs(results: Iterable[RenderResult]) -> set[tuple[str, int]]:
-    return {(result.target.id, id(result.sources)) for result in results}
+def _identify_outputs(results: Iterable[RenderResult]) -> set[tuple[str, object]]:
+    return {(result.target.id, result.sources) for result in results}
 
 
 def _collect_gitops_sources(

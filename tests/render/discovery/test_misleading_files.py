@@ -159,12 +159,10 @@ def test_deeply_nested_files_are_counted_but_not_read(repository):
 
 SCAN_SCRIPT = """
 import json, sys
-from qoslint.model.kinds import known_kinds, shipped_kinds
-from qoslint.model.sought import sought
-from qoslint.render.discovery import file_all
-from qoslint.render.plain import read_text
-looked_for = sought(known_kinds(shipped_kinds()), ())
-found = file_all([("a.yaml", read_text("a.yaml", sys.stdin.read(), looked_for))])
+from qoslint.render.discovery.result import build_discovery
+from qoslint.render.parsing import KindFilter, parse_file_text
+kinds = KindFilter(frozenset({"Pod"}), frozenset({"Pod"}))
+found = build_discovery([("a.yaml", parse_file_text("a.yaml", sys.stdin.read(), kinds))])
 print(json.dumps([*found.read, *found.skipped, *found.not_understood]))
 """
 LARGE_INPUTS = {

@@ -87,7 +87,7 @@ def test_file_is_required_if_its_data_is_read(repository, reader):
         }
     )
     _, report = check_pods(repository)
-    assert "creds.env', which does not exist" in get_render_errors(report)[0]
+    assert "creds.env' does not exist" in get_render_errors(report)[0]
 
 
 def test_replacement_of_name_reads_no_data(repository):

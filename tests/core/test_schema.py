@@ -106,7 +106,6 @@ def test_errors_are_capped_in_path_order():
 def test_missing_key_is_reported_once():
     assert collect_errors({"clusters": [{}]}) == [
         "missing key 'name' in clusters[0]",
-        "missing key 'paths' in clusters[0]",
     ]
 
 

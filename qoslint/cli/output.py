@@ -133,7 +133,7 @@ def _write_atomically(file: str, content: bytes) -> None:
 
     target = Path(file)
     if escapes_repository(target):
-        raise UsageError(f"cannot write {file!r}: a symbolic link leads out of the repository")
+        raise UsageError(f"cannot write {file!r}: a symbolic link points outside the repository")
     try:
         if target.exists() and not target.is_file():
             target.write_bytes(content)  # do not replace a device or pipe with a file

@@ -301,6 +301,6 @@ def test_rejects_file_argument_symlinked_outside_repository(
     (repository.root / "ci").symlink_to(outside)
     result = qoslint_process("check", *arguments, "pod.yaml")
     assert result.returncode == 2
-    assert "a symbolic link leads" in result.stderr
+    assert "points outside the repository" in result.stderr
     assert "secret" not in result.stderr
     assert {path.name for path in outside.iterdir()} <= {"file.yaml", ".git"}

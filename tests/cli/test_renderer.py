@@ -44,7 +44,7 @@ def test_option_overrides_config(qoslint, repository, config, arguments, name):
         ["facts"],
         ["rank"],
         ["explain", "bare"],
-        ["simulate", "-v"],
+        ["simulate", "--format", "json"],
     ],
 )
 def test_every_command_that_renders_has_the_option(qoslint, repository, command):

@@ -139,6 +139,6 @@ def test_message_mentions_partial_check(repository):
     with_values = make_release("  values: {replicas: 2}\n")
     for text, expected in ((with_values, True), (REPOSITORY + RELEASE, False)):
         [finding] = repository.write({"release.yaml": text}).check().findings
-        assert finding.message.endswith("quantities and names of PriorityClasses are checked.") is (
+        assert finding.message.endswith("PriorityClass names in its values are checked.") is (
             expected
         )

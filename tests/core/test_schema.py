@@ -104,8 +104,9 @@ def test_errors_are_capped_in_path_order():
 
 
 def test_missing_key_is_reported_once():
-    assert collect_errors({"clusters": [{}]}) == [
-        "missing key 'name' in clusters[0]",
+    assert collect_errors({}, "node-profile") == [
+        "missing key 'name'",
+        "missing key 'capacity'",
     ]
 
 

@@ -77,7 +77,10 @@ def test_exit_status_follows_fail_on(qoslint, repository, text, arguments, statu
         (["missing"], "qoslint: 'missing' does not exist\n"),
         (["--ignore", "QQS901"], "qoslint: unknown rule 'QQS901', did you mean 'QOS901'?\n"),
         (["--output", "json:"], "--output 'json:' is not FORMAT:FILE"),
-        (["--output", "pdf:x"], "unknown format 'pdf'; there are text, concise, json, sarif, "),
+        (
+            ["--output", "pdf:x"],
+            "unknown format 'pdf'; available formats: text, concise, json, sarif, ",
+        ),
         (["--config", "none.yaml"], "'none.yaml' does not exist"),
         (["--format", "jsno"], "qoslint: unknown format 'jsno', did you mean 'json'?\n"),
     ],

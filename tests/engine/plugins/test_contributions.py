@@ -141,6 +141,6 @@ def test_registry_mappings_are_read_only(field):
         getattr(load_builtin_plugins(), field)["a"] = "b"
 
 
-def test_every_hook_is_in_contributing_guide():
-    guide = (Path(__file__).parents[3] / "CONTRIBUTING.md").read_text("utf-8")
+def test_every_hook_is_documented():
+    guide = (Path(__file__).parents[3] / "docs/guides/custom-rules.md").read_text("utf-8")
     assert [field for field in HOOK_FIELDS if f"| `qoslint_{field}` |" not in guide] == []

@@ -10,7 +10,9 @@ def collect_notices(repository, config):
 
 def test_unverified_version_gives_notice(repository):
     (message,) = collect_notices(repository, 'kubernetes: "1.37"')
-    assert message.startswith("Kubernetes 1.37 is computed as its source says;")
+    assert message.startswith(
+        "Results for Kubernetes 1.37 follow its source code but are unverified"
+    )
     assert collect_notices(repository, 'kubernetes: "1.36"') == []
 
 

@@ -70,5 +70,5 @@ def test_json_keeps_name_unchanged(run_hostile):
 
 
 def test_indented_ci_command_is_escaped(capfdbinary):
-    print_text("What is\n  ::error::told\n")
-    assert capfdbinary.readouterr().out == b"What is\n  : :error::told\n"
+    print_text("first\n  ::error::text\n")
+    assert capfdbinary.readouterr().out == b"first\n  : :error::text\n"

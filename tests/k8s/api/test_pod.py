@@ -34,7 +34,7 @@ def test_equal_pods_hash_alike():
     def pod(quantities):
         return Pod((Container("c", resources=Resources(ResourceList(quantities))),))
 
-    assert {pod(CPU_FIRST): "judged"}[pod(MEMORY_FIRST)] == "judged"
+    assert {pod(CPU_FIRST): "evaluated"}[pod(MEMORY_FIRST)] == "evaluated"
 
 
 def test_pod_is_immutable():

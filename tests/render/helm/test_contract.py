@@ -140,7 +140,7 @@ def iter_memory_limit_paths(data, path):
 @pytest.fixture(scope="module")
 def corpus(embedded_helm):
     if CORPUS is None:
-        pytest.skip("no corpus of charts beside the repository")
+        pytest.skip("QOSLINT_CORPUS is not set")
     directories = sorted(path.parent.relative_to(CORPUS) for path in CORPUS.rglob("Chart.yaml"))
     charts = [ChartSpec(str(directory), "r", "n", "1.36") for directory in directories]
     return charts, list(render_charts(CORPUS, charts, embedded_helm))

@@ -45,7 +45,7 @@ def make_random_pod(rng, number):
 @pytest.fixture(scope="module")
 def checked_pods(tmp_path_factory):
     """Return (pod facts, reported rule codes) for many random pods."""
-    repository = Repository(tmp_path_factory.mktemp("judged"))
+    repository = Repository(tmp_path_factory.mktemp("evaluated"))
     rng = random.Random(101)
     objects = [make_random_pod(rng, number) for number in range(POD_COUNT)]
     for number, item in enumerate(LIMIT_RANGES):

@@ -124,7 +124,7 @@ INCIDENTS = {
     "kubernetes/kubernetes#137150 an empty pod-level block changed the class": {
         "app.yaml": make_pod("resources: {} # ~ QOS103, QOS107"),
     },
-    "kubernetes-sigs/kueue#12334 pod-level resources beside defaults of a LimitRange": {
+    "kubernetes-sigs/kueue#12334 pod-level resources with LimitRange defaults": {
         "ns.yaml": make_limit_range("default: {cpu: 500m}, defaultRequest: {cpu: 100m}"),
         "app.yaml": "apiVersion: v1\nkind: Pod\nmetadata: {name: app, namespace: shop}\nspec:\n"
         '  resources: {limits: {cpu: "2", memory: 2Gi}} # ~ QOS107, QOS210\n'

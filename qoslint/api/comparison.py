@@ -17,6 +17,7 @@ from qoslint.analysis.diff.records import (
     WorkloadChange,
 )
 from qoslint.api.commands import CheckResult, RuleRun, build_report, run_rules
+from qoslint.api.gaps import find_new_gaps, promote_new_assumptions
 from qoslint.api.state import ProjectState, load_state
 from qoslint.api.suppression_audit import (
     AuditBase,
@@ -60,6 +61,8 @@ class RevisionInput(NamedTuple):
     """The revision's own config, if `config` comes from another revision."""
     tree: WorkTree | None = None
     """The tree to read files from; None reads the config's root directory."""
+    config_error: str = ""
+    """The reason why the revision's own config is invalid, if it is."""
 
 
 class ComparedRevisions(NamedTuple):
@@ -158,9 +161,14 @@ def check_since(base: RevisionInput, head: RevisionInput) -> ChangeCheckResult:
     )
     notices = (
         *_report_omitted_findings(len(result.report.findings) - len(findings), base),
-        *result.report.notices,
+        *promote_new_assumptions(result.report.notices, compared.base, head_state),
     )
-    report = result.report._replace(findings=findings, notices=notices)
+    report = result.report._replace(
+        findings=findings,
+        notices=notices,
+        new_gaps=find_new_gaps(compared.base, head_state),
+        config_error=head.config_error,
+    )
     full_report = _drop_change_rules(
         result.report, (item for item in head_run.rules if item.check.name in changes)
     )

@@ -7,13 +7,12 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from pathlib import Path
-from typing import NamedTuple, Unpack
+from typing import NamedTuple, TypeAlias, Unpack
 
 from qoslint.api.comparison import DiffResult, RevisionInput, diff_revisions
 from qoslint.api.plugin_loader import load_plugins
 from qoslint.api.project import Paths, list_paths
 from qoslint.config.baseline_file import read_baseline
-from qoslint.config.loader import Config
 from qoslint.config.lookup import ProjectInputs, find_project
 from qoslint.config.overrides import Options, configure, has_chart_values, load_configured_baseline
 from qoslint.config.paths import find_git_root, format_relative_path, is_regular_file, make_absolute
@@ -21,6 +20,7 @@ from qoslint.core.errors import ConfigError, QoslintError, UsageError
 from qoslint.core.findings import FindingKey, Notice
 from qoslint.core.text import join_truncated
 from qoslint.engine.plugins.registry import PluginRegistry
+from qoslint.engine.registry import select_rules
 from qoslint.git.process import Git, find_git
 from qoslint.git.revisions import (
     INDEX,
@@ -134,32 +134,58 @@ def check_out_revisions(
         config_revision = (
             resolve_revision(git, request.config_from) if request.config_from else None
         )
-        config_root = checkouts.open_commit(config_revision).root if config_revision else None
+        config_side = config_revision and (
+            checkouts.open_commit(config_revision),
+            ComparedRevision(*config_revision),
+        )
+        config_root = config_side[0].root if config_side else None
         repo = _RepositoryPaths(root, paths, newer.root if request.staged else root)
         load_with_config = partial(_load_revision, request, plugins, repo)
-        load = partial(load_with_config, config_root)
         head_revision = ComparedRevision(head.name, head.id) if from_commit else WORK_TREE
         base_revision = ComparedRevision(base.name, base.id)
-        before, after = load(older, base_revision), load(newer, head_revision)
+        sides = ((older, base_revision), (newer, head_revision))
+        before, after = _load_sides(load_with_config, *sides, config_side)
         if config_root:
             # The head's own config is not used for this check, but takes effect after merging.
-            after = after._replace(
-                own_config=_load_own_config(
-                    after, partial(load_with_config, newer.root, newer, head_revision)
-                )
-            )
+            after = _add_own_config(after, partial(load_with_config, newer.root, *sides[1]))
         elif request.config_file or request.baseline:
-            before = before._replace(
-                own_config=_load_own_config(
-                    before, partial(load_with_config, older.root, older, base_revision)
-                )
-            )
+            before = _add_own_config(before, partial(load_with_config, older.root, *sides[0]))
         missing = _report_missing_config(
             request, root, config_revision and ComparedRevision(*config_revision), config_root
         )
         notices = (*after.config.notices, *missing, *_report_checkout_gaps(checkouts))
         config = after.config._replace(notices=notices)
         yield before, after._replace(config=config)
+
+
+_Side: TypeAlias = tuple[WorkTree, ComparedRevision]
+
+
+def _load_sides(
+    load: Callable[[Path | None, WorkTree, ComparedRevision], RevisionInput],
+    base: _Side,
+    head: _Side,
+    config_side: _Side | None,
+) -> tuple[RevisionInput, RevisionInput]:
+    """Load both revisions. If the older configuration is invalid, the head's replaces it."""
+    config_root = config_side[0].root if config_side else None
+    try:
+        trusted = load(config_root, *(config_side or base))
+        if config_side:
+            select_rules(trusted.config.selection, trusted.config.plugins.rule_packs)
+    except QoslintError as error:
+        try:
+            before, after = (load(head[0].root, *side) for side in (base, head))
+        except QoslintError as head_error:
+            raise (error if config_side else head_error) from None
+        notice = Notice(f"Using the new configuration, because the old one is invalid {error}")
+        after = after._replace(
+            config=after.config._replace(notices=(notice, *after.config.notices))
+        )
+        return before, after
+    if config_side is None:
+        return trusted, load(None, *head)
+    return load(config_root, *base), load(config_root, *head)
 
 
 def _resolve_commits(git: Git, request: ComparisonRequest) -> tuple[Commit, Commit]:
@@ -239,7 +265,7 @@ def _load_revision(
     ]
     try:
         project = _locate_config(request, repo, config_root, existing_paths or [str(directory)])
-        config = configure(project, plugins, request.options, repo.root)
+        config = configure(project, plugins, request.options, repo.root, config_root)
         if request.baseline:
             selection = config.selection._replace(
                 baseline=_load_baseline(request.baseline, repo, config_root),
@@ -253,13 +279,16 @@ def _load_revision(
     return RevisionInput(revision, config, project.paths if existing_paths else (), tree=tree)
 
 
-def _load_own_config(revision: RevisionInput, load: Callable[[], RevisionInput]) -> Config:
+def _add_own_config(revision: RevisionInput, load: Callable[[], RevisionInput]) -> RevisionInput:
     """Load a revision's own config. If that fails, assume it suppresses nothing."""
     try:
-        return load().config
-    except QoslintError:
+        return revision._replace(own_config=load().config)
+    except QoslintError as error:
         selection = revision.config.selection._replace(exceptions=(), baseline=None)
-        return revision.config._replace(selection=selection)
+        return revision._replace(
+            own_config=revision.config._replace(selection=selection),
+            config_error=str(error) if isinstance(error, ConfigError) else "",
+        )
 
 
 def _report_missing_config(
@@ -290,9 +319,9 @@ def _locate_config(
 ) -> ProjectInputs:
     """Locate a revision's paths and config file, which may come from `config_root`."""
 
-    project = find_project(existing_paths)
     if config_root is None and request.config_file is None:
-        return project
+        return find_project(existing_paths)
+    project = find_project(existing_paths, search=False)
     config_file = request.config_file and _resolve_file_argument(
         request.config_file, repo, config_root
     )
@@ -304,7 +333,8 @@ def _locate_config(
     file = find_project(
         [str(_find_existing_ancestor(source / path)) for path in repo.paths], config_file
     ).file
-    return project._replace(file=file and file._replace(root=project.root))
+    origin = None if config_root == project.root else config_root
+    return project._replace(file=file and file._replace(root=project.root, origin=origin))
 
 
 def _load_baseline(

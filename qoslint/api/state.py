@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import os
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
@@ -17,9 +18,10 @@ from qoslint.render.discovery.result import Discovery
 from qoslint.render.discovery.scanner import discover_documents
 from qoslint.render.parsing import UnreadReason
 from qoslint.render.pipeline.runner import SharedRenders
-from qoslint.source.document import Document
+from qoslint.source.document import Document, InvalidDocument
 from qoslint.source.encoding import NotTextError, decode_text
 from qoslint.source.locations import DocumentIndex
+from qoslint.source.paths import PathSet
 from qoslint.source.worktree import UnreadableFileError, WorkTree
 
 
@@ -114,6 +116,35 @@ class ProjectState(NamedTuple):
         return None
 
 
+def _replace_context(discovery: Discovery, trusted: Discovery, config: Config) -> Discovery:
+    """Take the `context` files from `trusted`, except those that a cluster deploys."""
+    scopes = [
+        (PathSet.from_paths(spec.paths), PathSet.from_paths(spec.context))
+        for spec in config.clusters
+        if spec.declared
+    ]
+    any_context = PathSet.from_paths(path for spec in config.clusters for path in spec.context)
+
+    def is_context(item: Document | InvalidDocument) -> bool:
+        file = item.source.path
+        return (
+            any_context.contains(file)
+            and not discovery.graph.find_clusters(item.source.route)
+            and all(context.contains(file) for paths, context in scopes if paths.contains(file))
+        )
+
+    return discovery._replace(
+        documents=(
+            *(item for item in discovery.documents if not is_context(item)),
+            *filter(is_context, trusted.documents),
+        ),
+        invalid=(
+            *(item for item in discovery.invalid if not is_context(item)),
+            *filter(is_context, trusted.invalid),
+        ),
+    )
+
+
 def load_state(
     paths: Sequence[str],
     config: Config,
@@ -126,14 +157,23 @@ def load_state(
     another revision.
     """
     kinds = config.plugins.kinds
-    # LimitRanges, quotas and classes of a cluster may be outside the requested paths.
-    cluster_paths = (path for spec in config.clusters for path in spec.required_paths)
-    all_paths = (*paths, *config.context_paths, *cluster_paths)
     tree = tree or WorkTree(config.root, stdin=config.stdin)
+    # LimitRanges, quotas and classes of a cluster may be outside the requested paths.
+    cluster_paths = (
+        path
+        for spec in config.clusters
+        for path in spec.required_paths
+        if os.path.lexists(tree.root / path)
+    )
+    all_paths = (*paths, *config.context_paths, *cluster_paths)
     kind_filter = build_kind_filter(kinds, config.clusters)
     discovery = discover_documents(
         tree, all_paths, kind_filter, config.rendering, shared_renders or SharedRenders()
     )
+    if config.file and config.file.origin and any(spec.context for spec in config.clusters):
+        own = config._replace(root=config.file.origin, file=config.file.at_origin())
+        trusted = load_state((), own, shared_renders=shared_renders).discovery
+        discovery = _replace_context(discovery, trusted, config)
     inventory = Inventory(discovery, kinds)
     clusters, notices = assemble_clusters(config.clusters, inventory)
     evaluated = tuple(evaluate_cluster(cluster.restrict_to(paths)) for cluster in clusters)

@@ -117,7 +117,8 @@ cluster_option = click.option("--cluster", metavar="NAME", help="Only this clust
 config_from_option = click.option(
     "--config-from",
     metavar="REF",
-    help="Read the configuration and baseline from REF, so that a change cannot relax them.",
+    help="Read the configuration, baseline, node profiles and context files from REF, so that a "
+    "change cannot relax them.",
 )
 usage_option = click.option(
     "--usage",

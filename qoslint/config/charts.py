@@ -106,6 +106,8 @@ def _find_chart_dirs(file: ConfigFile, field: FieldPath) -> Sequence[str]:
     if not is_pattern(pattern):
         directory = file.resolve_path(field)
         if not is_regular_file(file.root, posixpath.join(directory, _CHART_FILE)):
+            if file.origin:
+                return []
             raise file.field_error(field, f"refers to {pattern!r}, which contains no {_CHART_FILE}")
         return [directory]
     try:
@@ -115,7 +117,7 @@ def _find_chart_dirs(file: ConfigFile, field: FieldPath) -> Sequence[str]:
     charts = [
         match for match in matches if is_regular_file(file.root, posixpath.join(match, _CHART_FILE))
     ]
-    if not charts:
+    if not charts and not file.origin:
         raise file.field_error(
             field, f"is {pattern!r}, which matches no directory with a {_CHART_FILE}"
         )
@@ -145,7 +147,10 @@ def _resolve_values_file(file: ConfigFile, field: FieldPath, chart: str) -> str:
     try:
         return resolve_file(file.root, base, path)
     except MissingPathError as error:
-        parent = posixpath.dirname(posixpath.normpath(posixpath.join(base, path)))
+        missing = posixpath.normpath(posixpath.join(base, path))
+        if file.origin:
+            return missing  # Rendering reports the environment as unchecked.
+        parent = posixpath.dirname(missing)
         hint = format_suggestion(posixpath.basename(path), list_files(file.root, parent))
         scope = "" if raw_path.startswith("/") else f" in the chart {chart!r}"
         raise file.field_error(
@@ -171,7 +176,7 @@ def _expand_values_pattern(
         for values, name in matches:
             if name not in explicit:
                 yield field, directory, ChartEnvironment(name, (values,))
-    if not matched:
+    if not matched and not file.origin:
         scope = f"the chart {charts[0]!r}" if len(charts) == 1 else f"the {len(charts)} charts"
         raise file.field_error(field, f"is {pattern!r}, which matches no file in {scope}")
 

@@ -89,7 +89,9 @@ def parse_clusters(file: ConfigFile, plugins: PluginRegistry) -> tuple[ClusterEn
     Unless every cluster has paths, the last entry holds the defaults for detected clusters.
     """
     readers = _ListReaders(
-        build_node_reader(file, cache(lambda: load_node_profiles(plugins.node_profiles))),
+        build_node_reader(
+            file.at_origin(), cache(lambda: load_node_profiles(plugins.node_profiles))
+        ),
         _build_injector_reader(file, cache(lambda: load_injectors(plugins.injectors))),
     )
     declared = tuple(_require_unique_clusters(file, _expand_entries(file, readers)))
@@ -203,7 +205,7 @@ def _expand_pattern(file: ConfigFile, field: FieldPath) -> Iterator[tuple[str, s
         directories = list(glob_directories(file.root, file.directory, pattern))
     except ConfigPathError as error:
         raise file.field_error(field, str(error)) from error
-    if not directories:
+    if not directories and not file.origin:
         raise file.field_error(field, f"is {pattern!r}, which matches no directory")
     names = [path.rpartition("/")[2] for path in directories]
     unique = len(set(names)) == len(names)

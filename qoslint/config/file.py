@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+import posixpath
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import NamedTuple
 
 from qoslint.config import pyproject
-from qoslint.config.paths import ConfigPathError, escapes_repository, resolve_in_root
+from qoslint.config.paths import (
+    ConfigPathError,
+    MissingPathError,
+    escapes_repository,
+    resolve_in_root,
+)
 from qoslint.core import schema
 from qoslint.core.errors import ConfigError
 from qoslint.core.findings import FieldPart, FieldRef, Location
@@ -52,6 +58,12 @@ class ConfigFile(NamedTuple):
     data: Json
     document: Document | None = None
     """The YAML document; None for TOML and for an empty file."""
+    origin: Path | None = None
+    """The checkout that the file comes from, if it is applied to another revision at `root`."""
+
+    def at_origin(self) -> ConfigFile:
+        """Return the file with paths that resolve in its own revision."""
+        return self._replace(root=self.origin or self.root, origin=None)
 
     def get_value(self, path: FieldPath) -> Json:
         """Return the value of an existing field."""
@@ -63,12 +75,16 @@ class ConfigFile(NamedTuple):
     def resolve_path(self, path: FieldPath) -> str:
         """Resolve the file path in a field to a path relative to the root.
 
+        The path may be missing if the file comes from another revision.
+
         Raises:
             ConfigError: The path is missing, is outside the root or contains a symlink.
         """
         try:
             return resolve_in_root(self.root, self.directory, self.get_value(path))
         except ConfigPathError as error:
+            if self.origin and isinstance(error, MissingPathError):
+                return posixpath.normpath(posixpath.join(self.directory, self.get_value(path)))
             raise self.field_error(path, str(error)) from error
 
     def find_line(self, path: FieldPath) -> int:
@@ -232,4 +248,4 @@ def _read_source_documents(source: str, file: ConfigFile) -> Iterator[Document]:
         assert file.document is not None, "an empty file has no profiles"
         yield file.document
     else:
-        yield from read_config_documents(file.root / source, source)
+        yield from read_config_documents(file.at_origin().root / source, source)

@@ -41,14 +41,18 @@ class ProjectInputs(NamedTuple):
 
 
 def find_project(
-    paths: Sequence[str], config_path: str | None = None, context: Sequence[str] = ()
+    paths: Sequence[str],
+    config_path: str | None = None,
+    context: Sequence[str] = (),
+    *,
+    search: bool = True,
 ) -> ProjectInputs:
     """Find the project root and config file for command-line paths.
 
     The root is the Git root of the paths' common ancestor, else the enclosing GitHub workspace,
     else the ancestor itself. Without `config_path`, the nearest `.qoslint.yaml` or `pyproject.toml`
     with `[tool.qoslint]` between the ancestor and the root is used. The path `-` reads standard
-    input and counts as the current directory.
+    input and counts as the current directory. `search=False` skips the search for a config file.
 
     Raises:
         UsageError: A path does not exist or leaves the root through a symlink.
@@ -71,6 +75,8 @@ def find_project(
         _read_explicit_config(config_path, root)
         if config_path
         else next(_search_config_files(start, root), None)
+        if search
+        else None
     )
     relative = tuple(path.relative_to(root).as_posix() for path in requested or starts)
     context_paths = tuple(path.relative_to(root).as_posix() for path in absolute_context)

@@ -184,11 +184,13 @@ def override_nodes(
     clusters: Sequence[ClusterSpec],
     presets: Mapping[str, Json],
     root: Path,
+    origin: Path | None = None,
 ) -> tuple[tuple[ClusterSpec, ...], tuple[Document, ...]]:
     """Replace the clusters' node profiles by those that --node arguments describe.
 
     A configured profile stays in the clusters that have it. A preset, instance type, file or list
-    of capacities applies to every cluster. Also returns the documents of the new profiles.
+    of capacities applies to every cluster. Also returns the documents of the new profiles. Files
+    are read from the checkout `origin` if it has them.
 
     Raises:
         UsageError: An argument is none of these.
@@ -203,7 +205,7 @@ def override_nodes(
         if name in configured:
             selected.add(name)
             continue
-        file = _read_node_argument(name, presets, root)
+        file = _read_node_argument(name, presets, root, origin)
         if file is None:
             names = "".join(f"{name}, " for name in sorted(configured)[:5])
             hint = (
@@ -237,14 +239,18 @@ def override_nodes(
     return updated, tuple(file.document for file in files.values() if file.document)
 
 
-def _read_node_argument(name: str, presets: Mapping[str, Json], root: Path) -> ConfigFile | None:
+def _read_node_argument(
+    name: str, presets: Mapping[str, Json], root: Path, origin: Path | None
+) -> ConfigFile | None:
     if name in presets:
         data = presets[name]
     elif name.endswith(MANIFEST_SUFFIXES):
-        if not Path(name).exists():
-            raise UsageError(f"node profile {name!r} does not exist")
         path = format_relative_path(name, root)
         directory = "" if path.startswith("/") else path.rpartition("/")[0]
+        if origin and (origin / path).exists():
+            return read_config_file(origin / path, origin, path, directory)
+        if not Path(name).exists():
+            raise UsageError(f"node profile {name!r} does not exist")
         return read_config_file(Path(name), root, path, directory)
     elif "=" in name:
         pairs = (item.partition("=") for item in name.split(","))

@@ -60,11 +60,16 @@ class Options(TypedDict, total=False):
 
 
 def configure(
-    inputs: ProjectInputs, plugins: PluginRegistry, options: Options, root: Path
+    inputs: ProjectInputs,
+    plugins: PluginRegistry,
+    options: Options,
+    root: Path,
+    origin: Path | None = None,
 ) -> Config:
     """Load the config and apply `options`, except the baseline.
 
     `root` is the user's working tree, which differs from `inputs.root` for another revision.
+    `origin` is the checkout that supplies the configuration, if one does so for all revisions.
 
     Raises:
         UsageError: An option is invalid.
@@ -82,7 +87,7 @@ def configure(
         rendering = rendering._replace(charts=dict.fromkeys(find_charts(inputs), environments))
     if nodes := options.get("nodes"):
         presets = load_node_profiles(plugins.node_profiles)
-        clusters, documents = override_nodes(nodes, config.clusters, presets, root)
+        clusters, documents = override_nodes(nodes, config.clusters, presets, root, origin)
         outdated = set(report_approximate_nodes(config.clusters))
         notices = (notice for notice in config.notices if notice not in outdated)
         config = config._replace(

@@ -317,3 +317,7 @@ class Report(NamedTuple):
     suppressed: tuple[SuppressedFinding, ...] = ()
     stale_baseline: Mapping[FindingKey, int] = MappingProxyType({})
     """Counts of the baseline entries that no longer occur."""
+    new_gaps: tuple[str, ...] | None = None
+    """The unchecked items that a change adds; None if no revisions were compared."""
+    config_error: str = ""
+    """The error in a change's own configuration, if another revision's was used instead."""

@@ -59,6 +59,7 @@ class WorktreeBlobCache:
 _RELEVANT_SUFFIXES = (
     *(".yaml", ".yml", ".json", ".toml", ".tpl", ".tgz", ".lock"),
     *(".env", ".properties", ".conf", ".ini", ".sh", ".txt"),
+    *(".jsonnet", ".libsonnet", ".gotmpl"),
 )
 """The suffixes of manifests, render inputs, config, usage data and node config."""
 _TARGET_FILES = {*KUSTOMIZATION_FILE_NAMES, "Chart.yaml"}

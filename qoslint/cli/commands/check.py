@@ -33,8 +33,8 @@ from qoslint.config.loader import Config
 from qoslint.config.lookup import find_project, read_stdin
 from qoslint.config.overrides import Options
 from qoslint.core.errors import UsageError
-from qoslint.core.findings import Finding, Report, Severity, SuppressedFinding
-from qoslint.core.text import format_count
+from qoslint.core.findings import Finding, NoticeKind, Report, Severity, SuppressedFinding
+from qoslint.core.text import format_count, join_truncated
 from qoslint.engine.plugins.registry import PluginRegistry
 from qoslint.engine.registry import RuleSelection
 from qoslint.engine.suppression.baseline import build_baseline, prune_baseline, report_stale_entries
@@ -45,7 +45,7 @@ from qoslint.output.commands.statistics import count_findings, render_statistics
 from qoslint.output.escaping import sanitize_text
 from qoslint.output.formats.findings import format_location
 from qoslint.output.formats.registry import load_reporter, render_report
-from qoslint.output.formats.summary import describe_coverage_gaps
+from qoslint.output.formats.summary import describe_coverage_gaps, format_notice
 from qoslint.output.style import PLAIN_STYLE
 from qoslint.output.unified_diff import format_unified_diff
 from qoslint.source.edit import rewrite
@@ -207,7 +207,11 @@ _FAIL_LEVELS = ("error", "warning", "note", "never")
     metavar="SEVERITY",
     help="Lowest severity that fails: error (default), warning, note or never.",
 )
-@click.option("--require-complete", is_flag=True, help="Fail if anything was not checked.")
+@click.option(
+    "--require-complete",
+    is_flag=True,
+    help="Fail if anything was not checked. With --since or --staged, only if it is new.",
+)
 @click.option(
     "--require-current-baseline", is_flag=True, help="Fail if the baseline has stale entries."
 )
@@ -373,8 +377,18 @@ def _decide_exit_status(report: Report, options: CheckOptions) -> int:
 def _describe_unmet_requirements(report: Report, options: CheckOptions) -> Iterator[str]:
     """Explain failures caused by options, which not every format shows."""
 
-    if options.require_complete and report.coverage.gaps:
-        yield f"--require-complete: not checked: {describe_coverage_gaps(report.coverage)}."
+    if report.config_error:
+        yield sanitize_text(f"the configuration is invalid {report.config_error}")
+    if options.require_complete and (gaps := report.new_gaps):
+        yield sanitize_text(
+            f"--require-complete: newly unchecked: {join_truncated(gaps, len(gaps))}."
+        )
+    elif options.require_complete and report.new_gaps is None:
+        if report.coverage.gaps:
+            yield f"--require-complete: not checked: {describe_coverage_gaps(report.coverage)}."
+        for notice in report.notices:
+            if notice.kind is NoticeKind.UNCHECKED:
+                yield f"--require-complete: {format_notice(notice)}"
     # Failing on errors needs no explanation.
     if options.fail_on != "error" and (count := _count_failing_findings(report, options.fail_on)):
         yield (

@@ -51,7 +51,7 @@ _TOOL_COMMANDS = {
 def report_unsupported_tools(files: Iterable[str]) -> Iterator[Notice]:
     """Yield a notice for each tool, such as helmfile, that qoslint detects but cannot run."""
     first_files: dict[tuple[str, str], str] = {}
-    for file in sorted(file for file in files if any(word in file for word in _TOOL_KEYWORDS)):
+    for file in sorted(files):
         tool = _detect_tool(file)
         if tool is not None and not _VENDORED.search(file):
             first_files.setdefault((tool, posixpath.dirname(file)), file)
@@ -77,6 +77,8 @@ def report_unsupported_tools(files: Iterable[str]) -> Iterator[Notice]:
 
 
 def _detect_tool(file: str) -> str | None:
+    if not any(word in file for word in _TOOL_KEYWORDS):
+        return None
     if _HELMFILE.search(file):
         return "helmfile"
     if _KLUCTL.search(file):
@@ -226,9 +228,17 @@ class Discovery(NamedTuple):
             *self.assumptions,
             *(item._replace(kind=NoticeKind.COVERAGE) for item in _iter_coverage_notices(self)),
             *(() if self.target_count else _iter_gitops_notices(self.documents)),
-            *report_unsupported_tools(
-                {*self._paths} - {*self.skipped.get(SkipReason.EXCLUDED, ())}
-            ),
+            *report_unsupported_tools(self.tool_files),
+        )
+
+    @property
+    def tool_files(self) -> tuple[str, ...]:
+        """The unchecked files that only another tool, such as Jsonnet, can render."""
+        handled = {*self.skipped.get(SkipReason.EXCLUDED, ())}
+        return tuple(
+            file
+            for file in self._paths
+            if file not in handled and (_detect_tool(file) or file.endswith(".libsonnet"))
         )
 
     @property

@@ -80,7 +80,7 @@ def find_absent_apis(template: bytes, chart: ChartSpec) -> dict[str, int]:
 
 def report_cluster_assumptions(tree: ChartTree, chart: ChartSpec) -> Iterable[Notice]:
     """Return a notice for the first use of each condition that only a live cluster can answer."""
-    notices: dict[str, Notice] = {}
+    notices: dict[tuple[str, str], Notice] = {}
     for node in walk_charts(tree):
         for name, content in node.files.items():
             if not name.startswith("templates/") or name.endswith("NOTES.txt"):
@@ -88,8 +88,10 @@ def report_cluster_assumptions(tree: ChartTree, chart: ChartSpec) -> Iterable[No
             file, archive_path = node.locate_file(name)
             for offset, assumption in _iter_assumptions(content, chart):
                 line = 1 if archive_path else content.count(b"\n", 0, offset) + 1
+                # Each template with a pod counts separately, because the pod may be hidden.
                 notices.setdefault(
-                    assumption, Notice(f"Chart {tree.name} {assumption}.", file, line)
+                    (assumption, file if b"containers" in content else ""),
+                    Notice(f"Chart {tree.name} {assumption}.", file, line),
                 )
     return notices.values()
 

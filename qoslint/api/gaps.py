@@ -1,0 +1,61 @@
+"""The unchecked content that a change adds, for `--since --require-complete`."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Hashable, Iterator
+
+from qoslint.api.state import ProjectState
+from qoslint.core.findings import Notice, NoticeKind
+
+
+def find_new_gaps(base: ProjectState | None, head: ProjectState) -> tuple[str, ...]:
+    """Describe what is unchecked at `head` and was absent, different or checked at `base`."""
+    known = Counter(key for key, _ in _iter_gaps(base)) if base else Counter()
+    new = []
+    for key, description in _iter_gaps(head):
+        known[key] -= 1
+        if known[key] < 0:
+            new.append(description)
+    return tuple(dict.fromkeys(new))
+
+
+def promote_new_assumptions(
+    notices: tuple[Notice, ...], base: ProjectState | None, head: ProjectState
+) -> Iterator[Notice]:
+    """Yield the notices, making the rendering assumptions that a change adds visible."""
+    known = {item._replace(line=None) for item in base.discovery.assumptions} if base else set()
+    new = {item for item in head.discovery.assumptions if item._replace(line=None) not in known}
+    for notice in notices:
+        is_new = notice in new and notice.kind is NoticeKind.ASSUMPTION
+        yield notice._replace(kind=NoticeKind.UNCHECKED) if is_new else notice
+
+
+def _iter_gaps(state: ProjectState) -> Iterator[tuple[Hashable, str]]:
+    """Yield the identity and description of each unchecked target, file and pod."""
+    discovery, coverage = state.requested, state.coverage
+    # The message names the missing source, so a second one in the same target is a new gap.
+    for invalid in discovery.invalid:
+        if rendered := invalid.source.rendered:
+            yield (rendered.target, invalid.message), rendered.target
+    files = {
+        **discovery.not_understood,
+        "in no cluster": coverage.unassigned_files,
+        "needs another tool": discovery.tool_files,
+    }
+    # A file is identified by its content: an edit is unchecked too, but a move adds nothing.
+    for cause, paths in files.items():
+        for path in dict.fromkeys(paths):
+            yield (cause, state.read_text(path) or path), f"{path} ({cause})"
+    for group in coverage.unchecked:
+        if group.kind == "pod":
+            yield from (((group.cause, name), f"{name} ({group.cause})") for name in group.names)
+    tool_files = set(files["needs another tool"])
+    for notice in state.notices:
+        if notice.kind is NoticeKind.UNCHECKED and notice.file not in tool_files:
+            yield notice.message, notice.message.rstrip(".")
+    # A condition that only the cluster can answer may hide the pod that it encloses.
+    for notice in discovery.assumptions:
+        text = state.read_text(notice.file) if notice.file else None
+        if notice.kind is NoticeKind.ASSUMPTION and text and "{{" in text and "containers" in text:
+            yield notice.message, f"{notice.file} (depends on the live cluster)"

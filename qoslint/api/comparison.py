@@ -26,6 +26,7 @@ from qoslint.api.suppression_audit import (
     audit_suppressions,
     find_audit_candidates,
 )
+from qoslint.api.upgrades import attribute_upgrades
 from qoslint.config.loader import Config
 from qoslint.core.findings import Coverage, FieldRef, Finding, Location, Notice, Report
 from qoslint.core.span import Span
@@ -109,6 +110,7 @@ def compare_revisions(base: RevisionInput, head: RevisionInput) -> ComparedRevis
         RevisionSide.HEAD: _load_revision(head, shared_renders),
     }
     comparison = compare_clusters(*(state.clusters if state else () for state in states.values()))
+    comparison = attribute_upgrades(comparison, *states.values())
     sided_refs = dict.fromkeys(iter_comparison_refs(comparison))
     locations: dict[RevisionRef, Location] = {}
     for side, revision in ((RevisionSide.BASE, base), (RevisionSide.HEAD, head)):
@@ -256,7 +258,7 @@ def _build_subjects(compared: ComparedRevisions, base: RevisionInput) -> ChangeS
             change,
             locations=locations,
             base=base.revision.label,
-            bumps=tuple(_find_chart_bumps(change, compared)),
+            bumps=change.bumps or tuple(_find_chart_bumps(change, compared)),
         )
         for change in comparison.workloads
     )

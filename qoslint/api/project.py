@@ -18,8 +18,9 @@ from qoslint.analysis.eviction.simulation import (
     select_node,
 )
 from qoslint.api.commands import CheckResult, check_state
+from qoslint.api.fetching import Fetcher, FetchResult
 from qoslint.api.plugin_loader import load_plugins
-from qoslint.api.state import ProjectState, load_state
+from qoslint.api.state import ProjectState, load_state, prepare_discovery
 from qoslint.config.baseline_file import read_baseline
 from qoslint.config.loader import Config
 from qoslint.config.lookup import find_project
@@ -43,6 +44,7 @@ from qoslint.model.admission.cluster_evaluation import (
 from qoslint.model.admission.what_if import parse_what_if
 from qoslint.model.manifests.selectors import parse_selector_argument
 from qoslint.output.html.page import render_html
+from qoslint.render.pipeline.runner import SharedRenders
 from qoslint.results.clusters import ClustersDocument, build_clusters_document
 from qoslint.results.common import iter_document_refs, resolve_document_refs
 from qoslint.results.eviction_message import (
@@ -59,6 +61,7 @@ from qoslint.results.ranking import RankDocument, build_rank_document
 from qoslint.results.simulation import SimulationDocument, build_simulation_document
 from qoslint.source.exclusion import build_exclude_filter
 from qoslint.source.locations import locate_refs
+from qoslint.source.worktree import WorkTree
 
 Paths: TypeAlias = str | os.PathLike[str] | Iterable[str | os.PathLike[str]]
 SIGNALS = tuple(str(signal) for signal in Signal if signal is not Signal.ALLOCATABLE_MEMORY)
@@ -124,6 +127,17 @@ class Project:
     def state(self) -> ProjectState:
         """The rendered documents and evaluated clusters. Not part of the stable API."""
         return load_state(self.paths, self.config)
+
+    def fetch(self, *, update: bool = False) -> FetchResult:
+        """Download the remote sources into the cache. Call this before the other methods.
+
+        `update` resolves all versions again, ignoring the lock file. No lock file is written.
+        """
+        tree = WorkTree(self.config.root, stdin=self.config.stdin)
+        options = self.config.rendering.fetch._replace(enabled=True)
+        fetcher = Fetcher(tree, self.paths, options, "update" if update else "all")
+        fetcher.run(prepare_discovery(self.paths, self.config, tree, SharedRenders()))
+        return fetcher.build_result()
 
     def check(self) -> CheckResult:
         """Run the selected rules."""

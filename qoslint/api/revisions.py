@@ -145,6 +145,7 @@ def check_out_revisions(
         base_revision = ComparedRevision(base.name, base.id)
         sides = ((older, base_revision), (newer, head_revision))
         before, after = _load_sides(load_with_config, *sides, config_side)
+        before = before._replace(config=before.config.as_base())
         if config_root:
             # The head's own config is not used for this check, but takes effect after merging.
             after = _add_own_config(after, partial(load_with_config, newer.root, *sides[1]))
@@ -178,6 +179,8 @@ def _load_sides(
             before, after = (load(head[0].root, *side) for side in (base, head))
         except QoslintError as head_error:
             raise (error if config_side else head_error) from None
+        if config_side:
+            before, after = map(_drop_configured_hosts, (before, after))
         notice = Notice(f"Using the new configuration, because the old one is invalid {error}")
         after = after._replace(
             config=after.config._replace(notices=(notice, *after.config.notices))
@@ -186,6 +189,12 @@ def _load_sides(
     if config_side is None:
         return trusted, load(None, *head)
     return load(config_root, *base), load(config_root, *head)
+
+
+def _drop_configured_hosts(revision: RevisionInput) -> RevisionInput:
+    """Prevent an untrusted configuration from allowing requests to private addresses."""
+    fetch = revision.config.rendering.fetch._replace(mirrors={}, allow_hosts=())
+    return revision._replace(config=revision.config.with_fetch(fetch))
 
 
 def _resolve_commits(git: Git, request: ComparisonRequest) -> tuple[Commit, Commit]:

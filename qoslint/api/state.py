@@ -7,6 +7,7 @@ import os
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
+from qoslint.api.fetching import Discover, discover_with_sources
 from qoslint.config.loader import Config
 from qoslint.core.findings import Coverage, Notice, NoticeKind
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, evaluate_cluster
@@ -18,6 +19,7 @@ from qoslint.render.discovery.result import Discovery
 from qoslint.render.discovery.scanner import discover_documents
 from qoslint.render.parsing import UnreadReason
 from qoslint.render.pipeline.runner import SharedRenders
+from qoslint.render.remote.store import Mounts
 from qoslint.source.document import Document, InvalidDocument
 from qoslint.source.encoding import NotTextError, decode_text
 from qoslint.source.locations import DocumentIndex
@@ -89,6 +91,7 @@ class ProjectState(NamedTuple):
     tree: WorkTree
     config_documents: tuple[Document, ...] = ()
     """The YAML config document, if any, used to locate fields of inline node profiles."""
+    mounts: Mounts = Mounts()
 
     @property
     def documents(self) -> DocumentIndex:
@@ -145,6 +148,24 @@ def _replace_context(discovery: Discovery, trusted: Discovery, config: Config) -
     )
 
 
+def prepare_discovery(
+    paths: Sequence[str], config: Config, tree: WorkTree, shared: SharedRenders
+) -> Discover:
+    """Return a function that renders `paths` and their context with given remote sources."""
+    # LimitRanges, quotas and classes of a cluster may be outside the requested paths.
+    cluster_paths = (
+        path
+        for spec in config.clusters
+        for path in spec.required_paths
+        if os.path.lexists(tree.root / path)
+    )
+    all_paths = (*paths, *config.context_paths, *cluster_paths)
+    kind_filter = build_kind_filter(config.plugins.kinds, config.clusters)
+    return lambda mounts: discover_documents(
+        tree, all_paths, kind_filter, config.rendering._replace(mounts=mounts), shared
+    )
+
+
 def load_state(
     paths: Sequence[str],
     config: Config,
@@ -156,25 +177,14 @@ def load_state(
     `tree` defaults to the files on disk plus standard input. `shared_renders` reuses renders from
     another revision.
     """
-    kinds = config.plugins.kinds
     tree = tree or WorkTree(config.root, stdin=config.stdin)
-    # LimitRanges, quotas and classes of a cluster may be outside the requested paths.
-    cluster_paths = (
-        path
-        for spec in config.clusters
-        for path in spec.required_paths
-        if os.path.lexists(tree.root / path)
-    )
-    all_paths = (*paths, *config.context_paths, *cluster_paths)
-    kind_filter = build_kind_filter(kinds, config.clusters)
-    discovery = discover_documents(
-        tree, all_paths, kind_filter, config.rendering, shared_renders or SharedRenders()
-    )
+    discover = prepare_discovery(paths, config, tree, shared_renders or SharedRenders())
+    discovery, mounts = discover_with_sources(discover, tree, paths, config.rendering.fetch)
     if config.file and config.file.origin and any(spec.context for spec in config.clusters):
         own = config._replace(root=config.file.origin, file=config.file.at_origin())
-        trusted = load_state((), own, shared_renders=shared_renders).discovery
+        trusted = load_state((), own.as_base(), shared_renders=shared_renders).discovery
         discovery = _replace_context(discovery, trusted, config)
-    inventory = Inventory(discovery, kinds)
+    inventory = Inventory(discovery, config.plugins.kinds)
     clusters, notices = assemble_clusters(config.clusters, inventory)
     evaluated = tuple(evaluate_cluster(cluster.restrict_to(paths)) for cluster in clusters)
     requested = discovery.restrict_to(paths)
@@ -195,4 +205,5 @@ def load_state(
         all_notices,
         tree,
         tuple(filter(None, (config_document, *config.node_documents))),
+        mounts,
     )

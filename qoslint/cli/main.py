@@ -18,6 +18,7 @@ from qoslint.core.errors import QoslintError, UsageError, format_suggestion
 
 _COMMANDS = (
     "check",
+    "fetch",
     "pods",
     "explain",
     "rank",

@@ -209,7 +209,29 @@ _LOAD_OPTIONS: dict[str, Callable[[_Callback], _Callback]] = {
         shell_complete=complete_directories,
         help="Cache directory. Default: qoslint in $XDG_CACHE_HOME or ~/.cache.",
     ),
-    "no_cache": click.option("--no-cache", is_flag=True, help="Do not read or write the cache."),
+    "no_cache": click.option(
+        "--no-cache", is_flag=True, help="Do not read or write cached renders."
+    ),
+    "fetch": click.option(
+        "--fetch", is_flag=True, help="Download remote charts, bases and repositories first."
+    ),
+    "locked": click.option(
+        "--locked", is_flag=True, help="Fail if qoslint.lock is missing or stale."
+    ),
+    "mirrors": click.option(
+        "--mirror",
+        "mirrors",
+        multiple=True,
+        metavar="PREFIX=URL",
+        help="Fetch URLs that start with PREFIX from URL. Repeatable.",
+    ),
+    "allow_hosts": click.option(
+        "--allow-host",
+        "allow_hosts",
+        multiple=True,
+        metavar="HOST",
+        help="Allow HOST even if it has a private address or uses plain HTTP. Repeatable.",
+    ),
     "preset": click.option(
         "--preset",
         type=click.Choice(PRESETS),
@@ -233,6 +255,10 @@ PROJECT_OPTIONS = (
     "set",
     "release_namespace",
     *RENDERER_OPTIONS,
+    "fetch",
+    "locked",
+    "mirrors",
+    "allow_hosts",
 )
 
 

@@ -67,6 +67,8 @@ def _build_lines(view: _ConfigView) -> Iterator[AnnotatedLine]:
         yield _build_line("baseline", config.selection.baseline_file, view)
     if rendering.revisions:
         yield _build_line("revisions", rendering.revisions, view)
+    if config.file and "fetch" in config.file.data:
+        yield _build_line("fetch", config.file.data["fetch"], view)
     if rendering.exclude:
         yield _build_line("exclude", rendering.exclude, view)
     yield from _dump_clusters(view)

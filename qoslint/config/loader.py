@@ -39,6 +39,7 @@ from qoslint.model.nodes.profile import freeze_json
 from qoslint.render.gitops.destinations import normalize_destination
 from qoslint.render.options import DEFAULT_RENDER_OPTIONS, RenderOptions
 from qoslint.render.records import ArgoCluster
+from qoslint.render.remote.options import FetchOptions
 from qoslint.source.document import Document
 from qoslint.source.exclusion import rebase_pattern
 from qoslint.source.locations import locate_refs
@@ -116,6 +117,14 @@ class Config(NamedTuple):
     node_documents: tuple[Document, ...] = ()
     """The profiles that --node describes."""
 
+    def with_fetch(self, fetch: FetchOptions) -> Config:
+        """Return the config with other fetch options."""
+        return self._replace(rendering=self.rendering._replace(fetch=fetch))
+
+    def as_base(self) -> Config:
+        """Tolerate a stale or invalid lock file, so that a change can repair it."""
+        return self.with_fetch(self.rendering.fetch._replace(locked=False, skip_invalid_lock=True))
+
     def locate(self, refs: Iterable[FieldRef]) -> Mapping[FieldRef, Location]:
         """Locate fields of the config file and of node profiles."""
         documents = {(item.source.id, item.number): item for item in self.node_documents}
@@ -163,10 +172,20 @@ def load_config(project: ProjectInputs, plugins: PluginRegistry) -> Config:
         revisions=tuple(file.data.get("revisions", ())),
         argo_clusters=tuple(_iter_argo_clusters(file, zip(entries, specs, strict=True))),
         exclude=tuple(_parse_exclude(file)),
+        fetch=_parse_fetch(file.data.get("fetch", {})),
     )
     config = Config(project.root, file, clusters, selection, plugins, notices, rendering)
     with_entries = config._replace(cluster_entries=entries, chart_entries=charts.entries)
     return _add_stdin_and_context(with_entries, project)
+
+
+def _parse_fetch(section: Mapping[str, Json]) -> FetchOptions:
+    return FetchOptions(
+        mirrors=section.get("mirrors", {}),
+        allow_hosts=tuple(section.get("allowHosts", ())),
+        only_hosts=tuple(section["onlyHosts"]) if "onlyHosts" in section else None,
+        timeout=section.get("timeout", FetchOptions().timeout),
+    )
 
 
 def _parse_exclude(file: ConfigFile) -> Iterator[str]:

@@ -6,6 +6,7 @@ import os
 import posixpath
 import re
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import TypedDict
 
@@ -29,9 +30,11 @@ from qoslint.model.nodes.presets import load_node_profiles
 from qoslint.model.nodes.profile import parse_supported_version
 from qoslint.render.options import ChartEnvironment, RendererMode
 from qoslint.render.records import HelmParameter
+from qoslint.render.remote.options import FetchOptions
 from qoslint.source.exclusion import rebase_pattern
 
 PRESETS = ("default", "pedantic", "strict")
+_MIRROR_URL = re.compile(r"(?:https?|oci)://[^@]+|ssh://.+")
 _ASSIGNMENT = re.compile(r"(?:\\.|=\{[^}]*\}|[^,])+")
 """One item of a --set argument. Escaped commas and those in `{a,b}` do not end it."""
 
@@ -52,6 +55,10 @@ class Options(TypedDict, total=False):
     renderer: RendererMode | None
     cache_dir: str | None
     no_cache: bool
+    fetch: bool
+    locked: bool
+    allow_hosts: Sequence[str]
+    mirrors: Sequence[str]
     preset: str | None
     select: Sequence[str]
     extend: Sequence[str]
@@ -80,6 +87,7 @@ def configure(
     rendering = config.rendering._replace(
         renderer=options.get("renderer") or config.rendering.renderer,
         cache=resolve_cache_dir(options, root),
+        fetch=_override_fetch(config.rendering.fetch, options, root),
         exclude=(*config.rendering.exclude, *_parse_exclude(options, root)),
     )
     if has_chart_values(options):
@@ -102,6 +110,25 @@ def configure(
         file=inputs.file and config.file,
         rendering=rendering,
         selection=_select_rules(config, options),
+    )
+
+
+def _override_fetch(fetch: FetchOptions, options: Options, root: Path) -> FetchOptions:
+    mirrors = {}
+    for argument in options.get("mirrors", ()):
+        prefix, _, mirrors[prefix] = argument.partition("=")
+        if not prefix or not _MIRROR_URL.fullmatch(mirrors[prefix]):
+            raise UsageError("--mirror must be PREFIX=URL, without credentials")
+    cache = None
+    # Fetched sources are inputs, so --no-cache must not hide them.
+    with suppress(UsageError):
+        cache = resolve_cache_dir({**options, "no_cache": False}, root)
+    return fetch._replace(
+        enabled=options.get("fetch", False),
+        locked=options.get("locked", False),
+        directory=cache and cache / "sources",
+        option_mirrors=mirrors,
+        option_hosts=tuple(options.get("allow_hosts", ())),
     )
 
 

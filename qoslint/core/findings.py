@@ -41,6 +41,8 @@ class FieldPart(StrEnum):
     KEY = "key"
     VALUE = "value"
     ENTRY = "entry"
+    VERSION = "version"
+    """The line that selects the version of the remote source that has the field."""
 
 
 class FieldRef(NamedTuple):
@@ -109,6 +111,10 @@ class Location(NamedTuple):
     file: str
     span: Span
     exact: bool = True
+    remote_file: str = ""
+    """The mounted path of the field, if the span is only the reference to a remote source."""
+    values_key: str = ""
+    """The Helm value that would override the default of a remote chart."""
 
 
 class RelatedLocation(NamedTuple):

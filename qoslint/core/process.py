@@ -35,6 +35,8 @@ class ProcessLimits(NamedTuple):
     cpu_seconds: int = 30
     memory: int = 1024 * MIB
     output: int = 64 * MIB
+    is_isolated: bool = True
+    """Whether to hide the user's home directory and block HTTP requests."""
 
 
 class ExceededLimit(StrEnum):
@@ -140,13 +142,14 @@ def start_process(
     ):
         stdin_file.write(stdin)
         stdin_file.seek(0)
+        isolation = _build_isolated_environment(home, limits) if limits.is_isolated else {}
         process = subprocess.Popen(
             command,
             stdin=stdin_file,
             stdout=stdout,
             stderr=stderr,
             cwd=cwd,
-            env={**_build_isolated_environment(home, limits), **environment},
+            env={**isolation, **environment},
             start_new_session=True,
         )
         try:

@@ -259,17 +259,23 @@ def _build_violation(
 ) -> Violation:
     if problem.object_label:
         affected = affected._replace(label=problem.object_label)
+    location = locations[origin] if isinstance(origin, FieldRef) else origin
+    advice = problem.help
+    if location.values_key:
+        advice = (
+            f"{advice or rule.describe().help} The Helm value to set is `{location.values_key}`."
+        )
     return Violation(
         rule=rule,
         severity=_resolve_severity(rule, problem),
         ref=problem.ref,
         template=problem.message,
-        location=locations[origin] if isinstance(origin, FieldRef) else origin,
+        location=location,
         related=tuple(RelatedLocation(locations[ref], message) for ref, message in problem.related),
         affected=affected,
         edits=problem.edits,
         group_key=problem.group_key,
-        help=problem.help,
+        help=advice,
     )
 
 

@@ -73,7 +73,7 @@ def _propose_replacement(
     finding: Finding, documents: DocumentIndex, texts: Mapping[str, str]
 ) -> Replacement:
     """Return the unverified source edit, or raise UnsafeEditError with the reason for none."""
-    edit, (file, (start, end), is_exact) = finding.edits[0], finding.location
+    edit, (file, (start, end), is_exact, *_) = finding.edits[0], finding.location
     document = documents[_get_document_key(edit)]
     if all(documents[_get_document_key(item)].source.rendered is None for item in finding.edits):
         raise UnsafeEditError("unsafe to edit (for example an anchor, tag or block scalar)")

@@ -41,3 +41,5 @@ class RenderError(Exception):
         self.line = line
         self.remote = remote
         self.cacheable = cacheable
+        self.siblings: tuple[RenderError, ...] = ()
+        """The other missing dependencies of the same chart."""

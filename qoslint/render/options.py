@@ -8,6 +8,8 @@ from types import MappingProxyType
 from typing import Literal, NamedTuple, TypeAlias
 
 from qoslint.render.records import ArgoCluster, HelmParameter
+from qoslint.render.remote.options import FetchOptions
+from qoslint.render.remote.store import Mounts
 
 _DEFAULT_KUBERNETES = "1.36"
 
@@ -53,6 +55,8 @@ class RenderOptions(NamedTuple):
     """The clusters for the `clusters` generator of ApplicationSets."""
     cache: Path | None = None
     """The cache directory; None disables the cache."""
+    fetch: FetchOptions = FetchOptions()
+    mounts: Mounts = Mounts()
 
 
 DEFAULT_RENDER_OPTIONS = RenderOptions()

@@ -11,6 +11,7 @@ from qoslint.core.findings import Location, Notice
 from qoslint.core.span import FieldPath
 from qoslint.render.errors import RenderError
 from qoslint.source.document import Document, RemoteDependency
+from qoslint.source.remote import RemoteSource
 
 
 class ValuesLayer(NamedTuple):
@@ -148,14 +149,16 @@ def normalize_repo_url(url: str) -> str:
     return f"{host}{slash}{path}".rstrip("/").removesuffix(".git").rstrip("/")
 
 
-def build_chart_remote(repository_url: str, name: str) -> RemoteDependency:
+def build_chart_remote(
+    repository_url: str, name: str, source: RemoteSource | None
+) -> RemoteDependency:
     """Identify a chart in a chart repository or registry, regardless of version.
 
     `repository_url` may already end in the chart name, as for an OCI artifact.
     """
     url = normalize_repo_url(repository_url)
     chart_url = url if url.endswith(f"/{name.lower()}") else f"{url}/{name}"
-    return RemoteDependency(chart_url, is_chart=True)
+    return RemoteDependency(chart_url, is_chart=True, source=source)
 
 
 class ArgoCluster(NamedTuple):

@@ -10,7 +10,7 @@ from typing import NamedTuple, TypeAlias
 
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.span import FieldPath
-from qoslint.render.errors import RenderError
+from qoslint.render.errors import FileLine, RenderError
 from qoslint.render.parsing import ParsedFile, UnreadReason
 from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.source.document import (
@@ -91,6 +91,10 @@ class RenderTarget(NamedTuple):
     server_side_apply: bool = False
     is_configured: bool = False
     """Whether it is a chart environment that the user defined."""
+    declaration: FileLine | None = None
+    """The source line of the GitOps object, which is not in `file` if the object was rendered."""
+    version_line: FileLine | None = None
+    """The line that selects the version of a remote source."""
     application: str = ""
     """The title of the Argo CD Application, if the target is one of its several sources."""
     source_number: int = 0

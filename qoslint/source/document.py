@@ -13,6 +13,7 @@ from qoslint.core.span import FILE_START, FieldPath, Position, Span
 from qoslint.source import loader
 from qoslint.source.loader import AliasBudget, YamlError
 from qoslint.source.paths import PathSet
+from qoslint.source.remote import RemoteSource
 from qoslint.source.stream import DocumentChunk, is_skippable, scan_kind, split_documents
 from qoslint.source.worktree import SkipReason
 
@@ -133,6 +134,8 @@ class RemoteDependency(NamedTuple):
     """Equal for all dependencies that one vendored copy would satisfy."""
     is_chart: bool = False
     """Whether it is a chart from a registry or chart repository."""
+    source: RemoteSource | None = None
+    """The source to fetch; None if it cannot be fetched."""
 
 
 class InvalidDocument(NamedTuple):

@@ -8,15 +8,18 @@ cannot lead outside the root.
 from __future__ import annotations
 
 import contextlib
+import copy
 import os
 import stat
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from enum import StrEnum
+from functools import cache
 from pathlib import Path
 from types import MappingProxyType
 from typing import NamedTuple
 
 from qoslint.core.errors import UsageError
+from qoslint.source.remote import MOUNT_ROOT, split_mount
 
 GIT_DIRECTORY = ".git"
 _DIRECTORY_FLAGS = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC
@@ -317,6 +320,17 @@ class WorkTree:
         self._last_directory: DirectoryHandle | None = None
         """Kept open because consecutive reads are usually in the same directory."""
 
+        self._open_mount: Callable[[str], WorkTree | None] = lambda _: None
+
+    def with_mounts(self, open_mount: Callable[[str], WorkTree | None]) -> WorkTree:
+        """Return a view that also has the remote sources that `open_mount` finds by id.
+
+        They can be read and listed by their paths, but are not part of a walk of the root.
+        """
+        view = copy.copy(self)
+        view._open_mount = cache(open_mount)
+        return view
+
     def walk(self, paths: Iterable[str]) -> Iterator[ManifestFile | SkippedFile]:
         """Yield each regular file under `paths` once, sorted by path, with `STDIN` first.
 
@@ -392,6 +406,12 @@ class WorkTree:
 
         Paths start with `directory`, in no fixed order. A link that would form a loop is skipped.
         """
+        source_id, inner = split_mount(directory)
+        if source_id:
+            mount = self._open_mount(source_id)
+            for item in mount.walk_through_links(inner) if mount else ():
+                yield item._replace(path=f"{MOUNT_ROOT}/{source_id}/{item.path}")
+            return
         resolved = self.resolve(directory)
         if resolved is None or not self.is_directory(resolved):
             return
@@ -420,6 +440,11 @@ class WorkTree:
 
         Return None if a link is absolute, loops, leaves the root or leads into `.git`.
         """
+        source_id, inner = split_mount(path)
+        if source_id:
+            mount = self._open_mount(source_id)
+            real = mount.resolve(inner) if mount else None
+            return None if real is None else f"{MOUNT_ROOT}/{source_id}/{real}".rstrip("/")
         pending = path.split("/")[::-1] if path else []
         if not {"", ".", ".."}.isdisjoint(pending):
             return None
@@ -455,6 +480,14 @@ class WorkTree:
 
     def read(self, path: str) -> bytes:
         """Return the content of a regular file up to 20 MiB, or raise UnreadableFileError."""
+        source_id, inner = split_mount(path)
+        if source_id:
+            if mount := self._open_mount(source_id):
+                try:
+                    return mount.read(inner)
+                finally:
+                    mount._last_directory = None  # There can be more mounts than descriptors.
+            raise UnreadableFileError(path, SkipReason.UNREADABLE)
         if path in self._edited:
             return self._edited[path]
         result = self._read_cache.get(path)
@@ -530,6 +563,10 @@ class WorkTree:
 
     def is_directory(self, path: str) -> bool:
         """Return whether `path` is a directory, without following symlinks."""
+        source_id, inner = split_mount(path)
+        if source_id:
+            mount = self._open_mount(source_id)
+            return mount is not None and mount.is_directory(inner)
         try:
             os.close(self.open_directory(path))
         except (OSError, ValueError):

@@ -168,7 +168,7 @@ class ChartBump(NamedTuple):
     """A chart whose version changed."""
 
     file: str
-    """Its Chart.yaml."""
+    """Its Chart.yaml, or the URL of a remote source."""
     name: str
     before: str
     after: str

@@ -76,7 +76,7 @@ _PIPE_REMEDY = "Render it yourself and pipe the result to `qoslint check -`."
 _TARGET_CAUSES = {
     UnreadReason.REMOTE: (
         "remote source",
-        "Vendor the source, or map its URL to a local copy with `remotes:`.",
+        "Run `qoslint fetch`, or add --fetch.",
         "QOS902",
     ),
     UnreadReason.RENDER_FAILED: ("rendering failed", "Fix the error reported as QOS901.", "QOS901"),

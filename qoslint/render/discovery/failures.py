@@ -12,12 +12,14 @@ from qoslint.core.findings import OBJECT, Notice
 from qoslint.core.text import format_count, join_truncated
 from qoslint.render.discovery.graph import DeploymentGraph
 from qoslint.render.discovery.result import RenderBatch, TargetStatus
-from qoslint.render.errors import RenderError
+from qoslint.render.errors import FileLine, RenderError
 from qoslint.render.parsing import UnreadReason
 from qoslint.render.pipeline.checkout import Checkout
 from qoslint.render.pipeline.context import RenderContext
 from qoslint.render.records import ChartSpec, Overlay
+from qoslint.render.remote.references import is_fetchable
 from qoslint.render.target import RenderResult, RenderTarget, UnresolvedTarget
+from qoslint.source.remote import RemoteSource, strip_mounts
 
 _APPLICATION = re.compile(r"^kind: *[\"']?Application", re.MULTILINE)
 _PATCH_FIELDS = (
@@ -101,6 +103,7 @@ def apply_failures(
         notices=(*batch.notices, *_report_ignored(ignored)),
         graph=graph,
         statuses=statuses,
+        missing_sources=_find_missing_sources(batch, context.checkout),
         raw_inputs={
             file: UnreadReason.UNDEPLOYED
             if all(map(is_optional, readers))
@@ -108,6 +111,22 @@ def apply_failures(
             for file, readers in failed.readers.items()
         },
     )
+
+
+def _find_missing_sources(
+    batch: RenderBatch, checkout: Checkout
+) -> Mapping[RemoteSource, FileLine]:
+    references = [(item.remote, FileLine(item.file, item.line)) for item in batch.unresolved]
+    references += [
+        (error.remote, checkout.find_reference(result.target, FileLine(error.file, error.line)))
+        for result in batch.results
+        for error in (*result.errors, *result.output.omitted)
+    ]
+    return {
+        remote.source: location
+        for remote, location in sorted(references, key=lambda pair: pair[1], reverse=True)
+        if remote and remote.source and is_fetchable(remote.source)
+    }
 
 
 def _is_possible_entry(target: RenderTarget, checkout: Checkout) -> bool:
@@ -145,7 +164,7 @@ def _withhold_dependents(
 
 def _describe_failure(result: RenderResult) -> str:
     if result.errors:
-        return result.errors[0].message
+        return strip_mounts(result.errors[0].message)
     return result.failures[0].message.replace(OBJECT, "it") if result.failures else ""
 
 

@@ -13,6 +13,7 @@ from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.text import format_count, join_truncated
 from qoslint.render.discovery.graph import DeploymentGraph
 from qoslint.render.discovery.patches import PatchedObject
+from qoslint.render.errors import FileLine
 from qoslint.render.gitops.objects import DEPLOYING_KINDS
 from qoslint.render.kustomize.references import ReferencedFiles
 from qoslint.render.parsing import ParsedFile, UnreadReason, get_kind, has_any_kind
@@ -25,6 +26,7 @@ from qoslint.source.document import (
     is_source_under,
 )
 from qoslint.source.paths import PathSet
+from qoslint.source.remote import RemoteSource
 from qoslint.source.worktree import SkipReason
 
 _HELMFILE = re.compile(
@@ -137,6 +139,7 @@ class RenderBatch(NamedTuple):
     statuses: tuple[TargetStatus, ...] = ()
     raw_inputs: Mapping[str, UnreadReason] = MappingProxyType({})
     """The inputs of failed targets, with the reason not to check them as plain manifests."""
+    missing_sources: Mapping[RemoteSource, FileLine] = MappingProxyType({})
 
 
 EMPTY_BATCH = RenderBatch()
@@ -181,6 +184,8 @@ class Discovery(NamedTuple):
     """The routes of the local targets that failed, whose objects are missing from `documents`."""
     detected_variants: Mapping[str, frozenset[str]] = MappingProxyType({})
     """The variants that come from `values-*.yaml` files, by Chart.yaml."""
+    missing_sources: Mapping[RemoteSource, FileLine] = MappingProxyType({})
+    """The remote sources that any target needs, each with its first reference."""
 
     def restrict_to(self, paths: Iterable[str]) -> Discovery:
         """Return the part of the result that concerns the given files and directories."""
@@ -297,6 +302,7 @@ def build_discovery(
         values=batch.values,
         graph=batch.graph,
         statuses=batch.statuses,
+        missing_sources=batch.missing_sources,
         failed_routes=frozenset(item.target.route for item in failed)
         | {item.route for item in batch.unresolved if not item.remote},
         detected_variants=_index_detected_variants(batch.results),

@@ -139,11 +139,20 @@ class WorkList:
         shared: SharedRenders,
     ) -> None:
         """Find the root targets without rendering them."""
+        tree = tree.with_mounts(options.mounts.open)
         self._checkout = checkout = Checkout(tree)
         renderers = Renderers(options.renderer, tree.root, options.kubernetes("."))
         self._gitops = GitOpsResolver(tree, checkout, options, renderers)
         self._runner = RenderRunner(
-            partial(RenderContext, tree, checkout, renderers, kind_filter, alias_budget),
+            partial(
+                RenderContext,
+                tree,
+                checkout,
+                renderers,
+                kind_filter,
+                alias_budget,
+                fetch_errors=options.mounts.errors,
+            ),
             self._render_by_kind,
             Cache(options.cache),
             shared,
@@ -206,7 +215,7 @@ class WorkList:
             tuple(drop_overridden_objects(results)),
             unresolved,
             notices=(
-                *dict.fromkeys(notice for result in results for notice in result.notices),
+                *self._collect_notices(results),
                 *(resolution for resolution in resolutions if isinstance(resolution, Notice)),
             ),
             values=tuple(build_values_documents(unresolved)),
@@ -219,6 +228,14 @@ class WorkList:
         failed = find_failed_inputs(batch.results, self._checkout)
         graph = self._build_graph(batch.results, batch.unresolved, plain, paths)
         return apply_failures(batch, graph, failed, self._runner.context)
+
+    def _collect_notices(self, results: Iterable[RenderResult]) -> Iterable[Notice]:
+        """Return each notice once, even if many releases use the remote chart that it is about."""
+        targets: dict[Notice, RenderTarget] = {}
+        for result in results:
+            for notice in result.notices:
+                targets.setdefault(notice, result.target)
+        return map(self._runner.context.relocate_notice, targets.values(), targets)
 
     def _build_graph(
         self,

@@ -102,14 +102,16 @@ class GitOpsObject(NamedTuple):
 
     def build_target(self, spec: TargetSpec, *path: str | int) -> RenderTarget:
         """Return a target that the field `path` declares."""
-        file, line = self.locate(*path)
+        file, line = declaration = self.locate(*path)
         # A target belongs to `self.file`, so a line in another file is of no use.
         line = line if file == self.file else 1
         is_partial = isinstance(spec, ChartSpec) and spec.has_unknown_values
         caveat = self.caveat or (
             "Some Helm values are encrypted or not in Git" if is_partial else ""
         )
-        return RenderTarget(self.title, self.file, spec, line, caveat=caveat)
+        return RenderTarget(
+            self.title, self.file, spec, line, caveat=caveat, declaration=declaration
+        )
 
     def build_unresolved(
         self, message: str, *path: str | int, remote: RemoteDependency | None = None

@@ -16,9 +16,11 @@ from qoslint.render.gitops.go_templates import GoTemplateEngine
 from qoslint.render.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.records import ArgoCluster, DocumentOrigin, normalize_repo_url
+from qoslint.render.remote.references import format_remedy
 from qoslint.render.target import UnresolvedTarget
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
+from qoslint.source.remote import RemoteSource, redact_url, split_mount
 
 ReadText: TypeAlias = Callable[[str], str | None]
 """A function from a root-relative path to the file's text, or None if unreadable."""
@@ -86,18 +88,30 @@ class LocalRepository(NamedTuple):
     templates: GoTemplateEngine = GoTemplateEngine()
     has_load_restrictor_none: Callable[[], bool] = lambda: False
     """Whether Argo CD runs Kustomize with `--load-restrictor LoadRestrictionsNone`."""
+    list_mount: Callable[[str], Sequence[str]] = lambda _: ()
+    """A function from the id of a remote source to its sorted files, which `files` omits."""
+
+    def find_fetched(self, source: RemoteSource | None) -> str | None:
+        """Return the path of a remote source, or None if it has not been fetched."""
+        return source.path if source and self.list_mount(source.id) else None
+
+    def _get_listing(self, path: str) -> Sequence[str]:
+        source_id, _ = split_mount(path)
+        return self.list_mount(source_id) if source_id else self.files
 
     def is_file(self, path: str) -> bool:
         """Return whether the file exists."""
-        index = bisect_left(self.files, path)
-        return index < len(self.files) and self.files[index] == path
+        files = self._get_listing(path)
+        index = bisect_left(files, path)
+        return index < len(files) and files[index] == path
 
     def is_directory(self, directory: str) -> bool:
         """Return whether the directory exists and contains a file."""
+        files = self._get_listing(directory)
         if not directory:
-            return bool(self.files)
-        index = bisect_left(self.files, f"{directory}/")
-        return index < len(self.files) and self.files[index].startswith(f"{directory}/")
+            return bool(files)
+        index = bisect_left(files, f"{directory}/")
+        return index < len(files) and files[index].startswith(f"{directory}/")
 
     def exists(self, path: str) -> bool:
         """Return whether the path is a file, a directory or the root."""
@@ -107,9 +121,10 @@ class LocalRepository(NamedTuple):
         """Return the sorted paths of the files under a directory, recursively."""
         if not directory:
             return self.files
-        start = bisect_left(self.files, f"{directory}/")
+        files = self._get_listing(directory)
+        start = bisect_left(files, f"{directory}/")
         # "0" is the character after "/".
-        return self.files[start : bisect_left(self.files, f"{directory}0")]
+        return files[start : bisect_left(files, f"{directory}0")]
 
     def list_components(self, options: Fields, directory: str) -> list[str]:
         """Return the Kustomize `components` in `options`, applying `ignoreMissingComponents`."""
@@ -178,9 +193,13 @@ class SourceRoots(NamedTuple):
     """Directories by normalized URL."""
     notices: tuple[Notice, ...] = ()
     """Notices about assumptions."""
+    find_fetched: Callable[[RemoteSource | None], str | None] = lambda _: None
 
-    def find_root(self, url: str) -> str | None:
-        """Return the local root of a repository: "" for this one, None if it has no copy."""
+    def find_root(self, url: str, source: RemoteSource | None = None) -> str | None:
+        """Return the local root of a repository: "" for this one, None if it has no copy.
+
+        A local copy takes precedence over the fetched `source`.
+        """
         key = normalize_repo_url(url)
         if key in self.roots:
             return self.roots[key]
@@ -191,7 +210,7 @@ class SourceRoots(NamedTuple):
             relative_path = f"{name}/{relative_path}" if relative_path else name
             if self.roots.get(parent):
                 return join_under_root(self.roots[parent], relative_path)
-        return None
+        return self.find_fetched(source)
 
 
 def resolve_source_roots(
@@ -237,7 +256,7 @@ def resolve_source_roots(
         )
         for key in assumed
     )
-    return SourceRoots(roots | dict.fromkeys(assumed, ""), notices)
+    return SourceRoots(roots | dict.fromkeys(assumed, ""), notices, repository.find_fetched)
 
 
 def _is_url_unknown(source: str) -> bool:
@@ -284,12 +303,13 @@ class RemoteChart(NamedTuple):
     url: str
     name: str
     version: str = ""
+    source: RemoteSource | None = None
 
 
 def find_vendored_chart(
     chart: RemoteChart, repository: LocalRepository, sources: SourceRoots
 ) -> str | None:
-    """Return the directory of a local copy of the chart, or None.
+    """Return the directory of a local or else a fetched copy of the chart, or None.
 
     A directory from `remotes` takes precedence. A copy in a conventional directory must have the
     requested name, and the requested version if that is exact.
@@ -309,14 +329,18 @@ def find_vendored_chart(
                     return f"{directory}/{subdirectory}"
         if _is_matching_chart(f"{directory}/{chart.name}", chart.name, exact, repository):
             return f"{directory}/{chart.name}"
-    return None
+    root = repository.find_fetched(chart.source)
+    # In an OCI artifact that Helm did not push, the chart is in a subdirectory.
+    files = repository.list_files(root) if root else ()
+    directories = (file.rpartition("/")[0] for file in files if file.endswith("/Chart.yaml"))
+    return min(directories, key=len, default=None)
 
 
 def format_vendoring_advice(chart: RemoteChart) -> str:
     """Explain how to make a remote chart available for rendering."""
-    return (
-        f"unpack it to charts/{chart.name}, or map {chart.url or chart.name} to a local "
-        "directory under `remotes`"
+    return format_remedy(
+        chart.source,
+        f"map {redact_url(chart.url) or chart.name} to a local directory under `remotes`",
     )
 
 

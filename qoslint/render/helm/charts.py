@@ -19,8 +19,10 @@ from qoslint.core.fields import as_mapping, get_str, join_under_root, list_items
 from qoslint.core.span import FieldPath
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.semver import is_version_in_range
+from qoslint.render.remote.references import build_chart_source
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
+from qoslint.source.remote import RemoteSource
 
 MAX_CHART_FILES = 50_000
 MAX_CHART_FILE_BYTES = 10 * 1024 * 1024
@@ -174,7 +176,7 @@ class ChartTree(NamedTuple):
     """Contents by chart-relative path, excluding subcharts."""
     subcharts: tuple[ChartTree, ...] = ()
     is_local_dependency: bool = False
-    """Whether it was loaded from a `file://` repository instead of from `charts/`."""
+    """Whether it was fetched or loaded from a `file://` repository, and is not in `charts/`."""
 
     def locate_file(self, name: str) -> tuple[str, str]:
         """Return a chart file's repository path and its path in the archive ("" if none)."""
@@ -194,6 +196,13 @@ class ChartDependency(NamedTuple):
     tags: tuple[str, ...]
     imports: tuple[tuple[FieldPath, FieldPath], ...] = ()
     """The (child, parent) key pairs of `import-values`."""
+    locked_version: str = ""
+    """The version in Chart.lock, if it is in the range `version`."""
+
+    @property
+    def source(self) -> RemoteSource | None:
+        """The chart to fetch; None for a local dependency."""
+        return build_chart_source(self.repository, self.name, self.locked_version or self.version)
 
     @property
     def key(self) -> str:
@@ -201,7 +210,9 @@ class ChartDependency(NamedTuple):
         return self.alias or self.name
 
     def resolve_directory(self, parent: str) -> str | None:
-        """Return the directory of a `file://` dependency of `parent`, if it is under the root."""
+        """Return the mount of a remote dependency, or a `file://` directory under the root."""
+        if source := self.source:
+            return source.path
         path = self.repository.removeprefix(FILE_SCHEME)
         return (
             None
@@ -210,15 +221,54 @@ class ChartDependency(NamedTuple):
         )
 
 
-def iter_local_dependencies(directory: str, read: Callable[[str], str | None]) -> Iterator[str]:
-    """Yield the directories of the existing charts that a chart depends on through `file://`."""
-    for name in ("Chart.yaml", "requirements.yaml"):
-        text = read(posixpath.join(directory, name)) or "{}"
+class DependencyEntry(NamedTuple):
+    """The directory of an available dependency, and its position in `file`."""
+
+    directory: str
+    file: str
+    number: int
+
+
+def iter_available_dependencies(
+    directory: str, read: Callable[[str], str | None]
+) -> Iterator[DependencyEntry]:
+    """Yield the existing `file://` dependencies and the fetched dependencies of a chart."""
+    for name in ("Chart", "requirements"):
+        stem = posixpath.join(directory, name)
         with suppress(YamlError):  # reported when the chart is loaded
-            for dependency in parse_dependencies(as_mapping(_load_cached(text))):
+            metadata = as_mapping(_load_cached(read(f"{stem}.yaml") or "{}"))
+            dependencies = parse_dependencies(_apply_lock(metadata, read(f"{stem}.lock") or ""))
+            for number, dependency in enumerate(dependencies):
                 path = dependency.resolve_directory(directory)
                 if path is not None and read(posixpath.join(path, "Chart.yaml")) is not None:
-                    yield path
+                    yield DependencyEntry(path, f"{stem}.yaml", number)
+
+
+def _apply_lock(metadata: Mapping[str, object], lock: str) -> Mapping[str, object]:
+    """Add the locked version to each dependency. Helm lists them in the same order."""
+    try:
+        pins = list(list_items(as_mapping(_load_cached(lock or "{}")).get("dependencies")))
+    except YamlError:
+        pins = []
+    entries = list(list_items(metadata.get("dependencies")))
+    for index, entry in enumerate(entries[:MAX_CHARTS]):
+        versions = (
+            get_str(pin, "version")
+            for pin in (*pins[index : index + 1], *pins[:MAX_CHARTS])
+            if all(get_str(pin, key) == get_str(entry, key) for key in ("name", "repository"))
+            if is_version_in_range(get_str(pin, "version"), get_str(entry, "version") or "*")
+        )
+        if isinstance(entry, dict) and (version := next(versions, "")):
+            entries[index] = _LockedEntry(entry, version)
+    return {**metadata, "dependencies": entries} if pins else metadata
+
+
+class _LockedEntry(dict[str, object]):
+    """A dependency with its locked version, which must not appear in a copy of Chart.yaml."""
+
+    def __init__(self, entry: Mapping[str, object], version: str) -> None:
+        super().__init__(entry)
+        self.version = version
 
 
 def load_chart(checkout: Path, directory: str) -> ChartTree:
@@ -253,6 +303,7 @@ def parse_dependencies(metadata: Mapping[str, object]) -> Iterator[ChartDependen
                 get_str(entry, "condition"),
                 tuple(tag for tag in list_items(entry.get("tags")) if isinstance(tag, str)),
                 tuple(_parse_import_values(list_items(entry.get("import-values")))),
+                entry.version if isinstance(entry, _LockedEntry) else "",
             )
 
 
@@ -315,13 +366,15 @@ def _build_tree(
 
 def _read_metadata(files: Mapping[str, bytes], display_path: str) -> Mapping[str, object]:
     metadata = _parse_metadata_file(files.get("Chart.yaml"), display_path)
+    lock = "Chart.lock"
     if metadata.get("apiVersion") != "v2" and "requirements.yaml" in files:
         # Helm 2 charts list their dependencies in a separate file.
         requirements = _parse_metadata_file(files["requirements.yaml"], display_path)
         metadata = {**metadata, "dependencies": requirements.get("dependencies")}
+        lock = "requirements.lock"
     if not get_str(metadata, "name"):
         raise RenderError("Chart.yaml has no name", display_path)
-    return metadata
+    return _apply_lock(metadata, files.get(lock, b"").decode(errors="replace"))
 
 
 def _parse_metadata_file(content: bytes | None, display_path: str) -> Mapping[str, object]:

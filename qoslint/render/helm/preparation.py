@@ -28,9 +28,11 @@ from qoslint.render.helm.charts import (
 from qoslint.render.helm.semver import is_version_in_range
 from qoslint.render.helm.strvals import Int64
 from qoslint.render.records import ChartSpec, build_chart_remote
+from qoslint.render.remote.references import format_remedy
 from qoslint.render.secrets import UNKNOWN_VALUE
 from qoslint.source.document import Document, RemoteDependency, Source, load_yaml
 from qoslint.source.locations import locate_field
+from qoslint.source.remote import redact_url
 
 _SCHEMA_FILE = "values.schema.json"
 _REFERENCE_KEYWORDS = ("$ref", "$dynamicRef", "$recursiveRef", "$schema")
@@ -71,6 +73,8 @@ def prepare_chart(tree: ChartTree, chart: ChartSpec) -> PreparedChart:
         tree = _relax_validation(tree)
     release_values = values.build_release_values(chart.layers, chart.parameters, chart.directory)
     omitted = tuple(_check_dependencies(tree, release_values))
+    if omitted:
+        omitted[0].siblings = omitted[1:]
     if omitted and not any(
         name.startswith("templates/") for node in walk_charts(tree) for name in node.files
     ):
@@ -162,13 +166,13 @@ def _build_dependency_error(tree: ChartTree, index: int, missing: ChartDependenc
         message = f"dependency {missing.name} was not found at {missing.repository}"
         return _build_chart_error(tree, message, ("dependencies", index))
     version = f" {missing.version}" if missing.version else ""
-    source = f" from {missing.repository}" if missing.repository else ""
+    source = f" from {redact_url(missing.repository)}" if missing.repository else ""
     return _build_chart_error(
         tree,
         f"dependency {missing.name}{version}{source} is not in charts/; "
-        "run `helm dependency build`",
+        + format_remedy(missing.source, "run `helm dependency build`"),
         ("dependencies", index),
-        remote=build_chart_remote(missing.repository, missing.name),
+        remote=build_chart_remote(missing.repository, missing.name, missing.source),
     )
 
 

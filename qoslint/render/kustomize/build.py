@@ -205,11 +205,15 @@ def _resolve_output(
     # A patch can forge the annotation to name any file, even outside the checkout.
     files = [
         file
-        if (file := _resolve_origin_file(output.wrapper, document, root)) in inputs.files
+        if (file := inputs.find_original(_resolve_origin_file(output.wrapper, document, root)))
+        in inputs.files
         else kustomization_file
         for document in documents
     ]
-    return BuiltOverlay(joined, tuple(_find_origins(checkout, documents, files, output)))
+    origins = _find_origins(checkout, documents, files, output)
+    return BuiltOverlay(
+        joined, tuple(item._replace(file=inputs.find_original(item.file)) for item in origins)
+    )
 
 
 def _recover_lost_origins(

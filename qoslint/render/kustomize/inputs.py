@@ -32,9 +32,11 @@ from qoslint.render.kustomize.references import (
     walk_includes,
 )
 from qoslint.render.records import build_chart_remote
+from qoslint.render.remote.references import build_chart_source, format_remedy, parse_kustomize_url
 from qoslint.source.document import Document, RemoteDependency
 from qoslint.source.locations import locate_field
 from qoslint.source.paths import join_path
+from qoslint.source.remote import MOUNT_ROOT, redact_url
 
 TextReader: TypeAlias = Callable[[str], str | None]
 """A function from a root-relative path to its text, or to None if it is missing."""
@@ -69,6 +71,18 @@ class Omission(NamedTuple):
         return RenderError(self.message, self.file, self.line, remote=self.remote, cacheable=True)
 
 
+class FetchedInput(NamedTuple):
+    """A remote reference in a kustomization, and the mounted `path` that satisfies it."""
+
+    file: str
+    line: int
+    path: str
+    build_path: str
+    """The path at which Kustomize reads it. It only loads files below the kustomization."""
+    reference: PathReference | None = None
+    """The URL to replace. A chart has none, because Kustomize looks for it in `build_path`."""
+
+
 class BuildInputs(NamedTuple):
     """The inputs of a build, and the errors that prevent it.
 
@@ -82,6 +96,14 @@ class BuildInputs(NamedTuple):
     charts: tuple[str, ...]
     errors: tuple[RenderError, ...]
     omissions: tuple[Omission, ...] = ()
+    fetched: tuple[FetchedInput, ...] = ()
+
+    def find_original(self, path: str) -> str:
+        """Return the mounted path for a copy of a fetched file, and any other path unchanged."""
+        for item in self.fetched:
+            if f"{path}/".startswith(f"{item.build_path}/"):
+                return item.path + path.removeprefix(item.build_path)
+        return path
 
 
 class KustomizationLoader:
@@ -119,6 +141,7 @@ def collect_build_inputs(
         tuple(collector.charts),
         tuple(collector.errors),
         tuple(collector.omissions),
+        tuple(collector.fetched),
     )
 
 
@@ -182,6 +205,7 @@ class _InputCollector:
         self.charts: dict[str, None] = {}
         self.errors: list[RenderError] = []
         self.omissions: list[Omission] = []
+        self.fetched: list[FetchedInput] = []
 
     def visit_directory(self, directory: str, additions: Mapping[str, object]) -> None:
         """Collect a directory's inputs. The build reports a missing kustomization."""
@@ -229,22 +253,40 @@ class _InputCollector:
                 is_remote_reference(reference.value)
                 and self._read(join_path(directory, reference.value)) is None
             ):
-                message = (
-                    f"remote {reference.role} {reference.value} is not available; "
-                    "copy it into the repository"
-                )
-                remote = RemoteDependency(_get_remote_base(reference.value))
-                # Unlike a base, a component or patch can change the local objects.
-                self._add_remote(
-                    Omission(message, *locate(reference.field), reference.field, remote),
-                    can_omit and reference.role is InputRole.BASE,
-                )
+                self._visit_url(directory, reference, locate, can_omit)
             else:
                 self._visit_reference(directory, reference, locate)
         for chart in parsed.charts:
             self._visit_chart(directory, chart, locate, can_omit)
         for field, text in parsed.inline_configs:
             self._visit_plugin_config(directory, text, locate, field)
+
+    def _visit_url(
+        self, directory: str, reference: PathReference, locate: _Locator, can_edit: bool
+    ) -> None:
+        url, role, field = reference
+        source, path = parse_kustomize_url(url, can_be_directory=role in _DIRECTORY_ROLES)
+        content = self._read(path) if source.kind == "file" else self._load(path)[1]
+        if can_edit and content is not None:
+            # A generator uses the name of a file as its key.
+            name = re.sub(
+                r"[^\w.-]|^\.*$", "_", posixpath.basename(url.partition("?")[0]), flags=re.ASCII
+            )
+            copy = posixpath.join(directory, f"{MOUNT_ROOT}-{source.id}", name[:_MAX_NAME_BYTES])
+            build_path = copy if source.kind == "file" else path
+            self.fetched.append(FetchedInput(*locate(field), path, build_path, reference))
+            relative_path = posixpath.relpath(f"/{path}", f"/{directory}")
+            self._visit_reference(directory, reference._replace(value=relative_path), locate)
+            return
+        remote = RemoteDependency(
+            _get_remote_base(redact_url(url)), source=source if can_edit else None
+        )
+        remedy = format_remedy(remote.source, "copy it into the repository")
+        message = f"remote {role} {redact_url(url)} is not available; {remedy}"
+        # Unlike a base, a component or patch can change the local objects.
+        self._add_remote(
+            Omission(message, *locate(field), field, remote), can_edit and role is InputRole.BASE
+        )
 
     def _visit_reference(self, directory: str, reference: PathReference, locate: _Locator) -> None:
         path = join_path(directory, reference.value)
@@ -317,6 +359,7 @@ class _InputCollector:
         self, directory: str, chart: ChartEntry, locate: _Locator, can_omit: bool
     ) -> None:
         path = join_path(directory, chart.directory)
+        source = build_chart_source(chart.repository, chart.name, chart.version)
         if _is_outside_root(path):
             self._add_error(
                 f"chart {chart.name} is outside the repository",
@@ -324,13 +367,16 @@ class _InputCollector:
             )
         elif self._read(posixpath.join(path, "Chart.yaml")) is not None:
             self.charts[path] = None
+        elif source and self._read(f"{source.path}/Chart.yaml") is not None:
+            self.charts[source.path] = None
+            self.fetched.append(FetchedInput(*locate(chart.field), source.path, path))
         elif chart.repository:
             version = f", version {chart.version}" if chart.version else ""
             message = (
-                f"remote chart {chart.name} ({chart.repository}{version}) is not available; "
-                f"copy it to {path}"
+                f"remote chart {chart.name} ({redact_url(chart.repository)}{version}) "
+                f"is not available; {format_remedy(source, f'copy it to {path}')}"
             )
-            remote = build_chart_remote(chart.repository, chart.name)
+            remote = build_chart_remote(chart.repository, chart.name, source)
             self._add_remote(Omission(message, *locate(chart.field), chart.field, remote), can_omit)
 
     def _omit_secret_generators(self, directory: str, document: Document) -> None:

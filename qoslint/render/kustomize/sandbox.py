@@ -16,9 +16,10 @@ from types import MappingProxyType, TracebackType
 from uuid import uuid4
 
 from qoslint.core.fields import as_mapping
+from qoslint.core.span import FieldPath
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
-from qoslint.render.kustomize.inputs import BuildInputs, Omission
+from qoslint.render.kustomize.inputs import BuildInputs, FetchedInput, Omission
 from qoslint.render.kustomize.kustomization import InputRole, merge_additions
 from qoslint.render.kustomize.omissions import build_placeholders, remove_entries
 from qoslint.render.records import Overlay
@@ -42,6 +43,7 @@ class BuildSandbox:
         default = posixpath.join(overlay.directory, "kustomization.yaml")
         self._kustomization = document.source.path if document is not None else default
         self._changed: set[str] = set()
+        self._fetched = inputs.fetched
         self._omissions: defaultdict[str, list[Omission]] = defaultdict(list)
         for omission in inputs.omissions:
             self._omissions[omission.file].append(omission)
@@ -80,6 +82,8 @@ class BuildSandbox:
         self._changed = set(texts)
         for file, content in texts.items():
             self._prepare_path(file).write_text(content, "utf-8", newline="")
+        for item in self._fetched:
+            self._substitute(item)
         for index, (file, omissions) in enumerate(self._omissions.items()):
             remaining = remove_entries(self._read_kustomization(file), omissions)
             if index == 0 and self._placeholders:
@@ -90,6 +94,21 @@ class BuildSandbox:
         if additions:
             merged = merge_additions(self._read_kustomization(self._kustomization), additions)
             self._write_kustomization(self._kustomization, merged)
+
+    def _substitute(self, item: FetchedInput) -> None:
+        """Make Kustomize read a fetched copy instead of a URL."""
+        if item.build_path != item.path:
+            with suppress(OSError, ValueError):  # Kustomize reports a path that cannot exist.
+                original, copy = self.root / item.path, self._prepare_path(item.build_path)
+                if original.is_dir():
+                    shutil.copytree(self.checkout / item.path, copy, dirs_exist_ok=True)
+                else:
+                    shutil.copyfile(original, copy)
+        if item.reference:
+            url, _, field = item.reference
+            path = posixpath.relpath(f"/{item.build_path}", f"/{posixpath.dirname(item.file)}")
+            content = _replace_in_field(self._read_kustomization(item.file), field, url, path)
+            self._write_kustomization(item.file, as_mapping(content))
 
     def _read_kustomization(self, file: str) -> Mapping[str, object]:
         documents = parse_valid_documents("", read_checkout_file(self.root, file) or "")
@@ -112,6 +131,19 @@ class BuildSandbox:
             shutil.copyfile(source, self._prepare_path(file))
         elif (self.root / file).is_file():
             (self.root / file).unlink()
+
+
+def _replace_in_field(value: object, field: FieldPath, old: str, new: str) -> object:
+    """Return a copy of `value` with text replaced in one field, if that exists."""
+    if not field:
+        return value.replace(old, new) if isinstance(value, str) else value
+
+    def visit(step: object, item: object) -> object:
+        return _replace_in_field(item, field[1:], old, new) if step == field[0] else item
+
+    if isinstance(value, dict):
+        return {key: visit(key, item) for key, item in value.items()}
+    return [visit(*pair) for pair in enumerate(value)] if isinstance(value, list) else value
 
 
 _ALIAS = re.compile(r"(?:^|[\s\[{,:-])\*[^\s,\[\]{}*]", re.MULTILINE)

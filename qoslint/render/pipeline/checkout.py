@@ -13,17 +13,22 @@ import posixpath
 import shutil
 import tempfile
 import weakref
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from functools import cached_property
 from itertools import islice
 from pathlib import Path
 
 from qoslint.core.fields import get_str
-from qoslint.render.helm.charts import MAX_CHARTS, iter_local_dependencies
+from qoslint.render.errors import FileLine
+from qoslint.render.helm.charts import MAX_CHARTS, iter_available_dependencies
+from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.kustomize.inputs import BuildInputs, KustomizationLoader, collect_build_inputs
 from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
-from qoslint.render.records import Overlay
+from qoslint.render.records import ChartSpec, Overlay
+from qoslint.render.target import RenderTarget
 from qoslint.source.encoding import NotTextError, decode_text
+from qoslint.source.locations import find_field_line
+from qoslint.source.remote import is_mounted, split_mount
 from qoslint.source.worktree import SkippedFile, SkipReason, UnreadableFileError, WorkTree
 
 MAX_BYTES = 512 * 1024 * 1024
@@ -61,6 +66,8 @@ class Checkout:
         self._truncated_listings: set[str] = set()
         self._overlay_inputs: dict[str, BuildInputs] = {}
         self._kustomizations = KustomizationLoader(self.read_text)
+        self._references: dict[str, tuple[RenderTarget, dict[str, FileLine]]] = {}
+        """For each target id, the first reference to each remote source."""
         self.has_changed_files = False
         """Whether any file changed between being hashed and being copied."""
 
@@ -105,7 +112,7 @@ class Checkout:
             self._added[file] = True
 
     def add_chart(self, directory: str) -> tuple[str, ...]:
-        """Copy the directories of a chart and its `file://` dependencies; return the chart files.
+        """Copy the directories of a chart and its dependencies; return the chart files.
 
         Other files remain ordinary manifests: a chart at the root contains the whole repository.
         """
@@ -113,7 +120,7 @@ class Checkout:
         return self.filter_copied(self.list_chart_files(directory))
 
     def list_chart_files(self, directory: str) -> tuple[str, ...]:
-        """Return the metadata, values and templates of a chart and its `file://` dependencies."""
+        """Return the metadata, values and templates of a chart and its dependencies."""
         return tuple(
             file
             for chart in self._find_chart_directories(directory)
@@ -122,7 +129,7 @@ class Checkout:
         )
 
     def list_chart_inputs(self, directory: str) -> list[str]:
-        """Return all files under a chart and under its `file://` dependencies.
+        """Return all files under a chart and under its dependencies.
 
         Raises:
             CopyLimitError: Symlinks lead to too many files.
@@ -136,7 +143,7 @@ class Checkout:
     def _find_chart_directories(self, directory: str) -> list[str]:
         directories = [directory]
         for chart in islice(directories, MAX_CHARTS):
-            found = iter_local_dependencies(chart, self.read_text)
+            found = (item.directory for item in iter_available_dependencies(chart, self.read_text))
             directories += [path for path in dict.fromkeys(found) if path not in directories]
         return directories
 
@@ -181,6 +188,36 @@ class Checkout:
                 overlay.directory, self._kustomizations
             )
         return self._overlay_inputs[overlay.directory]
+
+    def find_reference(
+        self, target: RenderTarget, location: FileLine, *, at_version: bool = False
+    ) -> FileLine:
+        """Map a line of a fetched input to the line of the repository that refers to its source.
+
+        Any other line is returned unchanged.
+        """
+        if not is_mounted(location.file):
+            return location
+        if target.id not in self._references or self._references[target.id][0] is not target:
+            pairs = [*self._iter_references(target)][::-1]
+            self._references[target.id] = target, {split_mount(path)[0]: at for path, at in pairs}
+        references = dict(self._references[target.id][1])
+        declaration = target.declaration or FileLine(target.file, target.line)
+        default = (target.version_line if at_version else None) or declaration
+        while location != default and (source_id := split_mount(location.file)[0]):
+            location = references.pop(source_id, default)
+        return location
+
+    def _iter_references(self, target: RenderTarget) -> Iterator[tuple[str, FileLine]]:
+        if isinstance(target.spec, Overlay):
+            for item in self.find_inputs(target.spec).fetched:
+                yield item.path, FileLine(item.file, item.line)
+        elif isinstance(target.spec, ChartSpec):
+            for chart in self._find_chart_directories(target.directory):
+                for path, file, number in iter_available_dependencies(chart, self.read_text):
+                    for document in parse_valid_documents(file, self.read_text(file) or "")[:1]:
+                        field = ("dependencies", number, "version")
+                        yield path, FileLine(file, find_field_line(document, field))
 
     def filter_copied(self, files: Iterable[str]) -> tuple[str, ...]:
         """Return those of `files` that were copied successfully."""

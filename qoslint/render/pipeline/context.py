@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from types import MappingProxyType
 from typing import NamedTuple
 
-from qoslint.core.findings import OBJECT
+from qoslint.core.findings import OBJECT, Location, Notice
 from qoslint.core.span import get_line_span
 from qoslint.render.errors import FileLine, RenderError
 from qoslint.render.parsing import KindFilter, UnreadReason
@@ -13,8 +14,9 @@ from qoslint.render.pipeline.checkout import Checkout
 from qoslint.render.pipeline.renderers import Renderers
 from qoslint.render.pipeline.source_maps import FileSourceMap
 from qoslint.render.target import RenderOutput, RenderResult, RenderTarget, UnresolvedTarget
-from qoslint.source.document import InvalidDocument, RenderInfo, Source, SourceMap
+from qoslint.source.document import InvalidDocument, RemoteDependency, RenderInfo, Source, SourceMap
 from qoslint.source.loader import AliasBudget
+from qoslint.source.remote import MOUNT_ROOT, is_mounted, split_mount, strip_mounts
 from qoslint.source.worktree import WorkTree
 
 
@@ -28,6 +30,25 @@ class RenderContext(NamedTuple):
     alias_budget: AliasBudget
     source_map: SourceMap
     """The source map for all rendered documents."""
+    fetch_errors: Mapping[str, str] = MappingProxyType({})
+    """The reason why a remote source could not be fetched, by id."""
+
+    def relocate(self, target: RenderTarget, location: Location, at_version: bool) -> Location:
+        """Return a location that the user can edit: behind symlinks, and not in a remote source."""
+        if is_mounted(location.file):
+            file, line = self.checkout.find_reference(
+                target, FileLine(location.file, 1), at_version=at_version
+            )
+            span = get_line_span(self.checkout.read_text(file) or "", line)
+            location = Location(file, span, False, location.file, location.values_key)
+        return location._replace(file=self.tree.resolve(location.file) or location.file)
+
+    def relocate_notice(self, target: RenderTarget, notice: Notice) -> Notice:
+        """Move a notice about a fetched file to the reference to its source."""
+        if notice.file is None or not is_mounted(notice.file):
+            return notice
+        file, line = self.checkout.find_reference(target, FileLine(notice.file, 1))
+        return notice._replace(message=strip_mounts(notice.message), file=file, line=line)
 
     def fail(self, target: RenderTarget, *errors: RenderError) -> RenderResult:
         """Return the result of a target that failed with `errors`."""
@@ -41,18 +62,19 @@ class RenderContext(NamedTuple):
     def report_omitted(self, target: RenderTarget, error: RenderError) -> InvalidDocument:
         """Represent a dependency that a partial render left out as an invalid document."""
         [invalid] = self._iter_failures(target, [error])
-        return invalid._replace(message=f"{OBJECT} is only partly rendered: {error.message}")
+        message, _ = self._describe(error.message, error.remote)
+        return invalid._replace(message=f"{OBJECT} is only partly rendered: {message}")
 
     def report_unresolved(self, unresolved: UnresolvedTarget) -> InvalidDocument:
         """Represent an unresolved target as an invalid document, for rules to report."""
-        message = unresolved.message
+        message, remote = self._describe(unresolved.message, unresolved.remote)
         if unresolved.layers:
             message += ". Only the quantities and PriorityClass names in its values are checked"
         location = FileLine(unresolved.file, unresolved.line)
         invalid = self._build_invalid_document(
             unresolved, message, location, unresolved.reason, unresolved.files
         )
-        return invalid._replace(remote=unresolved.remote)
+        return invalid._replace(remote=remote)
 
     def _iter_failures(
         self, target: RenderTarget, errors: Iterable[RenderError]
@@ -60,10 +82,29 @@ class RenderContext(NamedTuple):
         for error in errors:
             local_reason = UnreadReason.UNSUPPORTED if target.caveat else UnreadReason.RENDER_FAILED
             reason = UnreadReason.REMOTE if error.remote else local_reason
-            message = f"{error.message}. {target.caveat}" if target.caveat else error.message
-            location = FileLine(error.file, error.line)
-            invalid = self._build_invalid_document(target, message, location, reason, (error.file,))
-            yield invalid._replace(remote=error.remote)
+            message, remote = self._describe(error.message, error.remote)
+            source_id, inner = split_mount(error.file)
+            if source_id:
+                message += f" (remote file {inner}:{error.line})"
+            message = f"{message}. {target.caveat}" if target.caveat else message
+            location = self.checkout.find_reference(target, FileLine(error.file, error.line))
+            invalid = self._build_invalid_document(
+                target, message, location, reason, (location.file,)
+            )
+            yield invalid._replace(remote=remote)
+
+    def _describe(
+        self, message: str, remote: RemoteDependency | None
+    ) -> tuple[str, RemoteDependency | None]:
+        """Replace the advice to fetch a source if fetching did not help."""
+        if remote and (source := remote.source):
+            name = f"{source.title} {source.ref or source.range}".rstrip()
+            failed = RemoteDependency(name, source=source)
+            if source.id in self.fetch_errors:
+                return f"cannot fetch {name}: {self.fetch_errors[source.id]}", failed
+            if self.tree.is_directory(f"{MOUNT_ROOT}/{source.id}"):
+                return f"the referenced chart or path is missing or unreadable in {name}", failed
+        return strip_mounts(message), remote
 
     def _build_invalid_document(
         self,

@@ -9,7 +9,7 @@ from itertools import chain
 from typing import Literal, NamedTuple, TypeAlias
 
 from qoslint.core.cache import Cache, CachedJson
-from qoslint.core.findings import Location
+from qoslint.core.findings import FieldPart, Location
 from qoslint.core.span import FILE_START, Position, Span
 from qoslint.render.parsing import get_kind
 from qoslint.render.pipeline.render_cache import RenderKey
@@ -42,17 +42,17 @@ class CachedSourceMap:
     def __init__(
         self,
         render_in_full: _RenderInFull,
-        resolve: Callable[[str], str | None],
+        relocate: Callable[[RenderTarget, Location, bool], Location],
         cache: Cache,
         locations: dict[RenderKey, dict[str, Location]],
     ) -> None:
         """Start from the known `locations`, indexed by cache key and then by field.
 
         `render_in_full` returns unredacted results, with their source maps, by cache key.
-        `resolve` follows the symlinks in a path, so that locations are in the files to edit.
+        `relocate` is `RenderContext.relocate`. Its result depends on more than the cache key.
         """
         self._render_in_full = render_in_full
-        self._resolve = resolve
+        self._relocate = relocate
         self._cache = cache
         self._text_refs: dict[str, RenderedTextRef] = {}
         self._locations = locations
@@ -100,7 +100,10 @@ class CachedSourceMap:
             self._load_locations(query)[self._build_field_key(query, precision)]
             for query in queries
         ]
-        return [item._replace(file=self._resolve(item.file) or item.file) for item in locations]
+        return [
+            self._relocate(self.get_text_ref(document).target, location, part is FieldPart.VERSION)
+            for (document, _, part), location in zip(queries, locations, strict=True)
+        ]
 
     def _load_locations(self, query: LocationQuery) -> dict[str, Location]:
         key = self.get_text_ref(query.document).key
@@ -161,9 +164,14 @@ def _translate_query(query: LocationQuery, name: str, result: RenderResult) -> L
 
 def _encode_location(location: Location) -> object:
     (start, end) = location.span
-    return [location.file, *start, *end, location.exact]
+    return [location.file, *start, *end, location.exact, location.values_key]
 
 
 def _decode_location(data: CachedJson) -> Location:
-    file, line, column, end_line, end_column, exact = data
-    return Location(file, Span(Position(line, column), Position(end_line, end_column)), exact)
+    file, line, column, end_line, end_column, exact, values_key = data
+    return Location(
+        file,
+        Span(Position(line, column), Position(end_line, end_column)),
+        exact,
+        values_key=values_key,
+    )

@@ -27,6 +27,7 @@ from qoslint.render.secrets import iter_scalars, iter_secret_fragments
 from qoslint.render.target import RenderedText, RenderOutput, RenderResult, RenderTarget
 from qoslint.source.document import Document, RemoteDependency, SkippedDocument, load_yaml
 from qoslint.source.loader import YamlError
+from qoslint.source.remote import RemoteSource
 from qoslint.source.stream import split_documents
 
 _PACKAGE_ROOT = Path(__file__).parents[2]
@@ -165,6 +166,9 @@ def build_cache_entry(result: RenderResult) -> RenderOutput | None:
         _iter_unread_reasons(result)
     ):
         return None
+    remotes = (error.remote for error in (*result.errors, *result.output.omitted))
+    if any(remote and remote.source and "?" in remote.source.url for remote in remotes):
+        return None  # The query string can hold a token.
     if result.errors:
         return result.output if all(error.cacheable for error in result.errors) else None
     redacted: list[Fields] = []
@@ -220,9 +224,10 @@ def _encode_error(error: RenderError) -> object:
 
 def _decode_error(data: CachedJson) -> RenderError:
     message, file, line, remote = data
-    return RenderError(
-        message, file, line, remote=remote and RemoteDependency(*remote), cacheable=True
-    )
+    if remote:
+        url, is_chart, source = remote
+        remote = RemoteDependency(url, is_chart, source and RemoteSource(*source))
+    return RenderError(message, file, line, remote=remote, cacheable=True)
 
 
 def _iter_unread_reasons(result: RenderResult) -> Iterator[object]:

@@ -211,7 +211,7 @@ def render_chart_targets(
             if isinstance(output, MissingApiError) and len(job.assumptions) < _MAX_API_RETRIES:
                 prepared.append(job.assume_apis(output))
             elif isinstance(output, RenderError):
-                yield context.fail(job.target, output)
+                yield context.fail(job.target, output, *output.siblings)
             else:
                 yield _parse_chart_output(job, output, source_map, context)
 

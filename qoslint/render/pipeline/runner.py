@@ -63,7 +63,7 @@ class RenderRunner:
     ) -> None:
         """Set up the context. `render` is called for cache misses."""
         self._source_map = CachedSourceMap(
-            self._render_in_full, self._resolve_path, cache, shared.locations
+            self._render_in_full, self._relocate, cache, shared.locations
         )
         self.context = make_context(self._source_map)
         self._render = render
@@ -115,8 +115,8 @@ class RenderRunner:
         )
         return self._results
 
-    def _resolve_path(self, path: str) -> str | None:
-        return self.context.tree.resolve(path)
+    def _relocate(self, target: RenderTarget, location: Location, at_version: bool) -> Location:
+        return self.context.relocate(target, location, at_version)
 
     def _compute_key(self, target: RenderTarget) -> RenderKey:
         digest = compute_cache_key(target, self.context, self._identify_document)

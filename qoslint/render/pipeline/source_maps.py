@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from qoslint.core.findings import FieldPart, Location
-from qoslint.core.span import FILE_START, FieldPath, get_at_path, get_line_span
+from qoslint.core.span import FILE_START, FieldPath, format_field_path, get_at_path, get_line_span
 from qoslint.render.helm.sourcemap import locations as helm_locations
 from qoslint.render.helm.sourcemap.template_lines import guess_template_span
 from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
@@ -25,6 +25,7 @@ from qoslint.render.records import (
 )
 from qoslint.source.document import Document, InvalidDocument, LocationQuery
 from qoslint.source.locations import locate_field
+from qoslint.source.remote import is_mounted
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -110,7 +111,7 @@ class ChartSourceMap:
         return [
             self.guess_location(item)
             if isinstance(item.document, InvalidDocument)
-            else self._follow_inline_values(item, next(origins[self._get_output(item).target_id]))
+            else self._locate_origin(item, next(origins[self._get_output(item).target_id]))
             for item in queries
         ]
 
@@ -126,6 +127,19 @@ class ChartSourceMap:
 
     def _get_output(self, query: LocationQuery) -> TemplateOutput:
         return self.outputs[query.document.source.id]
+
+    def _locate_origin(
+        self, query: LocationQuery, origin: helm_locations.HelmFieldOrigin
+    ) -> Location:
+        location = self._follow_inline_values(query, origin)
+        if location.remote_file:  # The line of the reference must not be cached.
+            location = Location(location.remote_file, FILE_START, exact=False)
+        if origin.key and (
+            is_mounted(location.file)
+            or (is_mounted(origin.template.file) and not origin.location.exact)
+        ):
+            return location._replace(values_key=format_field_path(origin.key))
+        return location
 
     def _follow_inline_values(
         self, query: LocationQuery, origin: helm_locations.HelmFieldOrigin

@@ -42,6 +42,7 @@ expect:
 baseline: known.json
 exclude: [/old]
 revisions: [main]
+fetch: {timeout: 5}
 """
 EXPECTED_OUTPUT = """\
 # Effective configuration. Paths are relative to ROOT. File: deploy/.qoslint.yaml.
@@ -49,6 +50,7 @@ renderer: none # --renderer
 remotes: {"https://git.example/a/b": deploy/vendor} # deploy/.qoslint.yaml:12
 baseline: deploy/known.json # deploy/.qoslint.yaml:28
 revisions: [main] # deploy/.qoslint.yaml:30
+fetch: {timeout: 5} # deploy/.qoslint.yaml:31
 exclude: [/deploy/old] # deploy/.qoslint.yaml:29
 clusters: # deploy/.qoslint.yaml:4
   - name: prod # deploy/.qoslint.yaml:5

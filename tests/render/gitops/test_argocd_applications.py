@@ -28,6 +28,7 @@ def test_chart_gets_release_and_namespace_from_application(argo, application):
         "app.yaml",
         ChartSpec("charts/web", "web", "shop", "1.36"),
         line=11,
+        declaration=("app.yaml", 11),
         namespace="shop",
         deployer="Application",
     )

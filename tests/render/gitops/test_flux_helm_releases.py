@@ -31,6 +31,7 @@ def test_release_uses_its_namespace_and_skips_tests(flux, release):
         "release.yaml",
         ChartSpec("charts/web", "web", "shop", "1.36", skip_tests=True),
         line=9,
+        declaration=("release.yaml", 9),
         namespace="shop",
         deployer="HelmRelease",
     )
@@ -184,7 +185,7 @@ spec: {url: oci://ghcr.io/stefanprodan/charts/podinfo, ref: {tag: 6.5.0}}
 
 def test_registry_chart_is_unresolved_unless_vendored(flux):
     (unresolved,) = flux({"r.yaml": OCI})
-    assert (unresolved.line, unresolved.remote) == (
+    assert (unresolved.line, unresolved.remote[:2]) == (
         5,
         ("ghcr.io/stefanprodan/charts/podinfo", True),
     )

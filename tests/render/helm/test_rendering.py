@@ -107,7 +107,7 @@ def test_missing_subchart_is_reported_at_its_line(tmp_path, embedded_helm):
     [error] = output.omitted
     assert error.message == (
         "dependency there 2.x from https://example.com is not in charts/; "
-        "run `helm dependency build`"
+        "run `qoslint fetch`, or run `helm dependency build`"
     )
     assert (error.file, error.line) == ("web/Chart.yaml", 6)
 

@@ -42,6 +42,7 @@ from qoslint.render.gitops.repository import (
     ReferencedPath,
 )
 from qoslint.render.records import normalize_repo_url
+from qoslint.render.remote.references import format_remedy
 from qoslint.render.secrets import iter_scalars
 from qoslint.source.document import RemoteDependency, load_yaml
 from qoslint.source.loader import YamlError
@@ -108,8 +109,9 @@ class _Expander:
         except (TemplateError, LimitError) as error:
             message = str(error)
         except RemoteRepositoryError as error:
-            message = f"the git generator reads another repository, {error.url}; {REMOTES_ADVICE}"
-            remote = RemoteDependency(normalize_repo_url(error.url))
+            remedy = format_remedy(error.source, REMOTES_ADVICE)
+            message = f"the git generator reads another repository, {error.url}; {remedy}"
+            remote = RemoteDependency(normalize_repo_url(error.url), source=error.source)
         else:
             if applications:
                 self.assumed |= dict.fromkeys(context.assumed, obj)

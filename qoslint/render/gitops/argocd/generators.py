@@ -31,9 +31,11 @@ from qoslint.render.gitops.objects import parse_selector
 from qoslint.render.gitops.repository import PIPE_ADVICE, LocalRepository
 from qoslint.render.helm.values import merge_maps
 from qoslint.render.records import ArgoCluster
+from qoslint.render.remote.references import build_argocd_source
 from qoslint.render.secrets import iter_scalars
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
+from qoslint.source.remote import RemoteSource, redact_url
 
 _MAX_PARAMETER_DEPTH = 100
 
@@ -63,10 +65,11 @@ ParameterSet: TypeAlias = dict[str, object]
 class RemoteRepositoryError(Exception):
     """A git generator reads a repository that has no local copy."""
 
-    def __init__(self, url: str) -> None:
+    def __init__(self, url: str, source: RemoteSource | None) -> None:
         """Store the URL of the repository."""
         super().__init__(url)
         self.url = url
+        self.source = source
 
 
 class GeneratorContext(NamedTuple):
@@ -141,9 +144,10 @@ def _add_values(
 
 def _run_git_generator(options: Fields, context: GeneratorContext) -> list[ParameterSet]:
     url = get_str(options, "repoURL")
-    root = context.argo.sources.find_root(url)
+    source = build_argocd_source(url, get_str(options, "revision"))
+    root = context.argo.sources.find_root(url, source)
     if root is None:
-        raise RemoteRepositoryError(url)
+        raise RemoteRepositoryError(redact_url(url), source)
     if list_items(options.get("directories")):
         parameter_sets = [
             _build_path_parameters(path, "", {}, options, context)

@@ -56,9 +56,11 @@ from qoslint.render.records import (
     build_chart_remote,
     normalize_repo_url,
 )
+from qoslint.render.remote.references import build_argocd_source, build_file_source, format_remedy
 from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values
 from qoslint.render.target import DirectorySpec, UnresolvedTarget
 from qoslint.source.document import RemoteDependency
+from qoslint.source.remote import RemoteSource, is_mounted, redact_url
 
 _SCHEME = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*):")
 _HELM_SECRETS = re.compile(r"secrets(?:\+(?:age|gpg)-import(?:-kubernetes)?://[^?]*\?|://)(\??)")
@@ -217,22 +219,28 @@ class _ValueFileResolver:
         reference, _, relative_path = name.partition("/")
         if reference.startswith("$") and reference in self._ref_sources:
             url = get_str(self._ref_sources[reference].data, "repoURL")
-            root = self._context.sources.find_root(url)
+            remote = _build_remote(self._ref_sources[reference])
+            root = self._context.sources.find_root(url, remote)
             if root is None:
                 self._source.reject(
-                    f"file '{name}' is in another repository, {url}; {REMOTES_ADVICE}",
+                    f"file '{name}' is in another repository, {redact_url(url)}; "
+                    f"{format_remedy(remote, REMOTES_ADVICE)}",
                     *field_path,
-                    remote=RemoteDependency(normalize_repo_url(url)),
+                    remote=RemoteDependency(normalize_repo_url(url), source=remote),
                 )
             return self._join_within_root(
                 root, f"/{self._source.expand_variables(relative_path)}", root, name, field_path
             )
         expanded = self._source.expand_variables(name)
         if _SCHEME.match(expanded):
+            remote = build_file_source(expanded) if expanded.startswith("http") else None
+            if fetched := self._context.repository.find_fetched(remote):
+                return fetched
             self._source.reject(
-                f"file '{name}' is remote; copy it into the repository and refer to it by path",
+                f"file '{redact_url(name)}' is remote; "
+                + format_remedy(remote, "copy it into the repository and refer to it by path"),
                 *field_path,
-                remote=RemoteDependency(expanded),
+                remote=RemoteDependency(redact_url(expanded), source=remote),
             )
         return self._join_within_root(self._directory, expanded, self._root, name, field_path)
 
@@ -451,6 +459,9 @@ def resolve_application(
         )
         field = "chart" if get_str(source.data, "chart") else "path"
         target = application.object.build_target(spec, *source.path, field)
+        if is_mounted(target.directory):
+            version_line = application.object.locate(*source.path, "targetRevision")
+            target = target._replace(version_line=version_line)
         yield target._replace(
             name=source.title,
             namespace=namespace,
@@ -485,33 +496,39 @@ def _build_spec(
     return _build_directory_spec(source, merged.data, directory, context)
 
 
+def _build_remote(source: ApplicationSource) -> RemoteSource | None:
+    fields = [get_str(source.data, key) for key in ("repoURL", "targetRevision", "chart")]
+    return None if any(map(PLACEHOLDER_VALUE.search, fields)) else build_argocd_source(*fields)
+
+
 def _locate_source(source: ApplicationSource, context: ArgoContext) -> tuple[str, str]:
     """Return the local root of the source's repository and the deployed directory."""
     url = get_str(source.data, "repoURL")
-    name = get_str(source.data, "chart")
+    name, remote = get_str(source.data, "chart"), _build_remote(source)
     if name:
         version = get_str(source.data, "targetRevision")
-        chart = repository.RemoteChart(url, name, version)
+        chart = repository.RemoteChart(url, name, version, remote)
         directory = repository.find_vendored_chart(chart, context.repository, context.sources)
         if directory is None:
             version_suffix = f", version {version}" if version else ""
             source.reject(
-                f"chart {name} ({url}{version_suffix}) is not in the repository; "
+                f"chart {name} ({redact_url(url)}{version_suffix}) is not in the repository; "
                 f"{repository.format_vendoring_advice(chart)}",
                 "chart",
-                remote=build_chart_remote(url, name),
+                remote=build_chart_remote(url, name, remote),
             )
         return directory, directory
     if not url:
         source.reject("repoURL is not set")
-    root = context.sources.find_root(url)
+    root = context.sources.find_root(url, remote)
     if root is None and PLACEHOLDER_VALUE.search(url):
         source.reject("repoURL depends on the labels or annotations of the cluster", "repoURL")
     if root is None:
         source.reject(
-            f"the source is another repository, {url}; {REMOTES_ADVICE}",
+            f"the source is another repository, {redact_url(url)}; "
+            f"{format_remedy(remote, REMOTES_ADVICE)}",
             "repoURL",
-            remote=RemoteDependency(normalize_repo_url(url)),
+            remote=RemoteDependency(normalize_repo_url(url), source=remote),
         )
     path = get_str(source.data, "path")
     relative_path = join_under_root(path)

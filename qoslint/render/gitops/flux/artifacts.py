@@ -11,6 +11,7 @@ from qoslint.render.gitops.flux.references import (
     ArtifactDefinition,
     FluxContext,
     FluxSourceRef,
+    find_remote_source,
     find_source_url,
     parse_source_ref,
     reject_object,
@@ -28,6 +29,7 @@ from qoslint.render.gitops.repository import (
 )
 from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
 from qoslint.render.records import normalize_repo_url
+from qoslint.render.remote.references import format_remedy
 from qoslint.source.document import RemoteDependency
 
 _FILE_SOURCE_KINDS = ("GitRepository", "Bucket", "OCIRepository")
@@ -68,14 +70,15 @@ def _resolve_source_root(
     source_ref: FluxSourceRef, owner: GitOpsObject, context: FluxContext, *field_path: str | int
 ) -> str:
     url = find_source_url(source_ref, owner, context.objects)
-    root = context.sources.find_root(url) if source_ref.kind in _FILE_SOURCE_KINDS else None
+    remote = find_remote_source(source_ref, owner, context.objects)
+    root = context.sources.find_root(url, remote) if source_ref.kind in _FILE_SOURCE_KINDS else None
     if root is None:
         title = source_ref.title if url == source_ref.title else f"{source_ref.title} ({url})"
         reject_object(
             owner,
-            f"{title} is not this repository; {REMOTES_ADVICE}",
+            f"{title} is not this repository; {format_remedy(remote, REMOTES_ADVICE)}",
             *field_path,
-            remote=RemoteDependency(normalize_repo_url(url)),
+            remote=RemoteDependency(normalize_repo_url(url), source=remote),
         )
     return root
 

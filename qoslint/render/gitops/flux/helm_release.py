@@ -21,6 +21,7 @@ from qoslint.core.fields import (
 )
 from qoslint.core.findings import Notice
 from qoslint.core.span import FieldPath
+from qoslint.render.errors import FileLine
 from qoslint.render.gitops import repository
 from qoslint.render.gitops.flux import artifacts
 from qoslint.render.gitops.flux.ignore import find_ignore_rules
@@ -32,6 +33,7 @@ from qoslint.render.gitops.flux.references import (
     find_data_object,
     find_source,
     find_source_url,
+    locate_source_version,
     parse_source_ref,
     reject_object,
 )
@@ -44,10 +46,12 @@ from qoslint.render.gitops.repository import (
 )
 from qoslint.render.helm.values import merge_maps
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
+from qoslint.render.remote.references import build_flux_source
 from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values
 from qoslint.render.target import PostRenderer, RenderTarget
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
+from qoslint.source.remote import is_mounted
 
 _PATH_SEGMENT = re.compile(r"(?:[^.\\]|\\.)+")
 _VARIABLE = re.compile(r"\$\{\w")
@@ -290,6 +294,7 @@ def _resolve_target(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
     field_path = chart_ref.field_path if chart_ref.owner is obj else ("spec",)
     yield obj.build_target(release, *field_path)._replace(
         namespace=release.namespace,
+        version_line=_locate_version(chart_ref, context) if is_mounted(directory) else None,
         post_renderers=tuple(_iter_post_renderers(spec)),
         has_values_from=bool(spec.get("valuesFrom")),
     )
@@ -417,7 +422,9 @@ def _resolve_registry_chart(
     name = chart_ref.chart or url.removesuffix("/").rpartition("/")[2]
     version = chart_ref.version or _find_source_version(chart_ref, context)
     known_url = url if url != chart_ref.source.title else ""
-    chart = repository.RemoteChart(known_url, name, version)
+    source = find_source(chart_ref.source, chart_ref.owner, context.objects)
+    remote = build_flux_source(source.data, name, version) if source else None
+    chart = repository.RemoteChart(known_url, name, version, remote)
     directory = repository.find_vendored_chart(chart, context.repository, context.sources)
     if directory is None:
         version_suffix = f", version {version}" if version else ""
@@ -427,7 +434,7 @@ def _resolve_registry_chart(
             f"chart {name} ({title}{version_suffix}) is not in the repository; "
             f"{repository.format_vendoring_advice(chart)}",
             *field_path,
-            remote=build_chart_remote(chart.url, name),
+            remote=build_chart_remote(chart.url, name, remote),
         )
     return directory
 
@@ -436,3 +443,9 @@ def _find_source_version(chart_ref: FluxChartRef, context: FluxContext) -> str:
     source = find_source(chart_ref.source, chart_ref.owner, context.objects)
     ref = get_field(source.data, "spec", "ref") if source else None
     return get_str(ref, "tag") or get_str(ref, "semver")
+
+
+def _locate_version(chart_ref: FluxChartRef, context: FluxContext) -> FileLine | None:
+    if chart_ref.source.kind == "HelmRepository":
+        return chart_ref.owner.locate(*chart_ref.field_path[:-1], "version")
+    return locate_source_version(chart_ref.source, chart_ref.owner, context.objects)

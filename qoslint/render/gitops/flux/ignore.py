@@ -10,11 +10,13 @@ from qoslint.core.fields import get_field, get_str, iter_strings, secure_join
 from qoslint.render.gitops.flux.references import (
     FluxContext,
     FluxSourceRef,
+    find_remote_source,
     find_source,
     find_source_url,
 )
 from qoslint.render.gitops.globs import compile_doublestar_glob
 from qoslint.render.gitops.objects import GitOpsObject
+from qoslint.source.remote import split_mount
 
 _DEFAULT_NAMES = frozenset(
     {".github", ".circleci", ".travis.yml", ".gitlab-ci.yml", "appveyor.yml", ".drone.yml"}
@@ -37,6 +39,8 @@ class IgnoreRules(NamedTuple):
 
         The last matching pattern wins. Unlike in Git, it can restore a file in any directory.
         """
+        if split_mount(file)[0] != split_mount(self.root)[0]:
+            return False  # a remote base
         path = file.removeprefix(f"{self.root}/")
         if self.sparse_checkout and not path.startswith(self.sparse_checkout):
             return True
@@ -64,8 +68,10 @@ def find_ignore_rules(
     """Return the exclusions of the source that `owner` refers to."""
     source = find_source(source_ref, owner, context.objects)
     spec = get_field(source and source.data, "spec")
+    remote = find_remote_source(source_ref, owner, context.objects)
     return IgnoreRules(
-        context.sources.find_root(find_source_url(source_ref, owner, context.objects)) or "",
+        context.sources.find_root(find_source_url(source_ref, owner, context.objects), remote)
+        or "",
         get_str(spec, "ignore"),
         tuple(map(secure_join, iter_strings(get_field(spec, "sparseCheckout")))),
     )

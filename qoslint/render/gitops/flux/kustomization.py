@@ -23,6 +23,7 @@ from qoslint.render.gitops.flux.references import (
     FluxContext,
     find_data_object,
     find_source,
+    locate_source_version,
     parse_source_ref,
     reject_object,
 )
@@ -33,6 +34,7 @@ from qoslint.render.kustomize.inputs import collect_build_inputs
 from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
 from qoslint.render.records import Overlay
 from qoslint.render.target import RenderTarget
+from qoslint.source.remote import is_mounted
 
 
 def translate_common_metadata(metadata: object) -> dict[str, object]:
@@ -117,6 +119,9 @@ def resolve_kustomization(
     yield obj.build_target(overlay, "spec", "path")._replace(
         namespace=get_str(spec, "targetNamespace") or None,
         variables=variables.known,
+        version_line=locate_source_version(source_ref, obj, context.objects)
+        if is_mounted(directory)
+        else None,
         all_variables_known=not variables.missing,
         use_variable_defaults=bool(variables.missing)
         and all(is_true(item, "optional") for item in variables.missing),

@@ -7,6 +7,7 @@ from typing import NamedTuple, NoReturn
 
 from qoslint.core.fields import Fields, as_string_map, get_field, get_str, iter_mappings, list_items
 from qoslint.core.span import FieldPath
+from qoslint.render.errors import FileLine
 from qoslint.render.gitops.objects import (
     GitOpsObject,
     GitOpsObjectIndex,
@@ -21,8 +22,10 @@ from qoslint.render.gitops.repository import (
     UnresolvedTargetError,
 )
 from qoslint.render.kustomize.inputs import KustomizationLoader
+from qoslint.render.remote.references import build_flux_source, find_flux_ref_field
 from qoslint.render.secrets import is_encrypted_value, read_data_entries
 from qoslint.source.document import RemoteDependency
+from qoslint.source.remote import RemoteSource, strip_credentials
 
 SOURCE_GROUP = "source.toolkit.fluxcd.io"
 
@@ -85,7 +88,23 @@ def find_source_url(
     if source_ref.kind == "Bucket":
         spec = get_field(obj.data, "spec")
         return f"{get_str(spec, 'endpoint')}/{get_str(spec, 'bucketName')}"
-    return get_str(obj.data, "spec", "url") or source_ref.title
+    return strip_credentials(get_str(obj.data, "spec", "url")) or source_ref.title
+
+
+def find_remote_source(
+    source_ref: FluxSourceRef, owner: GitOpsObject, objects: GitOpsObjectIndex
+) -> RemoteSource | None:
+    """Return the repository or artifact to fetch for a source, or None if that is not possible."""
+    obj = find_source(source_ref, owner, objects)
+    return build_flux_source(obj.data) if obj and obj.kind != "HelmRepository" else None
+
+
+def locate_source_version(
+    source_ref: FluxSourceRef, owner: GitOpsObject, objects: GitOpsObjectIndex
+) -> FileLine | None:
+    """Return the line that selects the revision of a source, if the object is found."""
+    obj = find_source(source_ref, owner, objects)
+    return obj.locate("spec", "ref", find_flux_ref_field(obj.data)) if obj else None
 
 
 def reject_object(

@@ -1,0 +1,169 @@
+"""Discovery with remote sources: render, fetch what is missing, and repeat."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import cache
+from typing import Literal, NamedTuple, TypeAlias
+
+from qoslint.core.errors import UsageError
+from qoslint.core.findings import Notice
+from qoslint.core.text import join_truncated
+from qoslint.render.discovery.result import Discovery
+from qoslint.render.errors import FileLine
+from qoslint.render.remote.lock import LOCK_FILE, ResolvedSource, format_lock, read_lock
+from qoslint.render.remote.options import FetchOptions
+from qoslint.render.remote.store import Mounts, SourceStore, StoredSource
+from qoslint.results.fetch import FetchDocument, SourceRow, SourceStatus
+from qoslint.source.remote import RemoteSource
+from qoslint.source.worktree import WorkTree
+
+MAX_SOURCES = 2000
+_MAX_ROUNDS = 10
+Discover: TypeAlias = Callable[[Mounts], Discovery]
+FetchMode: TypeAlias = Literal["missing", "all", "update"]
+"""`missing` starts with the pinned sources in the cache. `all` starts with none, which takes more
+rounds but finds every reference. `update` also ignores the cache and the lock file."""
+
+
+class FetchResult(NamedTuple):
+    """The `fetch` document, and the text of a lock file for it."""
+
+    document: FetchDocument
+    lock: str
+    notices: tuple[Notice, ...]
+
+
+def discover_with_sources(
+    discover: Discover, tree: WorkTree, paths: Sequence[str], options: FetchOptions
+) -> tuple[Discovery, Mounts]:
+    """Run `discover` with the cached sources, after fetching if `options` enables that."""
+    if options.enabled or options.locked:
+        fetcher = Fetcher(tree, paths, options, "all" if options.locked else "missing")
+        return fetcher.run(discover), fetcher.mounts
+    mounts = Mounts()
+    if options.directory:
+        store = SourceStore(options.directory, options.mirrors)
+        lock = read_lock(tree, skip_invalid=options.skip_invalid_lock) or {}
+        mounts = Mounts(cache(lambda source_id: store.find(source_id, lock.get(source_id))))
+    return discover(mounts), mounts
+
+
+class Fetcher:
+    """The state of fetching for one revision."""
+
+    def __init__(
+        self, tree: WorkTree, paths: Sequence[str], options: FetchOptions, mode: FetchMode
+    ) -> None:
+        """Read the lock file. Raise QoslintError if it or the cache directory is unusable."""
+        if options.directory is None:
+            raise UsageError("fetching needs a cache outside the project; set --cache-dir")
+        self._root, self._options, self._mode = tree.root, options, mode
+        self._is_partial = not {".", ""} & {*paths}
+        self._store = SourceStore(options.directory, options.mirrors)
+        lock = read_lock(tree, skip_invalid=mode == "update" or options.skip_invalid_lock)
+        if lock is None and options.locked:
+            raise UsageError(f"{LOCK_FILE} does not exist; run `qoslint fetch --lock`")
+        self._previous = lock or {}
+        self._lock = {} if mode == "update" else self._previous
+        self._references: dict[RemoteSource, FileLine] = {}
+        self._stored: dict[str, StoredSource] = {}
+        self._statuses: dict[str, SourceStatus] = {}
+        self._errors: dict[str, str] = {}
+        self._notices: list[Notice] = []
+        self.mounts = Mounts(self._find_mount, self._errors)
+
+    def run(self, discover: Discover) -> Discovery:
+        """Fetch until the rendered output names no new source, and return that output.
+
+        Raises:
+            UsageError: `locked` is set and the lock file is stale.
+        """
+        discovery, depth = discover(self.mounts), 0
+        while new := sorted(discovery.missing_sources.keys() - self._references.keys()):
+            depth += 1
+            self._require_locked([item.title for item in new if item.id not in self._lock], "lacks")
+            limit = max(MAX_SOURCES - len(self._references), 0) if depth <= _MAX_ROUNDS else 0
+            self._references |= {source: discovery.missing_sources[source] for source in new}
+            for source in new[limit:]:
+                self._errors[source.id] = (
+                    f"the limit of {MAX_SOURCES} sources or {_MAX_ROUNDS} levels is exceeded"
+                )
+            self._fetch(new[:limit])
+            discovery = discover(self.mounts)
+        if self._is_complete:
+            unused = [item.url for item in self._lock.values() if item.id not in self._stored]
+            self._require_locked(unused, "has unused entries for")
+        return discovery._replace(assumptions=(*discovery.assumptions, *self._notices))
+
+    def build_result(self) -> FetchResult:
+        """Describe the sources. The lock keeps old entries unless they are certainly unused."""
+        entries: Mapping[str, ResolvedSource] = {
+            **({} if self._is_complete else self._previous),
+            **{key: stored.resolved for key, stored in self._stored.items()},
+        }
+        rows = sorted(self._iter_rows(), key=lambda row: (row["url"], row["requested"]))
+        document = FetchDocument(schemaVersion=1, sources=rows)
+        return FetchResult(document, format_lock(entries.values()), tuple(self._notices))
+
+    @property
+    def _is_complete(self) -> bool:
+        return not self._is_partial and len(self._stored) == len(self._references)
+
+    def _require_locked(self, urls: Sequence[str], problem: str) -> None:
+        if urls and self._options.locked:
+            raise UsageError(
+                f"{LOCK_FILE} is stale: it {problem} {join_truncated(urls, len(urls))}; "
+                "run `qoslint fetch --lock`"
+            )
+
+    def _find_mount(self, source_id: str) -> StoredSource | None:
+        if source_id in self._stored or self._mode != "missing":
+            return self._stored.get(source_id)
+        return self._find_current(source_id)
+
+    def _find_current(self, source_id: str) -> StoredSource | None:
+        """Return a cached source that needs no request because it is locked or pinned."""
+        locked = self._lock.get(source_id)
+        stored = None if self._mode == "update" else self._store.find(source_id, locked)
+        return stored if stored and (locked or stored.is_pinned) else None
+
+    def _fetch(self, sources: Sequence[RemoteSource]) -> None:
+        for source in sources:
+            if stored := self._find_current(source.id):
+                self._stored[source.id], self._statuses[source.id] = stored, "cached"
+        pending = [source for source in sources if source.id not in self._stored]
+        if not pending or not self._options.enabled:
+            return
+        # Offline runs never load the network libraries.
+        from qoslint.render.download.downloader import download_sources
+
+        results = download_sources(pending, self._lock, self._store, self._options, self._root)
+        for source, result in results.items():
+            if isinstance(result, StoredSource):
+                self._stored[source.id], self._statuses[source.id] = result, "fetched"
+            elif (
+                result.is_unreachable
+                and self._mode != "update"
+                and (stored := self._store.find(source.id, self._lock.get(source.id)))
+            ):
+                self._stored[source.id], self._statuses[source.id] = stored, "cached"
+                message = f"Using a cached copy of {source.title}: {result.message}."
+                self._notices.append(Notice(message, *self._references[source]))
+            else:
+                self._errors[source.id] = result.message
+
+    def _iter_rows(self) -> Iterator[SourceRow]:
+        for source, (file, line) in self._references.items():
+            stored = self._stored.get(source.id)
+            yield SourceRow(
+                kind=source.kind,
+                url=source.title,
+                requested=source.ref or source.range,
+                version=stored.resolved.version if stored else None,
+                digest=stored.resolved.digest if stored else None,
+                status=self._statuses.get(source.id, "failed"),
+                error=self._errors.get(source.id),
+                file=file,
+                line=line,
+            )

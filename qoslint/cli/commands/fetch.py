@@ -1,0 +1,61 @@
+"""`qoslint fetch`: download remote sources into the cache."""
+
+from __future__ import annotations
+
+import click
+
+from qoslint.api.project import load
+from qoslint.cli.help import GroupedCommand
+from qoslint.cli.options import (
+    PROJECT_OPTIONS,
+    load_options,
+    output_options,
+    paths_argument,
+)
+from qoslint.cli.output import Output, write_output
+from qoslint.cli.progress import show_progress
+from qoslint.cli.streams import print_stderr
+from qoslint.config.overrides import Options
+from qoslint.core.errors import UsageError
+from qoslint.output.commands.fetch import render_fetch
+from qoslint.output.formats.summary import format_notice
+from qoslint.render.remote.lock import LOCK_FILE
+
+
+@click.command("fetch", cls=GroupedCommand)
+@paths_argument
+@click.option("--lock", is_flag=True, help="Write the versions and digests to qoslint.lock.")
+@click.option(
+    "--update",
+    is_flag=True,
+    help="Resolve all versions again, and update an existing qoslint.lock.",
+)
+@load_options(*(name for name in PROJECT_OPTIONS if name not in ("fetch", "nodes")))
+@output_options("text", "json")
+def command(
+    paths: tuple[str, ...], lock: bool, update: bool, options: Options, output: Output
+) -> int:
+    """Download remote charts, bases and repositories.
+
+    The other commands then read them from the cache, without using the network. Exits with status 1
+    if a source cannot be fetched.
+
+    \b
+    Examples:
+      qoslint fetch
+      qoslint fetch --lock
+    """
+    if options.get("locked") and (lock or update):
+        raise UsageError("--locked cannot be used with --lock or --update")
+    project = load(paths, **options)
+    with show_progress():
+        result = project.fetch(update=update)
+    for notice in result.notices:
+        print_stderr(f"qoslint: {format_notice(notice)}")
+    output.print(result.document, render_fetch)
+    lock_file = project.config.root / LOCK_FILE
+    if lock or (update and lock_file.exists()):
+        write_output(result.lock, str(lock_file))
+        if output.style.verbosity >= 0:
+            print_stderr(f"qoslint: wrote {LOCK_FILE}")
+    return int(any(row["error"] for row in result.document["sources"]))

@@ -1,0 +1,33 @@
+"""Text output of `fetch`."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from qoslint.core.text import format_count
+from qoslint.output.console import Block, Table, join, render, styled
+from qoslint.output.style import Style
+from qoslint.results.fetch import FetchDocument
+
+
+def render_fetch(document: FetchDocument, style: Style) -> str:
+    """List the new sources (all with -v), then the failures and the totals."""
+    sources = document["sources"]
+    listed = ("fetched", "cached")[: style.verbosity + 1]
+    rows = [
+        [row["url"], row["version"] or "-", row["status"]]
+        for row in sources
+        if row["status"] in listed
+    ]
+    blocks: list[Block] = [Table(["SOURCE", "VERSION", "STATUS"], rows), ""] if rows else []
+    for row in sources:
+        if row["error"]:
+            name = f"{row['url']} {row['requested']}".rstrip()
+            location = styled(f"{row['file']}:{row['line']}:", "strong")
+            blocks.append(join(location, f" cannot fetch {name}: {row['error']}"))
+    counts = Counter(row["status"] for row in sources)
+    totals = ", ".join(
+        f"{counts[key]} {key}" for key in ("fetched", "cached", "failed") if counts[key]
+    )
+    summary = f"{format_count(len(sources), 'remote source')}: {totals}."
+    return render([*blocks, summary if sources else "No remote sources to fetch."], style)

@@ -1,0 +1,1 @@
+"""Downloads of remote sources. This is the only package that uses the network."""

@@ -1,0 +1,65 @@
+"""Charts from HTTP Helm repositories, and single files."""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from functools import cache
+from urllib.parse import urljoin
+
+from qoslint.core.fields import Fields, get_field, get_str, iter_mappings, iter_strings
+from qoslint.render.download.archives import extract_tgz, verify_digest
+from qoslint.render.download.errors import FetchError, NotFoundError
+from qoslint.render.download.http import require_success
+from qoslint.render.download.job import Download, Job, select_version
+from qoslint.render.download.oci import resolve_artifact
+from qoslint.source.document import load_yaml
+from qoslint.source.loader import YamlError
+from qoslint.source.remote import FILE_NAME, RemoteSource
+
+_SECTION_END = re.compile(r"\n {0,2}\w")
+
+
+def resolve_file(job: Job) -> Download:
+    """Download a file, or raise FetchError."""
+    content = require_success(job.session.get(job.source.url)).content
+    return Download("", verify_digest(content), lambda to: (to / FILE_NAME).write_bytes(content))
+
+
+def resolve_chart(job: Job) -> Download:
+    """Look up a chart in the index of its repository, or raise FetchError."""
+    source = job.source
+    if source.url.startswith("oci://"):  # a registry that mirrors the repository
+        artifact = RemoteSource("oci", f"{source.url}/{source.name}", range=source.range)
+        return resolve_artifact(job._replace(source=artifact))
+    index = job.read_shared(f"{source.url}/index.yaml").decode(errors="replace")
+    entries = {str(item.get("version")): item for item in _parse_entries(index, source.name)[::-1]}
+    if not entries:
+        raise NotFoundError(f"the repository has no chart {source.name!r}")
+    version = select_version(entries, source.range)
+    link = next(iter_strings(entries[version].get("urls")), "")
+    url = job.policy.apply_mirror(link) if "://" in link else urljoin(f"{source.url}/", link)
+    if url.startswith("oci://"):
+        artifact = RemoteSource("oci", re.sub(r":[^/]*$", "", url), range=version)
+        return resolve_artifact(job._replace(source=artifact))
+    listed = get_str(entries[version], "digest").removeprefix("sha256:").lower()
+    expected = listed and f"sha256:{listed}"
+
+    @cache
+    def download() -> bytes:
+        response = require_success(job.session.get(url, headers={"Accept-Encoding": "identity"}))
+        verify_digest(response.content, expected)
+        return response.content
+
+    digest = expected or verify_digest(download())
+    return Download(version, digest, lambda to: extract_tgz(download(), to, is_chart=True))
+
+
+def _parse_entries(index: str, name: str) -> list[Fields]:
+    # An index can have tens of megabytes. In Helm's own layout, one chart can be parsed alone.
+    heading = f"\n  {name}:\n"
+    section = _SECTION_END.split(index.partition(heading)[2], maxsplit=1)[0]
+    for text in (f"entries:{heading}{section}", index) if section else (index,):
+        with suppress(YamlError):
+            return list(iter_mappings(get_field(load_yaml(text), "entries", name)))
+    raise FetchError("the repository's index.yaml is not valid YAML")

@@ -1,0 +1,149 @@
+"""Parallel downloads into the cache."""
+
+from __future__ import annotations
+
+import multiprocessing
+import re
+import threading
+from collections.abc import Mapping, Sequence
+from contextlib import closing, suppress
+from multiprocessing.pool import ThreadPool
+from pathlib import Path
+from typing import NamedTuple
+
+from qoslint.core.progress import stage
+from qoslint.render.download.charts import resolve_chart, resolve_file
+from qoslint.render.download.credentials import load_helm_repositories
+from qoslint.render.download.errors import FetchError, UnreachableError
+from qoslint.render.download.git import resolve_revision
+from qoslint.render.download.http import GuardedAdapter, require_success
+from qoslint.render.download.job import EXACT_VERSION, Job
+from qoslint.render.download.oci import resolve_artifact
+from qoslint.render.download.policy import UrlPolicy
+from qoslint.render.helm.semver import is_version_in_range
+from qoslint.render.remote.lock import LOCK_FILE, ResolvedSource
+from qoslint.render.remote.options import FetchOptions
+from qoslint.render.remote.store import SourceStore, StoredSource
+from qoslint.source.remote import RemoteSource
+
+_MAX_PARALLEL_DOWNLOADS = 6
+_RESOLVERS = {
+    "chart": resolve_chart,
+    "oci": resolve_artifact,
+    "git": resolve_revision,
+    "file": resolve_file,
+}
+_IMMUTABLE_REF = re.compile(r"\d\.\d+\.\d|[0-9a-f]{40}|^[0-9a-f]{7,}$")
+_UPDATE_ADVICE = "run `qoslint fetch --update` if this is expected"
+
+
+class FetchFailure(NamedTuple):
+    """The reason why a source was not fetched, without a final period."""
+
+    message: str
+    is_unreachable: bool = False
+
+
+def download_sources(
+    sources: Sequence[RemoteSource],
+    lock: Mapping[str, ResolvedSource],
+    store: SourceStore,
+    options: FetchOptions,
+    root: Path,
+) -> Mapping[RemoteSource, StoredSource | FetchFailure]:
+    """Download sources into `store`, at their locked versions. A failure affects only its source.
+
+    No program is run from `root`, the checked repository.
+    """
+    policy = UrlPolicy(options)
+    results: dict[RemoteSource, StoredSource | FetchFailure] = dict.fromkeys(
+        sources, FetchFailure("the download timed out", is_unreachable=True)
+    )
+    # Unlike an executor's threads, these do not delay the exit after Ctrl-C or a stalled download.
+    with (
+        closing(GuardedAdapter(policy, load_helm_repositories())) as adapter,
+        ThreadPool(_MAX_PARALLEL_DOWNLOADS) as pool,
+        suppress(multiprocessing.TimeoutError),
+    ):
+        downloader = _Downloader(policy, adapter, store, root)
+        finished = pool.imap_unordered(
+            lambda source: (source, downloader.try_download(source, lock.get(source.id))), sources
+        )
+        for count in range(len(sources)):
+            with stage(f"fetching remote sources ({count} of {len(sources)} done)"):
+                results.update([finished.next(2 * options.deadline)])
+    return results
+
+
+class _Downloader:
+    def __init__(
+        self, policy: UrlPolicy, adapter: GuardedAdapter, store: SourceStore, root: Path
+    ) -> None:
+        self._policy = policy
+        self._adapter = adapter
+        self._store = store
+        self._root = root
+        self._locks: dict[str, threading.Lock] = {}
+        self._shared: dict[str, bytes | FetchError] = {}
+
+    def try_download(
+        self, source: RemoteSource, locked: ResolvedSource | None
+    ) -> StoredSource | FetchFailure:
+        try:
+            with self._store.create_scratch() as scratch:
+                return self._download(source, locked, scratch)
+        except FetchError as error:
+            return FetchFailure(str(error), isinstance(error, UnreachableError))
+        except (OSError, ValueError, RecursionError) as error:
+            # The full message can contain a URL or header with credentials.
+            reason = getattr(error, "strerror", None)
+            return FetchFailure(reason or f"invalid URL or response ({type(error).__name__})")
+
+    def _download(
+        self, source: RemoteSource, locked: ResolvedSource | None, scratch: Path
+    ) -> StoredSource:
+        request = _apply_lock(source, locked) if locked else source
+        request = request._replace(url=self._policy.apply_mirror(source.url))
+        self._policy.check(request.url)
+        session = self._adapter.create_session()
+        job = Job(request, self._policy, session, self._read_shared, self._root, scratch)
+        version, digest, write = _RESOLVERS[source.kind](job)
+        if locked and digest != locked.digest:
+            raise FetchError(f"digest {digest[:19]} does not match {LOCK_FILE}; {_UPDATE_ADVICE}")
+        key = f"{source.kind} {digest} {source.name}"
+        with self._locks.setdefault(key, threading.Lock()):
+            directory = self._store.add_tree(key, write)
+        requested = source.ref or source.range
+        resolved = locked or ResolvedSource(source.title, requested, version, digest, source.id)
+        stored = StoredSource(resolved, directory, _is_pinned(source))
+        self._store.record(stored, is_latest=locked is None)
+        return stored
+
+    def _read_shared(self, url: str) -> bytes:
+        with self._locks.setdefault(url, threading.Lock()):
+            if url not in self._shared:
+                try:
+                    response = self._adapter.create_session().get(url)
+                    self._shared[url] = require_success(response).content
+                except FetchError as error:
+                    self._shared[url] = error
+        result = self._shared[url]
+        if isinstance(result, FetchError):
+            raise result
+        return result
+
+
+def _is_pinned(source: RemoteSource) -> bool:
+    if source.range:
+        return EXACT_VERSION.fullmatch(source.range.lstrip("= ")) is not None
+    name = source.url.split("/", 3)[-1] if source.kind == "file" else source.ref
+    return "refs/heads/" not in name and _IMMUTABLE_REF.search(name) is not None
+
+
+def _apply_lock(source: RemoteSource, locked: ResolvedSource) -> RemoteSource:
+    """Narrow a reference to its locked version. An edited lock cannot select any other."""
+    if source.range:
+        if locked.version != source.range and not is_version_in_range(locked.version, source.range):
+            raise FetchError(f"{LOCK_FILE} has version {locked.version!r}; {_UPDATE_ADVICE}")
+        return source._replace(range=locked.version)
+    return source if _is_pinned(source) else source._replace(ref=locked.digest)

@@ -1,0 +1,13 @@
+"""Download errors."""
+
+
+class FetchError(Exception):
+    """A source cannot be fetched. The message has no credentials and no final period."""
+
+
+class NotFoundError(FetchError):
+    """The server does not have the source."""
+
+
+class UnreachableError(FetchError):
+    """The server did not respond."""

@@ -1,0 +1,155 @@
+"""An HTTP session that applies the URL policy and the limits to every request and redirect."""
+
+from __future__ import annotations
+
+import os
+import socket
+import ssl
+import time
+from collections.abc import Sequence
+from http.cookiejar import DefaultCookiePolicy
+from typing import Any
+
+import requests
+import urllib3
+from requests.adapters import HTTPAdapter
+from urllib3.connection import HTTPSConnection
+
+from qoslint import __version__
+from qoslint.core.fields import Fields, get_str
+from qoslint.core.process import MIB
+from qoslint.render.download.errors import FetchError, NotFoundError, UnreachableError
+from qoslint.render.download.policy import Origin, UrlPolicy, parse_origin, require_public_address
+
+MAX_RESPONSE_BYTES = 128 * MIB
+_MAX_CONNECT_SECONDS = 5
+_RETRY = urllib3.Retry(
+    total=3,
+    connect=1,
+    read=1,
+    other=0,
+    status_forcelist=(429, 500, 502, 503, 504),
+    backoff_factor=0.5,
+    raise_on_status=False,
+    respect_retry_after_header=False,
+)
+
+
+class _PublicConnection(HTTPSConnection):
+    """Checks the peer, because a second DNS lookup can return a different address."""
+
+    def _new_conn(self) -> socket.socket:
+        connection = super()._new_conn()
+        try:
+            require_public_address(self.host, connection.getpeername()[0])
+        except FetchError:
+            connection.close()
+            raise
+        return connection
+
+
+class _PublicPool(urllib3.HTTPSConnectionPool):
+    ConnectionCls = _PublicConnection
+
+
+class GuardedAdapter(HTTPAdapter):
+    """The transport of all sessions in a run."""
+
+    def __init__(self, policy: UrlPolicy, helm_repositories: Sequence[Fields]) -> None:
+        """Use the passwords and certificates of `helm_repositories` for their own servers."""
+        super().__init__(max_retries=_RETRY)
+        self._policy = policy
+        self._repositories = helm_repositories
+        self._unreachable: set[Origin] = set()
+        self._public = HTTPAdapter(max_retries=_RETRY)
+        self._public.poolmanager.pool_classes_by_scheme = {"https": _PublicPool}
+
+    def create_session(self) -> requests.Session:
+        """Return a session for one thread. Its requests raise FetchError."""
+        session = requests.Session()
+        session.adapters.clear()
+        session.mount("", self)
+        session.max_redirects = 10
+        session.headers["User-Agent"] = f"qoslint/{__version__}"
+        session.cookies.set_policy(DefaultCookiePolicy(allowed_domains=[]))
+        # Helm ignores ~/.netrc, and its `default` entry would be sent to any host.
+        session.trust_env = False
+        return session
+
+    def close(self) -> None:
+        """Close all connections."""
+        self._public.close()
+        super().close()
+
+    def send(self, request: requests.PreparedRequest, *_: Any, **__: Any) -> requests.Response:  # noqa: ANN401
+        """Send one request, and read the whole response."""
+        url, options = request.url or "", self._policy.options
+        origin, _addresses = self._policy.check(url)
+        if origin in self._unreachable:
+            raise UnreachableError(f"cannot connect to {origin.host}")
+        repository = self._find_repository(origin, url)
+        if get_str(repository, "password") and "Authorization" not in request.headers:
+            request.prepare_auth((get_str(repository, "username"), get_str(repository, "password")))
+        certificate = get_str(repository, "certFile"), get_str(repository, "keyFile")
+        send = super().send if self._policy.is_allowed(origin) else self._public.send
+        try:
+            response = send(
+                request,
+                stream=True,
+                timeout=(min(options.timeout, _MAX_CONNECT_SECONDS), options.timeout),
+                verify=get_str(repository, "caFile") or _find_ca_bundle() or True,
+                cert=certificate if all(certificate) else None,
+                proxies=requests.utils.get_environ_proxies(url),
+            )
+            with response:
+                response._content = _read_body(response, time.monotonic() + options.deadline)
+        # The messages of these errors contain URLs, which can be signed.
+        except requests.exceptions.SSLError as error:
+            message = f"TLS failed for {origin.host}; set SSL_CERT_FILE to trust a private CA"
+            raise FetchError(message) from error
+        except (OSError, urllib3.exceptions.HTTPError) as error:
+            cause = getattr(next(iter(error.args), None), "reason", error)
+            if isinstance(cause, urllib3.exceptions.ReadTimeoutError | TimeoutError):
+                raise UnreachableError(f"the request to {origin.host} timed out") from error
+            if isinstance(cause, urllib3.exceptions.ProtocolError):
+                raise UnreachableError(f"{origin.host} closed the connection") from error
+            if isinstance(cause, urllib3.exceptions.ConnectTimeoutError):
+                self._unreachable.add(origin)
+            raise UnreachableError(f"cannot connect to {origin.host}") from error
+        return response
+
+    def _find_repository(self, origin: Origin, url: str) -> Fields:
+        return max(
+            (item for item in self._repositories if parse_origin(get_str(item, "url")) == origin),
+            key=lambda item: -len(url.removeprefix(get_str(item, "url"))),
+            default={},
+        )
+
+
+def _find_ca_bundle() -> str | None:
+    paths = ssl.get_default_verify_paths()
+    return os.environ.get("SSL_CERT_FILE") or os.environ.get("REQUESTS_CA_BUNDLE") or paths.cafile
+
+
+def _read_body(response: requests.Response, deadline: float) -> bytes:
+    body = bytearray()
+    # Some servers declare a .tgz as gzip-encoded, but its digest is that of the compressed file.
+    decode = response.request.headers.get("Accept-Encoding") != "identity"
+    while chunk := response.raw.read1(MIB, decode_content=decode):
+        body += chunk
+        if len(body) > MAX_RESPONSE_BYTES:
+            raise FetchError(f"the download is larger than {MAX_RESPONSE_BYTES // MIB} MiB")
+        if time.monotonic() > deadline:
+            raise TimeoutError
+    return bytes(body)
+
+
+def require_success(response: requests.Response) -> requests.Response:
+    """Return a response with status 200, or raise FetchError."""
+    status = response.status_code
+    if status == requests.codes.ok:
+        return response
+    message = f"{urllib3.util.parse_url(response.url).host} returned HTTP {status}"
+    if status in (requests.codes.unauthorized, requests.codes.forbidden):
+        raise FetchError(f"{message}; check your credentials")
+    raise (NotFoundError if status == requests.codes.not_found else FetchError)(message)

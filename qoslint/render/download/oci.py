@@ -1,0 +1,132 @@
+"""Charts and Flux artifacts from OCI registries."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+from urllib.parse import urljoin
+
+import requests
+from oras.auth import get_auth_backend
+from oras.logger import logger
+
+from qoslint.core.fields import get_field, get_str, iter_mappings, iter_strings
+from qoslint.render.download.archives import extract_tgz, verify_digest
+from qoslint.render.download.credentials import find_registry_login
+from qoslint.render.download.errors import FetchError, NotFoundError
+from qoslint.render.download.http import require_success
+from qoslint.render.download.job import EXACT_VERSION, Download, Job, select_version
+from qoslint.render.download.policy import parse_origin
+
+_CHART_CONFIG = "application/vnd.cncf.helm.config.v1+json"
+_CHART_LAYER = "application/vnd.cncf.helm.chart.content.v1.tar+gzip"
+_MANIFEST_TYPES = (
+    "application/vnd.oci.image.manifest.v1+json, "
+    "application/vnd.docker.distribution.manifest.v2+json"
+)
+_DIGEST = re.compile(r"sha256:[0-9a-f]{64}")
+_TAG = re.compile(r"\w[\w.-]{0,127}", re.ASCII)
+_REPOSITORY = re.compile(r"(oci|https?)://([^/]+)((?:/\w[\w.-]*)+)", re.ASCII)
+_MAX_TAG_PAGES = 200
+
+logger.log_handler.clear()  # Failures are reported as findings.
+
+
+class _Repository:
+    """A repository in a registry. ORAS authenticates; its own client retries for minutes."""
+
+    def __init__(self, job: Job) -> None:
+        match = _REPOSITORY.fullmatch(job.source.url)
+        if match is None:
+            raise FetchError("the URL is not a valid OCI repository")
+        scheme, host, path = match.groups()
+        self._job = job
+        self._host = "registry-1.docker.io" if host in ("docker.io", "index.docker.io") else host
+        self._base = f"{'http' if scheme == 'http' else 'https'}://{self._host}/v2{path}/"
+        self._headers = {"Accept": _MANIFEST_TYPES, "Accept-Encoding": "identity"}
+
+    def get(self, path: str) -> requests.Response:
+        url = urljoin(self._base, path)
+        if parse_origin(url) != parse_origin(self._base):
+            raise FetchError("the registry links to another host")
+        response = self._job.session.get(url, headers=self._headers)
+        # Only the registry itself may say where to send its credentials.
+        if response.status_code == requests.codes.unauthorized:
+            is_own = parse_origin(response.url) == parse_origin(url)
+            headers = self._authenticate(response, use_login=is_own and url.startswith("https:"))
+            if is_own:
+                self._headers = headers
+            response = self._job.session.get(response.url, headers=headers)
+        return require_success(response)
+
+    def _authenticate(self, challenge: requests.Response, *, use_login: bool) -> dict[str, str]:
+        headers = {key: value for key, value in self._headers.items() if key != "Authorization"}
+        login = find_registry_login(self._host, self._job.root) if use_login else None
+        is_bearer = re.match(
+            r'(?i:bearer) .*\brealm="http.+"', challenge.headers.get("Www-Authenticate", "")
+        )
+        if login or is_bearer:
+            backend = get_auth_backend("token" if is_bearer else "basic", self._job.session)
+            if login:
+                backend.set_basic_auth(*login)
+            with suppress(AttributeError):  # a malformed challenge or token
+                headers, _ = backend.authenticate_request(challenge, headers)
+        return headers
+
+    def get_manifest(self, version: str) -> requests.Response:
+        # Tags cannot contain "+", so Helm writes "_".
+        ref = version.replace("+", "_").rpartition("@")[2]
+        if not _DIGEST.fullmatch(ref) and not _TAG.fullmatch(ref):
+            raise FetchError(f"{version!r} is not a valid tag or digest")
+        response = self.get(f"manifests/{ref}")
+        verify_digest(response.content, ref if _DIGEST.fullmatch(ref) else "")
+        return response
+
+    def iter_versions(self) -> Iterator[str]:
+        path = "tags/list"
+        for _ in range(_MAX_TAG_PAGES):
+            response = self.get(path)
+            tags = iter_strings(get_field(response.json(), "tags"))
+            # A tag such as "1234567" is a build number, not a major version.
+            yield from (tag.replace("_", "+") for tag in tags if EXACT_VERSION.match(tag))
+            if "next" not in response.links:
+                return
+            path = urljoin(response.url, response.links["next"]["url"])
+        raise FetchError("the repository has too many tags; pin a version")
+
+
+def resolve_artifact(job: Job) -> Download:
+    """Download the manifest of an artifact and select its layer, or raise FetchError."""
+    source, repository = job.source, _Repository(job)
+    version, response = _find_manifest(repository, source.ref, source.range)
+    manifest = response.json()
+    layers = sorted(
+        (
+            layer
+            for layer in iter_mappings(get_field(manifest, "layers"))
+            if source.name in ("", layer.get("mediaType"))
+        ),
+        key=lambda layer: layer.get("mediaType") != _CHART_LAYER,
+    )
+    if not layers or not _DIGEST.fullmatch(digest := get_str(layers[0], "digest")):
+        raise FetchError(f"the artifact has no {source.name or 'content'} layer")
+    is_chart = get_str(manifest, "config", "mediaType") == _CHART_CONFIG
+
+    def write(directory: Path) -> None:
+        content = repository.get(f"blobs/{digest}").content
+        verify_digest(content, digest)
+        extract_tgz(content, directory, is_chart=is_chart)
+
+    return Download(version, verify_digest(response.content), write)
+
+
+def _find_manifest(
+    repository: _Repository, ref: str, constraint: str
+) -> tuple[str, requests.Response]:
+    if EXACT_VERSION.fullmatch(constraint):
+        with suppress(NotFoundError):  # The tag may have a "v" or build metadata.
+            return constraint, repository.get_manifest(constraint)
+    version = ref or select_version(repository.iter_versions(), constraint)
+    return version, repository.get_manifest(version)

@@ -1,0 +1,1 @@
+"""References to remote sources, the cache of fetched files and the lock file. Offline."""

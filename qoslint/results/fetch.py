@@ -1,0 +1,28 @@
+"""The result of `fetch`; see schemas/fetch.schema.json."""
+
+from __future__ import annotations
+
+from typing import Literal, TypeAlias, TypedDict
+
+SourceStatus: TypeAlias = Literal["fetched", "cached", "failed"]
+
+
+class SourceRow(TypedDict):
+    """A remote source, with the first line that refers to it."""
+
+    kind: str
+    url: str
+    requested: str
+    version: str | None
+    digest: str | None
+    status: SourceStatus
+    error: str | None
+    file: str
+    line: int
+
+
+class FetchDocument(TypedDict):
+    """The remote sources of a project, sorted by URL."""
+
+    schemaVersion: int
+    sources: list[SourceRow]

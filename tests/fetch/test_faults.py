@@ -1,0 +1,287 @@
+"""Failing and hostile servers, and the handling of credentials."""
+
+import json
+import os
+import socket
+import subprocess
+import sys
+
+import pytest
+
+from qoslint.render.download import git, http
+from tests.fetch.manifests import application, chart, pod
+from tests.fetch.servers import (
+    FLUX_TYPES,
+    LOGIN,
+    PASSWORD,
+    USER,
+    build_manifest,
+    digest,
+    pack,
+)
+
+pytestmark = pytest.mark.slow
+ARCHIVE = "/web-1.0.0.tgz"
+ARTIFACT = pack({"k8s/pod.yaml": pod("a")})
+
+
+@pytest.fixture
+def web(project, server):
+    server.add_chart("web", "1.0.0", chart())
+    project.write({"a.yaml": application(server.url, "1.0.0", "chart: web")})
+    return server
+
+
+def assert_no_secret(project):
+    for file in (*project.cache.rglob("*"), project.root / "qoslint.lock"):
+        text = file.read_text() if file.is_file() else ""
+        assert PASSWORD not in text
+        assert LOGIN not in text
+
+
+def test_each_failure_is_one_finding_and_other_sources_continue(project, web, monkeypatch):
+    monkeypatch.setattr(http, "MAX_RESPONSE_BYTES", 10_000)
+    faults = {
+        "HTTP 401": lambda request: request.reply(401),
+        "HTTP 404": None,
+        "digest mismatch": chart("6.6.6"),
+        "is larger than": bytes(10_001),
+        "closed the connection": lambda request: request.reply(200, b"x", {"Content-Length": 9}),
+        "TooManyRedirects": lambda request: request.reply(302, headers={"Location": request.path}),
+    }
+    for index, route in enumerate(faults.values()):
+        web.add_chart(f"c{index}", "1.0.0", chart(name=f"c{index}"))
+        web.routes[f"/c{index}-1.0.0.tgz"] = route
+        project.write(
+            {f"{index}.yaml": application(web.url, "1.0.0", f"chart: c{index}", name=f"c{index}")}
+        )
+
+    findings = project.findings("QOS9", "--fetch")
+
+    for index, (expected, (line, message)) in enumerate(zip(faults, findings, strict=True)):
+        assert line == f"chart: c{index}"
+        assert expected in message
+    assert project.classes() == {"a-web": "BestEffort"}
+    assert project.run("fetch").returncode == 1
+    assert len(list(project.cache.glob("sources/trees/*"))) == 1
+    assert not list(project.cache.glob("sources/new-*"))
+
+
+def test_a_silent_server_times_out(project, web):
+    project.configure(allowHosts=[web.host], timeout=0.2)
+    web.routes["/index.yaml"] = lambda request: request.rfile.read()
+
+    assert "timed out" in project.fetch()[0]
+
+
+def test_a_server_error_is_retried(project, web):
+    statuses = iter((503, 200))
+    web.routes[ARCHIVE] = lambda request: request.reply(next(statuses), chart())
+
+    assert project.fetch() == ["1.0.0"]
+
+
+def test_a_private_host_and_its_certificate_must_be_trusted(project, web, monkeypatch):
+    project.configure()
+    assert "not a public address" in project.fetch()[0]
+    monkeypatch.delenv("SSL_CERT_FILE")
+    assert "TLS failed" in project.fetch("--allow-host", web.host)[0]
+    assert web.requests == []
+
+
+@pytest.mark.parametrize("base_config", [{}, {"invalid": True}])
+def test_a_change_cannot_allow_a_host_for_itself(project, server, base_config):
+    project.configure(**base_config)
+    project.write({"pod.yaml": pod("a")}).commit().configure(allowHosts=["*"])
+    project.write({"a.yaml": application(server.url, "1.0.0", "chart: web")})
+
+    [(_, message)] = project.findings("QOS902", "--fetch", "--since=HEAD", "--config-from=HEAD")
+
+    assert "not a public address" in message
+    assert server.requests == []
+
+
+def test_a_configured_mirror_does_not_fill_the_cache_for_others(project, server):
+    server.commit("app", {"k8s/pod.yaml": pod("a")}, "v1.0.0")
+    project.configure(mirrors={"https://git.example": server.url})
+    project.write({"a.yaml": application("https://git.example/org/app.git", "v1.0.0", "path: k8s")})
+    assert project.classes("--fetch") == {"a": "BestEffort"}
+
+    project.configure()
+    assert project.classes() == {}
+    project.fetch("--mirror", f"https://git.example={server.url}")
+    assert project.classes() == {"a": "BestEffort"}
+
+
+def test_redirects_are_subject_to_the_policy(project, web, other_server):
+    project.configure(allowHosts=[web.host])
+    other_server.routes[ARCHIVE] = chart()
+    other_server.commit("app", {"k8s/pod.yaml": pod("a")}, "v1")
+    web.redirect(ARCHIVE, other_server.url + ARCHIVE)
+    web.redirect(
+        "/old/info/refs", f"{other_server.url}/org/app.git/info/refs?service=git-upload-pack"
+    )
+    project.write({"b.yaml": application(f"{web.url}/old", "v1", "path: k8s", name="b")})
+
+    assert ["not a public address" in error for error in project.fetch()] == [True, True]
+    assert other_server.requests == []
+    assert project.fetch("--allow-host", other_server.host) == ["v1", "1.0.0"]
+
+
+def test_dns_rebinding_is_detected(project, server, monkeypatch):
+    resolve = socket.getaddrinfo
+    # Only the lookup for the connection has a port.
+    monkeypatch.setattr(
+        socket,
+        "getaddrinfo",
+        lambda _, port, *rest, **options: resolve(
+            "127.0.0.1" if port else "1.1.1.1", port, *rest, **options
+        ),
+    )
+    project.write(
+        {"a.yaml": application(f"https://x.example:{server.server_port}", "1.0.0", "chart: web")}
+    )
+
+    assert "x.example is not a public address" in project.fetch()[0]
+
+
+def test_a_proxy_is_used(project, web, other_server, monkeypatch):
+    monkeypatch.setenv("https_proxy", other_server.url)
+    other_server.stop()
+    assert project.fetch() == ["cannot connect to 127.0.0.1"]
+    monkeypatch.setenv("no_proxy", "127.0.0.1")
+    assert project.fetch() == ["1.0.0"]
+
+
+def test_helm_and_git_credentials_go_only_to_their_own_server(project, web, other_server, home):
+    web.is_private = True
+    web.commit("app", {"k8s/pod.yaml": pod("a")}, "v1")
+    web.redirect(ARCHIVE, other_server.url + ARCHIVE)
+    other_server.routes[ARCHIVE] = chart()
+    project.write({"b.yaml": application(f"{web.url}/org/app.git", "v1", "path: k8s", name="b")})
+    assert ["credentials" in error for error in project.fetch()] == [True, True]
+    entry = {"url": web.url, "username": USER, "password": PASSWORD}
+    home.write(
+        {
+            "helm/repositories.yaml": json.dumps({"repositories": [entry]}),
+            ".gitconfig": "[credential]\nhelper = store\n",
+            ".git-credentials": f"https://{USER}:{PASSWORD}@{web.host}\n",
+        }
+    )
+
+    assert project.fetch("--lock") == ["v1", "1.0.0"]
+    assert other_server.requests == [(ARCHIVE, None)]
+    assert_no_secret(project)
+
+
+def test_credentials_in_urls_are_not_repeated(project, server):
+    server.routes["/pod.yaml"] = pod("a").encode()
+    url = f"https://{USER}:{PASSWORD}@{server.host}"
+    resources = [f"{url}/pod.yaml?token={PASSWORD}", f"{url}/org/absent.git//base"]
+    project.write({"kustomization.yaml": json.dumps({"resources": resources})})
+
+    outputs = [project.findings("QOS902"), project.findings("QOS902", "--fetch")]
+
+    assert [len(findings) for findings in outputs] == [2, 1]
+    assert not any(PASSWORD in message for findings in outputs for _, message in findings)
+    assert PASSWORD not in str(project.run_json("fetch", "--lock"))
+    assert_no_secret(project)
+
+
+def test_a_registry_login_from_a_credential_helper(project, running_registry, home, monkeypatch):
+    host = running_registry.host
+    running_registry.push("private", "v1", ARTIFACT, FLUX_TYPES)
+    project.write({"a.yaml": application(f"oci://{host}/private", "v1", "path: k8s")})
+    assert "HTTP 401" in project.fetch()[0]
+    login = json.dumps({"Username": USER, "Secret": PASSWORD})
+    home.write(
+        {
+            "helm/registry/config.json": json.dumps({"credHelpers": {host: "test"}}, indent="\t"),
+            "docker-credential-test": f"#!/bin/sh\necho '{login}'\n",
+        }
+    )
+    (home.root / "docker-credential-test").chmod(0o700)
+    monkeypatch.setenv("PATH", str(home.root), prepend=os.pathsep)
+
+    assert project.fetch("--lock") == ["v1"]
+    assert_no_secret(project)
+
+
+def test_a_registry_with_tokens_pages_and_external_blobs(project, server, other_server):
+    challenge = {"WWW-Authenticate": f'Bearer realm="{server.url}/token",service="test"'}
+
+    def protect(*reply):
+        return lambda request: request.reply(
+            *(reply if request.headers["Authorization"] == "Bearer t" else (401, b"", challenge))
+        )
+
+    server.routes |= {
+        "/token": b'{"token": "t"}',
+        "/v2/a/tags/list": protect(200, b'{"tags": ["1.0.0"]}', {"Link": '</next>; rel="next"'}),
+        "/next": protect(200, b'{"tags": ["1.2.0", "latest", "1234567"]}'),
+        "/v2/a/manifests/1.2.0": protect(200, build_manifest(ARTIFACT, FLUX_TYPES)),
+        f"/v2/a/blobs/{digest(ARTIFACT)}": protect(307, b"", {"Location": f"{other_server.url}/b"}),
+    }
+    project.write({"a.yaml": application(f"oci://{server.host}/a", "*", "path: k8s")})
+
+    other_server.routes["/b"] = chart()
+    assert "digest mismatch" in project.fetch()[0]
+    other_server.routes["/b"] = ARTIFACT
+    assert project.fetch() == ["1.2.0"]
+    assert other_server.requests == [("/b", None)] * 2
+
+
+def test_git_runs_nothing_that_a_repository_names(project, server, home):
+    marker, url = home.root / "marker", f"{server.url}/org/app.git"
+    server.commit("app.git/sub", {"pod.yaml": pod("sub")}, "v1")
+    modules = f'[submodule "sub"]\npath = sub.git\nurl = {url}/sub.git\n'
+    (server.directory / "org/app.git/link.yaml").symlink_to(home.root / "outside.yaml")
+    server.commit(
+        "app", {"p.yaml": pod("a"), ".gitattributes": "* filter=x", ".gitmodules": modules}, "v1"
+    )
+    home.write(
+        {
+            "outside.yaml": pod("outside"),
+            "reference-transaction": f"#!/bin/sh\ntouch {marker}\n",
+            ".gitconfig": f'[filter "x"]\nsmudge = touch {marker}\n[protocol]\nallow = always\n'
+            f"[core]\nhooksPath = {home.root}\n[submodule]\nrecurse = true\n",
+        }
+    )
+    (home.root / "reference-transaction").chmod(0o700)
+    sources = ((url, "v1"), (url, "--upload-pack"), (url, "absent"), (f"ext::touch {marker}", "v1"))
+    for index, source in enumerate(sources):
+        text = application(*source, "path: .", "directory: {recurse: true}", name=f"a{index}")
+        project.write({f"{index}.yaml": text})
+
+    assert project.fetch() == [
+        "only well-formed HTTPS, OCI and SSH URLs are supported",
+        "'--upload-pack' is not a valid revision",
+        "no such revision",
+        "v1",
+    ]
+    assert project.classes().keys() == {"a"}
+    assert not marker.exists()
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs prlimit")
+def test_the_size_of_a_git_repository_is_limited(project, server, monkeypatch):
+    monkeypatch.setattr(git, "MAX_REPOSITORY_BYTES", 100_000)
+    server.commit("app", {"k8s/big": "x" * 20_000_000}, "v1")
+    project.write({"a.yaml": application(f"{server.url}/org/app.git", "v1", "path: k8s")})
+
+    assert "larger than" in project.fetch()[0]
+
+
+def test_an_interrupted_fetch_leaves_no_entry(project, web):
+    def interrupt(request):
+        request.reply(200, chart()[:20], {"Content-Length": len(chart())})
+        process.terminate()
+        request.rfile.read()
+
+    web.routes[ARCHIVE] = interrupt
+    with subprocess.Popen([sys.executable, "-m", "qoslint", "fetch"], cwd=project.root) as process:
+        assert process.wait(120) == 143
+
+    assert list(project.cache.glob("sources/*")) == []
+    web.routes[ARCHIVE] = chart()
+    assert project.fetch() == ["1.0.0"]

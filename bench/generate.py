@@ -1,39 +1,13 @@
-"""Deterministic manifests for the benchmarks.
-
-`python bench/generate.py FILE` writes 2,000 Deployments, about 2 MB. Their pods vary, so that
-caching identical pods helps no more than in a real repository.
-"""
+"""Deterministic inputs for the benchmarks. Pods vary, as in a real repository."""
 
 from __future__ import annotations
 
 import random
-import sys
 from collections.abc import Iterator
-from pathlib import Path
 
-DEPLOYMENTS = 2000
 NAMESPACES = 20
-FLEET_SIZE = 10_000
-SHAPES = 50
 _SEED = 1
 
-SMALL_MANIFEST = """\
-apiVersion: apps/v1
-kind: Deployment
-metadata:
-  name: api
-spec:
-  selector: {matchLabels: {app: api}}
-  template:
-    metadata: {labels: {app: api}}
-    spec:
-      containers:
-        - name: api
-          image: registry.example/api:1
-          resources:
-            requests: {cpu: 100m, memory: 128Mi}
-            limits: {memory: 256Mi}
-"""
 
 _NAMESPACE = """\
 apiVersion: v1
@@ -84,7 +58,118 @@ _PROBE = """\
 """
 
 
-def generate_manifests(count: int = DEPLOYMENTS) -> str:
+_CHART = """\
+apiVersion: v2
+name: {name}
+version: 1.0.0
+"""
+
+_VALUES = """\
+replicas: 2
+image: registry.example/{name}
+resources:
+  requests: {{cpu: {cpu}m}}
+  limits: {{cpu: {limit}m}}
+sidecar:
+  resources: {{}}
+settings:
+  greeting: hello from {name}
+"""
+
+_HELPERS = """\
+{{- define "labels" -}}
+app.kubernetes.io/name: {{ .Chart.Name }}
+app.kubernetes.io/instance: {{ .Release.Name }}
+{{- end -}}
+"""
+
+_TEMPLATE = """\
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{- include "labels" . | nindent 4 }}
+spec:
+  replicas: {{ .Values.replicas }}
+  selector:
+    matchLabels: {{- include "labels" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "labels" . | nindent 8 }}
+    spec:
+      containers:
+        - name: app
+          image: {{ .Values.image }}
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+        - name: sidecar
+          image: {{ .Values.image }}-sidecar
+          resources: {{- toYaml .Values.sidecar.resources | nindent 12 }}
+"""
+
+_OTHERS = """\
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ .Release.Name }}
+data: {{- toYaml .Values.settings | nindent 2 }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}
+spec:
+  selector: {{- include "labels" . | nindent 4 }}
+  ports: [{port: 80}]
+"""
+
+_BASE = """\
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {name}
+spec:
+  selector: {{matchLabels: {{app: {name}}}}}
+  template:
+    metadata: {{labels: {{app: {name}}}}}
+    spec:
+      containers:
+        - name: app
+          image: registry.example/{name}:1
+          resources:
+            requests: {{cpu: 100m}}
+"""
+
+_OVERLAY = """\
+resources: [{bases}]
+namespace: team-{number}
+patches:
+  - target: {{kind: Deployment}}
+    patch: |-
+      - op: add
+        path: /spec/template/spec/containers/0/resources/limits
+        value: {{cpu: {cpu}m}}
+"""
+
+_APPLICATION = """\
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata: {{name: app-{number}, namespace: argocd}}
+spec:
+  project: default
+  source: {{repoURL: "https://git.example/fleet", path: {path}}}
+  destination: {{name: cluster-{cluster}, namespace: team-{number}}}
+"""
+
+_QUOTA = """\
+apiVersion: v1
+kind: ResourceQuota
+metadata: {{name: quota-{number}, namespace: team}}
+spec:
+  hard: {{requests.memory: {memory}Ti}}
+"""
+
+
+def generate_manifests(count: int) -> str:
     """Return a YAML stream: a LimitRange for each namespace, then `count` Deployments."""
     rng = random.Random(_SEED)
     namespaces = [f"team-{number}" for number in range(NAMESPACES)]
@@ -94,16 +179,6 @@ def generate_manifests(count: int = DEPLOYMENTS) -> str:
     for number in range(count):
         documents.append(_generate_deployment(number, rng.choice(namespaces), rng))
     return "---\n".join(documents)
-
-
-def generate_fleet(count: int = FLEET_SIZE, shapes: int = SHAPES) -> str:
-    """Return a YAML stream of `count` Deployments that share `shapes` container lists."""
-    rng = random.Random(_SEED)
-    pods = [_generate_containers(rng) for _ in range(shapes)]
-    return "---\n".join(
-        _generate_header(number, f"team-{number % NAMESPACES}", rng) + rng.choice(pods)
-        for number in range(count)
-    )
 
 
 def _generate_deployment(number: int, namespace: str, rng: random.Random) -> str:
@@ -148,5 +223,51 @@ def _generate_container(name: str, rng: random.Random) -> Iterator[str]:
         yield f"            limits: {{memory: {memory * 2}Mi}}\n"
 
 
-if __name__ == "__main__":
-    Path(sys.argv[1]).write_text(generate_manifests(), "utf-8")
+def generate_charts(count: int) -> dict[str, str]:
+    """Return file contents by path for `count` single-workload charts."""
+    files: dict[str, str] = {}
+    for number in range(count):
+        name = f"service-{number}"
+        files[f"charts/{name}/Chart.yaml"] = _CHART.format(name=name)
+        values = _VALUES.format(name=name, cpu=100 + number, limit=200 + number)
+        files[f"charts/{name}/values.yaml"] = values
+        files[f"charts/{name}/templates/_helpers.tpl"] = _HELPERS
+        files[f"charts/{name}/templates/deployment.yaml"] = _TEMPLATE
+        files[f"charts/{name}/templates/others.yaml"] = _OTHERS
+    return files
+
+
+def generate_plain_files(count: int) -> dict[str, str]:
+    """Return `count` Deployments in 100 files."""
+    documents = generate_manifests(count).split("---\n")
+    return {f"{number}.yaml": "---\n".join(documents[number::100]) for number in range(100)}
+
+
+def generate_quotas(quotas: int, pods: int) -> dict[str, str]:
+    """Return one namespace with Deployments that fit within all of its quotas."""
+    rng = random.Random(_SEED)
+    documents = [
+        _NAMESPACE.format(namespace="team", request=64),
+        *(_QUOTA.format(number=number, memory=1000 + number) for number in range(quotas)),
+        *(_generate_deployment(number, "team", rng) for number in range(pods)),
+    ]
+    return {"team.yaml": "---\n".join(documents)}
+
+
+def generate_fleet(overlays: int, charts: int, clusters: int = 20) -> dict[str, str]:
+    """Return Argo CD Applications that deploy charts, and overlays of shared bases."""
+    files = generate_charts(charts) | {".qoslint.yaml": "remotes: {https://git.example/fleet: .}"}
+    paths = [f"charts/service-{number}" for number in range(charts)]
+    for number in range(overlays):
+        base = f"app-{number // clusters}"
+        files[f"bases/{base}/kustomization.yaml"] = "resources: [deployment.yaml]\n"
+        files[f"bases/{base}/deployment.yaml"] = _BASE.format(name=base)
+        paths.append(f"overlays/{number}")
+        files[f"{paths[-1]}/kustomization.yaml"] = _OVERLAY.format(
+            bases=f"../../bases/{base}", number=number, cpu=200 + number
+        )
+    for number, path in enumerate(paths):
+        files[f"apps/{number}.yaml"] = _APPLICATION.format(
+            number=number, path=path, cluster=number % clusters
+        )
+    return files

@@ -1,162 +1,156 @@
-"""Startup and throughput benchmark; exits with status 1 if a budget is missed.
+"""Print a Markdown table of paired runs, with wall time and peak memory.
 
-Reports the median wall time of whole processes. Each command alternates with a reference command,
-so that machine load affects both.
+Needs helm and kustomize on PATH. Compare only the two runs of one row.
 """
-
-from __future__ import annotations
 
 import argparse
 import os
-import statistics
+import shutil
 import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
 
-from generate import (
-    DEPLOYMENTS,
-    FLEET_SIZE,
-    SHAPES,
-    SMALL_MANIFEST,
-    generate_fleet,
-    generate_manifests,
-)
-
-ROOT = Path(__file__).resolve().parent.parent
-RUNS = 9
-
-BARE_INTERPRETER = (sys.executable, "-c", "pass")
-QOSLINT = (sys.executable, "-m", "qoslint")
-# Findings must not fail the command, so that a nonzero status always means an error.
-CHECK = (*QOSLINT, "check", "--fail-on", "never")
-COMPOSE = (
-    "import sys\n"
-    "from ruamel.yaml import YAML\n"
-    "with open(sys.argv[1], 'rb') as stream:\n"
-    "    for node in YAML(typ='safe').compose_all(stream):\n"
-    "        pass\n"
-)
+from generate import generate_charts, generate_fleet, generate_plain_files, generate_quotas
 
 
-class Benchmark(NamedTuple):
-    """A command, its reference command, and a budget in seconds or as a ratio."""
+class Measurement(NamedTuple):
+    """The wall time of a run, and the peak memory of its largest process."""
 
-    name: str
-    command: Sequence[str]
-    reference_name: str
-    reference: Sequence[str]
-    max_seconds: float | None = None
-    max_ratio: float | None = None
+    seconds: float
+    mebibytes: int
 
-
-def create_benchmarks(directory: Path) -> list[Benchmark]:
-    """Write the input files to `directory` and return the benchmarks."""
-    small, large, many = directory / "small", directory / "large", directory / "many"
-    for subdirectory, text in (
-        (small, SMALL_MANIFEST),
-        (large, generate_manifests()),
-        (many, generate_fleet()),
-    ):
-        subdirectory.mkdir()
-        (subdirectory / "app.yaml").write_text(text, "utf-8")
-    size = (large / "app.yaml").stat().st_size / 1e6
-    compose = (sys.executable, "-c", COMPOSE, str(large / "app.yaml"))
-    return [
-        Benchmark(
-            "`--version`",
-            (*QOSLINT, "--version"),
-            ("bare interpreter"),
-            BARE_INTERPRETER,
-            max_ratio=6,
-        ),
-        Benchmark(
-            ("`check` of one small file"),
-            (*CHECK, str(small)),
-            "bare interpreter",
-            BARE_INTERPRETER,
-            max_seconds=0.3,
-        ),
-        Benchmark(
-            f"`check` of {DEPLOYMENTS} Deployments, {size:.1f} MB",
-            (*CHECK, str(large)),
-            "`compose_all` of them",
-            compose,
-            max_seconds=2,
-        ),
-        Benchmark(
-            f"all rules on {FLEET_SIZE} Deployments of {SHAPES} shapes",
-            (*CHECK, str(many)),
-            "without any rule",
-            (*CHECK, "--ignore", "QOS", str(many)),
-            max_ratio=1.3,
-        ),
-    ]
+    def __str__(self) -> str:
+        return f"{self.seconds:.1f} s, {self.mebibytes} MiB"
 
 
-def time_command(command: Sequence[str], directory: Path) -> float:
-    """Return the wall time of one run in seconds; exit if the command fails."""
-    environment = {**os.environ, "PYTHONPATH": str(ROOT), "NO_COLOR": "1"}
-    # Users have bytecode caches; the unmeasured first run writes them.
-    environment.pop("PYTHONDONTWRITEBYTECODE", None)
-    started = time.perf_counter()
-    process = subprocess.run(
-        command, cwd=directory, env=environment, capture_output=True, text=True
+Row = tuple[str, Measurement, str, Measurement]
+
+
+def measure(directory: Path, *commands: list[str]) -> Measurement:
+    """Run the commands, one per CPU at a time."""
+
+    def run(command: list[str]) -> int:
+        process = subprocess.Popen(command, cwd=directory, stdout=subprocess.DEVNULL)
+        _, process.returncode, usage = os.wait4(process.pid, 0)
+        if process.returncode:
+            sys.exit(f"failed: {' '.join(command)}")
+        return usage.ru_maxrss >> (20 if sys.platform == "darwin" else 10)
+
+    start = time.perf_counter()
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        peak = max(pool.map(run, commands))
+    return Measurement(time.perf_counter() - start, peak)
+
+
+def measure_check(directory: Path, *options: str) -> Measurement:
+    """Run `qoslint check`. Its cache is cold the first time for each directory."""
+    command = [sys.executable, "-m", "qoslint", "check", "--fail-on=never", "--allow-empty"]
+    return measure(directory, [*command, f"--cache-dir={directory}.cache", *options])
+
+
+def measure_renderers(directory: Path) -> Measurement:
+    """Render the generated charts and overlays without qoslint: the lower bound."""
+    return measure(
+        directory,
+        *(["helm", "template", str(path)] for path in directory.glob("charts/*")),
+        *(["kustomize", "build", str(path)] for path in directory.glob("overlays/*")),
     )
-    seconds = time.perf_counter() - started
-    if process.returncode:
-        sys.exit(
-            f"{process.stdout[-2000:]}{process.stderr}{' '.join(command)}: {process.returncode}"
-        )
-    return seconds
 
 
-def run_benchmark(benchmark: Benchmark, directory: Path, runs: int) -> tuple[float, float]:
-    """Return the median seconds of the command and its reference, after a warm-up run."""
-    commands = (benchmark.command, benchmark.reference)
-    for command in commands:
-        time_command(command, directory)
-    rounds = [[time_command(command, directory) for command in commands] for _ in range(runs)]
-    elapsed, baseline = zip(*rounds, strict=True)
-    return statistics.median(elapsed), statistics.median(baseline)
+def write_files(directory: Path, files: dict[str, str]) -> Path:
+    for name, text in files.items():
+        (directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (directory / name).write_text(text, "utf-8")
+    return directory
 
 
-def format_row(benchmark: Benchmark, elapsed: float, baseline: float) -> tuple[str, bool]:
-    """Return a table row and whether the budget is met."""
-    if benchmark.max_ratio is not None:
-        passed, budget = elapsed <= benchmark.max_ratio * baseline, f"{benchmark.max_ratio:g} times"
-    else:
-        assert benchmark.max_seconds is not None
-        passed, budget = elapsed < benchmark.max_seconds, f"{benchmark.max_seconds * 1000:.0f} ms"
-    cells = [
-        benchmark.name,
-        f"{elapsed * 1000:.0f} ms",
-        f"{benchmark.reference_name}: {baseline * 1000:.0f} ms",
-        f"{elapsed / baseline:.1f}",
-        budget,
-        "kept" if passed else "**missed**",
-    ]
-    return f"| {' | '.join(cells)} |", passed
+def bench_plain(root: Path, options: argparse.Namespace) -> Iterator[Row]:
+    count = round(10_000 * options.scale)
+    small, large = (
+        measure_check(write_files(root / str(n), generate_plain_files(n)))
+        for n in (count, 10 * count)
+    )
+    yield f"{10 * count:,} Deployments", large, f"{count:,} Deployments", small
+    if options.checkov:
+        command = ["checkov", "-d", ".", "--framework=kubernetes", "--skip-download", "--soft-fail"]
+        yield f"{count:,} Deployments", small, "checkov", measure(root / str(count), command)
 
 
-def main() -> int:
-    """Print the table."""
+def bench_quotas(root: Path, options: argparse.Namespace) -> Iterator[Row]:
+    count = round(2000 * options.scale)
+    one, many = (
+        measure_check(write_files(root / str(n), generate_quotas(n, count))) for n in (1, count)
+    )
+    yield f"{count:,} quotas and Deployments", many, "one quota", one
+
+
+def bench_charts(root: Path, options: argparse.Namespace) -> Iterator[Row]:
+    count = round(100 * options.scale)
+    charts = write_files(root / "charts", generate_charts(count))
+    yield f"{count} charts, cold", measure_check(charts), "helm alone", measure_renderers(charts)
+
+
+def bench_fleet(root: Path, options: argparse.Namespace) -> Iterator[Row]:
+    count = round(100 * options.scale)
+    fleet = write_files(root / "fleet", generate_fleet(10 * count, count))
+    git = ["git", "-c", "user.name=bench", "-c", "user.email=bench@example.org"]
+    for arguments in (["init", "-q"], ["add", "-A"], ["commit", "-qm", "fleet"]):
+        subprocess.run([*git, *arguments], cwd=fleet, check=True)
+    cold, renderers = measure_check(fleet), measure_renderers(fleet)
+    yield (
+        f"Fleet of {10 * count:,} overlays and {count} charts, cold",
+        cold,
+        "renderers alone",
+        renderers,
+    )
+    yield "Fleet, warm", measure_check(fleet), "cold", cold
+    file = fleet / "overlays/0/kustomization.yaml"
+    file.write_text(file.read_text("utf-8").replace("200m", "300m"), "utf-8")
+    yield (
+        "Fleet, `--since` with one changed file",
+        measure_check(fleet, "--since=HEAD"),
+        "cold",
+        cold,
+    )
+
+
+def bench_corpus(root: Path, options: argparse.Namespace) -> Iterator[Row]:
+    for source in sorted(options.corpus.iterdir()) if options.corpus else ():
+        copy = shutil.copytree(source, root / source.name, symlinks=True)
+        cold = measure_check(copy)
+        yield f"{source.name}, warm", measure_check(copy), "cold", cold
+
+
+SUITES = {
+    "plain": bench_plain,
+    "quotas": bench_quotas,
+    "charts": bench_charts,
+    "fleet": bench_fleet,
+    "corpus": bench_corpus,
+}
+
+
+def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--runs", type=int, default=RUNS, help="measured runs of each command")
-    runs = parser.parse_args().runs
-    print("| what | qoslint | beside | ratio | budget | |")
-    print("|---|---:|---:|---:|---:|---|")
-    missed = 0
-    with tempfile.TemporaryDirectory() as name:
-        for benchmark in create_benchmarks(Path(name)):
-            line, passed = format_row(benchmark, *run_benchmark(benchmark, Path(name), runs))
-            print(line, flush=True)
-            missed += not passed
-    return 1 if missed else 0
+    parser.add_argument("--only", nargs="+", choices=SUITES, default=SUITES, help="suites to run")
+    parser.add_argument("--scale", type=float, default=1, help="factor for the input sizes")
+    parser.add_argument("--corpus", type=Path, help="directory of real repositories")
+    parser.add_argument("--checkov", action="store_true", help="compare with checkov (slow)")
+    options = parser.parse_args()
+    print("| Input | qoslint | Compared with | Ratio |\n| --- | --- | --- | --- |")
+    for suite in options.only:
+        with tempfile.TemporaryDirectory() as root:
+            for name, run, reference_name, reference in SUITES[suite](Path(root), options):
+                ratio = run.seconds / reference.seconds
+                print(
+                    f"| {name} | {run} | {reference_name}: {reference} | {ratio:.3g} |", flush=True
+                )
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -19,7 +19,7 @@ from qoslint.core.errors import UsageError
 from qoslint.core.findings import Coverage, Notice, NoticeKind, Report
 from qoslint.output.escaping import escape_ci_commands
 from qoslint.output.formats.summary import describe_unchecked, format_notice
-from qoslint.output.style import ANSI_PALETTE, PLAIN_PALETTE, Style
+from qoslint.output.style import Style
 
 _MAX_ASSUMPTIONS = 2
 
@@ -77,10 +77,10 @@ class Output(NamedTuple):
 def choose_style(color: str, verbosity: int = 0) -> Style:
     """Choose colors by --color, then NO_COLOR, FORCE_COLOR and terminal detection."""
 
-    palette = ANSI_PALETTE if _is_color_enabled(color) else PLAIN_PALETTE
+    has_color = _is_color_enabled(color)
     if sys.stdout is not None and sys.stdout.isatty():
-        return Style(palette, shutil.get_terminal_size().columns, verbosity, is_terminal=True)
-    return Style(palette, verbosity=verbosity)
+        return Style(has_color, shutil.get_terminal_size().columns, verbosity, is_terminal=True)
+    return Style(has_color, verbosity=verbosity)
 
 
 def _is_color_enabled(color: str) -> bool:

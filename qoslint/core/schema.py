@@ -7,13 +7,14 @@ import heapq
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Any, NamedTuple, TypeAlias
-
-from jsonschema import Draft202012Validator, ValidationError
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 from qoslint.core.errors import format_suggestion
 from qoslint.core.package_data import find_data_dir
 from qoslint.core.span import FieldPath, format_field_path
+
+if TYPE_CHECKING:
+    from jsonschema import ValidationError
 
 Json: TypeAlias = Any
 """A parsed JSON value whose shape a schema checks at run time."""
@@ -193,6 +194,9 @@ def validate_json(data: Json, name: str) -> Iterator[SchemaProblem]:
     Unknown keys come first, because a misspelled key often explains a missing one. Only the first
     1,000 errors, ordered by path, are reported.
     """
+    # The import takes about 70 ms, and a run without configuration validates nothing.
+    from jsonschema import Draft202012Validator
+
     schema = _load_schema(name)
     # jsonschema visits mapping keys in arbitrary order, so the errors must be sorted.
     errors = Draft202012Validator(schema).iter_errors(data)

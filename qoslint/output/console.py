@@ -19,7 +19,7 @@ from rich.text import Text
 from rich.theme import Theme
 
 from qoslint.output.escaping import escape_hidden
-from qoslint.output.style import PLAIN_PALETTE, Style
+from qoslint.output.style import Style
 
 Role: TypeAlias = Literal["", "error", "warning", "note", "good", "strong", "faint"]
 Cell: TypeAlias = str | Text
@@ -81,7 +81,7 @@ def render(blocks: Iterable[Block], style: Style) -> str:
     A string or `Text` is one line. On a terminal it wraps at words, aligned after its indentation
     and list marker. Other rich renderables are laid out for `style.width` and are not escaped.
     """
-    has_color = style.palette != PLAIN_PALETTE
+    has_color = style.has_color
     output = io.StringIO()
     console = Console(
         file=output,

@@ -5,7 +5,7 @@ from rich.cells import cell_len
 from rich.padding import Padding
 
 from qoslint.output.console import Column, Table, join, render, styled
-from qoslint.output.style import ANSI_PALETTE, Style
+from qoslint.output.style import Style
 
 TABLE = Table(
     ["WORKLOAD", Column("PRIO", "right"), Column("REASON", shrink=1)],
@@ -46,13 +46,13 @@ def test_prose_wraps_at_words_with_a_hanging_indent() -> None:
 
 def test_text_is_escaped_and_never_markup() -> None:
     name = "[red]:smile:\x1b[2J\n"
-    text = render([name, join(name), Table([""], [[name]])], Style(ANSI_PALETTE))
+    text = render([name, join(name), Table([""], [[name]])], Style(has_color=True))
     assert text == "[red]:smile:\\x1b[2J\\n\n" * 3
 
 
-def test_color_follows_the_palette() -> None:
+def test_color_follows_the_style() -> None:
     line = join(styled("error", "error"), " text")
-    assert render([line], Style(ANSI_PALETTE)) == "\x1b[1;31merror\x1b[0m text\n"
+    assert render([line], Style(has_color=True)) == "\x1b[1;31merror\x1b[0m text\n"
     assert render([line], Style()) == "error text\n"
 
 

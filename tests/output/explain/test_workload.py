@@ -19,7 +19,7 @@ from qoslint.config.lookup import find_project
 from qoslint.core.schema import validate_json
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.output.explain.workload import render_explanation
-from qoslint.output.style import ANSI_PALETTE, PLAIN_STYLE, Style
+from qoslint.output.style import PLAIN_STYLE, Style
 
 GOLDENS = Path(__file__).parent / "goldens"
 SHOP = Path(__file__).parents[3] / "examples" / "shop"
@@ -66,7 +66,7 @@ def explain_manifest(repository, text, name="p", *, version="1.36", complete="tr
     ("golden", "name", "what_if", "style"),
     [
         *((f"explain-{name}.txt", name, (), PLAIN_STYLE) for name in WORKLOADS),
-        ("explain-cart-ansi-60.txt", "cart", (), Style(ANSI_PALETTE, 60, is_terminal=True)),
+        ("explain-cart-ansi-60.txt", "cart", (), Style(has_color=True, width=60, is_terminal=True)),
         ("explain-cart-verbose.txt", "cart", (), Style(verbosity=1)),
         ("explain-cart-what-if.txt", "cart", CHANGES, PLAIN_STYLE),
         ("explain-catalog-what-if.txt", "catalog", ("limits.cpu=1",), PLAIN_STYLE),

@@ -17,7 +17,7 @@ from qoslint import __version__
 from qoslint.core.errors import UsageError
 from qoslint.core.findings import Coverage, Report
 from qoslint.output.formats.registry import FORMATS, render_report
-from qoslint.output.style import ANSI_PALETTE, PLAIN_STYLE, Style
+from qoslint.output.style import PLAIN_STYLE, Style
 
 EMPTY_REPORT = Report(
     findings=(),
@@ -73,7 +73,7 @@ def test_sarif_om_is_imported_for_sarif_only():
 GOLDENS = Path(__file__).parent / "goldens"
 GOLDEN_CASES = {
     "report.txt": ("text", PLAIN_STYLE),
-    "report-ansi-60.txt": ("text", Style(ANSI_PALETTE, 60, is_terminal=True)),
+    "report-ansi-60.txt": ("text", Style(has_color=True, width=60, is_terminal=True)),
     "report-verbose.txt": ("text", Style(verbosity=1)),
     "report.json": ("json", PLAIN_STYLE),
     "report.sarif": ("sarif", PLAIN_STYLE),

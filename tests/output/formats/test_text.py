@@ -1,9 +1,11 @@
+import re
+
 import pytest
 
 from qoslint.core.findings import ContainerScore, Finding, Location, PodSummary, Severity
 from qoslint.core.span import Position, Span
 from qoslint.output.formats.registry import render_report
-from qoslint.output.style import ANSI_PALETTE, PLAIN_STYLE, Style
+from qoslint.output.style import PLAIN_STYLE, Style
 
 
 def render_lines(report, texts, style=PLAIN_STYLE):
@@ -30,9 +32,8 @@ def make_clean_report(report, **changes):
 
 
 def test_color_only_adds_escape_sequences(report, texts):
-    colored = render_report("text", report, texts, Style(ANSI_PALETTE))
-    for sequence in ANSI_PALETTE:
-        colored = colored.replace(sequence, "")
+    colored = render_report("text", report, texts, Style(has_color=True))
+    colored = re.sub(r"\x1b\[[\d;]+m", "", colored)
     assert colored == render_report("text", report, texts)
 
 

@@ -139,7 +139,7 @@ def _verify_by_override(
         (query.document.source.name, query.path)
     )
     correct = after is not None and _MARKER in str(get_at_path(after.data, query.path))
-    return "not stated, key proven" if correct else "WRONG: key without effect"
+    return "unset, key verified" if correct else "WRONG: key without effect"
 
 
 def _verify_by_edit(
@@ -168,7 +168,7 @@ def _verify_by_edit(
     same = {at for at, item in enumerate(traced) if item.location == origin.location}
     if index not in different:
         return "WRONG: unchanged"
-    kind = "hard-coded, proven" if origin.key is None else "key proven"
+    kind = "hard-coded, verified" if origin.key is None else "key verified"
     return kind if different <= same else "WRONG: more changed"
 
 
@@ -193,12 +193,9 @@ def load_values_files(root: Path, chart: ChartSpec) -> ChartSpec:
 def main() -> int:
     """Print the accuracy and each incorrectly mapped container."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("folder", type=Path)
-    root = parser.parse_args().folder.resolve()
+    parser.add_argument("directory", type=Path)
+    root = parser.parse_args().directory.resolve()
     renderer = find_helm_renderer("embedded", Path("/nowhere"))
-    if not isinstance(renderer, HelmRenderer):
-        print(renderer)
-        return 2
     counts: Counter[str] = Counter()
     for chart in find_charts(root):
         for result, label in verify_chart(root, load_values_files(root, chart), renderer):

@@ -49,7 +49,7 @@ class OverlayResult(NamedTuple):
     objects: int = 0
     numbered: int = 0
     fields: int = 0
-    proven: int = 0
+    verified: int = 0
     inexact: int = 0
     seconds: float = 0
     failure: str = ""
@@ -182,14 +182,14 @@ def write_markers(copy: Path, markers: Mapping[Location, str]) -> None:
 def main() -> None:
     """Print each repository's accuracy and its incorrectly mapped fields."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("folder", type=Path)
+    parser.add_argument("directory", type=Path)
     parser.add_argument("--keys", nargs="*", default=(), help="other fields, such as replicas")
     parser.add_argument("--only", default="", help="repositories with this in their names")
     parser.add_argument("--verbose", action="store_true")
     arguments = parser.parse_args()
-    kubectl = find_kustomize_renderer("auto", arguments.folder)
+    kubectl = find_kustomize_renderer("auto", arguments.directory)
     total: Counter[str] = Counter()
-    chosen = (path for path in arguments.folder.iterdir() if arguments.only in path.name)
+    chosen = (path for path in arguments.directory.iterdir() if arguments.only in path.name)
     for root in sorted(path for path in chosen if path.is_dir()):
         directories = find_root_kustomizations(find_kustomizations(root))
         with ThreadPoolExecutor(os.cpu_count()) as pool:
@@ -201,7 +201,7 @@ def main() -> None:
             objects=sum(result.objects for result in results),
             numbered=sum(result.numbered for result in results),
             fields=sum(result.fields for result in results),
-            proven=sum(result.proven for result in results),
+            verified=sum(result.verified for result in results),
             inexact=sum(result.inexact for result in results),
         )
         total += count
@@ -212,7 +212,7 @@ def main() -> None:
             if result.failure and arguments.verbose:
                 print(f"  not built: {result.directory}: {result.failure}")
             for line in result.wrong:
-                print(f"  not proven: {result.directory}: {line}")
+                print(f"  not verified: {result.directory}: {line}")
     print("all", dict(total))
 
 

@@ -55,13 +55,13 @@ def format_finding(number: int, repository: str, finding: Finding, texts: Mappin
 def main() -> None:
     """Print the sampled findings."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("folder")
+    parser.add_argument("directory")
     parser.add_argument("--seed", type=int, required=True)
     parser.add_argument("--count", type=int, default=100)
     arguments = parser.parse_args()
     findings = [
         item
-        for root in list_repositories(Path(arguments.folder))
+        for root in list_repositories(Path(arguments.directory))
         for item in check_repository(root)
     ]
     count = min(arguments.count, len(findings))

@@ -35,6 +35,7 @@ def test_example_produces_exactly_its_marked_findings(example):
 
 
 @pytest.mark.parametrize("example", EXAMPLES)
+@pytest.mark.slow
 def test_fix_removes_its_finding_and_adds_none(example):
     result = fix_example(example, BUILTIN_PLUGINS)
     assert result.remaining == result.initial - result.fixed

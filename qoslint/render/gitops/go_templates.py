@@ -159,7 +159,7 @@ def join_output(parts: Sequence[str]) -> str:
 
 
 _TOKEN = re.compile(
-    r"""/\*.*?(?:\*/|\Z)|"(?:[^"\\]|\\.)*+"?|`[^`]*+`?|'(?:[^'\\]|\\.)*+'?
+    r"""/\*.*?(?:\*/|\Z)|"(?>(?:[^"\\]|\\.)*)"?|`[^`]*+`?|'(?>(?:[^'\\]|\\.)*)'?
     |\)[.\w]*|\d[.\w]*
     |(?P<string_map>index)(?=\s++\$?\w*+\.metadata\.(?:labels|annotations)\s)
     |slugify\s++(?P<length>\d{1,4})(?:\s++(?P<smart>true|false))?

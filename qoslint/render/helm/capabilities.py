@@ -16,7 +16,7 @@ from qoslint.source.document import load_yaml
 
 CRD_KIND = "CustomResourceDefinition"
 
-_CRD_SCHEMA = re.compile(r"^( ++)openAPIV3Schema:\n(?:\1 .*+\n?|\n)*+", re.MULTILINE)
+_CRD_SCHEMA = re.compile(r"^( ++)openAPIV3Schema:\n(?>(?:\1 .*+\n?|\n)*)", re.MULTILINE)
 _API_TEST = re.compile(rb'APIVersions\.Has\s+\(?"([\w-]++\.[\w.-]++/v\w+(?:/\w+)?)"')
 _API_GROUP = re.compile(rb'"([\w-]++\.[\w.-]++)/v\d')
 _LOOKUP = re.compile(rb'(?:\{\{-?|[(=|]|\b(?:if|with|range))\s*+lookup\s+["`$.(]')

@@ -142,6 +142,7 @@ def test_invalid_page_gives_one_line_error(run_examples, mistake):
     assert "ok" not in result.stdout
 
 
+@pytest.mark.slow
 def test_intentionally_invalid_yaml_is_allowed(qoslint, tmp_path):
     name = "QOS901-unreadable-source.md"
     (tmp_path / "pack").mkdir()
@@ -200,6 +201,7 @@ def test_repetitive_page_is_parsed_in_linear_time(run_examples, piece):
     assert result.returncode in (1, 2)
 
 
+@pytest.mark.slow
 def test_recognizes_installed_pack_directory(qoslint, tmp_path):
     result = qoslint("test", find_data_dir("rules"))
     assert result.returncode == 0

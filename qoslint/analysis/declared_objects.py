@@ -13,9 +13,17 @@ from qoslint.k8s.admission.scope import ScopeObjectError
 from qoslint.k8s.api.quantity import QuantityError, quantity_from_json
 from qoslint.model.clusters.cluster import Cluster, list_priority_class_names
 from qoslint.model.clusters.spec import ClusterSpec
+from qoslint.model.manifests.kinds import WorkloadKind
 from qoslint.model.manifests.objects import KubeObject
 from qoslint.model.manifests.placeholders import find_placeholders
-from qoslint.model.manifests.quantities import AuthoredQuantity, JvmSize, find_authored_quantities
+from qoslint.model.manifests.quantities import (
+    AuthoredQuantity,
+    JvmSize,
+    find_authored_quantities,
+    find_block_quantities,
+    find_jvm_sizes,
+)
+from qoslint.model.manifests.resource_blocks import find_resource_blocks
 from qoslint.model.manifests.workloads import Workload
 from qoslint.source.document import Document
 
@@ -55,13 +63,19 @@ class DeclaredObject:
 
 def build_declared_object(
     obj: KubeObject,
-    workloads: Iterable[Workload],
+    workloads: Collection[Workload],
     errors: tuple[ScopeObjectError, ...],
-    sizes: tuple[JvmSize, ...] = (),
+    kind: WorkloadKind | None = None,
 ) -> DeclaredObject:
     """Collect the quantities of an object and of its workloads' pod templates."""
-    quantities = _classify_quantities(tuple(find_authored_quantities(obj, workloads)))
-    return DeclaredObject(obj, *quantities, errors, sizes)
+    is_guessed = kind is None and any(workload.unknown_pods for workload in workloads)
+    blocks = find_resource_blocks(obj, kind) if kind or is_guessed else ()
+    quantities = (
+        *find_authored_quantities(obj, workloads),
+        *find_block_quantities(obj.data, blocks),
+    )
+    sizes = tuple(find_jvm_sizes(obj, kind)) if kind else ()
+    return DeclaredObject(obj, *_classify_quantities(quantities), errors, sizes)
 
 
 def build_declared_values(

@@ -18,6 +18,7 @@ from qoslint.k8s.api.pod import ResourceList
 from qoslint.k8s.gocompat.integers import MAX_INT32
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import EvaluatedWorkload, explain_unknown_rank
+from qoslint.model.admission.partial_pods import remove_assumed_containers
 from qoslint.model.admission.pod_evaluation import PodEvaluation
 from qoslint.model.manifests.autoscalers import (
     VPA_GROUP,
@@ -27,6 +28,7 @@ from qoslint.model.manifests.autoscalers import (
     index_horizontal_autoscalers,
     parse_vertical_autoscaler,
 )
+from qoslint.model.manifests.kinds import GapExtent
 from qoslint.model.manifests.objects import KubeObject
 from qoslint.model.manifests.workloads import KUSTOMIZED, REMOVED_API
 
@@ -172,7 +174,8 @@ def compute_quota_loads(cluster: EvaluatedCluster) -> Iterator[QuotaLoad]:
     resized = frozenset(_iter_vpa_targets(cluster))
     loads: dict[KubeObject, tuple[ResourceQuota, list[QuotaShare]]] = {}
     for evaluation, workloads, quotas in with_quotas:
-        usage = compute_quota_usage(evaluation.effective.pod, evaluation.features)
+        pod = remove_assumed_containers(evaluation.effective.pod, evaluation.effective.gaps)
+        usage = compute_quota_usage(pod, evaluation.features)
         for evaluated in workloads:
             name = _get_workload_key(evaluated)
             if id(evaluated) in counted and name not in resized:
@@ -204,13 +207,23 @@ def _is_long_running(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) ->
     workload = evaluated.workload
     obj, pod_spec = workload.object, workload.pod_spec
     return (
-        (obj.group, obj.kind) in _LONG_RUNNING_KINDS
+        ((obj.group, obj.kind) in _LONG_RUNNING_KINDS or workload.built is not None)
         and _EXCLUDED_TAGS.isdisjoint(workload.tags)
         and pod_spec.get("restartPolicy", "Always") == "Always"
         and get_at_path(obj.data, ("spec", "paused")) is not True
         and _has_known_namespace(obj, cluster)
-        and not explain_unknown_rank(evaluated)
+        and (_has_known_minimum(evaluated) or not explain_unknown_rank(evaluated))
     )
+
+
+def _has_known_minimum(evaluated: EvaluatedWorkload) -> bool:
+    """Return whether an operator's unknown changes can only increase the usage."""
+    effective = evaluated.effective
+    if effective is None or not effective.gaps or effective.pod.priority is None:
+        return False
+    extents = {gap.extent for gap in effective.gaps}
+    has_defaults = bool(effective.namespace_scope.limit_ranges)
+    return extents == {GapExtent.SIDECARS} or not (has_defaults or GapExtent.RESOURCES in extents)
 
 
 def _build_share(

@@ -27,10 +27,11 @@ def report_rejection(
     defaults: Iterable[AdmissionStep] = (),
 ) -> Problem:
     """Quote a rejection at its field, with its cause and `defaults` as related locations."""
-    subject = OBJECT if evaluated.effective is None else evaluated.pods_phrase
+    has_pods = evaluated.effective or evaluated.workload.unknown_pods
+    subject = evaluated.pods_phrase if has_pods else OBJECT
     container = format_container_clause(evaluated.workload, rejection.path)
     return Problem(
-        evaluated.workload.object.field_ref(rejection.path),
+        evaluated.workload.data_ref(rejection.path),
         f"{describe_rejecter(rejection)} rejects {subject}{container}: "
         f"{rejection.message.rstrip('.')}.",
         related=(*locate_rejection_cause(rejection), *locate_defaults(defaults)),

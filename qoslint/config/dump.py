@@ -96,8 +96,9 @@ def _build_lines(view: _ConfigView) -> Iterator[AnnotatedLine]:
         value = view.get_raw_value(("rules", name))
         if value:
             yield _build_line(name, value, view, "rules")
-    if expected := view.get_raw_value(("expect",)):
-        yield _build_line("expect", expected, view)
+    for name in ("expect", "kinds"):
+        if value := view.get_raw_value((name,)):
+            yield _build_line(name, value, view)
 
 
 def _build_line(name: str, value: Json, view: _ConfigView, *parents: str) -> AnnotatedLine:

@@ -34,6 +34,9 @@ from qoslint.model.clusters.expectations import (
     parse_priority_comparison,
 )
 from qoslint.model.clusters.spec import ClusterSpec
+from qoslint.model.manifests.kinds import KindRegistry, build_kind_registry
+from qoslint.model.manifests.objects import as_list, as_mapping
+from qoslint.model.manifests.operators import validate_kind_table
 from qoslint.model.manifests.selectors import build_pod_selector
 from qoslint.model.nodes.profile import freeze_json
 from qoslint.render.gitops.destinations import normalize_destination
@@ -149,14 +152,18 @@ def load_config(project: ProjectInputs, plugins: PluginRegistry) -> Config:
         return _add_stdin_and_context(
             Config(project.root, None, (_IMPLICIT_CLUSTER,), RuleSelection(), plugins), project
         )
-    file.validate("config")
+    plugins, kind_notices = _validate_and_add_kinds(file, plugins)
     entries, specs = zip(*parse_clusters(file, plugins), strict=True)
     expectations = _parse_expect_section(file, specs)
     charts = parse_charts(file, specs)
     clusters = assign_charts(
         [spec._replace(expectations=expectations) for spec in specs], charts.environments
     )
-    notices = (*report_approximate_nodes(clusters), *_report_unverified_versions(clusters))
+    notices = (
+        *kind_notices,
+        *report_approximate_nodes(clusters),
+        *_report_unverified_versions(clusters),
+    )
     selection = _parse_rules(file, plugins.rule_packs)
     rendering = RenderOptions(
         renderer=file.data.get("renderer", "auto"),
@@ -186,6 +193,26 @@ def _parse_fetch(section: Mapping[str, Json]) -> FetchOptions:
         only_hosts=tuple(section["onlyHosts"]) if "onlyHosts" in section else None,
         timeout=section.get("timeout", FetchOptions().timeout),
     )
+
+
+def _validate_and_add_kinds(
+    file: ConfigFile, plugins: PluginRegistry
+) -> tuple[PluginRegistry, list[Notice]]:
+    """Validate the file and register its `kinds`. An invalid kind is reported and skipped."""
+    entries = as_list(as_mapping(file.data).get("kinds"))
+    (file._replace(data={**file.data, "kinds": []}) if entries else file).validate("config")
+    table, notices = dict(plugins.kinds.table), []
+    for index, entry in enumerate(entries):
+        single = {"kinds": [entry]}
+        if problem := next(validate_kind_table(single), None):
+            message = problem.message.replace("kinds[0]", f"kinds[{index}]")
+            line = file.find_line(("kinds", index, *problem.path[2:]))
+            notices.append(
+                Notice(f"Ignoring an invalid kind definition: {message}", file.name, line)
+            )
+        else:
+            table.update(build_kind_registry([single]).table)
+    return plugins._replace(kinds=KindRegistry(table)), notices
 
 
 def _parse_exclude(file: ConfigFile) -> Iterator[str]:

@@ -24,9 +24,9 @@ from qoslint.engine.registry import Rule
 from qoslint.k8s.admission.scope import ScopeObjectError
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, iter_namespaces
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.model.manifests.kinds import WorkloadKind
 from qoslint.model.manifests.objects import KubeObject, truncate_label
-from qoslint.model.manifests.quantities import JvmSize
-from qoslint.model.manifests.workloads import Workload
+from qoslint.model.manifests.workloads import UNKNOWN_KIND, Workload
 from qoslint.model.nodes.configuration import NodeConfiguration
 from qoslint.source.document import InvalidDocument
 
@@ -134,10 +134,10 @@ def _collect_object_subjects(clusters: Iterable[EvaluatedCluster]) -> Iterator[C
     affected_by_object: dict[KubeObject, list[AffectedObject]] = {}
     workloads: dict[KubeObject, dict[FieldPath, Workload]] = {}
     errors: dict[KubeObject, tuple[ScopeObjectError, ...]] = {}
-    sizes: dict[KubeObject, tuple[JvmSize, ...]] = {}
+    kinds: dict[KubeObject, WorkloadKind] = {}
     for evaluated in clusters:
         cluster = evaluated.cluster
-        sizes.update(cluster.jvm_sizes)
+        kinds.update(cluster.kinds)
         errors.update(
             (item.object, item.errors)
             for item in cluster.find_invalid_objects()
@@ -151,7 +151,7 @@ def _collect_object_subjects(clusters: Iterable[EvaluatedCluster]) -> Iterator[C
     for obj, affected in affected_by_object.items():
         object_workloads = workloads.get(obj, {}).values()
         yield CheckSubject(
-            build_declared_object(obj, object_workloads, errors.get(obj, ()), sizes.get(obj, ())),
+            build_declared_object(obj, object_workloads, errors.get(obj, ()), kinds.get(obj)),
             tuple(affected),
         )
 
@@ -185,6 +185,8 @@ class CheckRun(NamedTuple):
     failures: tuple[str, ...]
 
 
+_PendingViolation: TypeAlias = tuple[Rule, Problem, AffectedObject, FieldRef | Location]
+
 RefLocator: TypeAlias = Callable[[Iterable[FieldRef]], Mapping[FieldRef, Location]]
 
 
@@ -202,15 +204,16 @@ def run_checks(
     An exception in a check is recorded, and the run continues. `locate` is called once for all
     fields, because it may render again.
     """
-    pending: list[tuple[Rule, Problem, AffectedObject, FieldRef | Location]] = []
+    pending: list[_PendingViolation] = []
     failures: list[str] = []
-    workloads = (subject.value.workload for subject in subjects.get("check_workload", ()))
+    workloads = [subject.value.workload for subject in subjects.get("check_workload", ())]
     test_hooks = {workload.object.id for workload in workloads if "test" in workload.tags}
     for rule, subject, problem in _call_checks(rules, subjects, failures.append):
         for affected in subject.affected_objects:
             bound = _bind_problem(problem, affected)
             if bound.ref.object not in test_hooks or rule.page.code.startswith(_ADMISSION_RULES):
                 pending.append((rule, bound, affected, subject.origin or bound.ref))
+    pending = list(_adapt_to_operators(pending, workloads))
     locations = locate(
         ref
         for _, problem, _, origin in pending
@@ -218,6 +221,23 @@ def run_checks(
         if isinstance(ref, FieldRef)
     )
     return CheckRun(tuple(_build_violation(*args, locations) for args in pending), tuple(failures))
+
+
+def _adapt_to_operators(
+    pending: Iterable[_PendingViolation], workloads: Iterable[Workload]
+) -> Iterator[_PendingViolation]:
+    """Limit the problems of custom resources to what is known about their fields."""
+    guessed = {w.object.id for w in workloads if w.unknown_pods and UNKNOWN_KIND in w.tags}
+    seen = set()
+    for rule, problem, affected, origin in pending:
+        if problem.ref.object in guessed and (problem.severity or rule.severity) is Severity.ERROR:
+            yield rule, problem._replace(severity=Severity.WARNING, edits=()), affected, origin
+        elif not (affected.evaluated and affected.evaluated.workload.built):
+            yield rule, problem, affected, origin
+        # One field can size several containers, and may not use the units of a PodSpec.
+        elif (key := (rule.page.code, problem.ref, affected)) not in seen:
+            seen.add(key)
+            yield rule, problem._replace(edits=()), affected, origin
 
 
 def _call_checks(

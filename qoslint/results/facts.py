@@ -121,6 +121,7 @@ class PodFacts(TypedDict):
     target: str
     tags: list[str]
     partial: bool
+    role: str | None
     at: LocationJson
     admitted: bool | None
     rejections: list[RejectionJson]
@@ -220,6 +221,7 @@ def _serialize_pod(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -> P
         "namespace": evaluated.namespace,
         "kind": workload.object.kind,
         "name": workload.object.name,
+        "role": workload.role or None,
         "replicas": workload.replicas,
         "labels": dict(workload.pod_labels),
         "annotations": dict(workload.pod_annotations),

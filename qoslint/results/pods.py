@@ -27,6 +27,7 @@ class PodRow(TypedDict):
     namespace: str
     kind: str
     name: str
+    """The object's name, followed by `:role` if an operator creates several kinds of pod."""
     qos: str
     """One of `QOS_VALUES`."""
     reason: str
@@ -72,9 +73,9 @@ def _build_row(evaluated: EvaluatedWorkload, evaluation: PodEvaluation | None) -
         "cluster": evaluated.cluster,
         "namespace": evaluated.namespace,
         "kind": obj.kind,
-        "name": obj.name,
+        "name": evaluated.workload.name,
         "qos": _STATUS_NAMES.get(status, status),
-        "reason": _explain_class(evaluation) if evaluation else explain_status(evaluated),
+        "reason": _explain_class(evaluation) if evaluation else _explain_unknown(evaluated),
         "priority": pod.priority if pod else None,
         "priorityClassName": (pod.priority_class_name or None) if pod else None,
         "minOomScoreAdj": min(scores, default=None),
@@ -125,3 +126,10 @@ def _explain_class(evaluation: PodEvaluation) -> str:
         return reason
     others = len({obstacle.path for obstacle in evaluation.obstacles}) - 1
     return f"{reason} ({first.container.name}{f', +{others}' if others else ''})"
+
+
+def _explain_unknown(evaluated: EvaluatedWorkload) -> str:
+    effective, reason = evaluated.effective, explain_status(evaluated)
+    if effective and effective.gaps and 1 < len(effective.possible_classes) < len(QOSClass):
+        return f"{' or '.join(effective.possible_classes)}: {reason}"
+    return reason

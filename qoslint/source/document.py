@@ -195,6 +195,15 @@ def parse_documents(
             yield _parse_chunk(source, number, chunk, kind, alias_budget)
 
 
+def parse_skipped(skipped: SkippedDocument, containing: str) -> Document | None:
+    """Parse a skipped document that contains a text. Returns None for others and if invalid."""
+    chunk, kind = _split_with_kinds(skipped.source.text)[skipped.number]
+    if containing not in chunk.text:
+        return None
+    document = _parse_chunk(skipped.source, skipped.number, chunk, kind, AliasBudget())
+    return document if isinstance(document, Document) else None
+
+
 def _parse_chunk(
     source: Source, number: int, chunk: DocumentChunk, kind: str | None, alias_budget: AliasBudget
 ) -> Document | InvalidDocument:

@@ -69,6 +69,8 @@ def find_qos_mismatch(evaluated: EvaluatedWorkload, expected: QOSClass) -> QOSMi
 
 
 def _describe_dependency(effective: EffectivePod) -> str:
+    if effective.gaps:
+        return f"because {join_with_and(gap.reason for gap in effective.gaps)}"
     uncertain = effective.injection.unknown
     if uncertain:
         names = join_with_and(dict.fromkeys(injection.mutator for injection in uncertain))
@@ -116,8 +118,6 @@ def _explain_unknown_qos(evaluated: EvaluatedWorkload) -> str:
     if effective is None:
         return f"it depends on unknown input ({', '.join(evaluated.unresolved_inputs)})"
     clause = f"the template is {' or '.join(effective.possible_classes)}"
-    if workload.operator_changes:
-        return f"{clause}, but {workload.operator_changes}"
     if UNKNOWN_KIND in workload.tags:
         return f"{clause}, but the {workload.object.kind} controller may change its pods"
     if len(effective.possible_classes) == 1 and evaluated.qos is None:
@@ -160,7 +160,15 @@ def evaluate_priority(evaluated: EvaluatedWorkload) -> Iterator[ExpectationResul
 def _compare_priority(
     evaluated: EvaluatedWorkload, condition: ExpectPriority
 ) -> ExpectationOutcome:
-    if uncertainty := explain_unknown_rank(evaluated):
+    effective = evaluated.effective
+    # The gaps of an operator model concern resources only.
+    is_modeled = (
+        evaluated.workload.built
+        and effective
+        and effective.pod.priority is not None
+        and not effective.injection.unknown
+    )
+    if not is_modeled and (uncertainty := explain_unknown_rank(evaluated)):
         return Undetermined(uncertainty)
     assert evaluated.effective is not None
     pod = evaluated.effective.pod

@@ -16,13 +16,13 @@ def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
     """Report each request that exceeds its defaulted limit."""
     for rejection in evaluated.rejections:
         if rejection.reason is RejectionReason.REQUEST_ABOVE_DEFAULT_LIMIT:
-            request = get_at_path(evaluated.workload.object.data, rejection.path)
+            request = get_at_path(evaluated.workload.data, rejection.path)
             owner = format_container_clause(evaluated.workload, rejection.path)
             name = format_resource_name(str(rejection.path[-1]))
             step = _find_limit_step(evaluated, rejection.path)
             source = f" {step.after} from {step.actor}" if step else ""
             yield Problem(
-                evaluated.workload.object.field_ref(rejection.path),
+                evaluated.workload.data_ref(rejection.path),
                 f"The API server rejects {evaluated.pods_phrase}{owner}: "
                 f"{name} request {request} exceeds the default limit{source}{rejection.condition}.",
                 help=(

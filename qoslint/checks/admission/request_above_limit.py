@@ -15,6 +15,6 @@ def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
     for rejection in evaluated.rejections:
         if rejection.reason is RejectionReason.REQUEST_ABOVE_LIMIT:
             *block, _, resource = rejection.path
-            limit = evaluated.workload.object.field_ref((*block, "limits", resource))
+            limit = evaluated.workload.data_ref((*block, "limits", resource))
             problem = report_rejection(evaluated, rejection)
             yield problem._replace(related=(RelatedField(limit, "limit set here"),))

@@ -9,30 +9,26 @@ from qoslint.core.errors import format_suggestion_sentence
 from qoslint.core.findings import OBJECT, FieldPart, Problem, RelatedField
 from qoslint.core.span import format_field_path
 from qoslint.model.admission.wording import format_resource_name
-from qoslint.model.manifests.quantities import AuthoredQuantity
+from qoslint.model.manifests.quantities import find_requests_above_limits
 
 
 def check_object(declared: DeclaredObject) -> Iterator[Problem]:
     """Report each request above its limit and each unknown PriorityClass in the values."""
     if not declared.is_values:
         return
-    quantities = {entry.path: entry for entry in (*declared.bytes, *declared.cores)}
-    for limit in quantities.values():
-        *block, kind, resource = limit.path
-        request = quantities.get((*block, "requests", resource))
-        if kind == "limits" and request and _is_above(request, limit):
-            yield Problem(
-                declared.object.field_ref(request.path, FieldPart.VALUE),
-                f"The values of {OBJECT} set a {format_resource_name(request.resource)} request "
-                f"of {request.value} above the limit of {limit.value} in "
-                f"{format_field_path(tuple(block))}.",
-                help="Lower the request or raise the limit.",
-                related=(
-                    RelatedField(
-                        declared.object.field_ref(limit.path, FieldPart.VALUE), "limit set here"
-                    ),
+    for request, limit in find_requests_above_limits((*declared.bytes, *declared.cores)):
+        yield Problem(
+            declared.object.field_ref(request.path, FieldPart.VALUE),
+            f"The values of {OBJECT} set a {format_resource_name(request.resource)} request "
+            f"of {request.value} above the limit of {limit.value} in "
+            f"{format_field_path(limit.path[:-2])}.",
+            help="Lower the request or raise the limit.",
+            related=(
+                RelatedField(
+                    declared.object.field_ref(limit.path, FieldPart.VALUE), "limit set here"
                 ),
-            )
+            ),
+        )
     for entry in declared.unknown_classes:
         yield Problem(
             declared.object.field_ref(entry.path, FieldPart.VALUE),
@@ -40,12 +36,3 @@ def check_object(declared: DeclaredObject) -> Iterator[Problem]:
             "unless the chart creates it.",
             help=format_suggestion_sentence(entry.name, entry.known).strip(),
         )
-
-
-def _is_above(request: AuthoredQuantity, limit: AuthoredQuantity) -> bool:
-    request_quantity, limit_quantity = request.quantity, limit.quantity
-    return (
-        request_quantity is not None
-        and limit_quantity is not None
-        and request_quantity.nanos > limit_quantity.nanos
-    )

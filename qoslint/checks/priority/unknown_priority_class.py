@@ -4,17 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.analysis.rejections import report_missing_class
+from qoslint.analysis.rejections import report_missing_class, report_rejection
 from qoslint.core.errors import correct_typo
 from qoslint.core.findings import Problem, SetField, Severity
 from qoslint.k8s.api.priority import PRIORITY_CLASS_KIND
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.model.admission.rejections import RejectionReason
 from qoslint.model.clusters.cluster import list_priority_class_names
 
 
 def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
     """Report a missing PriorityClass: an error in a complete cluster, otherwise a warning."""
     if evaluated.effective is None:
+        for rejection in evaluated.rejections:
+            if rejection.reason is RejectionReason.NO_PRIORITY_CLASS:
+                yield report_rejection(evaluated, rejection)
         return
     name = evaluated.effective.authored.priority_class_name
     known = list_priority_class_names(evaluated.effective.namespace_scope)

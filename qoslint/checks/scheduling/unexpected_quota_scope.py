@@ -78,7 +78,7 @@ def _compare_quotas(
     mismatched = [quota for quota in scope_objects.quotas if quota in differing][:_MAX_SHOWN]
     if mismatched:
         yield Problem(
-            evaluated.workload.object.field_ref(apparent.path),
+            evaluated.workload.data_ref(apparent.path),
             f"{OBJECT} matches {_format_quotas(actual)} instead of "
             f"{_format_quotas(expected)}: {apparent.explanation}.",
             related=tuple(

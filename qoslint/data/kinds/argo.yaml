@@ -1,9 +1,9 @@
-# Argo Rollouts, Workflows and Events.
+# Argo Rollouts and Events.
 source: https://github.com/argoproj
 kinds:
   - groups: [argoproj.io]
     kinds: [Rollout]
-    # With spec.workloadRef the template is a Deployment's, which is read where it stands.
+    # With spec.workloadRef the referenced Deployment is checked instead.
     pods: [{spec: spec.template.spec, replicas: spec.replicas, default: 1}]
   - groups: [argoproj.io]
     kinds: [Experiment]
@@ -16,37 +16,8 @@ kinds:
         replicas: spec.metrics[].provider.job.spec.parallelism
         default: 1
   - groups: [argoproj.io]
-    kinds: [Workflow, WorkflowTemplate, ClusterWorkflowTemplate]
-    # spec.podSpecPatch may override; containers `wait` and `init` are added.
-    builtBy: the Argo workflow controller
-    resources:
-      - spec.templates[].container.resources
-      - spec.templates[].script.resources
-      - spec.templates[].containerSet.containers[].resources
-      - spec.templates[].initContainers[].resources
-      - spec.templates[].sidecars[].resources
-      - spec.templateDefaults.container.resources
-      - spec.templateDefaults.script.resources
-      - spec.templateDefaults.initContainers[].resources
-      - spec.templateDefaults.sidecars[].resources
-    priorityClass: [spec.podPriorityClassName, "spec.templates[].priorityClassName"]
-  - groups: [argoproj.io]
-    kinds: [CronWorkflow]
-    builtBy: the Argo workflow controller
-    resources:
-      - spec.workflowSpec.templates[].container.resources
-      - spec.workflowSpec.templates[].script.resources
-      - spec.workflowSpec.templates[].containerSet.containers[].resources
-      - spec.workflowSpec.templates[].initContainers[].resources
-      - spec.workflowSpec.templates[].sidecars[].resources
-      - spec.workflowSpec.templateDefaults.container.resources
-      - spec.workflowSpec.templateDefaults.script.resources
-    priorityClass:
-      - spec.workflowSpec.podPriorityClassName
-      - spec.workflowSpec.templates[].priorityClassName
-  - groups: [argoproj.io]
     kinds: [Sensor, EventSource]
-    # spec.template looks like a pod template and holds one `container` instead of a spec.
+    # spec.template has a single `container` instead of a PodSpec.
     builtBy: the Argo Events controller
     resources: [spec.template.container.resources]
     priorityClass: [spec.template.priorityClassName]

@@ -7,7 +7,8 @@ kinds:
       - spec: spec.pytorchReplicaSpecs.*.template.spec
         replicas: spec.pytorchReplicaSpecs.*.replicas
         default: 1
-        partial: the training operator adds an init container to workers
+        partial:
+          - {unknown: sidecars, reason: the training operator adds an init container to workers}
   - groups: [kubeflow.org]
     kinds: [TFJob]
     pods:
@@ -20,7 +21,8 @@ kinds:
       - spec: spec.mpiReplicaSpecs.*.template.spec
         replicas: spec.mpiReplicaSpecs.*.replicas
         default: 1
-        partial: the MPI operator may add an init container to the launcher
+        partial:
+          - {unknown: sidecars, reason: the MPI operator may add an init container to the launcher}
   - groups: [kubeflow.org]
     kinds: [XGBoostJob]
     pods:
@@ -60,8 +62,7 @@ kinds:
     objects: [spec.trialTemplate.trialSpec]
   - groups: [kubeflow.org]
     kinds: [PodDefault]
-    # It injects into the pods that its selector matches; it makes none.
-    builtBy: the admission webhook of Kubeflow
+    # Injects containers into matching pods.
     resources: ["spec.initContainers[].resources", "spec.sidecars[].resources"]
   - groups: [serving.kserve.io]
     kinds: [InferenceService]
@@ -83,8 +84,7 @@ kinds:
     priorityClass: [spec.*.priorityClassName]
   - groups: [serving.kserve.io]
     kinds: [ServingRuntime, ClusterServingRuntime]
-    # spec.containers are merged into a predictor; spec is no PodSpec.
-    builtBy: KServe
+    # spec.containers are merged into a predictor; spec is not a PodSpec.
     resources: ["spec.containers[].resources"]
   - groups: [serving.kserve.io]
     kinds: [LLMInferenceService, LLMInferenceServiceConfig]
@@ -92,18 +92,18 @@ kinds:
       - spec: spec.template
         metadata: null
         replicas: spec.replicas
-        partial: KServe merges the configurations that the service names
+        partial: KServe merges the referenced configurations
       - spec: spec.worker
         metadata: null
-        partial: KServe merges the configurations that the service names
+        partial: KServe merges the referenced configurations
       - spec: spec.prefill.template
         metadata: null
         replicas: spec.prefill.replicas
-        partial: KServe merges the configurations that the service names
+        partial: KServe merges the referenced configurations
       - spec: spec.prefill.worker
         metadata: null
-        partial: KServe merges the configurations that the service names
+        partial: KServe merges the referenced configurations
       - spec: spec.router.scheduler.template
         metadata: null
         replicas: spec.router.scheduler.replicas
-        partial: KServe merges the configurations that the service names
+        partial: KServe merges the referenced configurations

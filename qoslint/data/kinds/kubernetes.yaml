@@ -1,20 +1,4 @@
-# The API server's own workload kinds.
-#
-# How a file of this folder reads (schemas/kinds.schema.json holds it to that):
-#   groups x kinds   the API groups ("" is the core group) and kinds that an entry is about
-#   served           the versions of a built-in kind that a supported API server serves; an object
-#                    of another version is refused, yet what its author meant can be read
-#   pods             where the PodSpecs are. In a path `[]` is each item, `*` each value.
-#     spec           the PodSpec; its metadata is the sibling `metadata` unless `metadata` says
-#     replicas       a number, a path, or paths that are multiplied; absent: not the object's to say
-#     default        what the API server or the operator takes where a path leads to nothing
-#     partial        what an operator still changes in these pods
-#   objects          where whole objects are embedded
-#   builtBy          who builds the pods of a kind that holds no PodSpec
-#   resources        resource requirements outside a PodSpec
-#   priorityClass    priority class names outside a PodSpec
-#   targets          where it names a workload whose pods it changes
-#   jvmSizes         sizes that a JVM reads, where 512m is 512 MiB and 1Gi is nothing
+# The built-in workload kinds. schemas/kinds.schema.json describes the format of this directory.
 source: https://kubernetes.io/docs/reference/kubernetes-api/workload-resources/
 kinds:
   - groups: [""]
@@ -24,7 +8,7 @@ kinds:
   - groups: [""]
     kinds: [PodTemplate]
     served: [v1]
-    # No controller makes pods of it by itself.
+    # No built-in controller creates pods from it.
     pods: [{spec: template.spec}]
   - groups: [""]
     kinds: [ReplicationController]

@@ -1,23 +1,6 @@
-# Prometheus operator, Grafana, OpenTelemetry.
-#
-# The spec of a Prometheus or Alertmanager has `containers`, `initContainers` and `resources` and is
-# no PodSpec: containers are patches, and resources are those of the main container.
-source: https://prometheus-operator.dev/docs/api-reference/api/
+# Grafana and OpenTelemetry.
+source: https://operatorhub.io
 kinds:
-  - groups: [monitoring.coreos.com]
-    kinds: [Prometheus]
-    builtBy: the Prometheus operator
-    resources:
-      - spec.resources
-      - spec.thanos.resources
-      - spec.containers[].resources
-      - spec.initContainers[].resources
-    priorityClass: [spec.priorityClassName]
-  - groups: [monitoring.coreos.com]
-    kinds: [PrometheusAgent, Alertmanager, ThanosRuler]
-    builtBy: the Prometheus operator
-    resources: [spec.resources, "spec.containers[].resources", "spec.initContainers[].resources"]
-    priorityClass: [spec.priorityClassName]
   - groups: [monitoring.grafana.com]
     kinds: [GrafanaAgent]
     builtBy: the Grafana Agent operator
@@ -48,5 +31,8 @@ kinds:
     priorityClass: [spec.priorityClassName]
   - groups: [metrics.k8s.io]
     kinds: [PodMetrics]
-    # `containers` with usage: a measurement, not a pod.
-    builtBy: the metrics server
+    # Its `containers` are usage measurements.
+  - groups: [opentelemetry.io]
+    kinds: [Instrumentation]
+    # Sizes injected init containers.
+    resources: [spec.*.resources, spec.*.resourceRequirements]

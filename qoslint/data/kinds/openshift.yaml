@@ -4,7 +4,7 @@ kinds:
   - groups: [apps.openshift.io, ""]
     kinds: [DeploymentConfig]
     pods: [{spec: spec.template.spec, replicas: spec.replicas}]
-    # Those of the pod that deploys, not of the pods deployed.
+    # The resources of the deployer pod.
     resources: [spec.strategy.resources]
   - groups: [build.openshift.io, ""]
     kinds: [BuildConfig, Build]
@@ -12,8 +12,7 @@ kinds:
     resources: [spec.resources]
   - groups: [template.openshift.io, ""]
     kinds: [Template]
-    # Its objects are read one by one; a Template without any comes here.
-    builtBy: oc process
+    # Its objects are checked individually.
   - groups: [operators.coreos.com]
     kinds: [ClusterServiceVersion]
     # A Subscription's spec.config.resources replaces the resources of every container.

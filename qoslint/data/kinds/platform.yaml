@@ -1,4 +1,4 @@
-# Meshes, virtual machines, policies, and workload kinds of other controllers.
+# Meshes, policies, and workload kinds of other controllers.
 source: https://github.com/cncf
 kinds:
   - groups: [sailoperator.io]
@@ -9,19 +9,9 @@ kinds:
       - spec.values.global.proxy_init.resources
       - spec.values.pilot.resources
     priorityClass: [spec.values.global.priorityClassName]
-  - groups: [kubevirt.io]
-    kinds: [VirtualMachine, VirtualMachineInstanceReplicaSet]
-    # virt-launcher adds an overhead that depends on the machine.
-    builtBy: KubeVirt
-    resources: [spec.template.spec.domain.resources]
-    priorityClass: [spec.template.spec.priorityClassName]
-  - groups: [kubevirt.io]
-    kinds: [VirtualMachineInstance]
-    builtBy: KubeVirt
-    resources: [spec.domain.resources]
-    priorityClass: [spec.priorityClassName]
   - groups: [vault.banzaicloud.com]
     kinds: [Vault]
+    builtBy: the Vault operator
     pods:
       - spec: spec.vaultPodSpec
         metadata: null
@@ -71,15 +61,14 @@ kinds:
       - spec: spec.template.broadcastJobTemplate.spec.template.spec
   - groups: [apps.kruise.io]
     kinds: [SidecarSet]
-    # It injects into the pods that its selector matches; it makes none.
-    builtBy: the OpenKruise webhook
+    # Injects containers into matching pods.
     resources: ["spec.containers[].resources", "spec.initContainers[].resources"]
   - groups: [actions.github.com]
     kinds: [AutoscalingRunnerSet, EphemeralRunnerSet]
     pods:
       - spec: spec.template.spec
-        partial: the runner controller adds containers in some container modes
+        partial:
+          - {unknown: sidecars, reason: the runner controller adds containers in some container modes}
   - groups: [kyverno.io]
     kinds: [ClusterPolicy, Policy]
-    # Patterns and patches look like pods and are none.
-    builtBy: nobody, Kyverno changes or refuses the pods of others
+    # Their patterns and patches only resemble pods.

@@ -1,28 +1,95 @@
-# Strimzi: Kafka.
-source: https://strimzi.io/docs/operators/latest/configuring
+# Strimzi: KafkaCluster, KafkaPool, EntityOperator and the other classes of
+# io.strimzi.operator.cluster.model. ZooKeeper and the replicas and resources in spec.kafka exist
+# only in the older v1beta2 API.
+source: https://github.com/strimzi/strimzi-kafka-operator
+version: 1.3.0-SNAPSHOT
 kinds:
   - groups: [kafka.strimzi.io]
     kinds: [Kafka]
-    builtBy: the Strimzi operator
-    resources:
-      - spec.kafka.resources
-      - spec.zookeeper.resources
-      - spec.entityOperator.topicOperator.resources
-      - spec.entityOperator.userOperator.resources
-      - spec.cruiseControl.resources
-      - spec.kafkaExporter.resources
-    priorityClass: [spec.*.template.pod.priorityClassName]
+    let: &shared
+      cluster: =metadata.name
+      kafka: =spec.kafka
+      template: =item.template.pod
+      resources: =item.resources
+      needsInit: =kafka.rack.topologyKey or 'nodeport' in [listener.type for listener in kafka.listeners]
+      init: null
+      containers: [{name: =container, resources: =resources}]
+    roles:
+      - &role
+        name: kafka
+        for: =spec.kafka
+        if: >-
+          =has(item.replicas) and metadata.annotations['strimzi.io/node-pools'] != 'enabled' and not cluster
+          in [pool.metadata.labels['strimzi.io/cluster'] for pool in objects('KafkaNodePool.kafka.strimzi.io')]
+        let: {container: kafka, init: =needsInit}
+        replicas: =first(item.replicas, 1)
+        metadata: &metadata
+          $merge: [=template.metadata, {labels: {strimzi.io/cluster: =cluster}}]
+        spec: &spec
+          priorityClassName: =template.priorityClassName
+          affinity: =template.affinity
+          tolerations: =template.tolerations
+          initContainers: [{$if: =init, name: kafka-init, resources: =resources}]
+          containers: =containers
+      - <<: *role
+        name: zookeeper
+        for: =spec.zookeeper
+        if: =metadata.annotations['strimzi.io/kraft'] != 'enabled'
+        let: {container: zookeeper}
+      - <<: *role
+        name: entity-operator
+        for: =spec.entityOperator
+        if: =containers
+        let:
+          containers:
+            - {$if: =has(item.topicOperator), name: topic-operator, resources: =item.topicOperator.resources}
+            - {$if: =has(item.userOperator), name: user-operator, resources: =item.userOperator.resources}
+      - &single
+        name: cruise-control
+        for: =spec.cruiseControl
+        let: {container: cruise-control}
+        replicas: 1
+        metadata: *metadata
+        spec: *spec
+      - <<: *single
+        name: kafka-exporter
+        for: =spec.kafkaExporter
+        let: {container: "=f'{cluster}-kafka-exporter'"}
   - groups: [kafka.strimzi.io]
     kinds: [KafkaNodePool]
-    # Its resources win over the Kafka's.
-    builtBy: the Strimzi operator
-    resources: [spec.resources]
-    priorityClass: [spec.template.pod.priorityClassName]
+    let:
+      <<: *shared
+      cluster: =metadata.labels['strimzi.io/cluster']
+      kafka: =lookup('Kafka.kafka.strimzi.io', cluster).spec.kafka
+      template: =first(spec.template.pod, kafka.template.pod)
+      resources: =first(spec.resources, kafka.resources)
+      container: kafka
+      init: ='broker' in spec.roles and needsInit
+    roles:
+      - replicas: =required(spec.replicas)
+        metadata:
+          $merge: [*metadata, {labels: {strimzi.io/pool-name: =metadata.name}}]
+        spec: *spec
+        partial:
+          - $if: =not has(kafka) and not has(spec.resources)
+            unknown: resources
+            reason: the pool inherits resources from a Kafka object that was not found
   - groups: [kafka.strimzi.io]
     kinds: [KafkaConnect, KafkaBridge, KafkaMirrorMaker, KafkaMirrorMaker2]
-    builtBy: the Strimzi operator
-    resources: [spec.resources, spec.build.resources]
-    priorityClass: [spec.template.pod.priorityClassName, spec.template.buildPod.priorityClassName]
+    let:
+      <<: *shared
+      suffixes: {KafkaConnect: connect, KafkaBridge: bridge, KafkaMirrorMaker: mirror-maker, KafkaMirrorMaker2: mirrormaker2}
+      container: =f'{cluster}-{suffixes[kind]}'
+      init: =spec.rack.topologyKey
+    roles:
+      - replicas: =first(spec.replicas, 1 if kind == 'KafkaBridge' else 3)
+        metadata: *metadata
+        spec: *spec
+      - name: build
+        for: =spec.build
+        let: {template: =spec.template.buildPod, container: "=f'{cluster}-connect-build'", init: null}
+        metadata: *metadata
+        spec: {<<: *spec, restartPolicy: Never}
   - groups: [core.strimzi.io]
     kinds: [StrimziPodSet]
     pods: [{spec: "spec.pods[].spec", replicas: 1}]

@@ -27,6 +27,7 @@ from qoslint.engine.rule_pages import (
 )
 from qoslint.k8s.api.features import DEFAULT_VERSION
 from qoslint.model.injection.injectors import InjectorError, parse_injector
+from qoslint.model.manifests.operators import validate_kind_table
 from qoslint.model.nodes.profile import ProfileError, parse_node_profile
 from qoslint.source.document import Document, Source, load_yaml
 from qoslint.source.loader import YamlError
@@ -156,7 +157,10 @@ def _check_reporters(reporters: Mapping[str, str]) -> None:
 
 
 def _validate_kind_tables(items: Iterable[object]) -> Iterator[Json]:
-    return (table for _, table in _validate_items("qoslint_workload_kinds", "kinds", items))
+    for label, table in _validate_items("qoslint_workload_kinds", "kinds", items):
+        for problem in validate_kind_table(table):
+            raise PluginError(f"{label}: {format_field_path(problem.path)}: {problem.message}")
+        yield table
 
 
 def _validate_profiles(items: Iterable[object]) -> Iterator[Json]:

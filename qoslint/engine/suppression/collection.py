@@ -124,8 +124,11 @@ def collect_annotation_suppressions(
         metadata: dict[ObjectId, list[FieldPath]] = {}
         for evaluated in cluster.workloads:
             workload = evaluated.workload
-            if workload.metadata_path not in (None, ("metadata",)):
-                metadata.setdefault(workload.object.id, []).append(workload.metadata_path or ())
+            path = workload.data_ref(
+                (*(workload.metadata_path or ("metadata",)), "annotations")
+            ).path
+            if path[:-1] not in (("metadata",), *metadata.get(workload.object.id, ())):
+                metadata.setdefault(workload.object.id, []).append(path[:-1])
         for obj in cluster.cluster.objects:
             if obj.id not in visited:
                 visited[obj.id] = None

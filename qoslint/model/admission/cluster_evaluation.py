@@ -125,7 +125,7 @@ def format_workload_name(evaluated: EvaluatedWorkload) -> str:
 def _matches_name(name: str, evaluated: EvaluatedWorkload) -> bool:
     obj = evaluated.workload.object
     *qualifiers, last = name.replace(" ", "/").split("/")
-    if last != obj.name:
+    if last not in (obj.name, evaluated.workload.name):
         return False
     kind = obj.kind.lower()
     aliases = (kind, f"{kind}s", "po" if kind == "pod" else SHORT_KIND_NAMES.get(kind))

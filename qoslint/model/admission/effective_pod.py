@@ -12,11 +12,13 @@ from qoslint.k8s.admission.chain import admit_pod
 from qoslint.k8s.api.admission_outcome import AdmissionOutcome
 from qoslint.k8s.api.pod import Pod, is_critical_pod
 from qoslint.k8s.api.qos import QOSClass
+from qoslint.model.admission.partial_pods import OPERATOR_CHANGES, find_possible_classes
 from qoslint.model.admission.rejections import WorkloadRejection
 from qoslint.model.admission.steps import AdmissionStep, build_admission_step
 from qoslint.model.clusters.expectations import Expectation
 from qoslint.model.clusters.scopes import NamespaceScope
 from qoslint.model.injection.webhooks import NO_INJECTION, InjectionPlan, InjectionTrigger
+from qoslint.model.manifests.kinds import ModelGap
 from qoslint.model.manifests.objects import truncate_label
 from qoslint.model.manifests.workloads import UNKNOWN_KIND, Workload
 
@@ -35,6 +37,7 @@ class EffectivePod:
     """The first outcome that does not reject the pod, or the first if all do."""
     namespace: str
     injection: InjectionPlan = NO_INJECTION
+    gaps: tuple[ModelGap, ...] = ()
 
     @property
     def steps(self) -> tuple[AdmissionStep, ...]:
@@ -80,10 +83,16 @@ class EffectivePod:
 
         Unknown injected containers can make a Guaranteed or BestEffort pod Burstable.
         """
+        features = self.namespace_scope.scope.features
         classes = {
-            outcome.qos
+            qos
             for outcome in self.outcomes
             if outcome.qos and outcome.admitted is not False
+            for qos in (
+                find_possible_classes(self.authored, outcome.pod, self.gaps, features)
+                if self.gaps
+                else (outcome.qos,)
+            )
         }
         if any(mutation.unrestricted for mutation in self.injection.unknown):
             classes = set(QOSClass)
@@ -119,7 +128,7 @@ class EvaluatedWorkload:
         """Whether the pods are admitted. None if unknown."""
         if self.effective:
             return self.effective.admitted
-        return False if self.rejections else None
+        return False if any(not item.condition for item in self.rejections) else None
 
     @property
     def qos(self) -> QOSClass | None:
@@ -139,7 +148,9 @@ class EvaluatedWorkload:
             *(
                 f"{unknown.kind} {unknown.name}"
                 for unknown in self.effective.primary_outcome.unknowns
+                if unknown != OPERATOR_CHANGES
             ),
+            *(gap.reason for gap in self.effective.gaps),
             *dict.fromkeys(mutations),
         )
 
@@ -170,7 +181,7 @@ class EvaluatedWorkload:
         metadata = self.workload.metadata_path
         if not trigger.field or metadata is None:
             return self.workload.field_ref((), FieldPart.KEY)
-        return self.workload.object.field_ref((*metadata, *trigger.field))
+        return self.workload.data_ref((*metadata, *trigger.field))
 
     @property
     def evictable(self) -> EffectivePod | None:
@@ -189,7 +200,7 @@ class EvaluatedWorkload:
     def label(self) -> str:
         """The display name, such as `Deployment shop/api`."""
         obj = self.workload.object
-        return truncate_label(f"{obj.kind} {self.namespace}/{obj.name}")
+        return truncate_label(f"{obj.kind} {self.namespace}/{self.workload.name}")
 
 
 def get_common_qos(outcomes: Iterable[AdmissionOutcome]) -> QOSClass | None:

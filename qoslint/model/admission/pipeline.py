@@ -24,6 +24,7 @@ from qoslint.model.admission.effective_pod import (
     EvaluatedWorkload,
     admit_without_injectors,
 )
+from qoslint.model.admission.partial_pods import check_operator_fields, drop_uncertain_rejections
 from qoslint.model.admission.rejections import (
     RejectionReason,
     WorkloadRejection,
@@ -37,6 +38,7 @@ from qoslint.model.clusters.expectations import (
 )
 from qoslint.model.clusters.scopes import NamespaceScope
 from qoslint.model.injection.webhooks import InjectionPlan
+from qoslint.model.manifests.kinds import ModelGap
 from qoslint.model.manifests.placeholders import find_placeholders, has_placeholder
 from qoslint.model.manifests.workloads import (
     KUSTOMIZED,
@@ -220,14 +222,20 @@ def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
         namespace_scope: NamespaceScope,
         namespace: str,
         injection: InjectionPlan,
+        gaps: tuple[ModelGap, ...],
     ) -> EffectivePod:
         outcomes = admit_pod(
             authored, namespace_scope.scope, metadata_rejections, injection.injections
         )
+        outcomes = tuple(
+            drop_uncertain_rejections(outcome, gaps, namespace_scope.scope) for outcome in outcomes
+        )
         primary = next(
             (outcome for outcome in outcomes if outcome.admitted is not False), outcomes[0]
         )
-        return EffectivePod(authored, namespace_scope, outcomes, primary, namespace, injection)
+        return EffectivePod(
+            authored, namespace_scope, outcomes, primary, namespace, injection, gaps
+        )
 
     def is_namespace_dependent(
         workload: Workload,
@@ -241,7 +249,7 @@ def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
             namespace_scope = cluster.get_alternative_scope(workload.object, other)
             if (
                 build_effective_pod(
-                    pod, metadata_rejections, namespace_scope, other, injection
+                    pod, metadata_rejections, namespace_scope, other, injection, workload.gaps
                 ).possible_classes
                 != current.possible_classes
             ):
@@ -252,8 +260,9 @@ def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
         namespace = cluster.resolve_namespace(workload.object)
         namespace_scope = cluster.get_object_scope(workload.object)
         if unresolved := tuple(_find_unresolved_inputs(workload, namespace_scope)):
+            reported = tuple(check_operator_fields(workload, namespace_scope))
             return EvaluatedWorkload(
-                workload, cluster.name, namespace, unresolved_inputs=unresolved
+                workload, cluster.name, namespace, reported, unresolved_inputs=unresolved
             )
         pod, rejections = decode_authored_pod(workload, cluster.features)
         if pod is None:
@@ -261,12 +270,17 @@ def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
             return EvaluatedWorkload(workload, cluster.name, namespace, reported)
         pod = _replace_placeholder_names(pod)
         injection = cluster.webhooks.plan_injection(workload, namespace)
-        effective = build_effective_pod(pod, rejections, namespace_scope, namespace, injection)
+        effective = build_effective_pod(
+            pod, rejections, namespace_scope, namespace, injection, workload.gaps
+        )
         if is_namespace_dependent(workload, pod, rejections, effective):
             return EvaluatedWorkload(
                 workload, cluster.name, namespace, unresolved_inputs=(_AMBIGUOUS_NAMESPACE,)
             )
         reported = tuple(collect_pod_rejections(workload, effective, rejections, namespace))
+        # A missing PriorityClass ends admission before the resources are validated.
+        if workload.built and reported and effective.primary_outcome.validated is None:
+            reported += tuple(check_operator_fields(workload, namespace_scope))
         return EvaluatedWorkload(workload, cluster.name, namespace, reported, effective)
 
     select_expectations = build_expectation_lookup(cluster.expectations)
@@ -293,5 +307,7 @@ def _find_unresolved_inputs(workload: Workload, namespace_scope: NamespaceScope)
         yield "the existing object that server-side apply patches"
     if PATCHED in workload.tags:
         yield "resources changed by a Kustomize patch"
-    if workload.is_custom and not workload.pod_spec.get("containers"):
+    if workload.unknown_pods:
+        yield workload.unknown_pods.reason
+    elif workload.is_custom and not workload.pod_spec.get("containers"):
         yield "containers added by the controller"

@@ -13,6 +13,7 @@ from qoslint.k8s.api.admission_outcome import AdmissionRejection, AdmissionStage
 from qoslint.k8s.api.pod import is_hugepage
 from qoslint.k8s.api.priority import PRIORITY_CLASS_KIND
 from qoslint.model.manifests.objects import as_mapping
+from qoslint.model.manifests.quantities import is_numeric
 from qoslint.model.manifests.workloads import Workload
 
 _RESERVED_PRIORITY_MESSAGES = (
@@ -76,7 +77,9 @@ def classify_rejection(
         case AdmissionStage.RESOURCE_QUOTA if rejection.message.startswith("failed quota"):
             return RejectionReason.QUOTA_REQUIRED_FIELD
         case AdmissionStage.DECODE if len(path) > 1 and path[-2] in _RESOURCE_LISTS:
-            return RejectionReason.QUANTITY
+            value = get_at_path(workload.data, path)
+            is_reported = workload.built is None or is_numeric(value)  # see `find_block_quantities`
+            return RejectionReason.QUANTITY if is_reported else RejectionReason.OTHER
         case AdmissionStage.VALIDATION if len(path) > 1 and path[-2] in _RESOURCE_LISTS:
             return _classify_invalid_quantity(rejection, path, workload)
     return RejectionReason.OTHER
@@ -104,7 +107,7 @@ def is_reserved_priority(error: ScopeObjectError) -> bool:
 
 def _classify_above_limit(path: FieldPath, workload: Workload) -> RejectionReason:
     *parent, _, resource = path
-    resources = as_mapping(get_at_path(workload.object.data, tuple(parent)))
+    resources = as_mapping(get_at_path(workload.data, tuple(parent)))
     requested = resource in as_mapping(resources.get("requests"))
     limited = resource in as_mapping(resources.get("limits"))
     if requested and limited:
@@ -120,10 +123,6 @@ def drop_defaulted_request_rejections(
     for rejection in rejections:
         limit = (*rejection.path[:-2], "limits", *rejection.path[-1:])
         in_requests = rejection.path[-2:-1] == ("requests",)
-        if (
-            in_requests
-            and limit in paths
-            and get_at_path(workload.object.data, rejection.path) is None
-        ):
+        if in_requests and limit in paths and get_at_path(workload.data, rejection.path) is None:
             continue
         yield rejection

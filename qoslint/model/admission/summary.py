@@ -120,6 +120,19 @@ def _group_unchecked_workloads(
     yield UncheckedGroup(
         "file", "in no cluster", files, "Add it to a cluster's `paths`, or exclude it."
     )
+    unmodeled = [
+        item
+        for item in workloads
+        if (pods := item.workload.unknown_pods) and not pods.invalid_field
+    ]
+    yield UncheckedGroup(
+        "pod",
+        "no operator model",
+        tuple(item.label for item in unmodeled),
+        "Describe the kind under `kinds:` in the configuration, or exclude it.",
+    )
+    listed = set(unmodeled)
+    workloads = [item for item in workloads if item not in listed]
     remedy = "Run `qoslint explain NAMESPACE/NAME` to see what is missing."
     unknown = (item.label for item in workloads if get_pod_status(item) == UNKNOWN)
     yield UncheckedGroup("pod", "QoS class unknown", tuple(unknown), remedy)
@@ -160,7 +173,7 @@ def _summarize_pod(evaluated: EvaluatedWorkload, evaluation: PodEvaluation | Non
         cluster=evaluated.cluster,
         namespace=evaluated.namespace,
         kind=evaluated.workload.object.kind,
-        name=evaluated.workload.object.name,
+        name=evaluated.workload.name,
         status=status,
         reason=explain_status(evaluated) if status in (REJECTED, UNKNOWN) else "",
         classes=tuple(map(str, effective.possible_classes))

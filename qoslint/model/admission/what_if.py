@@ -44,7 +44,7 @@ def admit_with_edits(
 
 def apply_template_edits(workload: Workload, edits: Iterable[TemplateEdit]) -> Workload:
     """Return a copy of the workload with `edits` applied to its pod template."""
-    data: object = workload.object.data
+    data: object = workload.data
     for edit in edits:
         data = _copy_with_value(data, (*workload.spec_path, *edit.path), 0, edit.value)
     unresolved = tuple(
@@ -52,9 +52,7 @@ def apply_template_edits(workload: Workload, edits: Iterable[TemplateEdit]) -> W
         for path in workload.unresolved
         if get_at_path(data, (*workload.spec_path, *path)) is get_at_path(workload.pod_spec, path)
     )
-    return replace(
-        workload, object=replace(workload.object, data=as_mapping(data)), unresolved=unresolved
-    )
+    return replace(workload.with_data(as_mapping(data)), unresolved=unresolved)
 
 
 def _copy_with_value(data: object, path: FieldPath, depth: int, value: str | None) -> object:

@@ -109,7 +109,7 @@ def locate_defaults(steps: Iterable[AdmissionStep]) -> Iterator[RelatedField]:
 def format_container_clause(workload: Workload, path: FieldPath) -> str:
     """Return ` (container 'app')`, or nothing if `path` is not in a container."""
     subpath = path[len(workload.spec_path) :]
-    if len(subpath) < 2 or subpath[0] not in CONTAINER_LISTS:
+    if workload.unknown_pods or len(subpath) < 2 or subpath[0] not in CONTAINER_LISTS:
         return ""
     name = get_at_path(workload.pod_spec, (*subpath[:2], "name"))
     return f" (container {name!r})"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import posixpath
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from functools import lru_cache
+from functools import cache, lru_cache, partial
 from itertools import groupby
 from operator import attrgetter, itemgetter
 from typing import NamedTuple
@@ -33,9 +33,9 @@ from qoslint.model.clusters.spec import ClusterSpec
 from qoslint.model.injection.policies import POLICY_KINDS, find_mutating_policies
 from qoslint.model.injection.webhooks import INJECTOR_WEBHOOKS, Webhooks
 from qoslint.model.manifests.autoscalers import SCALER_KINDS
-from qoslint.model.manifests.objects import KubeObject
-from qoslint.model.manifests.quantities import JvmSize, find_jvm_sizes
-from qoslint.model.manifests.workloads import Workload
+from qoslint.model.manifests.kinds import WorkloadKind
+from qoslint.model.manifests.objects import Fields, KubeObject
+from qoslint.model.manifests.workloads import Workload, build_operator_workloads
 from qoslint.model.nodes.profile import NodeProfile
 from qoslint.source.document import Route
 from qoslint.source.paths import PathSet
@@ -68,8 +68,8 @@ class Cluster:
     """The workloads to evaluate, in file and document order."""
     objects: tuple[KubeObject, ...]
     """The objects to check: workloads and supporting objects, excluding context."""
-    jvm_sizes: Mapping[KubeObject, tuple[JvmSize, ...]]
-    """The JVM memory sizes of each object whose kind has them."""
+    kinds: Mapping[KubeObject, WorkloadKind]
+    """The definition of each object whose kind is registered."""
     namespaces: Mapping[str, KubeObject]
     """The Namespace objects by name, including context."""
     disruption_budgets: tuple[KubeObject, ...]
@@ -288,13 +288,9 @@ def _build_cluster(
         nodes=spec.nodes,
         webhooks=_build_webhooks(spec, members, namespaces, inventory),
         expectations=spec.expectations,
-        workloads=tuple(workload for item in members.workloads for workload in item.workloads),
+        workloads=tuple(_iter_workloads(spec, members, inventory)),
         objects=tuple(item.object for item in checked),
-        jvm_sizes={
-            item.object: tuple(find_jvm_sizes(item.object, item.kind))
-            for item in checked
-            if item.kind is not None and item.kind.jvm_sizes
-        },
+        kinds={item.object: item.kind for item in checked if item.kind is not None},
         namespaces=namespaces,
         disruption_budgets=tuple(
             obj
@@ -318,6 +314,37 @@ def _build_cluster(
         _kustomize_namespaces=inventory.kustomize_namespaces,
         _loader=loader,
     )
+
+
+def _iter_workloads(
+    spec: ClusterSpec, members: ClusterMembers, inventory: Inventory
+) -> Iterator[Workload]:
+    """Yield the workloads, evaluating operator models with the cluster's other objects."""
+
+    @cache
+    def search(kind: str, text: str) -> list[KubeObject]:
+        return [obj for obj in inventory.search(kind, text) if _is_present(spec, members, obj)]
+
+    def find_objects(owner: KubeObject, kind: str, text: str, any_namespace: bool) -> list[Fields]:
+        namespace = owner.namespace or spec.namespace
+        found = [
+            obj
+            for obj in search(kind, text)
+            if any_namespace or (obj.namespace or spec.namespace) == namespace
+            if members.is_deployed or _get_isolation_key(obj) == _get_isolation_key(owner)
+        ]
+        # Collections of examples reuse names in every file.
+        nearby = [obj for obj in found if obj.id.source == owner.id.source]
+        return [obj.data for obj in nearby or found]
+
+    for item in members.workloads:
+        if item.kind is not None and item.kind.roles and item.workloads:
+            finder = partial(find_objects, item.object)
+            yield from build_operator_workloads(
+                item.object, item.kind, item.workloads[0].tags, finder
+            )
+        else:
+            yield from item.workloads
 
 
 def _build_webhooks(

@@ -124,16 +124,14 @@ def read_annotated_expectations(workload: Workload) -> Iterator[Expectation]:
     for path in (workload.metadata_path, ("metadata",)):
         if path is None:
             continue
-        for key, value in as_str_map(
-            get_at_path(workload.object.data, (*path, "annotations"))
-        ).items():
+        for key, value in as_str_map(get_at_path(workload.data, (*path, "annotations"))).items():
             if (
                 key.startswith(ANNOTATION_PREFIX)
                 and not is_ignore_annotation(key)
                 and (key, value) not in seen
             ):
                 seen.add((key, value))
-                ref = workload.object.field_ref((*path, "annotations", key))
+                ref = workload.data_ref((*path, "annotations", key))
                 for condition in _parse_annotation(key, value):
                     yield Expectation(condition, ref, f"the annotation {key}")
 

@@ -14,7 +14,7 @@ from qoslint.model.manifests.objects import KubeObject, as_str, iter_objects
 from qoslint.model.manifests.workloads import KUSTOMIZED, PATCHED, Workload, extract_workloads
 from qoslint.render.discovery.patches import PatchedObject
 from qoslint.render.discovery.result import Discovery
-from qoslint.source.document import Document, Route
+from qoslint.source.document import Document, Route, SkippedDocument, parse_skipped
 
 
 class ValueInterner:
@@ -122,7 +122,7 @@ class Inventory:
     non_workloads: tuple[KubeObject, ...]
     """All objects without a pod template, including supporting objects."""
     by_kind: Mapping[tuple[str, str], tuple[KubeObject, ...]]
-    """`non_workloads` by API group and kind."""
+    """All parsed objects by API group and kind."""
     kustomize_namespaces: Mapping[str, tuple[str, ...]]
     """The namespaces that kustomizations set for each file."""
 
@@ -144,7 +144,7 @@ class Inventory:
         self.items = tuple(item for item in all_items if item.is_relevant)
         self.non_workloads = tuple(item.object for item in all_items if not item.workloads)
         by_kind: dict[tuple[str, str], list[KubeObject]] = {}
-        for obj in self.non_workloads:
+        for obj in (item.object for item in all_items):
             by_kind.setdefault((obj.group, obj.kind), []).append(obj)
         self.by_kind = {key: tuple(group) for key, group in by_kind.items()}
         self.kustomize_namespaces = discovery.namespaces
@@ -153,7 +153,21 @@ class Inventory:
         self.failed_routes = discovery.failed_routes
         self.detected_variants = discovery.detected_variants
         self.hub_files = {item.route.file for item in self.targets if item.route.destination}
+        self._unparsed: dict[str, list[SkippedDocument]] = {}
+        for skipped in discovery.unparsed:
+            self._unparsed.setdefault(skipped.kind, []).append(skipped)
         self._files = [item.object.file for item in self.items]
+
+    def search(self, qualified_kind: str, text: str) -> Iterator[KubeObject]:
+        """Yield the objects of a kind, such as `Deployment.apps`, whose manifest contains `text`.
+
+        This includes documents that discovery did not parse, in which findings cannot be located.
+        """
+        kind, _, group = qualified_kind.partition(".")
+        yield from (obj for obj in self.by_kind.get((group, kind), ()) if text in obj.document.text)
+        for skipped in self._unparsed.get(kind, ()):
+            if document := parse_skipped(skipped, text):
+                yield from (obj for obj in iter_objects(document) if obj.group == group)
 
     def iter_under(self, paths: Iterable[str]) -> Iterator[InventoryItem]:
         """Yield each item under `paths` once, in order. "." matches every file."""

@@ -1,17 +1,19 @@
 """The registry of workload kinds and the paths of their pod templates.
 
-The data is in `qoslint/data/kinds/*.yaml`. Kinds that only resemble a pod, such as Prometheus, are
-listed without templates.
+The data is in `qoslint/data/kinds/*.yaml`. A kind either contains pod templates, or has roles whose
+pods an operator builds (see `operators`).
 """
 
 from __future__ import annotations
 
 import functools
 from collections.abc import Iterable, Iterator, Mapping
+from enum import StrEnum
 from types import MappingProxyType
 from typing import Any, NamedTuple, TypeAlias
 
 from qoslint.core.package_data import find_data_dir
+from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
 from qoslint.model.manifests.autoscalers import SCALER_KINDS
 from qoslint.source.document import load_yaml
@@ -32,6 +34,38 @@ _OTHER_KINDS = frozenset({"Namespace", "PodDisruptionBudget", *(kind for _, kind
 """Further kinds that rules inspect."""
 
 
+class GapExtent(StrEnum):
+    """The part of a pod that is unknown."""
+
+    SIDECARS = "sidecars"
+    """The resources of containers that the operator adds."""
+    AMOUNTS = "amounts"
+    """An overhead on top of the requests and limits, which does not change the QoS class."""
+    RESOURCES = "resources"
+    """Further containers, and every request or limit that is unset."""
+
+
+class ModelGap(NamedTuple):
+    """A change by an operator whose result is unknown. `reason` is a clause for messages."""
+
+    reason: str
+    extent: GapExtent = GapExtent.RESOURCES
+    containers: tuple[str, ...] = ()
+    """The names of containers whose resources are assumed defaults."""
+
+
+def parse_gaps(partial: Json) -> tuple[ModelGap, ...]:
+    """Parse the `partial` field of a pod template or role."""
+    if isinstance(partial, str):
+        return (ModelGap(partial),)
+    return tuple(
+        ModelGap(
+            gap["reason"], GapExtent(gap["unknown"]), tuple(map(str, gap.get("containers", ())))
+        )
+        for gap in partial or ()
+    )
+
+
 class PodTemplatePaths(NamedTuple):
     """The paths of a pod template within a kind.
 
@@ -43,8 +77,7 @@ class PodTemplatePaths(NamedTuple):
     metadata: PathPattern | None
     replicas: tuple[PathPattern, ...] = ()
     default_replicas: int | None = None
-    operator_changes: str = ""
-    """A clause that describes how the operator changes the pods, or empty."""
+    gaps: tuple[ModelGap, ...] = ()
 
 
 class WorkloadKind(NamedTuple):
@@ -65,11 +98,15 @@ class WorkloadKind(NamedTuple):
     """The paths of references to workloads whose pods it changes."""
     jvm_sizes: tuple[PathPattern, ...] = ()
     """The paths of sizes in JVM notation, where `512m` is 512 MiB."""
+    roles: tuple[Json, ...] = ()
+    """The templates of the pods that the operator builds."""
+    variables: Mapping[str, Json] = MappingProxyType({})
+    """The templates that `roles` can refer to by name."""
 
     @property
     def is_relevant(self) -> bool:
         """Whether its objects are checked even without a pod template."""
-        return bool(self.targets or self.jvm_sizes)
+        return bool(self.targets or self.jvm_sizes or self.resources or self.roles)
 
     @property
     def is_builtin(self) -> bool:
@@ -177,6 +214,8 @@ def _parse_kind(group: str, kind: str, entry: Mapping[str, Any]) -> WorkloadKind
         priority_class=_parse_patterns(entry.get("priorityClass", ())),
         targets=_parse_patterns(entry.get("targets", ())),
         jvm_sizes=_parse_patterns(entry.get("jvmSizes", ())),
+        roles=tuple(entry.get("roles", ())),
+        variables=entry.get("let", {}),
     )
 
 
@@ -194,7 +233,7 @@ def _parse_template_paths(template: Mapping[str, Any]) -> PodTemplatePaths:
         if fixed
         else _parse_patterns([replicas] if isinstance(replicas, str) else replicas),
         default_replicas=replicas if fixed else template.get("default"),
-        operator_changes=template.get("partial", ""),
+        gaps=parse_gaps(template.get("partial")),
     )
 
 

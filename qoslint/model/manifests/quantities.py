@@ -102,7 +102,8 @@ def _iter_resource_lists(
     obj: KubeObject, workloads: Iterable[Workload]
 ) -> Iterator[tuple[FieldPath, object]]:
     for workload in workloads:
-        yield from _iter_pod_resource_lists(workload.pod_spec, workload.spec_path)
+        if workload.built is None:
+            yield from _iter_pod_resource_lists(workload.pod_spec, workload.spec_path)
     match obj.group, obj.kind:
         case "", "LimitRange":
             path: FieldPath = ("spec", "limits")
@@ -131,3 +132,34 @@ def _iter_present_fields(
         for key in keys:
             if key in parent:
                 yield (*path, key), parent[key]
+
+
+def find_block_quantities(data: Fields, blocks: Iterable[FieldPath]) -> Iterator[AuthoredQuantity]:
+    """Yield the requests and limits of `resources` blocks outside a PodSpec.
+
+    Values that do not start like a number are omitted, because an operator may interpret them.
+    """
+    for block in blocks:
+        for path, entries in _iter_present_fields(
+            get_at_path(data, block), block, _RESOURCES_FIELDS
+        ):
+            for resource, value in as_mapping(entries).items():
+                if is_numeric(value):
+                    yield AuthoredQuantity((*path, resource), resource, value)
+
+
+def find_requests_above_limits(
+    quantities: Iterable[AuthoredQuantity],
+) -> Iterator[tuple[AuthoredQuantity, AuthoredQuantity]]:
+    """Yield each request that exceeds the limit in the same block, with that limit."""
+    by_path = {entry.path: entry for entry in quantities}
+    for limit in by_path.values():
+        request = by_path.get((*limit.path[:-2], "requests", limit.path[-1]), limit)
+        low, high = request.quantity, limit.quantity
+        if low is not None and high is not None and low.nanos > high.nanos:
+            yield request, limit
+
+
+def is_numeric(value: object) -> bool:
+    """Return whether a value starts like a number."""
+    return isinstance(value, str | int | float) and str(value).lstrip(".")[:1].isdigit()

@@ -6,11 +6,14 @@ import math
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from itertools import islice
+from typing import NamedTuple
 
 from qoslint.core.findings import FieldPart, FieldRef
-from qoslint.core.span import FieldPath, get_at_path
+from qoslint.core.span import FieldPath, format_field_path, get_at_path
+from qoslint.model.manifests.expressions import ModelError, ObjectFinder
 from qoslint.model.manifests.kinds import (
     KindRegistry,
+    ModelGap,
     PodTemplatePaths,
     WorkloadKind,
     bind_wildcards,
@@ -25,7 +28,9 @@ from qoslint.model.manifests.objects import (
     as_str,
     as_str_map,
 )
+from qoslint.model.manifests.operators import BuiltPod, build_pods, is_caused_by_placeholder
 from qoslint.model.manifests.placeholders import find_pod_placeholders, has_placeholder
+from qoslint.model.manifests.resource_blocks import find_resource_blocks, is_custom_resource
 
 REMOVED_API = "removed API"
 """Tag: the API version is of a built-in group and no longer served."""
@@ -55,13 +60,24 @@ _CONVENTIONAL_TEMPLATES = (
 
 _MAX_EMBEDDING = 3
 _MAX_UNRESOLVED = 20
+_BUILT_PODS = "<pods>"
+
+
+class UnknownPods(NamedTuple):
+    """The reason why a custom resource has no pod template, and what can still be checked."""
+
+    reason: str
+    invalid_field: FieldPath | None = None
+    """The field that prevents the kind's model from being evaluated."""
+    resources: tuple[FieldPath, ...] = ()
+    priority_classes: tuple[FieldPath, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Workload:
     """One pod template of an object. An object with several yields several workloads.
 
-    `spec_path` and `metadata_path` locate the PodSpec and the pod metadata in the object.
+    `spec_path` and `metadata_path` locate the PodSpec and the pod metadata in `data`.
     `replicas` is None if it is invalid or the object does not determine it, as for a DaemonSet.
     """
 
@@ -70,17 +86,41 @@ class Workload:
     metadata_path: FieldPath | None
     replicas: int | None
     tags: tuple[str, ...] = ()
-    operator_changes: str = ""
-    """A clause that describes how the operator changes the pods, or empty."""
+    gaps: tuple[ModelGap, ...] = ()
     is_custom: bool = False
     """Whether the object is a custom resource, whose controller may fill in missing fields."""
     unresolved: tuple[FieldPath, ...] = ()
     """The QoS-relevant PodSpec fields that contain a placeholder such as `${CPU}`."""
+    built: BuiltPod | None = None
+    """The template, if an operator builds it from other fields."""
+    unknown_pods: UnknownPods | None = None
+
+    @property
+    def data(self) -> Fields:
+        """The object's fields, extended by the template that an operator builds."""
+        if self.built is None:
+            return self.object.data
+        return {**self.object.data, _BUILT_PODS: {self.role: self.built.template}}
+
+    @property
+    def role(self) -> str:
+        """The name that distinguishes the pods of an operator, such as `driver`, or empty."""
+        return self.built.role if self.built else ""
+
+    @property
+    def name(self) -> str:
+        """The object's name, followed by `:role` if there is one."""
+        return f"{self.object.name}:{self.role}" if self.role else self.object.name
+
+    @property
+    def operator_changes(self) -> str:
+        """A clause that describes the unknown changes by an operator, or empty."""
+        return "; ".join(gap.reason for gap in self.gaps)
 
     @property
     def pod_spec(self) -> Fields:
         """The PodSpec as written. Empty if missing or not a mapping."""
-        return as_mapping(get_at_path(self.object.data, self.spec_path))
+        return as_mapping(get_at_path(self.data, self.spec_path))
 
     @property
     def pod_metadata(self) -> Fields:
@@ -88,7 +128,7 @@ class Workload:
         return (
             {}
             if self.metadata_path is None
-            else as_mapping(get_at_path(self.object.data, self.metadata_path))
+            else as_mapping(get_at_path(self.data, self.metadata_path))
         )
 
     @property
@@ -103,16 +143,104 @@ class Workload:
 
     def field_ref(self, path: FieldPath = (), part: FieldPart = FieldPart.ENTRY) -> FieldRef:
         """Return a reference to the field at `path` of the PodSpec."""
-        return self.object.field_ref((*self.spec_path, *path), part)
+        return self.data_ref((*self.spec_path, *path), part)
+
+    def data_ref(self, path: FieldPath, part: FieldPart = FieldPart.ENTRY) -> FieldRef:
+        """Return a reference to the field of the object that supplies `path` of `data`."""
+        if path[:1] != (_BUILT_PODS,):
+            return self.object.field_ref(path, part)
+        if self.built and (origin := self.built.find_origin(path[2:])):
+            return self.object.field_ref(origin, part)
+        return self.object.field_ref(self.built.anchor if self.built else ("spec",), FieldPart.KEY)
+
+    def with_data(self, data: Fields) -> Workload:
+        """Return a copy with an edited version of `data`."""
+        if self.built is None:
+            return replace(self, object=replace(self.object, data=data))
+        template = as_mapping(get_at_path(data, self.spec_path[:-1]))
+        return replace(self, built=self.built._replace(template=template))
 
 
 def extract_workloads(obj: KubeObject, kinds: KindRegistry) -> Iterator[Workload]:
-    """Yield a workload per pod template, in registry order and then document order."""
-    for workload in _extract_at(obj, (), kinds, _detect_tags(obj)):
+    """Yield a workload per pod template, in registry order and then document order.
+
+    A custom resource that creates pods in an unknown way yields one workload with `unknown_pods`.
+    Operator models see no other objects here; each cluster evaluates them again.
+    """
+    kind, tags = kinds.find(obj.group, obj.kind), _detect_tags(obj)
+    if kind is not None and kind.roles:
+        yield from build_operator_workloads(obj, kind, tags, lambda *_: [])
+        return
+    workloads = list(_extract_at(obj, (), kinds, tags))
+    if not workloads and _may_create_pods(obj, kind):
+        reason = f"no pod model for {obj.kind}.{obj.group}".rstrip(".")
+        yield _build_unknown_workload(obj, kind, tags if kind else (*tags, UNKNOWN_KIND), reason)
+    for workload in workloads:
         if not (_is_server_side_applied(obj) and _lacks_required_fields(workload)):
             yield workload
         elif workload.pod_spec:
             yield replace(workload, tags=(*workload.tags, PARTIAL_APPLY))
+
+
+def build_operator_workloads(
+    obj: KubeObject, kind: WorkloadKind, tags: tuple[str, ...], find_objects: ObjectFinder
+) -> Iterator[Workload]:
+    """Yield a workload per role, or one with `unknown_pods` if the object is invalid."""
+    try:
+        pods = build_pods(obj, kind, find_objects)
+    except ModelError as error:
+        path = error.value.path
+        field = format_field_path(path) if path else "a value outside the object"
+        if is_caused_by_placeholder(error):
+            yield _build_unknown_workload(obj, kind, tags, f"placeholder in {field}")
+        else:
+            yield _build_unknown_workload(
+                obj, kind, tags, f"{field} {error.problem}", path or ("spec",)
+            )
+        return
+    if not pods and _has_expectation(obj):
+        yield _build_unknown_workload(obj, kind, tags, "the object has no pods of its own")
+    for pod in pods:
+        yield Workload(
+            obj,
+            (_BUILT_PODS, pod.role, "spec"),
+            (_BUILT_PODS, pod.role, "metadata"),
+            pod.replicas,
+            tags,
+            pod.gaps,
+            is_custom=True,
+            unresolved=tuple(
+                islice(find_pod_placeholders(pod.template.get("spec")), _MAX_UNRESOLVED)
+            ),
+            built=pod,
+        )
+
+
+def _has_expectation(obj: KubeObject) -> bool:
+    return any(key.startswith("qoslint.dev/expect-") for key in obj.annotations)
+
+
+def _may_create_pods(obj: KubeObject, kind: WorkloadKind | None) -> bool:
+    if kind is not None:
+        return bool(kind.built_by) or _has_expectation(obj)
+    return is_custom_resource(obj) and (
+        _has_expectation(obj) or any(find_resource_blocks(obj, None))
+    )
+
+
+def _build_unknown_workload(
+    obj: KubeObject,
+    kind: WorkloadKind | None,
+    tags: tuple[str, ...],
+    reason: str,
+    invalid_field: FieldPath | None = None,
+) -> Workload:
+    patterns = kind.priority_class if kind else ()
+    classes = (path for pattern in patterns for path, _ in match_path_pattern(obj.data, pattern))
+    unknown = UnknownPods(
+        reason, invalid_field, tuple(find_resource_blocks(obj, kind)), tuple(classes)
+    )
+    return Workload(obj, (_BUILT_PODS,), None, None, tags, is_custom=True, unknown_pods=unknown)
 
 
 def _is_server_side_applied(obj: KubeObject) -> bool:
@@ -203,7 +331,7 @@ def _build_workload(
         metadata_path=None if metadata is None else (*root, *metadata),
         replicas=_count_replicas(get_at_path(obj.data, root), path, template_paths),
         tags=tags,
-        operator_changes=template_paths.operator_changes,
+        gaps=template_paths.gaps,
         is_custom=custom,
         unresolved=_find_unresolved(obj, template),
     )

@@ -1,0 +1,52 @@
+# Argo Workflows: workflow/controller/workflowpod.go.
+source: https://github.com/argoproj/argo-workflows
+version: commit f016ad89eb
+kinds:
+  - groups: [argoproj.io]
+    kinds: [Workflow, WorkflowTemplate, ClusterWorkflowTemplate, CronWorkflow]
+    let:
+      # The Helm chart prefixes the name and puts all settings under `config`.
+      configMap: =search('ConfigMap', 'workflow-controller-configmap')
+      settings: =yaml(configMap.data.config)
+      executor: =(settings.executor or yaml(configMap.data.executor)).resources
+      mainDefaults: =(settings.mainContainer or yaml(configMap.data.mainContainer)).resources
+      defaults: =(settings.workflowDefaults or yaml(configMap.data.workflowDefaults)).spec
+      workflow: =spec.workflowSpec if kind == 'CronWorkflow' else spec
+      base: =merge(defaults.templateDefaults, workflow.templateDefaults)
+      template: =merge(base, item)
+      main: =template.script if item.script else template.container
+      patches: =[workflow.podSpecPatch or defaults.podSpecPatch, template.podSpecPatch]
+    roles:
+      - name: =item.name
+        for: =[t for t in workflow.templates if t.container or t.script or t.containerSet or t.resource]
+        metadata: =merge(defaults.podMetadata, workflow.podMetadata, template.metadata)
+        spec:
+          $merge:
+            - restartPolicy: Never
+              resources: =first(template.podResources, workflow.podResources, defaults.podResources)
+              priorityClassName: =first(template.priorityClassName, workflow.podPriorityClassName, defaults.podPriorityClassName)
+              nodeSelector: =template.nodeSelector or workflow.nodeSelector or defaults.nodeSelector
+              affinity: =template.affinity or workflow.affinity or defaults.affinity
+              tolerations: =template.tolerations or workflow.tolerations or defaults.tolerations
+              initContainers:
+                - {name: init, resources: =executor}
+                - {$each: =template.initContainers, name: =it.name, resources: =it.resources}
+              containers:
+                - name: ='main' if item.resource else 'wait'
+                  resources: =executor
+                - $if: =item.container or item.script
+                  name: main
+                  resources: =merge(mainDefaults, main.resources)
+                - $each: =item.containerSet.containers
+                  name: =it.name
+                  resources: =merge(mainDefaults, it.resources)
+                - {$each: =template.sidecars, name: =it.name, resources: =it.resources}
+            - =yaml(patches[0])
+            - =yaml(patches[1])
+        partial:
+          - $if: =not configMap
+            unknown: resources
+            reason: default resources come from workflow-controller-configmap, which was not found
+          - $if: =kind in ['WorkflowTemplate', 'ClusterWorkflowTemplate']
+            unknown: resources
+            reason: each Workflow can patch the template's pods

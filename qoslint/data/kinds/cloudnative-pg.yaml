@@ -1,0 +1,57 @@
+# CloudNativePG: pkg/specs/{pods,containers}.go and pkg/specs/pgbouncer/deployments.go.
+source: https://github.com/cloudnative-pg/cloudnative-pg
+version: v1.30.0
+kinds:
+  - groups: [postgresql.cnpg.io]
+    kinds: [Cluster]
+    let:
+      plugins: =[p for p in spec.plugins if p.enabled != False]
+      barman: =named(plugins, 'barman-cloud.cloudnative-pg.io')
+      store: =lookup('ObjectStore.barmancloud.cnpg.io', barman.parameters.barmanObjectName)
+    roles:
+      - replicas: =0 if metadata.annotations['cnpg.io/hibernation'] == 'on' else first(spec.instances, 1)
+        metadata:
+          $merge:
+            - =spec.inheritedMetadata
+            - labels: {cnpg.io/cluster: =metadata.name, cnpg.io/podRole: instance}
+        spec:
+          priorityClassName: =spec.priorityClassName
+          nodeSelector: =spec.affinity.nodeSelector
+          tolerations: =spec.affinity.tolerations
+          affinity: {nodeAffinity: =spec.affinity.nodeAffinity}
+          initContainers:
+            - {name: bootstrap-controller, resources: =spec.resources}
+            - $if: =store
+              name: plugin-barman-cloud
+              restartPolicy: Always
+              resources: =store.spec.instanceSidecarConfiguration.resources
+          containers:
+            - {name: postgres, resources: =spec.resources}
+        partial:
+          - $if: =barman and not store
+            unknown: sidecars
+            reason: the backup sidecar is sized by an ObjectStore that was not found
+          - $if: =[p for p in plugins if p != barman] or spec.replica and [c.plugin for c in spec.externalClusters]
+            unknown: sidecars
+            reason: a CloudNativePG plugin may add a sidecar
+          - $if: =metadata.annotations['cnpg.io/podPatch']
+            unknown: resources
+            reason: the cnpg.io/podPatch annotation changes the pods
+  - groups: [postgresql.cnpg.io]
+    kinds: [Pooler]
+    let:
+      pod: =spec.template.spec
+    roles:
+      - replicas: =first(spec.instances, 1)
+        metadata:
+          $merge: [=spec.template.metadata, {labels: {cnpg.io/poolerName: =metadata.name}}]
+        spec:
+          $merge:
+            - initContainers:
+                - name: bootstrap-controller
+                  resources: =named(pod.initContainers, 'bootstrap-controller').resources or pod.resources
+              containers: [{name: pgbouncer}]
+            - =pod
+  - groups: [barmancloud.cnpg.io]
+    kinds: [ObjectStore]
+    resources: [spec.instanceSidecarConfiguration.resources]

@@ -1,0 +1,61 @@
+# Prometheus Operator: pkg/{prometheus/server,alertmanager,thanos}/statefulset.go and
+# pkg/operator/config_reloader.go.
+source: https://github.com/prometheus-operator/prometheus-operator
+version: v0.93.0
+kinds:
+  - groups: [monitoring.coreos.com]
+    kinds: [Prometheus, PrometheusAgent, Alertmanager, ThanosRuler]
+    let:
+      apps:
+        Prometheus: {name: prometheus, container: prometheus}
+        PrometheusAgent: {name: prometheus-agent, container: prometheus}
+        Alertmanager: {name: alertmanager, container: alertmanager, resources: {requests: {memory: 200Mi}}}
+        ThanosRuler: {name: thanos-ruler, container: thanos-ruler, resources: {requests: {memory: 200Mi}}}
+      operator: =search('Deployment.apps', '--prometheus-config-reloader')
+      args: =[c.args for c in operator.spec.template.spec.containers]
+      # The kube-prometheus-stack chart sets these flags to 0, which removes the value.
+      reloader:
+        requests:
+          cpu: =quantity(flag(args, '--config-reloader-cpu-request') or '10m')
+          memory: =quantity(flag(args, '--config-reloader-memory-request') or '50Mi')
+        limits:
+          cpu: =quantity(flag(args, '--config-reloader-cpu-limit') or '10m')
+          memory: =quantity(flag(args, '--config-reloader-memory-limit') or '50Mi')
+      reloaders: =['config-reloader', 'init-config-reloader' if kind != 'ThanosRuler' else None]
+      overridden: >-
+        =[c.name for c in [spec.containers, spec.initContainers]
+        if c.resources.requests.cpu and c.resources.requests.memory
+        and c.resources.limits.cpu and c.resources.limits.memory]
+      assumed: =[name for name in reloaders if not operator and not name in overridden]
+    roles:
+      - replicas: =None if spec.mode == 'DaemonSet' else max(first(spec.replicas, 1), 0) * max(spec.shards or 1, 1)
+        metadata:
+          $merge:
+            - =spec.podMetadata
+            - labels:
+                app.kubernetes.io/name: =apps[kind].name
+                app.kubernetes.io/instance: =metadata.name
+                app.kubernetes.io/managed-by: prometheus-operator
+                prometheus: =metadata.name if kind == 'Prometheus' else None
+                alertmanager: =metadata.name if kind == 'Alertmanager' else None
+        spec:
+          priorityClassName: =spec.priorityClassName
+          nodeSelector: =spec.nodeSelector
+          affinity: =spec.affinity
+          tolerations: =spec.tolerations
+          initContainers:
+            $merge:
+              - - {$if: =kind != 'ThanosRuler', name: init-config-reloader, resources: =reloader}
+              - =spec.initContainers
+          containers:
+            $merge:
+              - - name: =apps[kind].container
+                  resources: =merge(apps[kind].resources, spec.resources)
+                - {name: config-reloader, resources: =reloader}
+                - {$if: =has(spec.thanos), name: thanos-sidecar, resources: =spec.thanos.resources}
+              - =spec.containers
+        partial:
+          - $if: =assumed
+            unknown: sidecars
+            containers: [=assumed]
+            reason: config-reloader is sized by the prometheus-operator Deployment, which was not found

@@ -1,0 +1,417 @@
+"""The template language of operator models, documented in `docs/guides/operators.md`.
+
+A template is JSON in which a string that starts with `=` is an expression. Expressions use a subset
+of Python's syntax and are interpreted here, never executed. Every value keeps the path of the field
+that it came from, so that a finding about a pod can point into the custom resource.
+"""
+
+from __future__ import annotations
+
+import ast
+import functools
+import inspect
+import operator
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping, Set
+from itertools import pairwise
+from typing import Any, NamedTuple, TypeAlias
+
+from qoslint.core.errors import format_suggestion
+from qoslint.core.schema import Json, SchemaProblem
+from qoslint.core.span import FieldPath
+from qoslint.k8s.api.quantity import QuantityError, quantity_from_json
+from qoslint.model.manifests.placeholders import has_placeholder
+from qoslint.source.document import load_yaml
+from qoslint.source.loader import YamlError
+
+_MAX_STEPS = 200_000
+_MAX_TEXT_LENGTH = 1000
+_MAX_NUMBER = 2**63
+_JVM_SIZE = re.compile(r"([0-9]{1,18})(b|[kmgtp]b?|)")
+
+
+class Value(NamedTuple):
+    """A JSON value and its path in the custom resource, if it has one.
+
+    The items of a computed list or mapping are themselves Values.
+    """
+
+    data: Json = None
+    path: FieldPath | None = None
+
+    def get(self, key: str | int) -> Value:
+        """Return a mapping entry or list item, whose data is None if it is unset."""
+        if isinstance(key, int):
+            items = self.expect(list, "a list") or ()
+            child = items[key] if 0 <= key < len(items) else None
+        else:
+            child = (self.expect(dict, "a mapping") or {}).get(key)
+        if isinstance(child, Value):
+            return child
+        return Value(child, None if self.path is None else (*self.path, key))
+
+    def expect(self, expected: type, description: str) -> Json:
+        """Return the data, or raise ModelError if it is set and has another type."""
+        if self.data is not None and not isinstance(self.data, expected):
+            raise ModelError(f"must be {description}", self)
+        return self.data
+
+    def to_number(self) -> float:
+        """Return the data as a number, or raise ModelError."""
+        try:
+            number = float(self.data)
+        except (TypeError, ValueError, OverflowError):
+            number = _MAX_NUMBER
+        if isinstance(self.data, bool) or not abs(number) < _MAX_NUMBER:
+            raise ModelError("must be a number", self)
+        return int(number) if number.is_integer() else number
+
+    def to_text(self) -> str:
+        """Return a scalar as text, or raise ModelError. An unset value is empty."""
+        if isinstance(self.data, dict | list):
+            raise ModelError("must be a string", self)
+        return "" if self.data is None else str(self.data)
+
+
+_UNSET = Value()
+
+
+class ModelError(Exception):
+    """A value that a template cannot use. `problem` is a clause such as `must be a list`."""
+
+    def __init__(self, problem: str, value: Value) -> None:
+        """Record the problem and the value that has it."""
+        super().__init__(problem)
+        self.problem, self.value = problem, value
+
+
+Scope: TypeAlias = Mapping[str, Callable[[], Value]]
+"""Variables, which are evaluated on first use."""
+
+ObjectFinder: TypeAlias = Callable[[str, str, bool], list[Json]]
+"""Finds other objects by kind, by text that they contain, and by whether any namespace counts."""
+
+_ARITHMETIC: Mapping[type, Callable[[float, float], float]] = {
+    ast.Add: operator.add,
+    ast.Mult: operator.mul,
+    ast.Gt: operator.gt,
+}
+_SYNTAX = (
+    *_ARITHMETIC,
+    *(ast.Constant, ast.Name, ast.Attribute, ast.Subscript, ast.List, ast.Call, ast.IfExp),
+    *(ast.BoolOp, ast.boolop, ast.UnaryOp, ast.Not, ast.BinOp, ast.Compare, ast.Eq, ast.NotEq),
+    *(ast.In, ast.ListComp, ast.comprehension, ast.JoinedStr, ast.FormattedValue, ast.expr_context),
+)
+
+
+class Interpreter:
+    """Evaluates the templates for one custom resource in a bounded number of steps.
+
+    All methods raise ModelError. The `call_` methods are the functions of the language.
+    """
+
+    def __init__(self, find_objects: ObjectFinder) -> None:
+        """Create an interpreter that reads other objects through `find_objects`."""
+        self._find_objects = find_objects
+        self._steps = 0
+
+    def bind(self, scope: Scope, templates: Mapping[str, Json]) -> Scope:
+        """Return `scope` with a variable for each template. They may refer to each other."""
+        self._spend(len(scope) // 10 + len(templates))
+        inner = dict(scope)
+        for name, template in templates.items():
+            inner[name] = functools.cache(functools.partial(self.render, template, inner))
+        return inner
+
+    def render(self, template: Json, scope: Scope) -> Value:
+        """Evaluate a template. Within a list, nested lists are spliced and unset items dropped."""
+        self._spend(1)
+        match template:
+            case Value():
+                return template
+            case str() if template.startswith("="):
+                return self._evaluate(_parse(template), scope)
+            case list():
+                return self._splice(self.render(item, scope) for item in template)
+            case {"$each": source, **body}:
+                return self._splice(
+                    _locate(self.render(body, self.bind(scope, {"it": item, "index": index})), item)
+                    for index, item in enumerate(self.list_items(self.render(source, scope)))
+                )
+            case {"$if": condition, **body}:
+                return self.render(body if self.render(condition, scope).data else None, scope)
+            case {"$merge": list(layers)}:
+                return self.call_merge(*(self.render(layer, scope) for layer in layers))
+            case dict():
+                return Value({key: self.render(item, scope) for key, item in template.items()})
+        return Value(template)
+
+    def list_items(self, value: Value) -> list[Value]:
+        """Return the items of a list, or none if it is unset."""
+        count = len(value.expect(list, "a list") or ())
+        self._spend(count)
+        return [value.get(index) for index in range(count)]
+
+    def to_json(self, value: Value, path: FieldPath, origins: dict[FieldPath, FieldPath]) -> Json:
+        """Convert to JSON without unset entries, and add the source of each field to `origins`."""
+        self._spend(1)
+        if value.path is not None:
+            origins[path] = value.path
+        if isinstance(value.data, dict):
+            pairs = (
+                (key, self.to_json(value.get(key), (*path, key), origins)) for key in value.data
+            )
+            return {key: item for key, item in pairs if item is not None}
+        if isinstance(value.data, list):
+            items = enumerate(self.list_items(value))
+            return [self.to_json(item, (*path, index), origins) for index, item in items]
+        return value.data
+
+    def _spend(self, steps: int) -> None:
+        self._steps += steps
+        if self._steps > _MAX_STEPS:
+            raise ModelError("is too large to evaluate", Value(None, ("spec",)))
+
+    def _splice(self, values: Iterable[Value]) -> Value:
+        groups = (self.list_items(v) if isinstance(v.data, list) else [v] for v in values)
+        return Value([item for group in groups for item in group if item.data is not None])
+
+    def _evaluate(self, node: ast.expr, scope: Scope) -> Value:
+        self._spend(1)
+        evaluate = functools.partial(self._evaluate, scope=scope)
+        match node:
+            case ast.Constant(data):
+                result = Value(data)
+            case ast.Name(name):
+                result = scope.get(name, Value)()
+            case ast.Attribute(owner, name):
+                result = evaluate(owner).get(name)
+            case ast.Subscript(owner, index):
+                key = evaluate(index)
+                result = evaluate(owner).get(key.data if type(key.data) is int else key.to_text())
+            case ast.List(items):
+                result = self._splice(map(evaluate, items))
+            case ast.Call(ast.Name(name), arguments):
+                result = getattr(self, f"call_{name}")(*map(evaluate, arguments))
+            case ast.IfExp(test, body, orelse):
+                result = evaluate(body if evaluate(test).data else orelse)
+            case ast.ListComp(body, [ast.comprehension(ast.Name(name), source, tests)]):
+                scopes = (self.bind(scope, {name: v}) for v in self.list_items(evaluate(source)))
+                result = self._splice(
+                    self._evaluate(body, inner)
+                    for inner in scopes
+                    if all(self._evaluate(test, inner).data for test in tests)
+                )
+            case _:
+                result = self._apply_operator(node, evaluate)
+        return result
+
+    def _apply_operator(self, node: ast.expr, evaluate: Callable[[ast.expr], Value]) -> Value:
+        match node:
+            case ast.BoolOp(op, operands):
+                head = result = evaluate(operands[0])
+                for operand in operands[1:]:
+                    if bool(result.data) == isinstance(op, ast.And):
+                        result = evaluate(operand)
+                return _locate(result, head)
+            case ast.UnaryOp(_, operand):
+                return Value(not evaluate(operand).data)
+            case ast.BinOp(left, sign, right) | ast.Compare(left, [sign], [right]):
+                return self._combine(type(sign), evaluate(left), evaluate(right))
+            case ast.FormattedValue(operand):
+                return evaluate(operand)
+            case ast.JoinedStr(operands):
+                parts = list(map(evaluate, operands))
+                return _locate(Value("".join(map(Value.to_text, parts))[:_MAX_TEXT_LENGTH]), *parts)
+        raise ModelError("uses unsupported syntax", Value())
+
+    def _combine(self, sign: type, left: Value, right: Value) -> Value:
+        if sign in _ARITHMETIC:
+            result = _ARITHMETIC[sign](left.to_number(), right.to_number())
+            return _locate(Value(result), left, right)
+        options = self.list_items(right) if sign is ast.In else [right]
+        matches = self.to_json(left, (), {}) in [self.to_json(item, (), {}) for item in options]
+        return Value(matches != (sign is ast.NotEq))
+
+    def call_has(self, value: Value) -> Value:
+        """Return whether a field is set, even if it is empty or zero."""
+        return Value(value.data is not None)
+
+    def call_first(self, *values: Value) -> Value:
+        """Return the first value that is set."""
+        return _locate(next((v for v in values if v.data is not None), Value()), *values)
+
+    def call_required(self, value: Value) -> Value:
+        """Return a value that must be set."""
+        if value.data is None:
+            raise ModelError("is required", value)
+        return value
+
+    def call_merge(self, *layers: Value) -> Value:
+        """Merge mappings by key and lists of containers by name. Later layers win."""
+        return functools.reduce(self._merge_pair, layers, Value())
+
+    def _merge_pair(self, base: Value, patch: Value) -> Value:
+        self._spend(1)
+        if base.data is None or patch.data is None:
+            return _locate(base, patch) if patch.data is None else patch
+        if isinstance(base.data, dict):
+            keys = {**base.data, **patch.expect(dict, "a mapping")}
+            merged = {key: self._merge_pair(base.get(key), patch.get(key)) for key in keys}
+            return _locate(Value(merged), patch, base)
+        if not isinstance(base.data, list):
+            return patch
+        items = self.list_items(base)
+        if not all(isinstance(item.data, dict) and "name" in item.data for item in items):
+            return patch
+        by_name: dict[str, Value] = {}
+        for item in (*items, *self.list_items(patch)):
+            name = self.call_required(item.get("name")).to_text()
+            by_name[name] = self._merge_pair(by_name.get(name, Value()), item)
+        return Value(list(by_name.values()))
+
+    def call_named(self, items: Value, name: Value) -> Value:
+        """Return the list item with the given name."""
+        wanted = name.to_text()
+        return next((v for v in self.list_items(items) if v.get("name").data == wanted), Value())
+
+    def call_max(self, left: Value, right: Value) -> Value:
+        """Return the larger number."""
+        return max(left, right, key=Value.to_number)
+
+    def call_int(self, value: Value) -> Value:
+        """Truncate a number, or a string that contains one."""
+        return value._replace(data=int(value.to_number()))
+
+    def call_quantity(self, value: Value) -> Value:
+        """Validate a quantity. Zero and the empty string count as unset."""
+        try:
+            is_set = value.data not in (None, "") and quantity_from_json(value.data).nanos
+        except QuantityError as error:
+            raise ModelError("must be a quantity", value) from error
+        return value if is_set else Value(None, value.path)
+
+    def call_mebibytes(self, value: Value, default_unit: Value = _UNSET) -> Value:
+        """Convert a JVM size such as `2g` to MiB, like Spark's `JavaUtils.byteStringAsMb`."""
+        match = _JVM_SIZE.fullmatch(value.to_text().strip().lower())
+        if not match:
+            raise ModelError("must be a JVM size such as 512m or 2g", value)
+        unit = match[2][:1] or ("b" if default_unit.data == "b" else "m")
+        return value._replace(data=int(match[1]) * 1024 ** "bkmgtp".index(unit) // 2**20)
+
+    def call_dnslabel(self, name: Value) -> Value:
+        """Shorten a name to the 63 characters of a DNS label."""
+        return name._replace(data=name.to_text()[:63].rstrip("-"))
+
+    def call_flag(self, arguments: Value, name: Value) -> Value:
+        """Return the last value of a command-line flag."""
+        words = [part for v in self.list_items(arguments) for part in v.to_text().split("=", 1)]
+        return Value(dict(pairwise(words)).get(name.to_text()))
+
+    def call_yaml(self, value: Value) -> Value:
+        """Parse YAML or JSON that is embedded in a string."""
+        text = value.to_text()
+        self._spend(len(text) // 20)
+        if value.path and has_placeholder(text):
+            raise ModelError("contains a placeholder", value)
+        try:
+            return Value(load_yaml(text) if text.strip() else None)
+        except YamlError as error:
+            raise ModelError("must be valid YAML", value) from error
+
+    def call_objects(self, kind: Value) -> Value:
+        """Return the objects of a kind in the same namespace."""
+        return self._find(kind, Value(), any_namespace=False)
+
+    def call_search(self, kind: Value, text: Value) -> Value:
+        """Return the cluster's only object of a kind whose manifest contains `text`."""
+        return self._select_unique(self.list_items(self._find(kind, text, any_namespace=True)))
+
+    def call_lookup(self, kind: Value, name: Value) -> Value:
+        """Return the object with a kind and name in the same namespace."""
+        found = self._find(kind, name, any_namespace=False) if name.data else _UNSET
+        return self._select_by_metadata(found, name=name)
+
+    def call_config(self, name: Value, namespace: Value = _UNSET) -> Value:
+        """Return the ConfigMap with a name in the given namespace, or else in any."""
+        found = self._find(Value("ConfigMap"), name, any_namespace=True)
+        return self._select_by_metadata(found, name=name, namespace=namespace)
+
+    def _find(self, kind: Value, text: Value, *, any_namespace: bool) -> Value:
+        self._spend(20)
+        return Value(self._find_objects(kind.to_text(), text.to_text(), any_namespace))
+
+    def _select_by_metadata(self, found: Value, **fields: Value) -> Value:
+        return self._select_unique(
+            [
+                obj
+                for obj in self.list_items(found)
+                if all(
+                    v.data in (None, obj.get("metadata").get(key).data) for key, v in fields.items()
+                )
+            ]
+        )
+
+    def _select_unique(self, found: list[Value]) -> Value:
+        return found[0] if found and all(other == found[0] for other in found[1:]) else Value()
+
+
+_FUNCTIONS: Mapping[str, Any] = {
+    name.removeprefix("call_"): function
+    for name, function in vars(Interpreter).items()
+    if name.startswith("call_")
+}
+
+
+def _locate(value: Value, *sources: Value) -> Value:
+    """Attribute a default or computed value to the first of `sources` that has a path."""
+    return value._replace(path=next((v.path for v in (value, *sources) if v.path), None))
+
+
+@functools.lru_cache(maxsize=2000)
+def _parse(expression: str) -> ast.expr:
+    return ast.parse(f"({expression[1:]})", mode="eval").body
+
+
+def validate_template(template: Json, path: FieldPath, names: Set[str]) -> Iterator[SchemaProblem]:
+    """Yield the syntax errors, unknown names and invalid calls in the template at `path`."""
+    if isinstance(template, str) and template.startswith("="):
+        if problem := _check_expression(template, names):
+            yield SchemaProblem(path, problem)
+    elif isinstance(template, list):
+        for index, item in enumerate(template):
+            yield from validate_template(item, (*path, index), names)
+    elif isinstance(template, dict):
+        inner = names | {"it", "index"} if "$each" in template else names
+        for key, item in template.items():
+            if key.startswith("$") and key not in ("$each", "$if", "$merge"):
+                yield SchemaProblem((*path, key), f"unknown directive {key!r}")
+            yield from validate_template(item, (*path, key), inner)
+
+
+def _check_expression(expression: str, names: Set[str]) -> str:
+    if len(expression) > _MAX_TEXT_LENGTH:
+        return f"expression is longer than {_MAX_TEXT_LENGTH} characters"
+    try:
+        nodes = list(ast.walk(_parse(expression)))
+    except (SyntaxError, ValueError, RecursionError, MemoryError):
+        return f"invalid expression {expression!r}"
+    loops = (ast.unparse(node.target) for node in nodes if isinstance(node, ast.comprehension))
+    known = sorted({*names, *_FUNCTIONS, *loops})
+    for node in nodes:
+        if not _is_supported(node):
+            return f"unsupported syntax or function call in {expression!r}"
+        if isinstance(node, ast.Name) and node.id not in known:
+            return f"unknown name {node.id!r}{format_suggestion(node.id, known)}"
+    return ""
+
+
+def _is_supported(node: ast.AST) -> bool:
+    if isinstance(node, ast.Call):
+        try:
+            inspect.signature(_FUNCTIONS[getattr(node.func, "id", "")]).bind(None, *node.args)
+        except (KeyError, TypeError):
+            return False
+    if isinstance(node, ast.Constant):
+        return isinstance(node.value, str | int | float | None)
+    return isinstance(node, _SYNTAX)

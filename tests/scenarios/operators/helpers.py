@@ -1,0 +1,76 @@
+"""Builders for custom resources, and access to their evaluated pods."""
+
+import json
+
+from qoslint.api.state import load_state
+from qoslint.config.loader import load_config
+from qoslint.config.lookup import find_project
+from tests.conftest import BUILTIN_PLUGINS
+
+API_VERSIONS = {
+    "monitoring.coreos.com/v1": "Prometheus Alertmanager ThanosRuler",
+    "postgresql.cnpg.io/v1": "Cluster Pooler",
+    "barmancloud.cnpg.io/v1": "ObjectStore",
+    "kafka.strimzi.io/v1beta2": "Kafka KafkaNodePool KafkaConnect",
+    "elasticsearch.k8s.elastic.co/v1": "Elasticsearch",
+    "kibana.k8s.elastic.co/v1": "Kibana",
+    "ceph.rook.io/v1": "CephCluster CephFilesystem CephObjectStore",
+    "sparkoperator.k8s.io/v1beta2": "SparkApplication ScheduledSparkApplication",
+    "kubevirt.io/v1": "VirtualMachine VirtualMachineInstance",
+    "tekton.dev/v1": "Task TaskRun Pipeline PipelineRun",
+    "argoproj.io/v1alpha1": "Workflow CronWorkflow",
+    "serving.knative.dev/v1": "Service",
+    "flink.apache.org/v1beta1": "FlinkDeployment",
+    "opentelemetry.io/v1beta1": "OpenTelemetryCollector",
+    "example.com/v1": "Cache",
+    "apps/v1": "Deployment",
+    "v1": "LimitRange ResourceQuota",
+}
+EQUAL = "{requests: {cpu: 1, memory: 1Gi}, limits: {cpu: 1, memory: 1Gi}}"
+
+
+def make(kind, spec, metadata="", name="a"):
+    """Return a manifest whose `spec` starts on line 5."""
+    (version,) = (key for key, kinds in API_VERSIONS.items() if kind in kinds.split())
+    return (
+        f"---\napiVersion: {version}\nkind: {kind}\n"
+        f"metadata: {{name: {name}, namespace: shop, {metadata}}}\n"
+        f"spec: {spec.replace('EQUAL', EQUAL)}\n"
+    )
+
+
+def make_config_map(name, namespace, data=None):
+    return (
+        f"---\napiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: {name}\n"
+        f"  namespace: {namespace}\ndata: {json.dumps(data or {})}\n"
+    )
+
+
+def make_prometheus_operator(*flags):
+    args = json.dumps(["--prometheus-config-reloader=image", *flags])
+    return make(
+        "Deployment",
+        "{selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, spec: "
+        f"{{containers: [{{name: c, image: i, args: {args}, resources: EQUAL}}]}}}}}}",
+        name="operator",
+    )
+
+
+def evaluate(repository, *manifests):
+    """Return the evaluated workloads by name and role."""
+    repository.write({"a.yaml": "".join(manifests)})
+    project = find_project([str(repository.root)])
+    (cluster,) = load_state(project.paths, load_config(project, BUILTIN_PLUGINS)).clusters
+    return {evaluated.workload.name: evaluated for evaluated in cluster.workloads}
+
+
+def get_sizes(evaluated):
+    """Return `cpu request/limit` and `memory request/limit` of each container before admission."""
+    return {
+        container.name: " ".join(
+            f"{container.resources.requests.get(name, '-')}/"
+            f"{container.resources.limits.get(name, '-')}"
+            for name in ("cpu", "memory")
+        )
+        for _, container in evaluated.effective.authored.containers_with_paths()
+    }

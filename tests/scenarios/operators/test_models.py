@@ -1,0 +1,292 @@
+"""Roles, possible classes, findings and bad input for the pods of custom resources."""
+
+import json
+
+import pytest
+
+from tests.scenarios.operators.helpers import evaluate, get_sizes, make, make_prometheus_operator
+
+COMPLETE = "clusters: [{name: prod, paths: [.], nodes: [{name: w, capacity: {memory: 16Gi}}]}]\n"
+QUOTA = make("ResourceQuota", "{hard: {limits.memory: 2500Mi}}")
+DEFAULTS = make("LimitRange", "{limits: [{type: Container, default: {memory: 256Mi}}]}")
+MINIMUM = make("LimitRange", "{limits: [{type: Container, min: {memory: 64Mi}}]}")
+ABOVE_LIMIT = "{requests: {memory: 2Gi}, limits: {memory: 1Gi}}"
+EXPECT = "annotations: {qoslint.dev/expect-qos: Guaranteed}"
+OPERATOR = make_prometheus_operator()
+CHART_OPERATOR = make_prometheus_operator(
+    *(
+        f"--config-reloader-{name}-{end}=0"
+        for name in ("cpu", "memory")
+        for end in ("request", "limit")
+    )
+)
+PROMETHEUS = make("Prometheus", "{resources: EQUAL}")
+VM = make("VirtualMachine", "{template: {spec: {domain: {memory: {guest: 2Gi}}}}}")
+POOL = make("KafkaNodePool", "{replicas: 3}", "labels: {strimzi.io/cluster: a}")
+
+
+def check(repository, text, config=""):
+    return repository.write({"a.yaml": text, ".qoslint.yaml": COMPLETE + config}).check()
+
+
+def list_findings(report, severity):
+    return [
+        (item.rule, item.location.span.start.line)
+        for item in report.findings
+        if item.severity.name.lower() == severity and item.location.file == "a.yaml"
+    ]
+
+
+@pytest.mark.parametrize(
+    ("kind", "spec", "replicas"),
+    [
+        ("Prometheus", "{replicas: 2, shards: 3}", {"a": 6}),
+        ("Alertmanager", "{replicas: 0}", {"a": 0}),
+        ("Cluster", "{instances: '${COUNT}'}", {"a": None}),
+        ("Pooler", "{instances: 2}", {"a": 2}),
+        ("Kibana", "{count: 2}", {"a": 2}),
+        (
+            "Kafka",
+            "{kafka: {replicas: 5}, zookeeper: {replicas: 3}}",
+            {"a:kafka": 5, "a:zookeeper": 3},
+        ),
+        ("Kafka", "{entityOperator: {userOperator: {}}}", {"a:entity-operator": 1}),
+        ("Kafka", "{entityOperator: {}, kafkaExporter: {}}", {"a:kafka-exporter": 1}),
+        ("KafkaConnect", "{build: {}}", {"a": 3, "a:build": None}),
+        ("CephCluster", "{external: {enable: true}}", {}),
+        ("CephFilesystem", "{metadataServer: {activeCount: 2}}", {"a:mds": 4}),
+        ("CephObjectStore", "{gateway: {instances: 2}}", {"a:rgw": 2}),
+        (
+            "ScheduledSparkApplication",
+            "{template: {driver: {}, executor: {instances: 4}}}",
+            {"a:driver": 1, "a:executor": 4},
+        ),
+        ("VirtualMachine", "{runStrategy: Halted, template: {}}", {"a": 0}),
+        (
+            "Pipeline",
+            "{tasks: [{name: b}], finally: [{name: c, taskSpec: {steps: [{}]}}]}",
+            {"a:c": None},
+        ),
+        (
+            "CronWorkflow",
+            "{workflowSpec: {templates: [{name: b, script: {image: i}}, {dag: {}}]}}",
+            {"a:b": None},
+        ),
+    ],
+)
+def test_roles_and_replicas(repository, kind, spec, replicas):
+    pods = evaluate(repository, make(kind, spec))
+    assert {name: pod.workload.replicas for name, pod in pods.items()} == replicas
+    assert all(pod.admitted for pod in pods.values())
+
+
+CLASSES = {
+    "default reloader": (PROMETHEUS + OPERATOR, "Guaranteed"),
+    "unsized reloader": (PROMETHEUS + CHART_OPERATOR, "Burstable"),
+    "unknown reloader": (PROMETHEUS, "Burstable Guaranteed"),
+    "nothing sized": (make("Prometheus", "{}") + CHART_OPERATOR, "BestEffort"),
+    "default request": (make("Alertmanager", "{}"), "Burstable"),
+    "thanos sidecar": (make("Prometheus", "{resources: EQUAL, thanos: {}}"), "Burstable"),
+    "overridden reloader": (
+        make(
+            "ThanosRuler",
+            "{resources: EQUAL, containers: [{name: config-reloader, resources: EQUAL}]}",
+        ),
+        "Guaranteed",
+    ),
+    "unknown plugin": (
+        make("Cluster", "{resources: EQUAL, plugins: [{name: b}]}"),
+        "Burstable Guaranteed",
+    ),
+    "pool inherits": (
+        POOL + make("Kafka", "{kafka: {replicas: 1, resources: EQUAL}}"),
+        "Guaranteed",
+    ),
+    "pool alone": (POOL, "BestEffort Burstable Guaranteed"),
+    "shared CPUs": (VM, "Burstable"),
+    "dedicated CPUs": (
+        VM.replace("{memory", "{cpu: {cores: 2, dedicatedCpuPlacement: true}, memory"),
+        "Guaranteed",
+    ),
+}
+
+
+@pytest.mark.parametrize(("text", "classes"), CLASSES.values(), ids=CLASSES)
+def test_possible_classes(repository, text, classes):
+    assert " ".join(evaluate(repository, text)["a"].effective.possible_classes) == classes
+
+
+def test_task_run_overrides_referenced_task(repository):
+    task = make("Task", "{stepTemplate: {computeResources: EQUAL}, steps: [{name: s}]}", name="t")
+    run = "{taskRef: {name: t}, stepSpecs: [{name: s, computeResources: {limits: {cpu: 2}}}]}"
+    pod = evaluate(repository, task, make("TaskRun", run))["a"]
+    assert get_sizes(pod)["step-s"] == "1/2 1Gi/1Gi"
+
+
+def test_each_cluster_uses_its_own_operator(repository):
+    config = "clusters: [{name: a, paths: [app], context: [a]}, {name: b, paths: [app, b]}]"
+    repository.write(
+        {
+            ".qoslint.yaml": config,
+            "app/p.yaml": PROMETHEUS,
+            "a/o.yaml": OPERATOR,
+            "b/o.yaml": CHART_OPERATOR,
+        }
+    )
+    classes = [cluster["pods"][-1]["qosClass"] for cluster in repository.facts()["clusters"]]
+    assert classes == ["Guaranteed", "Burstable"]
+
+
+ERRORS = {
+    "one finding for two containers": (
+        make("Cluster", f"\n  resources: {ABOVE_LIMIT}"),
+        [("QOS201", 6)],
+    ),
+    "patched container": (
+        make(
+            "Prometheus",
+            f"\n  containers:\n  - name: b\n  - {{name: prometheus, resources: {ABOVE_LIMIT}}}",
+        ),
+        [("QOS201", 8)],
+    ),
+    "default request above limit": (
+        make("Alertmanager", "\n  resources: {limits: {memory: 100Mi}}"),
+        [("QOS201", 6)],
+    ),
+    "computed request": (
+        make("SparkApplication", "\n  driver:\n    coreLimit: '1'\n    cores: 2"),
+        [("QOS201", 8)],
+    ),
+    "invalid quantity": (
+        make("Cluster", "\n  resources: {limits: {memory: 1GB}}"),
+        [("QOS702", 6)],
+    ),
+    "word as quantity": (
+        make("Cluster", "\n  resources: {limits: {memory: lots}}"),
+        [("QOS213", 6)],
+    ),
+    "parameter as quantity": (
+        make("Task", "{steps: [{computeResources: {limits: {cpu: $(params.cpu)}}}]}"),
+        [],
+    ),
+    "assumed sidecar below minimum": (PROMETHEUS + MINIMUM, []),
+    "known sidecar below minimum": (PROMETHEUS + MINIMUM + OPERATOR, [("QOS203", 5)]),
+    "unsized main container": (make("Prometheus", "{}") + QUOTA, [("QOS802", 5)]),
+    "unsized role": (make("Kafka", "\n  cruiseControl: {}") + QUOTA, [("QOS802", 6)]),
+    "template completed later": (
+        make("FlinkDeployment", "{podTemplate: {spec: {containers: [{name: c}]}}}") + QUOTA,
+        [],
+    ),
+    "VM above default limit": (VM + DEFAULTS, [("QOS202", 5)]),
+    "VM gets limit for quota": (VM + DEFAULTS + QUOTA, []),
+    "expectation fails regardless": (make("Prometheus", "{}", EXPECT), [("QOS101", 4)]),
+    "expectation may hold": (make("Prometheus", "{resources: EQUAL}", EXPECT), []),
+    **{
+        f"two faults in {kind}": (
+            make(kind, f"\n  priorityClassName: b\n  resources: {ABOVE_LIMIT}"),
+            [("QOS301", 6), ("QOS201", 7)],
+        )
+        for kind in ("Cluster", "OpenTelemetryCollector")
+    },
+}
+
+
+@pytest.mark.parametrize(("text", "errors"), ERRORS.values(), ids=ERRORS)
+def test_reports_only_certain_errors_at_their_line(repository, text, errors):
+    assert list_findings(check(repository, text), "error") == errors
+
+
+@pytest.mark.parametrize(
+    ("kind", "field"), [("Cluster", "instances"), ("Alertmanager", "replicas")]
+)
+@pytest.mark.parametrize("count", [2, 3])
+def test_replicas_count_against_quota(repository, kind, field, count):
+    resources = "{limits: {memory: 1Gi}}"
+    report = check(repository, make(kind, f"{{{field}: {count}, resources: {resources}}}") + QUOTA)
+    assert any(item.rule == "QOS803" for item in report.findings) == (count == 3)
+
+
+@pytest.mark.parametrize(
+    ("kind", "field", "problem"),
+    [
+        ("Cluster", "instances: many", "spec.instances must be a number"),
+        ("Cluster", "instances: -1", "spec.instances must be a non-negative integer"),
+        ("Prometheus", "containers: {name: b}", "spec.containers"),
+        ("Prometheus", "thanos: true", "spec.thanos must be a mapping"),
+        ("Elasticsearch", "nodeSets: {count: 1}", "spec.nodeSets must be a list"),
+        ("Elasticsearch", "nodeSets: [{count: 1}]", "spec.nodeSets[0].name is required"),
+        ("SparkApplication", "driver: {coreLimit: all}", "coreLimit must be a quantity"),
+    ],
+)
+def test_invalid_field_is_reported_and_other_objects_are_checked(repository, kind, field, problem):
+    report = check(repository, make(kind, f"\n  {field}") + make("Pooler", "{}"))
+    assert list_findings(report, "warning") == [("QOS904", 6), ("QOS103", 11)]
+    assert any(problem in item.message for item in report.findings)
+
+
+def test_unknown_kind_is_unchecked_and_gets_only_warnings(repository):
+    spec = f"\n  a: {{resources: {ABOVE_LIMIT}}}\n  resources: {{b: {{limits: {{memory: 512m}}}}}}"
+    report = check(repository, make("Cache", spec, EXPECT))
+    assert list_findings(report, "error") == []
+    assert {("QOS201", 6), ("QOS701", 7)} <= set(list_findings(report, "warning"))
+    assert any(item.rule == "QOS101" for item in report.findings)
+    assert [group.names for group in report.coverage.unchecked] == [("Cache shop/a",)]
+
+
+def test_storage_request_does_not_imply_pods(repository):
+    assert evaluate(repository, make("Cache", "{resources: {requests: {storage: 1Gi}}}")) == {}
+
+
+def define_cache(expression, variables="{}"):
+    return f"""kinds:
+- groups: [example.com]
+  kinds: [Cache]
+  let: {variables}
+  roles:
+  - spec:
+      containers: [{{name: cache, resources: {json.dumps(expression)}}}]
+"""
+
+
+def test_kind_from_configuration(repository):
+    report = check(
+        repository, make("Cache", f"\n  size: {ABOVE_LIMIT}"), define_cache("=spec.size")
+    )
+    assert list_findings(report, "error") == [("QOS201", 6)]
+
+
+@pytest.mark.parametrize(
+    ("config", "line", "problem"),
+    [
+        (define_cache("=spek.size"), 8, "unknown name 'spek', did you mean 'spec'?"),
+        (define_cache("=spec."), 8, "invalid expression"),
+        (define_cache("=__import__('os')"), 8, "unsupported"),
+        (define_cache("=has()"), 8, "unsupported"),
+        (define_cache("=9 ** 9 ** 9"), 8, "unsupported"),
+        (define_cache("=spec").replace("roles", "role"), 6, "unknown key 'role'"),
+    ],
+    ids=["name", "syntax", "function", "arguments", "operator", "key"],
+)
+def test_invalid_definition_is_skipped(repository, config, line, problem):
+    report = check(repository, make("Pooler", "{}"), config)
+    assert [notice.line for notice in report.notices if problem in notice.message] == [line]
+    assert ("QOS103", 5) in list_findings(report, "warning")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "variables",
+    [{"v0": "=v0"}, {"v40": [1]} | {f"v{n}": [f"=v{n + 1}"] * 2 for n in range(40)}],
+    ids=["circular", "exponential"],
+)
+def test_evaluation_is_bounded(repository, variables):
+    report = check(repository, make("Cache", "{}"), define_cache("=v0", json.dumps(variables)))
+    assert list_findings(report, "warning") == [("QOS904", 5)]
+
+
+@pytest.mark.parametrize("command", ["pods", "rank"])
+def test_commands_name_each_role(run_text, command):
+    kafka = make("Kafka", "{kafka: {replicas: 1}, cruiseControl: {}}")
+    output = run_text(command, {"a.yaml": kafka, ".qoslint.yaml": COMPLETE})
+    assert "a:kafka" in output
+    assert "a:cruise-control" in output

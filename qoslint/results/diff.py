@@ -269,7 +269,7 @@ def _serialize_workload(
         "cluster": subject.cluster,
         "namespace": subject.namespace,
         "kind": obj.kind,
-        "name": obj.name,
+        "name": subject.workload.name,
         "changeType": str(change.change_type),
         "previousName": None if before is None else format_qualified_name(before),
         "at": _serialize_location(get_change_ref(change), locations),

@@ -188,7 +188,7 @@ def iter_member_names(population: Population) -> Iterator[str]:
 def format_qualified_name(evaluated: EvaluatedWorkload) -> str:
     """Format a workload as `shop/Deployment/api`."""
     obj = evaluated.workload.object
-    return truncate_label(f"{evaluated.namespace}/{obj.kind}/{obj.name}")
+    return truncate_label(f"{evaluated.namespace}/{obj.kind}/{evaluated.workload.name}")
 
 
 def format_pod_name(evaluated: EvaluatedWorkload) -> str:

@@ -2,20 +2,18 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
 from qoslint.analysis.declared_objects import DeclaredObject
 from qoslint.core.findings import OBJECT, FieldPart, Problem
 from qoslint.core.span import format_field_path
-
-_BINARY_QUANTITY = re.compile(r"\s*([0-9.]+)\s*([KMGTP])i[Bb]?\s*", re.IGNORECASE)
+from qoslint.model.manifests.quantities import BINARY_QUANTITY
 
 
 def check_object(declared: DeclaredObject) -> Iterator[Problem]:
     """Report each JVM size with a binary suffix such as Mi or Gi."""
     for size in declared.jvm_sizes:
-        if match := _BINARY_QUANTITY.fullmatch(size.text):
+        if match := BINARY_QUANTITY.fullmatch(size.text):
             number, unit = match[1], match[2].lower()
             yield Problem(
                 declared.object.field_ref(size.path, FieldPart.VALUE),

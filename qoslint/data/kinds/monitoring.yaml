@@ -14,13 +14,23 @@ kinds:
     priorityClass: [spec.deployment.spec.template.spec.priorityClassName]
   - groups: [opentelemetry.io]
     kinds: [OpenTelemetryCollector]
-    builtBy: the OpenTelemetry operator
-    resources:
-      - spec.resources
-      - spec.additionalContainers[].resources
-      - spec.initContainers[].resources
-      - spec.targetAllocator.resources
-    priorityClass: [spec.priorityClassName]
+    # internal/manifests/{collector,targetallocator} in open-telemetry/opentelemetry-operator (v1beta1).
+    roles:
+      - if: =spec.mode != 'sidecar'
+        replicas: =None if spec.mode == 'daemonset' else first(spec.autoscaler.minReplicas, spec.replicas, 1)
+        metadata: {labels: =metadata.labels, annotations: "=merge(metadata.annotations, spec.podAnnotations)"}
+        spec:
+          <<: &placement {nodeSelector: =item.nodeSelector, affinity: =item.affinity, tolerations: =item.tolerations}
+          priorityClassName: =spec.priorityClassName
+          initContainers: =spec.initContainers
+          containers: [{name: otc-container, resources: =spec.resources}, =spec.additionalContainers]
+      - name: target-allocator
+        for: =spec.targetAllocator
+        if: =item.enabled
+        replicas: =first(item.replicas, 1)
+        spec:
+          <<: *placement
+          containers: [{name: ta-container, resources: =item.resources}]
   - groups: [opentelemetry.io]
     kinds: [TargetAllocator]
     builtBy: the OpenTelemetry operator

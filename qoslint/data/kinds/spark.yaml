@@ -20,8 +20,8 @@ kinds:
       pod: =item.template.spec
     roles:
       - name: driver
-        for: =required(app.driver)
-        let: {role: driver, extra: 0}
+        for: =first(app.driver, defaults)
+        let: {defaults: {}, role: driver, extra: 0}
         replicas: 1
         <<: &role
           metadata:
@@ -50,7 +50,7 @@ kinds:
                         memory: =memory
                       limits:
                         cpu: =quantity(first(item.coreLimit, conf[f'spark.kubernetes.{role}.limit.cores']))
-                        memory: =f'{mebibytes(item.memoryLimit)}Mi' if item.memoryLimit else memory
+                        memory: =jvmquantity(item.memoryLimit) or memory
                   - =item.sidecars
       - <<: *role
         name: executor

@@ -121,9 +121,7 @@ def _group_unchecked_workloads(
         "file", "in no cluster", files, "Add it to a cluster's `paths`, or exclude it."
     )
     unmodeled = [
-        item
-        for item in workloads
-        if (pods := item.workload.unknown_pods) and not pods.invalid_field
+        item for item in workloads if (pods := item.workload.unknown_pods) and not pods.has_model
     ]
     yield UncheckedGroup(
         "pod",

@@ -24,6 +24,8 @@ from qoslint.model.manifests.placeholders import has_placeholder
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 
+JVM_SIZE_PROBLEM = "must be a JVM size such as 512m or 2g"
+
 _MAX_STEPS = 200_000
 _MAX_TEXT_LENGTH = 1000
 _MAX_NUMBER = 2**63
@@ -295,9 +297,16 @@ class Interpreter:
         """Convert a JVM size such as `2g` to MiB, like Spark's `JavaUtils.byteStringAsMb`."""
         match = _JVM_SIZE.fullmatch(value.to_text().strip().lower())
         if not match:
-            raise ModelError("must be a JVM size such as 512m or 2g", value)
+            raise ModelError(JVM_SIZE_PROBLEM, value)
         unit = match[2][:1] or ("b" if default_unit.data == "b" else "m")
         return value._replace(data=int(match[1]) * 1024 ** "bkmgtp".index(unit) // 2**20)
+
+    def call_jvmquantity(self, value: Value) -> Value:
+        """Return the quantity for a value that is either a JVM size with a unit or a quantity."""
+        match = _JVM_SIZE.fullmatch(value.to_text().lower())
+        if match and match[2]:
+            return value._replace(data=f"{self.call_mebibytes(value).data}Mi")
+        return self.call_quantity(value)
 
     def call_dnslabel(self, name: Value) -> Value:
         """Shorten a name to the 63 characters of a DNS label."""

@@ -26,6 +26,9 @@ _JVM_SIZE_KEY = re.compile(
     r"|(?:jobmanager|taskmanager)\.memory\.[a-z.-]+\.(?:size|min|max)"
 )
 
+BINARY_QUANTITY = re.compile(r"\s*([0-9.]+)\s*([KMGTP])i[Bb]?\s*", re.IGNORECASE)
+"""Matches a size with a Kubernetes suffix, which a JVM rejects (QOS707)."""
+
 
 class JvmSize(NamedTuple):
     """A Spark or Flink memory size as written, and its path in the object.

@@ -71,6 +71,7 @@ class UnknownPods(NamedTuple):
     """The field that prevents the kind's model from being evaluated."""
     resources: tuple[FieldPath, ...] = ()
     priority_classes: tuple[FieldPath, ...] = ()
+    has_model: bool = False
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -238,7 +239,11 @@ def _build_unknown_workload(
     patterns = kind.priority_class if kind else ()
     classes = (path for pattern in patterns for path, _ in match_path_pattern(obj.data, pattern))
     unknown = UnknownPods(
-        reason, invalid_field, tuple(find_resource_blocks(obj, kind)), tuple(classes)
+        reason,
+        invalid_field,
+        tuple(find_resource_blocks(obj, kind)),
+        tuple(classes),
+        bool(kind and kind.roles),
     )
     return Workload(obj, (_BUILT_PODS,), None, None, tags, is_custom=True, unknown_pods=unknown)
 

@@ -19,7 +19,7 @@ def test_gitops_and_policy_kinds_are_parsed():
 
 
 def test_size_sources_of_declared_injectors_are_parsed():
-    declared = ClusterSpec(injectors=(load_injectors()["opentelemetry"],))
-    assert "Instrumentation" not in build_kind_filter(KINDS, [ClusterSpec()]).parsed
+    declared = ClusterSpec(injectors=(load_injectors()["istio"],))
+    assert "IstioOperator" not in build_kind_filter(KINDS, [ClusterSpec()]).parsed
     kind_filter = build_kind_filter(KINDS, [ClusterSpec(), declared])
-    assert "Instrumentation" in kind_filter.parsed - kind_filter.relevant
+    assert "IstioOperator" in kind_filter.parsed - kind_filter.relevant

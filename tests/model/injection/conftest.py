@@ -58,7 +58,9 @@ def evaluate(repository):
         )
         spec = ClusterSpec(injectors=chosen, complete=complete)
         clusters, _ = repository.assemble(spec)
-        (evaluated,) = admit_workloads(clusters["default"])
+        (evaluated,) = (
+            item for item in admit_workloads(clusters["default"]) if not item.workload.is_custom
+        )
         return evaluated
 
     return run

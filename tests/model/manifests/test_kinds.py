@@ -4,7 +4,6 @@ from importlib.resources import files
 
 import pytest
 
-from qoslint.core.schema import validate_json
 from qoslint.model.manifests.kinds import (
     ANY_ITEM,
     ANY_KEY,
@@ -16,6 +15,7 @@ from qoslint.model.manifests.kinds import (
     match_path_pattern,
     parse_path_pattern,
 )
+from qoslint.model.manifests.operators import validate_kind_table
 from qoslint.source.document import load_yaml
 
 DATA_FILES = sorted(
@@ -118,7 +118,7 @@ SURVEYED = {
 
 @pytest.mark.parametrize("data_file", DATA_FILES, ids=lambda data_file: data_file.name)
 def test_data_files_match_schema(data_file):
-    assert list(validate_json(load_yaml(data_file.read_text("utf-8")), "kinds")) == []
+    assert list(validate_kind_table(load_yaml(data_file.read_text("utf-8")))) == []
 
 
 def test_surveyed_kinds_are_registered():
@@ -150,11 +150,6 @@ def test_replica_and_metadata_wildcards_match_pod_spec(template: PodTemplatePath
 def test_replica_path_shares_root_with_pod_spec(template: PodTemplatePaths):
     for replicas in template.replicas:
         assert replicas[0] == template.spec[0]
-
-
-def test_kind_without_templates_names_its_controller():
-    for kind in KINDS.table.values():
-        assert kind.templates or kind.embedded_objects or kind.built_by
 
 
 def test_only_builtin_kinds_list_served_versions():

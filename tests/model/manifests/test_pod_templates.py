@@ -66,7 +66,7 @@ def test_pod_template_kind_has_template_at_root(parse_workloads):
             "{metrics: [{provider: {web: {}}}, {provider: {job: {spec: {template: <T>}}}}]}",
             {"spec.metrics.1.provider.job.spec.template.spec": 1},
         ),
-        ("serving.knative.dev/v1", "Revision", "<P>", {"spec": None}),
+        ("serving.knative.dev/v1", "Revision", "<P>", {"<pods>..spec": None}),
         (
             "core.strimzi.io/v1beta2",
             "StrimziPodSet",
@@ -123,8 +123,8 @@ def test_pod_template_kind_has_template_at_root(parse_workloads):
         (
             "elasticsearch.k8s.elastic.co/v1",
             "Elasticsearch",
-            "{nodeSets: [{count: 3, podTemplate: <T>}]}",
-            {"spec.nodeSets.0.podTemplate.spec": 3},
+            "{nodeSets: [{name: a, count: 3, podTemplate: <T>}]}",
+            {"<pods>.a.spec": 3},
         ),
         (
             "apps.kruise.io/v1alpha1",
@@ -184,8 +184,9 @@ def test_finds_templates_of_custom_resources(find_templates, api_version, kind, 
         ("kubevirt.io/v1", "VirtualMachine", "{template: {spec: <L>}}"),
     ],
 )
-def test_pod_lookalike_is_not_workload(make_workloads, api_version, kind, spec):
-    assert make_workloads(api_version, kind, spec) == []
+def test_pod_lookalike_is_not_read_as_pod_spec(make_workloads, api_version, kind, spec):
+    workloads = make_workloads(api_version, kind, spec)
+    assert [item for item in workloads if not (item.built or item.unknown_pods)] == []
 
 
 def test_pod_metrics_is_not_workload(parse_workloads):

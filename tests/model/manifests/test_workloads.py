@@ -53,8 +53,8 @@ def test_only_pod_gets_mirror_tag(parse_workloads):
 
 
 def test_records_operator_changes(make_workloads):
-    (workload,) = make_workloads("serving.knative.dev/v1", "Service", "{template: <T>}")
-    assert workload.operator_changes == "Knative adds the container queue-proxy"
+    (workload,) = make_workloads("logstash.k8s.elastic.co/v1", "Logstash", "{podTemplate: <T>}")
+    assert workload.operator_changes == "ECK adds default resources"
 
 
 def test_pod_metadata_comes_from_template(parse_workloads):

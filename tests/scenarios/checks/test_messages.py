@@ -142,8 +142,8 @@ def test_limit_range_placeholder_makes_class_unknown(repository):
 
 def test_custom_kind_may_omit_names_and_images(repository):
     text = """
-        apiVersion: serving.knative.dev/v1
-        kind: Service
+        apiVersion: sources.knative.dev/v1
+        kind: ContainerSource
         metadata: {name: s}
         spec: {template: {spec: {containers: [{resources: {requests: {memory: 1Gi}}}]}}}
     """

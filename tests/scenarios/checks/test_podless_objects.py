@@ -14,12 +14,11 @@ PODS = """
 """
 
 
-def test_podless_object_is_checked_but_not_counted_as_workload(repository):
+def test_invalid_jvm_size_makes_pods_unknown(repository):
     repository.write({"a/spark.yaml": SPARK.format(memory="1Gi"), "a/app.yaml": PODS})
     report = repository.check()
     assert [finding.rule for finding in report.findings] == ["QOS707"]
-    assert report.coverage.other_kinds == {"SparkApplication": 1}
-    assert report.coverage.workloads == 1
+    assert report.coverage.pods == {"Burstable": 1, "unknown": 1}
 
 
 def test_checks_each_duplicate_definition(repository):

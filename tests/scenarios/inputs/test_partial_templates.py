@@ -22,7 +22,7 @@ def test_partial_template_has_no_qos_finding(repository):
     repository.write({"a.yaml": KNATIVE})
     assert repository.check().findings == ()
     (pod,) = repository.facts()["clusters"][0]["pods"]
-    assert (pod["partial"], pod["qosClass"]) == (True, "BestEffort")
+    assert (pod["partial"], pod["qosClass"]) == (True, None)
 
 
 def test_equivalent_plain_pod_has_qos_finding(repository):

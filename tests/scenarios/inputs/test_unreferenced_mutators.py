@@ -44,7 +44,8 @@ def get_qos_classes(repository):
             {f"k/{name}.yaml": text for name, text in files.items() if name != "settings"}
         )
         repository.write({".qoslint.yaml": files.get("settings", "kubernetes: '1.36'\n")})
-        ((pod,),) = (cluster["pods"] for cluster in repository.facts()["clusters"])
+        (cluster,) = repository.facts()["clusters"]
+        (pod,) = (pod for pod in cluster["pods"] if pod["kind"] != "IstioOperator")
         return pod["qosClasses"]
 
     return evaluate

@@ -21,7 +21,7 @@ API_VERSIONS = {
     "argoproj.io/v1alpha1": "Workflow CronWorkflow",
     "serving.knative.dev/v1": "Service",
     "flink.apache.org/v1beta1": "FlinkDeployment",
-    "opentelemetry.io/v1beta1": "OpenTelemetryCollector",
+    "opentelemetry.io/v1beta1": "OpenTelemetryCollector TargetAllocator",
     "example.com/v1": "Cache",
     "apps/v1": "Deployment",
     "v1": "LimitRange ResourceQuota",

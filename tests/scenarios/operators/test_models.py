@@ -186,7 +186,7 @@ ERRORS = {
             make(kind, f"\n  priorityClassName: b\n  resources: {ABOVE_LIMIT}"),
             [("QOS301", 6), ("QOS201", 7)],
         )
-        for kind in ("Cluster", "OpenTelemetryCollector")
+        for kind in ("Cluster", "TargetAllocator")
     },
 }
 

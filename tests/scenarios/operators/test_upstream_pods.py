@@ -169,3 +169,11 @@ def test_knative(repository):
     pod = evaluate(repository, make("Service", spec), *maps)["a"]
     assert get_sizes(pod) == {"user-container": "-/- -/-", "queue-proxy": "1/2 1Gi/2Gi"}
     assert (pod.qos, pod.unknowns) == ("Burstable", ())
+
+
+def test_opentelemetry(repository):
+    """TestContainerResourceRequirements of the operator's collector and target allocator."""
+    spec = """{resources: &size {requests: {cpu: 200m, memory: 256M},
+        limits: {cpu: 100m, memory: 128M}}, targetAllocator: {enabled: true, resources: *size}}"""
+    pods = evaluate(repository, make("OpenTelemetryCollector", spec))
+    assert [[*get_sizes(pod).values()] for pod in pods.values()] == [["200m/100m 256M/128M"]] * 2

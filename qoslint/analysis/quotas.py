@@ -30,7 +30,7 @@ from qoslint.model.manifests.autoscalers import (
 )
 from qoslint.model.manifests.kinds import GapExtent
 from qoslint.model.manifests.objects import KubeObject
-from qoslint.model.manifests.workloads import KUSTOMIZED, REMOVED_API
+from qoslint.model.manifests.workloads import FINISHED, KUSTOMIZED, REMOVED_API, SUPERSEDED
 
 _LONG_RUNNING_KINDS = frozenset(
     {
@@ -43,7 +43,9 @@ _LONG_RUNNING_KINDS = frozenset(
 )
 """Kinds that run indefinitely with a declared number of pods."""
 
-_EXCLUDED_TAGS = frozenset({KUSTOMIZED, REMOVED_API, "hook", "test", "mirror", "static"})
+_EXCLUDED_TAGS = frozenset(
+    {KUSTOMIZED, REMOVED_API, FINISHED, SUPERSEDED, "hook", "test", "mirror", "static"}
+)
 
 
 class QuotaShare(NamedTuple):

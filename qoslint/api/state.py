@@ -14,7 +14,7 @@ from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, evaluat
 from qoslint.model.admission.summary import compute_coverage
 from qoslint.model.clusters.cluster import assemble_clusters
 from qoslint.model.clusters.inventory import Inventory
-from qoslint.model.clusters.spec import build_kind_filter
+from qoslint.model.clusters.spec import ClusterSpec, build_kind_filter
 from qoslint.render.discovery.result import Discovery
 from qoslint.render.discovery.scanner import discover_documents
 from qoslint.render.parsing import UnreadReason
@@ -77,6 +77,16 @@ def _report_missing_context(paths: Sequence[str], config: Config) -> Iterator[No
             "`clusters` to include them.",
             kind=NoticeKind.ASSUMPTION,
         )
+
+
+def _add_exports(config: Config, inventory: Inventory) -> list[ClusterSpec]:
+    """Add the exports that --context names to the context of every cluster.
+
+    As members, they would conflict with the manifests that they were created from.
+    """
+    items = inventory.iter_under(path for path in config.context_paths if path != ".")
+    files = dict.fromkeys(item.object.file for item in items if item.object.is_exported)
+    return [spec._replace(context=(*spec.context, *files)) for spec in config.clusters]
 
 
 class ProjectState(NamedTuple):
@@ -185,8 +195,10 @@ def load_state(
         trusted = load_state((), own.as_base(), shared_renders=shared_renders).discovery
         discovery = _replace_context(discovery, trusted, config)
     inventory = Inventory(discovery, config.plugins.kinds)
-    clusters, notices = assemble_clusters(config.clusters, inventory)
-    evaluated = tuple(evaluate_cluster(cluster.restrict_to(paths)) for cluster in clusters)
+    clusters, notices = assemble_clusters(_add_exports(config, inventory), inventory)
+    evaluated = tuple(
+        evaluate_cluster(cluster.restrict_to(paths, config.context_paths)) for cluster in clusters
+    )
     requested = discovery.restrict_to(paths)
     all_notices = (
         *config.notices,

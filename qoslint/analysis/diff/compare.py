@@ -115,9 +115,10 @@ def find_rollout_blocker(
 
 def _get_resources(pod: Pod) -> object:
     containers = (
-        (container.name, container.resources) for _, container in pod.containers_with_paths()
+        (container.name, container.resources.to_nanos())
+        for _, container in pod.containers_with_paths()
     )
-    return pod.resources, tuple(containers)
+    return pod.resources and pod.resources.to_nanos(), tuple(containers)
 
 
 def _strip_resources(spec: Fields) -> Mapping[str, object]:

@@ -17,6 +17,7 @@ from qoslint.k8s.kubelet.allocatable import PODS
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.admission.pod_evaluation import PodEvaluation
+from qoslint.model.manifests.workloads import FINISHED, SUPERSEDED
 from qoslint.model.nodes.kubelet import Kubelet
 from qoslint.model.nodes.placement import DAEMON_SET, explain_node_mismatch
 
@@ -135,6 +136,10 @@ def get_exclusion_reason(
         identity = evaluated.namespace, obj.kind, obj.name, labels
         if not any(selector.selects(*identity) for selector in listed):
             return "it is not listed in the node profile"
+    if FINISHED in evaluated.workload.tags:
+        return "it has finished"
+    if SUPERSEDED in evaluated.workload.tags:
+        return "the exported objects that it owns are ranked instead"
     if evaluated.workload.replicas == 0:
         return "it has no replicas"
     return explain_node_mismatch(kubelet.node, evaluation.effective.pod, obj.kind)

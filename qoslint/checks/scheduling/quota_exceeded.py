@@ -14,37 +14,46 @@ from qoslint.analysis.quotas import (
 )
 from qoslint.core.findings import OBJECT, Problem, RelatedField
 from qoslint.core.text import format_count, join_truncated, join_with_and
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, include_context
+from qoslint.model.manifests.objects import KubeObject
 
 
 def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
     """Report an exceeded quota or, otherwise, each scale-up or rollout that it blocks."""
-    checked = frozenset(cluster.cluster.objects)
-    for load in compute_quota_loads(cluster):
+    checked = {*cluster.cluster.objects, *(item.workload.object for item in cluster.workloads)}
+    for load in compute_quota_loads(include_context(cluster)):
         name = f"ResourceQuota {cluster.cluster.qualified_name(load.object)}"
         if shortfalls := tuple(load.find_shortfalls()):
-            yield _report_exceeded_quota(load, name, shortfalls, load.object in checked)
+            yield from _report_exceeded_quota(load, name, shortfalls, checked)
             continue
         for blocked in load.find_blocked_scaling():
-            yield _report_blocked_scaling(load, name, blocked, cluster)
+            if blocked.share.evaluated.workload.object in checked:
+                yield _report_blocked_scaling(load, name, blocked, cluster)
         for blocked in load.find_blocked_rollouts():
-            yield _report_stalled_rollout(load, name, blocked)
+            if blocked.share.evaluated.workload.object in checked:
+                yield _report_stalled_rollout(load, name, blocked)
 
 
 def _report_exceeded_quota(
-    load: QuotaLoad, name: str, shortfalls: tuple[QuotaShortfall, ...], checked: bool
-) -> Problem:
+    load: QuotaLoad, name: str, shortfalls: tuple[QuotaShortfall, ...], objects: set[KubeObject]
+) -> Iterator[Problem]:
     first = shortfalls[0]
     totals = join_with_and(map(_describe_shortfall, shortfalls))
     shares = sorted(load.shares, key=lambda share: -share.compute_usage(first.key))
     breakdown = [
         _describe_share(share, first.key) for share in shares if share.compute_usage(first.key)
     ]
-    largest = shares[0].evaluated
+    checked = load.object in objects
+    candidates = [
+        share for share in shares if checked or share.evaluated.workload.object in objects
+    ]
+    if not candidates:
+        return
+    largest = candidates[0].evaluated
     ref = largest.workload.object.field_ref(("spec",))
     if checked:
         ref = load.object.field_ref(("spec", "hard", first.key))
-    return Problem(
+    yield Problem(
         ref,
         f"{name} is too small: its workloads need {totals}.",
         () if not checked else (RelatedField(largest.workload.field_ref(), largest.label),),

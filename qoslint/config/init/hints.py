@@ -94,8 +94,7 @@ def _find_versions(
 
 
 def _is_exported(item: InventoryItem) -> bool:
-    has_server_field = not {"uid", "resourceVersion"}.isdisjoint(item.object.metadata)
-    return item.is_supporting and has_server_field and not item.object.is_rendered
+    return item.is_supporting and item.object.is_exported
 
 
 def find_requested_injectors(clusters: Iterable[Cluster]) -> list[str]:

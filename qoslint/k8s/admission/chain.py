@@ -100,10 +100,21 @@ def admit_pod(
     uses the scope's order. `metadata_rejections` are validation errors outside the spec, reported
     only if the pod reaches validation. `injections` are applied in order.
     """
+    if pod.stored:
+        return (_read_stored_pod(pod, scope),)
     drafts = run_mutating_plugins(apply_pod_defaults(pod, scope.features), scope)
     if injections:
         drafts = _run_injectors(drafts, scope, injections)
     return tuple(finish_admission(draft, scope, metadata_rejections) for draft in drafts)
+
+
+def _read_stored_pod(pod: Pod, scope: AdmissionScope) -> AdmissionOutcome:
+    """Classify an existing pod. Its PriorityClass matters only if `priority` was stripped."""
+    outcome = apply_pod_defaults(pod, scope.features)
+    if pod.priority is None:
+        outcome = admit_priority(outcome, scope.priority_classes, complete=False)
+    qos = compute_pod_qos(outcome.pod, scope.features)
+    return outcome._replace(qos=qos, validated=outcome.pod)
 
 
 def validate_object(data: object, features: Features) -> tuple[AdmissionRejection, ...]:

@@ -31,24 +31,25 @@ def validate_pod_resize(old: Pod, new: Pod, features: Features) -> Iterator[str]
     if old.os == "windows":
         yield "windows pods cannot be resized"
         return
+    pod_level = old.resources or Resources(), new.resources or Resources()
+    if any(block.requests or block.limits for block in pod_level) and not features.is_enabled(
+        "InPlacePodLevelResourcesVerticalScaling"
+    ):
+        yield "pods with pod-level resources cannot be resized"
+        return
     if compute_pod_qos(old, features) is not compute_pod_qos(new, features):
         yield "Pod QOS Class may not change as a result of resizing"
     if _strip_pod_resources(old) != _strip_pod_resources(new):
         yield "only cpu and memory resources are mutable"
         return
     yield from dict.fromkeys(_validate_container_resize(old, new, features))
-    if old.resources != new.resources:
-        if not features.is_enabled("InPlacePodLevelResourcesVerticalScaling"):
-            yield f"Kubernetes {features.version} does not resize pod-level resources"
-        yield from _validate_resource_resize(
-            old.resources or Resources(), new.resources or Resources()
-        )
+    yield from _validate_resource_resize(*pod_level)
 
 
 def _validate_container_resize(old: Pod, new: Pod, features: Features) -> Iterator[str]:
     containers = zip(old.containers_with_paths(), new.containers_with_paths(), strict=True)
     for (_, before), (_, after) in containers:
-        if before.resources == after.resources:
+        if not _find_resized_resources(before.resources, after.resources):
             continue
         if before.type is ContainerType.INIT and not features.is_enabled(
             "InPlacePodVerticalScalingInitContainers"
@@ -59,6 +60,8 @@ def _validate_container_resize(old: Pod, new: Pod, features: Features) -> Iterat
         forbids_decrease = features.version < _MEMORY_DECREASE_SINCE and not restarts
         if forbids_decrease and _is_memory_limit_lowered(before, after):
             yield "memory limits cannot be decreased unless resizePolicy is RestartContainer"
+        if forbids_decrease and MEMORY in after.resources.limits.keys() - before.resources.limits:
+            yield "memory limits cannot be added unless resizePolicy is RestartContainer"
 
 
 def _validate_resource_resize(old: Resources, new: Resources) -> Iterator[str]:
@@ -68,9 +71,8 @@ def _validate_resource_resize(old: Resources, new: Resources) -> Iterator[str]:
     ):
         if not before.keys() <= after.keys():
             yield f"resource {name} cannot be removed"
-        immutable = {key: quantity for key, quantity in before.items() if key not in _RESIZABLE}
-        if immutable != {key: quantity for key, quantity in after.items() if key not in _RESIZABLE}:
-            yield "only cpu and memory resources are mutable"
+    if not _find_resized_resources(old, new).issubset(_RESIZABLE):
+        yield "only cpu and memory resources are mutable"
 
 
 def find_restarted_containers(old: Pod, new: Pod) -> Iterator[Container]:
@@ -82,7 +84,7 @@ def find_restarted_containers(old: Pod, new: Pod) -> Iterator[Container]:
     for (_, before), (_, after) in containers:
         if any(
             _get_resize_policy(before, name) == _RESTART_CONTAINER
-            for name in _iter_resized_resources(before, after)
+            for name in _find_resized_resources(before.resources, after.resources)
         ):
             yield after
 
@@ -110,14 +112,8 @@ def _strip_container_resources(container: Container) -> Container:
     return container._replace(resources=Resources(claims=container.resources.claims))
 
 
-def _iter_resized_resources(before: Container, after: Container) -> Iterator[str]:
-    for name in _RESIZABLE:
-        for old, new in (
-            (before.resources.requests, after.resources.requests),
-            (before.resources.limits, after.resources.limits),
-        ):
-            if old.get(name) != new.get(name):
-                yield name
+def _find_resized_resources(old: Resources, new: Resources) -> set[str]:
+    return {name for (_, name), _ in old.to_nanos().items() ^ new.to_nanos().items()}
 
 
 def _is_memory_limit_lowered(before: Container, after: Container) -> bool:

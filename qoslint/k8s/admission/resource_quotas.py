@@ -1,7 +1,7 @@
 """ResourceQuota objects and the ResourceQuota admission plugin.
 
 Mirrors `pkg/apis/core/validation/validation.go ValidateResourceQuota`,
-`pkg/apis/core/helper/helpers.go` (both unchanged in v1.31 to v1.36),
+`pkg/apis/core/helper/helpers.go` (v1.31 to v1.36),
 `pkg/quota/v1/evaluator/core/pods.go` and
 `staging/src/k8s.io/apiserver/pkg/admission/plugin/resourcequota/controller.go CheckRequest`.
 """
@@ -19,7 +19,7 @@ from qoslint.k8s.api.decoding import (
     decode_strings,
     enumerate_items,
 )
-from qoslint.k8s.api.features import Features
+from qoslint.k8s.api.features import Features, KubernetesVersion
 from qoslint.k8s.api.metadata import ObjectMeta, decode_object_meta, validate_object_meta
 from qoslint.k8s.api.pod import (
     CPU,
@@ -59,7 +59,6 @@ _BOOLEAN_SCOPES = (
     SCOPE_NOT_TERMINATING,
     SCOPE_CROSS_NAMESPACE_POD_AFFINITY,
 )
-_SCOPES = (*_BOOLEAN_SCOPES, SCOPE_PRIORITY_CLASS, SCOPE_VOLUME_ATTRIBUTES_CLASS)
 _CONFLICTING_SCOPES = (
     (SCOPE_BEST_EFFORT, SCOPE_NOT_BEST_EFFORT),
     (SCOPE_TERMINATING, SCOPE_NOT_TERMINATING),
@@ -67,6 +66,13 @@ _CONFLICTING_SCOPES = (
 _COMPUTE_KEYS = frozenset(
     f"{prefix}{name}" for prefix in ("", "requests.", "limits.") for name in (CPU, MEMORY)
 )
+_SCOPE_KEYS = {
+    **dict.fromkeys((*_BOOLEAN_SCOPES, SCOPE_PRIORITY_CLASS), _COMPUTE_KEYS | {"pods"}),
+    SCOPE_BEST_EFFORT: frozenset({"pods"}),
+    SCOPE_VOLUME_ATTRIBUTES_CLASS: frozenset({"persistentvolumeclaims", "requests.storage"}),
+}
+"""The standard keys that each scope allows (`IsResourceQuotaScopeValidForResource`)."""
+_VOLUME_SCOPE_SINCE = KubernetesVersion(1, 33)
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,7 +131,7 @@ def _decode_requirement(value: object, path: FieldPath) -> ScopeRequirement:
     )
 
 
-def validate_resource_quota(quota: ResourceQuota) -> Iterator[FieldError]:
+def validate_resource_quota(quota: ResourceQuota, features: Features) -> Iterator[FieldError]:
     """Yield the errors for which the API server would reject the ResourceQuota."""
     yield from validate_object_meta(
         quota.metadata, ROOT_FIELD.child("metadata"), is_dns1123_subdomain
@@ -139,29 +145,30 @@ def validate_resource_quota(quota: ResourceQuota) -> Iterator[FieldError]:
             yield invalid(subfield, name, "must be a standard resource for quota")
         for message in validate_resource_quantity_value(name, quantity):
             yield invalid(subfield, str(quantity), message)
-    yield from _validate_scopes(quota, spec.child("scopes"))
+    yield from _validate_scopes(quota, spec.child("scopes"), features)
     selector = spec.child("scopeSelector").child("matchExpressions")
-    yield from _validate_scope_selector(quota, selector)
+    yield from _validate_scope_selector(quota, selector, features)
 
 
-def _validate_scopes(quota: ResourceQuota, field: APIField) -> Iterator[FieldError]:
+def _validate_scopes(
+    quota: ResourceQuota, field: APIField, features: Features
+) -> Iterator[FieldError]:
     for scope in quota.scopes:
-        if scope not in _SCOPES:
+        if not _is_supported_scope(scope, features):
             yield invalid(field, list(quota.scopes), "unsupported scope")
-        if any(not _is_scope_valid_for(scope, name) for name in quota.hard):
+        elif any(not _is_scope_valid_for(scope, name) for name in quota.hard):
             yield invalid(field, list(quota.scopes), "unsupported scope applied to resource")
     yield from _validate_scope_conflicts(quota, frozenset(quota.scopes), field)
 
 
 def _is_scope_valid_for(scope: str, resource: str) -> bool:
-    """Mirror `helpers.go IsResourceQuotaScopeValidForResource`."""
-    if not is_standard_quota_resource_name(resource):
-        return True
-    if scope == SCOPE_BEST_EFFORT:
-        return resource == "pods"
-    if scope in _SCOPES and scope != SCOPE_VOLUME_ATTRIBUTES_CLASS:
-        return resource == "pods" or resource in _COMPUTE_KEYS
-    return True
+    return resource in _SCOPE_KEYS[scope] or not is_standard_quota_resource_name(resource)
+
+
+def _is_supported_scope(scope: str, features: Features) -> bool:
+    if scope == SCOPE_VOLUME_ATTRIBUTES_CLASS:
+        return features.version >= _VOLUME_SCOPE_SINCE
+    return scope in _SCOPE_KEYS
 
 
 def _validate_scope_conflicts(
@@ -172,13 +179,15 @@ def _validate_scope_conflicts(
             yield invalid(field, list(quota.scopes), "conflicting scopes")
 
 
-def _validate_scope_selector(quota: ResourceQuota, field: APIField) -> Iterator[FieldError]:
+def _validate_scope_selector(
+    quota: ResourceQuota, field: APIField, features: Features
+) -> Iterator[FieldError]:
     for index, requirement in enumerate(quota.scope_selector):
         # Kubernetes omits the index from the message, so only the path identifies the item.
         subfield = field.item(index).printed_as(field)
-        if requirement.scope not in _SCOPES:
+        if not _is_supported_scope(requirement.scope, features):
             yield invalid(subfield.child("scopeName"), requirement.scope, "unsupported scope")
-        if any(not _is_scope_valid_for(requirement.scope, name) for name in quota.hard):
+        elif any(not _is_scope_valid_for(requirement.scope, name) for name in quota.hard):
             yield invalid(subfield, requirement.scope, "unsupported scope applied to resource")
         yield from _validate_operator(requirement, subfield)
     scopes = frozenset(requirement.scope for requirement in quota.scope_selector)

@@ -114,7 +114,7 @@ def load_scope(
         resource_quotas.RESOURCE_QUOTA_KIND,
         quotas,
         decode_resource_quota,
-        validate_resource_quota,
+        lambda quota: validate_resource_quota(quota, features),
         errors,
     )
     scope = AdmissionScope(

@@ -135,6 +135,14 @@ class Resources(NamedTuple):
     limits: ResourceList = NO_RESOURCES
     claims: tuple[ResourceClaim, ...] = ()
 
+    def to_nanos(self) -> dict[tuple[str, str], int]:
+        """Return billionths by (block, resource), in which `1Gi` equals `1024Mi`."""
+        return {
+            (block, name): quantity.nanos
+            for block, quantities in (("requests", self.requests), ("limits", self.limits))
+            for name, quantity in quantities.items()
+        }
+
 
 class ContainerType(StrEnum):
     """The type of a container: regular, init, or sidecar (restartable init)."""
@@ -230,6 +238,8 @@ class Pod(NamedTuple):
     """Read by the kubelet from a file or URL, not from the API server."""
     mirror: bool = False
     """The API server's copy of a static pod (annotation `kubernetes.io/config.mirror`)."""
+    stored: bool = False
+    """Read back from the API server, so admission has already run."""
 
     def containers_with_paths(self) -> Iterator[tuple[FieldPath, Container]]:
         """Yield init containers, then containers, each with its path in the PodSpec."""

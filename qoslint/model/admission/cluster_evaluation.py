@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import lru_cache
 
 from qoslint.core.errors import UsageError, find_closest_match
 from qoslint.core.progress import stage
@@ -14,6 +15,7 @@ from qoslint.model.admission.pod_evaluation import PodEvaluation, evaluate_pod
 from qoslint.model.clusters.cluster import Cluster
 from qoslint.model.clusters.scopes import NamespaceScope
 from qoslint.model.manifests.objects import KubeObject, truncate_label
+from qoslint.model.manifests.workloads import SUPERSEDED
 from qoslint.model.nodes.kubelet import Kubelet, build_kubelet
 from qoslint.model.nodes.profile import NodeProfile, ProfileError
 
@@ -35,7 +37,7 @@ def evaluate_cluster(cluster: Cluster) -> EvaluatedCluster:
     kubelets = tuple(
         build_cluster_kubelet(cluster.name, cluster.features, node) for node in cluster.nodes
     )
-    workloads = tuple(sorted(admit_workloads(cluster), key=_workload_sort_key))
+    workloads = tuple(sorted(_admit_with_owned_pods(cluster), key=_workload_sort_key))
     by_pod: dict[EffectivePod, list[EvaluatedWorkload]] = {}
     for evaluated in workloads:
         if evaluated.effective:
@@ -46,6 +48,50 @@ def evaluate_cluster(cluster: Cluster) -> EvaluatedCluster:
         if (evaluation := evaluate_pod(effective, kubelets))
     )
     return EvaluatedCluster(cluster, kubelets, workloads, evaluations)
+
+
+@lru_cache(maxsize=1)
+def include_context(evaluated: EvaluatedCluster) -> EvaluatedCluster:
+    """Add the context workloads, for sums of usage. They are not in `cluster.objects`."""
+    cluster = evaluated.cluster
+    if not cluster.context_workloads:
+        return evaluated
+    context = evaluate_cluster(replace(cluster, workloads=cluster.context_workloads))
+    return replace(
+        evaluated,
+        workloads=tuple(sorted((*evaluated.workloads, *context.workloads), key=_workload_sort_key)),
+        evaluations=(*evaluated.evaluations, *context.evaluations),
+    )
+
+
+def _admit_with_owned_pods(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
+    """Admit the workloads, and add their exported Pods if any differs from the template."""
+    by_object: dict[KubeObject, list[EvaluatedWorkload]] = {}
+    for evaluated in admit_workloads(cluster):
+        by_object.setdefault(evaluated.workload.object, []).append(evaluated)
+    for obj, templates in by_object.items():
+        is_superseded = obj in cluster.ownership.superseded
+        if owned := cluster.ownership.pods.get(obj):
+            pods = tuple(admit_workloads(replace(cluster, workloads=tuple(owned))))
+            expected = [_get_rank_inputs(template) for template in templates]
+            if is_superseded or any(_get_rank_inputs(pod) not in expected for pod in pods):
+                is_superseded = True
+                yield from pods
+        yield from map(_supersede, templates) if is_superseded else templates
+
+
+def _supersede(evaluated: EvaluatedWorkload) -> EvaluatedWorkload:
+    workload = evaluated.workload
+    return replace(evaluated, workload=replace(workload, tags=(*workload.tags, SUPERSEDED)))
+
+
+def _get_rank_inputs(evaluated: EvaluatedWorkload) -> object:
+    if evaluated.effective is None or evaluated.qos is None:
+        return None
+    pod = evaluated.effective.pod
+    blocks = {item.name: item.resources for _, item in pod.containers_with_paths()}
+    amounts = {name: block.to_nanos() for name, block in blocks.items()}
+    return pod.priority, amounts, pod.resources and pod.resources.to_nanos()
 
 
 def _workload_sort_key(evaluated: EvaluatedWorkload) -> tuple[str, str, str, str, int]:

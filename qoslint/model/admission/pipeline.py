@@ -37,10 +37,12 @@ from qoslint.model.clusters.expectations import (
     read_annotated_expectations,
 )
 from qoslint.model.clusters.scopes import NamespaceScope
-from qoslint.model.injection.webhooks import InjectionPlan
+from qoslint.model.injection.webhooks import NO_INJECTION, InjectionPlan
 from qoslint.model.manifests.kinds import ModelGap
 from qoslint.model.manifests.placeholders import find_placeholders, has_placeholder
 from qoslint.model.manifests.workloads import (
+    EXPORTED,
+    FINISHED,
     KUSTOMIZED,
     PARTIAL_APPLY,
     PATCHED,
@@ -66,7 +68,7 @@ def decode_authored_pod(
         rejection for rejection in all_rejections if not _is_filled_in_later(rejection, workload)
     )
     if isinstance(decoded, BarePod) and decoded.template is None:
-        return decoded.spec, rejections
+        return decoded.spec._replace(stored=EXPORTED in workload.tags), rejections
     if rejections:
         return None, rejections
     template = None if decoded is None else get_pod_template(decoded)
@@ -81,7 +83,9 @@ def _decode_and_validate(
         decoded = decode_workload(workload.object.data)
     except DecodeError as error:
         return None, (AdmissionRejection(AdmissionStage.DECODE, error.message, error.path),)
-    return decoded, () if decoded is None else validate_workload(decoded, features)
+    if decoded is None or EXPORTED in workload.tags:
+        return decoded, ()
+    return decoded, validate_workload(decoded, features)
 
 
 def _is_filled_in_later(rejection: AdmissionRejection, workload: Workload) -> bool:
@@ -209,6 +213,7 @@ def _find_injected_container(path: FieldPath, outcome: AdmissionOutcome) -> str:
 
 
 _BLOCKING_SCOPE_KINDS = ("LimitRange", "ResourceQuota")
+_EARLIER_ADMISSION = "admission settings when the Job ran"
 _AMBIGUOUS_NAMESPACE = "target namespace"
 
 
@@ -269,11 +274,17 @@ def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
             reported = tuple(collect_object_rejections(workload, rejections))
             return EvaluatedWorkload(workload, cluster.name, namespace, reported)
         pod = _replace_placeholder_names(pod)
-        injection = cluster.webhooks.plan_injection(workload, namespace)
+        injection = (
+            NO_INJECTION if pod.stored else cluster.webhooks.plan_injection(workload, namespace)
+        )
         effective = build_effective_pod(
             pod, rejections, namespace_scope, namespace, injection, workload.gaps
         )
-        if is_namespace_dependent(workload, pod, rejections, effective):
+        if effective.admitted is False and {EXPORTED, FINISHED} <= {*workload.tags}:
+            return EvaluatedWorkload(
+                workload, cluster.name, namespace, unresolved_inputs=(_EARLIER_ADMISSION,)
+            )
+        if not pod.stored and is_namespace_dependent(workload, pod, rejections, effective):
             return EvaluatedWorkload(
                 workload, cluster.name, namespace, unresolved_inputs=(_AMBIGUOUS_NAMESPACE,)
             )

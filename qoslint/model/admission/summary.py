@@ -22,7 +22,7 @@ UNKNOWN = "unknown"
 
 
 def compute_coverage(
-    discovery: Discovery, inventory: Inventory, clusters: Iterable[EvaluatedCluster]
+    discovery: Discovery, inventory: Inventory, clusters: Sequence[EvaluatedCluster]
 ) -> Coverage:
     """Count the files, objects and pod templates of a run by status."""
     checked_sources = frozenset(document.source.id for document in discovery.documents)
@@ -44,7 +44,17 @@ def compute_coverage(
         if remaining
         else ()
     )
-    unassigned = [item for item in remaining if item.content_id() not in contents]
+    owned = {obj for evaluated in clusters for obj in evaluated.cluster.ownership.owned}
+    context = PathSet.from_paths(
+        path for evaluated in clusters for path in evaluated.cluster.context_paths.paths
+    )
+    unassigned = [
+        item
+        for item in remaining
+        if item.object not in owned
+        and not context.contains(item.object.file)
+        and item.content_id() not in contents
+    ]
     pods = Counter(map(get_pod_status, workloads))
     return Coverage(
         files=discovery.file_count,

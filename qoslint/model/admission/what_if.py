@@ -18,7 +18,7 @@ from qoslint.model.manifests.objects import (
     as_str,
     iter_authored_containers,
 )
-from qoslint.model.manifests.workloads import Workload
+from qoslint.model.manifests.workloads import EXPORTED, Workload
 
 
 class TemplateEdit(NamedTuple):
@@ -36,6 +36,8 @@ def admit_with_edits(
     Raises:
         UsageError: The path of an edit leads through a value that is not a mapping.
     """
+    if workload.object.kind == "Pod":  # an edited pod has to be created again
+        workload = replace(workload, tags=tuple(tag for tag in workload.tags if tag != EXPORTED))
     (evaluated,) = admit_workloads(
         replace(cluster, workloads=(apply_template_edits(workload, edits),))
     )

@@ -62,10 +62,9 @@ def assign_members(
     for members in detected:
         if spec := configured.pop(members.name, None):
             yield spec, add_context(members._replace(name=spec.name), spec, inventory)
-        elif members.name in taken:
-            yield default, members._replace(name=f"{members.name} (detected)")
         else:
-            yield default, members
+            name = f"{members.name} (detected)" if members.name in taken else members.name
+            yield default, add_context(members._replace(name=name), default, inventory)
     for name, spec in configured.items():
         hint = format_suggestion(name, [members.name for members in detected]) or "."
         notice = Notice(

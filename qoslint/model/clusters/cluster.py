@@ -20,8 +20,9 @@ from qoslint.k8s.api.priority import (
 )
 from qoslint.model.clusters.assignment import assign_members
 from qoslint.model.clusters.expectations import ConfiguredExpectations
-from qoslint.model.clusters.inventory import Inventory
+from qoslint.model.clusters.inventory import Inventory, InventoryItem
 from qoslint.model.clusters.members import ClusterMembers
+from qoslint.model.clusters.ownership import Ownership, resolve_ownership
 from qoslint.model.clusters.scopes import (
     InvalidScopeObject,
     NamespaceScope,
@@ -66,6 +67,10 @@ class Cluster:
     """The expectations from the configuration."""
     workloads: tuple[Workload, ...]
     """The workloads to evaluate, in file and document order."""
+    context_workloads: tuple[Workload, ...]
+    """The workloads that use quota and node capacity but are not checked."""
+    context_paths: PathSet
+    ownership: Ownership
     objects: tuple[KubeObject, ...]
     """The objects to check: workloads and supporting objects, excluding context."""
     kinds: Mapping[KubeObject, WorkloadKind]
@@ -180,12 +185,18 @@ class Cluster:
         )
         return self._load_scope((*with_namespace, *self._without_namespace), None).invalid
 
-    def restrict_to(self, paths: Iterable[str]) -> Cluster:
-        """Return a copy that evaluates and checks only the objects under `paths`."""
-        checked_paths = PathSet.from_paths(paths)
+    def restrict_to(self, paths: Iterable[str], context: Iterable[str] = ()) -> Cluster:
+        """Return a copy that checks only `paths`. Other workloads under `context` still count."""
+        checked_paths, context_paths = PathSet.from_paths(paths), PathSet.from_paths(context)
+        unchecked = (
+            item
+            for item in self.workloads
+            if item.object.is_under(context_paths) and not item.object.is_under(checked_paths)
+        )
         return replace(
             self,
             workloads=tuple(item for item in self.workloads if item.object.is_under(checked_paths)),
+            context_workloads=(*self.context_workloads, *unchecked),
             objects=tuple(obj for obj in self.objects if obj.is_under(checked_paths)),
             disruption_budgets=tuple(
                 obj for obj in self.disruption_budgets if obj.is_under(checked_paths)
@@ -250,7 +261,14 @@ def assemble_clusters(
 def _build_cluster(
     spec: ClusterSpec, members: ClusterMembers, inventory: Inventory, loader: ScopeLoader
 ) -> Cluster:
-    supporting = [item.object for item in (*members.supporting, *members.context)]
+    ownership = resolve_ownership(members.workloads, members.context, spec.namespace)
+    members = members._replace(
+        workloads=tuple(item for item in members.workloads if item.object not in ownership.owned),
+        context=tuple(item for item in members.context if item.object not in ownership.owned),
+    )
+    supporting = [
+        item.object for item in (*members.supporting, *members.context) if item.is_supporting
+    ]
     scope_objects = [obj for obj in supporting if is_scope_object(obj)]
     isolated: dict[tuple[str, str], list[KubeObject]] = {}
     if not members.is_deployed:
@@ -288,7 +306,10 @@ def _build_cluster(
         nodes=spec.nodes,
         webhooks=_build_webhooks(spec, members, namespaces, inventory),
         expectations=spec.expectations,
-        workloads=tuple(_iter_workloads(spec, members, inventory)),
+        workloads=tuple(_iter_workloads(members.workloads, spec, members, inventory)),
+        context_workloads=tuple(_iter_workloads(members.context, spec, members, inventory)),
+        context_paths=PathSet.from_paths(spec.context),
+        ownership=ownership,
         objects=tuple(item.object for item in checked),
         kinds={item.object: item.kind for item in checked if item.kind is not None},
         namespaces=namespaces,
@@ -317,7 +338,7 @@ def _build_cluster(
 
 
 def _iter_workloads(
-    spec: ClusterSpec, members: ClusterMembers, inventory: Inventory
+    items: Iterable[InventoryItem], spec: ClusterSpec, members: ClusterMembers, inventory: Inventory
 ) -> Iterator[Workload]:
     """Yield the workloads, evaluating operator models with the cluster's other objects."""
 
@@ -337,7 +358,7 @@ def _iter_workloads(
         nearby = [obj for obj in found if obj.id.source == owner.id.source]
         return [obj.data for obj in nearby or found]
 
-    for item in members.workloads:
+    for item in items:
         if item.kind is not None and item.kind.roles and item.workloads:
             finder = partial(find_objects, item.object)
             yield from build_operator_workloads(

@@ -19,7 +19,7 @@ _MAX_LISTED = 3
 class ClusterMembers(NamedTuple):
     """The workloads and supporting objects of one cluster.
 
-    `context` contains supporting objects that affect admission but are not checked.
+    `context` contains objects that affect admission or use capacity, but are not checked.
     """
 
     name: str
@@ -71,15 +71,13 @@ def collect_members(spec: ClusterSpec, items: Sequence[InventoryItem]) -> Cluste
 
 
 def add_context(members: ClusterMembers, spec: ClusterSpec, inventory: Inventory) -> ClusterMembers:
-    """Add the supporting objects under `spec.context` that no member overrides."""
+    """Add the objects under `spec.context` that no member overrides."""
     context = (
         item
         for item in inventory.iter_under(spec.context)
-        if item.is_supporting
-        and item.object.file != STDIN
-        and not _is_other_environment(spec, item.object)
+        if item.object.file != STDIN and not _is_other_environment(spec, item.object)
     )
-    defined = group_by_key(members.supporting, spec.namespace)
+    defined = group_by_key((*members.supporting, *members.workloads), spec.namespace)
     return members._replace(
         context=tuple(
             deduplicate_items(items)[-1]

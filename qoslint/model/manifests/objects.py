@@ -65,6 +65,12 @@ class KubeObject:
         return self.document.source.rendered is not None
 
     @property
+    def is_exported(self) -> bool:
+        """Whether the object was read from an API server, as by `kubectl get -o yaml`."""
+        fields = ("uid", "resourceVersion")
+        return not self.is_rendered and any(map(self.metadata.get, fields))
+
+    @property
     def variant(self) -> str:
         """The environment that its chart was rendered for. Empty if there is only one."""
         rendered = self.document.source.rendered

@@ -44,6 +44,15 @@ PATCHED = "kustomize patch"
 PARTIAL_APPLY = "partial apply"
 """Tag: server-side apply merges the object into one that already exists."""
 
+EXPORTED = "exported"
+"""Tag: the object exists in a cluster, so the API server has already accepted it."""
+
+FINISHED = "finished"
+"""Tag: the status of the Pod or Job shows that it has succeeded or failed."""
+
+SUPERSEDED = "superseded"
+"""Tag: exported objects that this one owns are ranked and counted instead of it."""
+
 UNKNOWN_KIND = "unknown kind"
 """Tag: an unregistered custom resource with a pod template at a conventional path."""
 
@@ -363,10 +372,22 @@ def _detect_tags(obj: KubeObject) -> tuple[str, ...]:
     tags = {
         "hook": "helm.sh/hook" in annotations or "argocd.argoproj.io/hook" in annotations,
         "test": bool(hooks & {"test", "test-success", "test-failure"}),
+        EXPORTED: obj.is_exported,
+        FINISHED: not obj.is_rendered and _has_finished(obj),
         "mirror": obj.kind == "Pod" and "kubernetes.io/config.mirror" in annotations,
         "static": obj.kind == "Pod" and annotations.get("kubernetes.io/config.source") == "file",
     }
     return tuple(tag for tag, applies in tags.items() if applies)
+
+
+def _has_finished(obj: KubeObject) -> bool:
+    status = as_mapping(obj.data.get("status"))
+    if obj.kind == "Pod":
+        return status.get("phase") in ("Succeeded", "Failed")
+    return obj.kind == "Job" and any(
+        condition.get("type") in ("Complete", "Failed") and condition.get("status") == "True"
+        for condition in map(as_mapping, as_list(status.get("conditions")))
+    )
 
 
 def _find_unresolved(obj: KubeObject, template: FieldPath) -> tuple[FieldPath, ...]:

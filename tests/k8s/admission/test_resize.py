@@ -102,3 +102,36 @@ def test_restart_follows_resize_policy_of_changed_resource():
     more_cpu = make_pod(with_amounts(GUARANTEED, cpu="2"), resizePolicy=policy)
     assert [container.name for container in find_restarted_containers(old, more_memory)] == ["app"]
     assert [*find_restarted_containers(old, more_cpu)] == []
+
+
+def test_adding_a_memory_limit_needs_a_restart_policy_in_1_33():
+    requests = {"requests": BURSTABLE["requests"]}
+    assert get_resize_errors(make_pod(requests), make_pod(BURSTABLE), "1.33") == [
+        "memory limits cannot be added unless resizePolicy is RestartContainer"
+    ]
+    assert get_resize_errors(make_pod(requests), make_pod(BURSTABLE), "1.34") == []
+    policy = [{"resourceName": "memory", "restartPolicy": "RestartContainer"}]
+    old, new = (make_pod(block, resizePolicy=policy) for block in (requests, BURSTABLE))
+    assert get_resize_errors(old, new, "1.33") == []
+
+
+def test_pod_level_resources_block_container_resize_without_the_feature_gate():
+    budget = make_pod(BURSTABLE).containers[0].resources
+    old, new = (
+        make_pod({"requests": {"cpu": cpu}})._replace(resources=budget) for cpu in ("1m", "2m")
+    )
+    assert get_resize_errors(old, new, "1.34") == [
+        "pods with pod-level resources cannot be resized"
+    ]
+    assert get_resize_errors(old, new, "1.36") == []
+
+
+def test_equal_quantities_in_another_notation_are_unchanged():
+    policy = [{"resourceName": "memory", "restartPolicy": "RestartContainer"}]
+    old, new = (
+        make_pod(block, block, resizePolicy=policy)
+        for size in ("1Gi", "1073741824")
+        for block in [{"requests": {"memory": size, "ephemeral-storage": size}}]
+    )
+    assert get_resize_errors(old, new, "1.34") == []
+    assert [*find_restarted_containers(old, new)] == []

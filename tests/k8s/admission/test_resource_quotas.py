@@ -163,3 +163,20 @@ def test_invalid_quota_is_excluded_and_reported(spec, message):
     loaded = load_scope(resolve_features("1.36"), quotas=[bad, make_quota({"pods": "1"})])
     assert loaded.input_indexes.quotas == (1,)
     assert loaded.errors[0].message.startswith(message)
+
+
+@pytest.mark.parametrize(
+    ("version", "key", "expected"),
+    [
+        ("1.33", "requests.storage", []),
+        ("1.33", "persistentvolumeclaims", []),
+        ("1.33", "count/pods", []),
+        ("1.33", "pods", ["unsupported scope applied to resource"]),
+        ("1.33", "limits.memory", ["unsupported scope applied to resource"]),
+        ("1.32", "requests.storage", ["unsupported scope"]),
+    ],
+)
+def test_volume_scope_applies_only_to_claims_since_1_33(version, key, expected):
+    quota = make_quota({key: "1"}, scopes=["VolumeAttributesClass"])
+    errors = load_scope(resolve_features(version), quotas=[quota]).errors
+    assert [error.message.rpartition(": ")[2] for error in errors] == expected

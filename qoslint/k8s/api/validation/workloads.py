@@ -222,6 +222,9 @@ def validate_job(job: Job, features: Features) -> Iterator[FieldError]:
         job.metadata, ROOT_FIELD.child("metadata"), is_dns1123_subdomain
     )
     spec = ROOT_FIELD.child("spec")
+    # `SetDefaults_Job`, which does not apply to the template of a CronJob.
+    if job.counts["completions"] is None and job.counts["parallelism"] is None:
+        job = job._replace(counts={**job.counts, "completions": 1, "parallelism": 1})
     if job.manual_selector:
         yield from _validate_manual_selector(job, spec.child("selector"))
     else:

@@ -177,8 +177,9 @@ def test_invalid_selector_skips_template_validation():
             ['spec.template.spec.restartPolicy: Required value: valid values: "OnFailure", "N'],
         ),
         (make_job(parallelism=-1), ["spec.parallelism: Invalid value: -1: "]),
+        (make_job(completionMode="Indexed"), []),
         (
-            make_job(completionMode="Indexed"),
+            make_job(completionMode="Indexed", parallelism=2),
             ["spec.completions: Required value: when completion mode"],
         ),
         (

@@ -180,6 +180,7 @@ runs:
         if [[ $SINCE && $SUMMARY == true ]]; then
           within=()
           for item in "${paths[@]}"; do within+=(--path "$item"); done
+          if [[ " ${common[*]} " == *" --allow-exec "* ]]; then within+=(--allow-exec); fi
           if [[ $CONFIG ]]; then within+=(--config "$CONFIG"); fi
           echo "::stop-commands::$token"
           "$SCRATCH/venv/bin/qoslint" diff --format markdown --config-from "$SINCE" "${within[@]}" -- "$SINCE" \

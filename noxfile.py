@@ -12,6 +12,7 @@ nox.options.default_venv_backend = "none"
 
 TOOLS = Path(".nox/tools").resolve()
 FRONTEND_TOOLS = ("@biomejs/biome@2.6.11", "axe-core@4.14.1", "lit-html@3.3.3", "typescript@7.1.2")
+DEPLOYERS = ("helmfile ==1.5.2", "kubernetes-helm ==4.2.0", "jsonnet ==0.22.0", "python 3.11.*")
 RENDERERS = {
     "helm-3": "kubernetes-helm ==3.19.0",
     "helm-4": "kubernetes-helm ==4.2.0",
@@ -117,6 +118,7 @@ def _install_tools(session: nox.Session) -> dict[str, str]:
     modules = _install_npm(session, "frontend", *FRONTEND_TOOLS)
     env = {
         "QOSLINT_TEST_RENDERERS": str(renderers),
+        "QOSLINT_TEST_DEPLOYERS": str(_install_conda(session, "deployers", *DEPLOYERS)),
         "QOSLINT_TOOLS": str(Path(sys.executable).parent),
         "QOSLINT_TEST_AXE": str(modules / "axe-core/axe.min.js"),
     }

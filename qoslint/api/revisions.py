@@ -17,6 +17,7 @@ from qoslint.config.lookup import ProjectInputs, find_project
 from qoslint.config.overrides import Options, configure, has_chart_values, load_configured_baseline
 from qoslint.config.paths import find_git_root, format_relative_path, is_regular_file, make_absolute
 from qoslint.core.errors import ConfigError, QoslintError, UsageError
+from qoslint.core.fields import as_mapping
 from qoslint.core.findings import FindingKey, Notice
 from qoslint.core.text import join_truncated
 from qoslint.engine.plugins.registry import PluginRegistry
@@ -119,7 +120,12 @@ def check_out_revisions(
     root, paths = _relativize_paths(request.paths)
     git = find_git(root)
     with ExitStack() as stack:
-        checkouts = RevisionSnapshots(git, stack, from_work_tree=request.head is None)
+        checkouts = RevisionSnapshots(
+            git,
+            stack,
+            from_work_tree=request.head is None,
+            is_complete=_needs_all_files(request),
+        )
         base, head = _resolve_commits(git, request)
         older = checkouts.open_commit(base)
         from_commit = request.head or request.staged
@@ -148,7 +154,8 @@ def check_out_revisions(
         before = before._replace(config=before.config.as_base())
         if config_root:
             # The head's own config is not used for this check, but takes effect after merging.
-            after = _add_own_config(after, partial(load_with_config, newer.root, *sides[1]))
+            load_own = partial(_load_revision, request._replace(config_from=None), plugins, repo)
+            after = _add_own_config(after, partial(load_own, newer.root, *sides[1]))
         elif request.config_file or request.baseline:
             before = _add_own_config(before, partial(load_with_config, older.root, *sides[0]))
         missing = _report_missing_config(
@@ -185,7 +192,8 @@ def _load_sides(
         after = after._replace(
             config=after.config._replace(notices=(notice, *after.config.notices))
         )
-        return before, after
+        # An untrusted configuration must not choose the hosts to contact.
+        return (_disable_fetch(before), _disable_fetch(after)) if config_side else (before, after)
     if config_side is None:
         return trusted, load(None, *head)
     return load(config_root, *base), load(config_root, *head)
@@ -195,6 +203,23 @@ def _drop_configured_hosts(revision: RevisionInput) -> RevisionInput:
     """Prevent an untrusted configuration from allowing requests to private addresses."""
     fetch = revision.config.rendering.fetch._replace(mirrors={}, allow_hosts=())
     return revision._replace(config=revision.config.with_fetch(fetch))
+
+
+def _disable_fetch(revision: RevisionInput) -> RevisionInput:
+    rendering = revision.config.rendering
+    rendering = rendering._replace(fetch=rendering.fetch._replace(enabled=False, locked=False))
+    return revision._replace(config=revision.config._replace(rendering=rendering))
+
+
+def _needs_all_files(request: ComparisonRequest) -> bool:
+    """Return whether files with any suffix matter, because the configuration may name them."""
+    if request.config_from or request.options.get("allow_exec"):
+        return True
+    try:
+        file = find_project(request.paths, request.config_file).file
+    except QoslintError:
+        return True
+    return file is not None and "commands" in as_mapping(file.data)
 
 
 def _resolve_commits(git: Git, request: ComparisonRequest) -> tuple[Commit, Commit]:
@@ -342,7 +367,7 @@ def _locate_config(
     file = find_project(
         [str(_find_existing_ancestor(source / path)) for path in repo.paths], config_file
     ).file
-    origin = None if config_root == project.root else config_root
+    origin = config_root if request.config_from or config_root != project.root else None
     return project._replace(file=file and file._replace(root=project.root, origin=origin))
 
 

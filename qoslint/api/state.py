@@ -129,14 +129,20 @@ class ProjectState(NamedTuple):
         return None
 
 
-def _replace_context(discovery: Discovery, trusted: Discovery, config: Config) -> Discovery:
+def _replace_context(discovery: Discovery, trusted: ProjectState, config: Config) -> Discovery:
     """Take the `context` files from `trusted`, except those that a cluster deploys."""
     scopes = [
         (PathSet.from_paths(spec.paths), PathSet.from_paths(spec.context))
         for spec in config.clusters
         if spec.declared
     ]
-    any_context = PathSet.from_paths(path for spec in config.clusters for path in spec.context)
+    # A path that Git lacks was generated for this run.
+    any_context = PathSet.from_paths(
+        path
+        for spec in config.clusters
+        for path in spec.context
+        if os.path.lexists(trusted.tree.root / path)
+    )
 
     def is_context(item: Document | InvalidDocument) -> bool:
         file = item.source.path
@@ -149,11 +155,11 @@ def _replace_context(discovery: Discovery, trusted: Discovery, config: Config) -
     return discovery._replace(
         documents=(
             *(item for item in discovery.documents if not is_context(item)),
-            *filter(is_context, trusted.documents),
+            *filter(is_context, trusted.discovery.documents),
         ),
         invalid=(
             *(item for item in discovery.invalid if not is_context(item)),
-            *filter(is_context, trusted.invalid),
+            *filter(is_context, trusted.discovery.invalid),
         ),
     )
 
@@ -190,9 +196,10 @@ def load_state(
     tree = tree or WorkTree(config.root, stdin=config.stdin)
     discover = prepare_discovery(paths, config, tree, shared_renders or SharedRenders())
     discovery, mounts = discover_with_sources(discover, tree, paths, config.rendering.fetch)
-    if config.file and config.file.origin and any(spec.context for spec in config.clusters):
-        own = config._replace(root=config.file.origin, file=config.file.at_origin())
-        trusted = load_state((), own.as_base(), shared_renders=shared_renders).discovery
+    origin = config.file.origin if config.file else None
+    if origin and origin != config.root and any(spec.context for spec in config.clusters):
+        own = config._replace(root=origin)
+        trusted = load_state((), own.as_base(), shared_renders=shared_renders)
         discovery = _replace_context(discovery, trusted, config)
     inventory = Inventory(discovery, config.plugins.kinds)
     clusters, notices = assemble_clusters(_add_exports(config, inventory), inventory)

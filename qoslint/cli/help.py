@@ -13,7 +13,8 @@ _SECTIONS = {
     "--exit-zero",
     "Input": "--path --config --node --kube-version --exclude --force-exclude --context "
     "--stdin-filename",
-    "Rendering": "--values --set --release-namespace --renderer --cache-dir --no-cache",
+    "Rendering": "--values --set --release-namespace --renderer --allow-exec "
+    "--cache-dir --no-cache",
     "Remote sources": "--fetch --locked --mirror --allow-host",
     "Output": "--format --quiet --verbose --color --statistics --output --output-all "
     "--output-changes --sarif-category",

@@ -201,6 +201,11 @@ _LOAD_OPTIONS: dict[str, Callable[[_Callback], _Callback]] = {
         help="Helm and Kustomize to use: embedded, path (from $PATH), none, or auto (embedded "
         "if available; default).",
     ),
+    "allow_exec": click.option(
+        "--allow-exec",
+        is_flag=True,
+        help="Run the `commands` in the configuration. Never use this on untrusted changes.",
+    ),
     "cache_dir": click.option(
         "--cache-dir",
         metavar="DIR",
@@ -254,6 +259,7 @@ PROJECT_OPTIONS = (
     "values",
     "set",
     "release_namespace",
+    "allow_exec",
     *RENDERER_OPTIONS,
     "fetch",
     "locked",

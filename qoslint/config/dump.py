@@ -17,6 +17,7 @@ from qoslint.output.escaping import sanitize_text
 from qoslint.render.helm.strvals import typed_val
 from qoslint.render.options import ChartEnvironment
 from qoslint.render.records import HelmParameter
+from qoslint.render.target import CommandSpec, RenderTarget
 from qoslint.source.worktree import MANIFEST_SUFFIXES
 
 _DEFAULT = "default"
@@ -71,6 +72,8 @@ def _build_lines(view: _ConfigView) -> Iterator[AnnotatedLine]:
         yield _build_line("fetch", config.file.data["fetch"], view)
     if rendering.exclude:
         yield _build_line("exclude", rendering.exclude, view)
+    if rendering.commands:
+        yield _build_line("commands", [*map(_dump_command, rendering.commands)], view)
     yield from _dump_clusters(view)
     if rendering.charts:
         yield AnnotatedLine("charts:", view.describe_origin("charts", ("charts",)))
@@ -160,6 +163,20 @@ def _dump_inherited_keys(
     for name in _INHERITED_KEYS:
         origin = view.describe_origin(name, (*field, name), (name,))
         yield AnnotatedLine(f"{indent}{name}: {format_flow_value(values[name])}", origin)
+
+
+def _dump_command(target: RenderTarget) -> dict[str, Json]:
+    assert isinstance(target.spec, CommandSpec)
+    fields: dict[str, Json] = {
+        "run": target.spec.run,
+        "file": target.file,
+        "inputs": target.spec.inputs[1:],
+        "directory": target.spec.cwd,
+        "env": target.spec.env,
+        "cluster": target.variant,
+        "namespace": target.namespace,
+    }
+    return {name: value for name, value in fields.items() if value}
 
 
 def _dump_environment(environment: ChartEnvironment) -> dict[str, Json]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import datetime
+import shlex
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path as FilePath
@@ -43,6 +44,7 @@ from qoslint.render.gitops.destinations import normalize_destination
 from qoslint.render.options import DEFAULT_RENDER_OPTIONS, RenderOptions
 from qoslint.render.records import ArgoCluster
 from qoslint.render.remote.options import FetchOptions
+from qoslint.render.target import CommandSpec, RenderTarget
 from qoslint.source.document import Document
 from qoslint.source.exclusion import rebase_pattern
 from qoslint.source.locations import locate_refs
@@ -180,6 +182,7 @@ def load_config(project: ProjectInputs, plugins: PluginRegistry) -> Config:
         argo_clusters=tuple(_iter_argo_clusters(file, zip(entries, specs, strict=True))),
         exclude=tuple(_parse_exclude(file)),
         fetch=_parse_fetch(file.data.get("fetch", {})),
+        commands=tuple(_parse_commands(file, clusters)),
     )
     config = Config(project.root, file, clusters, selection, plugins, notices, rendering)
     with_entries = config._replace(cluster_entries=entries, chart_entries=charts.entries)
@@ -213,6 +216,32 @@ def _validate_and_add_kinds(
         else:
             table.update(build_kind_registry([single]).table)
     return plugins._replace(kinds=KindRegistry(table)), notices
+
+
+def _parse_commands(file: ConfigFile, clusters: Sequence[ClusterSpec]) -> Iterator[RenderTarget]:
+    destinations = {spec.name: spec.destination or spec.name for spec in clusters if spec.declared}
+    for index, entry in enumerate(file.data.get("commands", ())):
+        field = ("commands", index)
+        main = file.resolve_path((*field, "file"))
+        if (file.root / main).is_dir():
+            raise file.field_error((*field, "file"), "must be a file; list directories in inputs")
+        cluster = entry.get("cluster", "")
+        if cluster and clusters[-1].declared and cluster not in destinations:
+            hint = format_suggestion(cluster, destinations)
+            raise file.field_error((*field, "cluster"), f"names an unknown cluster{hint}")
+        inputs = [
+            file.resolve_path((*field, "inputs", n)) for n in range(len(entry.get("inputs", ())))
+        ]
+        cwd = file.resolve_path((*field, "directory")) if "directory" in entry else file.directory
+        yield RenderTarget(
+            f"command `{shlex.join(entry['run'])}`" + (f" ({cluster})" if cluster else ""),
+            main,
+            CommandSpec(tuple(entry["run"]), cwd, (main, *inputs), tuple(entry.get("env", ()))),
+            namespace=entry.get("namespace"),
+            variant=cluster,
+            destination=destinations.get(cluster, ""),
+            is_configured=True,
+        )
 
 
 def _parse_exclude(file: ConfigFile) -> Iterator[str]:

@@ -53,6 +53,7 @@ class Options(TypedDict, total=False):
     set: Sequence[str]
     release_namespace: str | None
     renderer: RendererMode | None
+    allow_exec: bool
     cache_dir: str | None
     no_cache: bool
     fetch: bool
@@ -86,6 +87,7 @@ def configure(
     config = load_config(inputs._replace(file=_override_file(inputs, options)), plugins)
     rendering = config.rendering._replace(
         renderer=options.get("renderer") or config.rendering.renderer,
+        allow_exec=options.get("allow_exec", False),
         cache=resolve_cache_dir(options, root),
         fetch=_override_fetch(config.rendering.fetch, options, root),
         exclude=(*config.rendering.exclude, *_parse_exclude(options, root)),
@@ -166,6 +168,7 @@ def _override_file(inputs: ProjectInputs, options: Options) -> ConfigFile | None
     if has_chart_values(options):
         # As with `helm template`, the release belongs to none of the configured clusters.
         data.pop("charts", None)
+        data.pop("commands", None)
         if data.pop("clusters", None):
             data.pop("expect", None)
     if version:

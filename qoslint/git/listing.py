@@ -121,6 +121,7 @@ class Blob(NamedTuple):
     """None if it still has to be read from Git."""
     is_symlink: bool = False
     """Whether the content is the target of a link."""
+    is_executable: bool = False
 
 
 class RevisionListing(NamedTuple):
@@ -225,6 +226,7 @@ def _build_listing(
             sizes[object_id],
             contents.get(path),
             entries[path].mode == _SYMLINK_MODE,
+            entries[path].mode == "100755",
         )
         for path, object_id in regular.items()
         if sizes[object_id] <= MAX_FILE_BYTES

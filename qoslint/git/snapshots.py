@@ -117,16 +117,19 @@ class ExtractedRevision(NamedTuple):
 
 
 def extract_revision(
-    git: Git, listing: RevisionListing, directory: SnapshotDirectory
+    git: Git, listing: RevisionListing, directory: SnapshotDirectory, *, is_complete: bool = False
 ) -> ExtractedRevision:
-    """Write the needed files of a revision, and mark the directory as a repository root."""
+    """Write the needed files of a revision, and mark the directory as a repository root.
+
+    `is_complete` writes all files and keeps scripts executable.
+    """
     by_path = {blob.path: blob for blob in listing.blobs}
     pointers: list[str] = []
     contents: dict[str, bytes] = {}
     fits_in_memory = sum(blob.size for blob in listing.blobs) <= MAX_IN_MEMORY_BYTES
     # A symlink can turn a file with any name into a manifest.
     has_symlinks = any(blob.is_symlink for blob in listing.blobs)
-    needed = by_path if has_symlinks else select_needed_files(by_path)
+    needed = by_path if has_symlinks or is_complete else select_needed_files(by_path)
     for blob, content in _read_blobs(git, [by_path[path] for path in needed]):
         if blob.is_symlink:
             directory.add_symlink(blob.path, content)
@@ -134,6 +137,8 @@ def extract_revision(
         if content.startswith(_LFS_PREFIX):
             pointers.append(blob.path)
         directory.write(blob.path, content)
+        if is_complete and blob.is_executable and blob.path in directory.files:
+            (directory.root / blob.path).chmod(0o700)
         if fits_in_memory:
             contents[blob.path] = content
     directory.mark_as_root(git.root)
@@ -185,10 +190,13 @@ def _read_batch(git: Git, blobs: Iterable[Blob]) -> Iterator[bytes]:
 class RevisionSnapshots:
     """One temporary directory per commit, extracted on first use."""
 
-    def __init__(self, git: Git, stack: ExitStack, *, from_work_tree: bool) -> None:
+    def __init__(
+        self, git: Git, stack: ExitStack, *, from_work_tree: bool, is_complete: bool = False
+    ) -> None:
         """Start with no snapshots. Closing `stack` deletes them."""
         self._git = git
         self._stack = stack
+        self._is_complete = is_complete
         self._tree = WorkTree(git.root)
         self._worktree_files = WorktreeFiles(git, stack) if from_work_tree else None
         self._blob_cache = WorktreeBlobCache(self._tree) if from_work_tree else None
@@ -215,7 +223,9 @@ class RevisionSnapshots:
                 else ()
             )
             directory = self._create_directory(listing, extra_files)
-            submodules, pointers, contents = extract_revision(self._git, listing, directory)
+            submodules, pointers, contents = extract_revision(
+                self._git, listing, directory, is_complete=self._is_complete
+            )
             self._copy_unversioned(directory, extra_files)
             self._trees[commit.id] = WorkTree(directory.root, contents, files=directory.files)
             self.submodules |= dict.fromkeys(submodules)
@@ -246,6 +256,9 @@ class RevisionSnapshots:
             *_iter_file_sizes(self._git, extra_files),
         )
         sizes = (*file_sizes, *repeat(0, listing.directory_count))
+        if self._is_complete:
+            # Stay out of shared memory, which is often mounted noexec.
+            sizes = (*sizes, MAX_IN_MEMORY_BYTES)
         return self._stack.enter_context(create_snapshot_directory(sizes))
 
     def _copy_unversioned(self, directory: SnapshotDirectory, paths: Sequence[str]) -> None:

@@ -10,6 +10,7 @@ from typing import Literal, NamedTuple, TypeAlias
 from qoslint.render.records import ArgoCluster, HelmParameter
 from qoslint.render.remote.options import FetchOptions
 from qoslint.render.remote.store import Mounts
+from qoslint.render.target import RenderTarget
 
 _DEFAULT_KUBERNETES = "1.36"
 
@@ -53,6 +54,10 @@ class RenderOptions(NamedTuple):
     """Patterns for the branches and tags that the checked files represent."""
     argo_clusters: tuple[ArgoCluster, ...] = ()
     """The clusters for the `clusters` generator of ApplicationSets."""
+    commands: tuple[RenderTarget, ...] = ()
+    """The targets of the `commands` section."""
+    allow_exec: bool = False
+    """Whether `commands` may run. The configuration cannot set this."""
     cache: Path | None = None
     """The cache directory; None disables the cache."""
     fetch: FetchOptions = FetchOptions()

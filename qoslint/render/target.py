@@ -51,7 +51,23 @@ class InlineSpec(NamedTuple):
         return self.document.source.path
 
 
-TargetSpec: TypeAlias = ChartSpec | Overlay | DirectorySpec | InlineSpec
+class CommandSpec(NamedTuple):
+    """A command that prints manifests. Paths are relative to the root."""
+
+    run: tuple[str, ...]
+    cwd: str
+    inputs: tuple[str, ...]
+    """The paths that it reads, starting with its main file."""
+    env: tuple[str, ...] = ()
+    """The names of the environment variables that it inherits, besides PATH."""
+
+    @property
+    def directory(self) -> str:
+        """The main file, because no directory is rendered."""
+        return self.inputs[0]
+
+
+TargetSpec: TypeAlias = ChartSpec | Overlay | DirectorySpec | InlineSpec | CommandSpec
 
 PostRenderer: TypeAlias = Mapping[str, object]
 """A kustomization, without `resources`, to apply to rendered output."""
@@ -90,7 +106,7 @@ class RenderTarget(NamedTuple):
     destination: str = ""
     server_side_apply: bool = False
     is_configured: bool = False
-    """Whether it is a chart environment that the user defined."""
+    """Whether it is a chart environment or command that the user defined."""
     declaration: FileLine | None = None
     """The source line of the GitOps object, which is not in `file` if the object was rendered."""
     version_line: FileLine | None = None

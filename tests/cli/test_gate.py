@@ -153,6 +153,13 @@ def test_referenced_files_come_from_base(
     assert (status, expected in output) == (1, True), output
 
 
+def test_generated_context_does_not_invalidate_base_configuration(repository, gate):
+    config = CLUSTER % ", context: [exported.yaml]"
+    repository.write({CONFIG: config, "apps/pod.yaml": GOOD}).commit()
+    change = {"exported.yaml": LIMITS % "4Gi", "apps/pod.yaml": LARGE}
+    assert gate({**change, CONFIG: config + "rules: {ignore: [QOS2]}"})[0] == 1
+
+
 def test_context_that_another_cluster_deploys_is_checked(repository, gate):
     config = "clusters: [{name: a, paths: [a], context: [b]}, {name: b, paths: [b]}]"
     repository.write({CONFIG: config, "a/pod.yaml": GOOD, "b/pod.yaml": GOOD}).commit()
@@ -223,3 +230,11 @@ def test_removing_cluster_passes_only_with_its_configuration(repository, gate):
     repository.write({CONFIG: config, "apps/pod.yaml": GOOD, "old.yaml": GOOD}).commit()
     assert gate({"old.yaml": None})[0] == 1
     assert gate({CONFIG: CLUSTER % ""}, *STRICT)[0] == 0
+
+
+def test_repaired_configuration_cannot_open_network(repository, gate, monkeypatch):
+    lookups = []
+    monkeypatch.setattr("socket.getaddrinfo", lambda *args, **_: lookups.append(args) or [])
+    repository.write({CONFIG: "rules: 1", "app.yaml": REMOTE % "web"}).commit()
+    status, _ = gate({CONFIG: "fetch: {allowHosts: [charts.example]}"}, "--fetch")
+    assert (status, lookups) == (0, [])

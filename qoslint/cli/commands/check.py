@@ -313,7 +313,7 @@ def _run_check(options: CheckOptions, plugins: PluginRegistry) -> tuple[CheckRes
         scope, since, until = _detect_hook_request(
             find_project(options.paths, options.overrides["config"]).root
         )
-        if scope is HookScope.NOTHING:
+        if scope is HookScope.NOTHING and not options.overrides["allow_exec"]:
             print_stderr("qoslint: no staged file affects pods")
             return None
         if scope is HookScope.EVERYTHING:
@@ -353,7 +353,7 @@ def _check_working_tree(options: CheckOptions) -> tuple[CheckResult, Report]:
 
 def _is_empty(report: Report) -> bool:
     coverage = report.coverage
-    return not coverage.objects and not coverage.not_understood
+    return not (coverage.objects or coverage.not_understood or coverage.unrendered)
 
 
 def _describe_paths(paths: tuple[str, ...]) -> str:

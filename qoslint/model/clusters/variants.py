@@ -69,6 +69,8 @@ def find_variant_labels(conflicts: Iterable[list[InventoryItem]]) -> VariantLabe
     """Return the first path segments that differ between conflicting definitions."""
     labels: set[str] = set()
     for items in conflicts:
+        # An environment stays separate even if it equals its neighbor in the sorted list.
+        labels.update(item.object.variant for item in items)
         directories = sorted((item.directory.split("/"), item.content_id()) for item in items)
         for (left, content), (right, other_content) in pairwise(directories):
             if content != other_content:

@@ -18,7 +18,7 @@ from qoslint.render.pipeline.checkout import Checkout
 from qoslint.render.pipeline.context import RenderContext
 from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.remote.references import is_fetchable
-from qoslint.render.target import RenderResult, RenderTarget, UnresolvedTarget
+from qoslint.render.target import CommandSpec, RenderResult, RenderTarget, UnresolvedTarget
 from qoslint.source.remote import RemoteSource, strip_mounts
 
 _APPLICATION = re.compile(r"^kind: *[\"']?Application", re.MULTILINE)
@@ -55,6 +55,8 @@ def find_failed_inputs(results: Iterable[RenderResult], checkout: Checkout) -> F
                 patchers.update({file: target for file in files if file != target.file})
         elif isinstance(target.spec, ChartSpec):
             files = checkout.list_chart_files(target.directory)
+        elif isinstance(target.spec, CommandSpec):
+            files = target.spec.inputs
         for file in files:
             readers[file].append(target)
     return FailedInputs(dict(readers), patchers)

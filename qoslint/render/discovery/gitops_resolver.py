@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cache, cached_property, lru_cache
+from itertools import chain
+from typing import NamedTuple
 
 from qoslint.core.fields import as_mapping
 from qoslint.render.gitops.argocd.clusters import read_cluster_secret
@@ -15,7 +17,10 @@ from qoslint.render.gitops.flux.references import iter_data_references
 from qoslint.render.gitops.flux.resolver import resolve_flux_targets
 from qoslint.render.gitops.go_templates import GoTemplateEngine
 from qoslint.render.gitops.objects import DATA_KINDS, GITOPS_KINDS, GitOpsObject, TargetResolution
-from qoslint.render.gitops.repository import LocalRepository, parse_remote_urls
+from qoslint.render.gitops.releases.fleet import resolve_bundle
+from qoslint.render.gitops.releases.helmfile import HELMFILE, HelmfileResolver
+from qoslint.render.gitops.releases.k3s import resolve_k3s_targets
+from qoslint.render.gitops.repository import LocalRepository, limit_targets, parse_remote_urls
 from qoslint.render.options import RenderOptions
 from qoslint.render.parsing import ParsedFile, get_kind, has_any_kind
 from qoslint.render.pipeline.checkout import Checkout
@@ -26,6 +31,14 @@ from qoslint.source.document import Document, Source, parse_documents
 from qoslint.source.git_metadata import list_head_branches, read_git_metadata
 from qoslint.source.remote import MOUNT_ROOT
 from qoslint.source.worktree import WorkTree
+
+
+class FileReleases(NamedTuple):
+    """The targets of Fleet bundles and helmfiles. See `HelmfileResolver` for the sets."""
+
+    resolutions: tuple[TargetResolution, ...] = ()
+    resolved_files: frozenset[str] = frozenset()
+    templated_charts: frozenset[str] = frozenset()
 
 
 class GitOpsResolver:
@@ -52,9 +65,24 @@ class GitOpsResolver:
                 for cluster in self.list_registered_clusters(sources)
                 if cluster.server
             }
-            for resolve in (resolve_argocd_targets, resolve_flux_targets):
+            for resolve in (resolve_argocd_targets, resolve_flux_targets, resolve_k3s_targets):
                 for resolution in resolve(gitops_documents, self.repository):
                     yield self._add_cluster_version(resolution, names)
+
+    def resolve_release_files(self, files: Sequence[str]) -> FileReleases:
+        """Resolve helmfiles and `fleet.yaml` files."""
+        if not files:
+            return FileReleases()
+        helmfiles = HelmfileResolver(self.repository)
+        resolutions = chain(
+            helmfiles.resolve(filter(HELMFILE.search, files)),
+            *(resolve_bundle(file, self.repository) for file in files if not HELMFILE.search(file)),
+        )
+        return FileReleases(
+            tuple(self._add_cluster_version(item, {}) for item in limit_targets(resolutions)),
+            frozenset(helmfiles.resolved_files),
+            frozenset(helmfiles.templated_charts),
+        )
 
     def _add_cluster_version(
         self, target: TargetResolution, names: Mapping[str, str]

@@ -9,6 +9,8 @@ from collections.abc import Container, Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 from qoslint.render.discovery import patches
+from qoslint.render.gitops.releases.fleet import FLEET_FILES
+from qoslint.render.gitops.releases.helmfile import HELMFILE
 from qoslint.render.kustomize import references
 from qoslint.render.kustomize.references import (
     KUSTOMIZATION_FILE_NAMES,
@@ -85,6 +87,8 @@ class RepositoryLayout(NamedTuple):
     namespaces: Mapping[str, tuple[str, ...]]
     test_inputs: frozenset[str]
     """Policy test inputs that no kustomization applies."""
+    release_files: tuple[str, ...]
+    """The helmfiles and `fleet.yaml` files."""
 
 
 def iter_ancestor_files(tree: WorkTree, paths: Iterable[str]) -> Iterator[str]:
@@ -98,7 +102,13 @@ def iter_ancestor_files(tree: WorkTree, paths: Iterable[str]) -> Iterator[str]:
     for directory in sorted(directories):
         if directory.count("/") >= MAX_DIRECTORY_DEPTH:
             continue
-        for name in (CHART_FILE, *sorted(KUSTOMIZATION_FILE_NAMES), *sorted(_POLICY_TEST_FILES)):
+        for name in (
+            CHART_FILE,
+            *sorted(KUSTOMIZATION_FILE_NAMES),
+            *sorted(_POLICY_TEST_FILES),
+            *FLEET_FILES,
+            "helmfile.yaml",
+        ):
             yield posixpath.join(directory, name)
 
 
@@ -109,12 +119,15 @@ def read_layout(
     charts: dict[str, Mapping[str, object]] = {}
     kustomization_files = {}
     kustomizations = {}
+    release_files = []
     test_inputs: set[str] = set()
     for path in dict.fromkeys(candidates):
         directory, name = posixpath.split(path)
         if name == CHART_FILE:
             if chart := _read_chart_metadata(tree, path):
                 charts[directory] = chart
+        elif (name in FLEET_FILES or HELMFILE.search(path)) and _read_text(tree, path):
+            release_files.append(path)
         elif name in _POLICY_TEST_FILES:
             test_inputs.update(_read_test_inputs(tree, path))
         elif name in KUSTOMIZATION_FILE_NAMES:
@@ -137,6 +150,7 @@ def read_layout(
         ),
         namespaces=references.find_namespace_overrides(kustomizations),
         test_inputs=frozenset(test_inputs - referenced.applied),
+        release_files=tuple(release_files),
     )
 
 

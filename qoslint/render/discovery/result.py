@@ -15,9 +15,10 @@ from qoslint.render.discovery.graph import DeploymentGraph
 from qoslint.render.discovery.patches import PatchedObject
 from qoslint.render.errors import FileLine
 from qoslint.render.gitops.objects import DEPLOYING_KINDS
+from qoslint.render.gitops.releases.helmfile import HELMFILE
 from qoslint.render.kustomize.references import ReferencedFiles
 from qoslint.render.parsing import ParsedFile, UnreadReason, get_kind, has_any_kind
-from qoslint.render.target import RenderResult, UnresolvedTarget
+from qoslint.render.target import CommandSpec, RenderResult, UnresolvedTarget
 from qoslint.source.document import (
     Document,
     InvalidDocument,
@@ -29,9 +30,6 @@ from qoslint.source.paths import PathSet
 from qoslint.source.remote import RemoteSource
 from qoslint.source.worktree import SkipReason
 
-_HELMFILE = re.compile(
-    r"(?:^|/)(?:helmfile\.ya?ml(?:\.gotmpl)?|helmfile\.d/[^/]+\.ya?ml(?:\.gotmpl)?)$"
-)
 _KLUCTL = re.compile(r"(?:^|/)\.kluctl\.ya?ml$")
 _TANKA = re.compile(r"(?:^|/)environments/(?:.+/)?main\.jsonnet$")
 _JSONNET = re.compile(r".*\.jsonnet")
@@ -72,7 +70,7 @@ def report_unsupported_tools(files: Iterable[str]) -> Iterator[Notice]:
             directories = join_truncated((name or "." for name in by_directory), len(by_directory))
             yield Notice(
                 f"qoslint does not run {tool} (in {directories}). "
-                f"Pipe it in: `{command} ... | qoslint check -`.",
+                f"Add it to `commands`, or pipe it in: `{command} ... | qoslint check -`.",
                 next(iter(by_directory.values())),
                 kind=NoticeKind.UNCHECKED,
             )
@@ -81,7 +79,7 @@ def report_unsupported_tools(files: Iterable[str]) -> Iterator[Notice]:
 def _detect_tool(file: str) -> str | None:
     if not any(word in file for word in _TOOL_KEYWORDS):
         return None
-    if _HELMFILE.search(file):
+    if HELMFILE.search(file):
         return "helmfile"
     if _KLUCTL.search(file):
         return "kluctl"
@@ -137,6 +135,7 @@ class RenderBatch(NamedTuple):
     """The locally declared values of remote charts."""
     graph: DeploymentGraph = DeploymentGraph()
     statuses: tuple[TargetStatus, ...] = ()
+    resolved_helmfiles: frozenset[str] = frozenset()
     raw_inputs: Mapping[str, UnreadReason] = MappingProxyType({})
     """The inputs of failed targets, with the reason not to check them as plain manifests."""
     missing_sources: Mapping[RemoteSource, FileLine] = MappingProxyType({})
@@ -180,10 +179,13 @@ class Discovery(NamedTuple):
     """The locally declared values of remote charts."""
     graph: DeploymentGraph = DeploymentGraph()
     statuses: tuple[TargetStatus, ...] = ()
+    resolved_helmfiles: frozenset[str] = frozenset()
+    command_inputs: frozenset[str] = frozenset()
+    """The inputs of the commands that failed or did not run."""
     failed_routes: frozenset[Route] = frozenset()
     """The routes of the local targets that failed, whose objects are missing from `documents`."""
     detected_variants: Mapping[str, frozenset[str]] = MappingProxyType({})
-    """The variants that come from `values-*.yaml` files, by Chart.yaml."""
+    """The variants that come from `values-*.yaml` files or Fleet, by declaring file."""
     missing_sources: Mapping[RemoteSource, FileLine] = MappingProxyType({})
     """The remote sources that any target needs, each with its first reference."""
 
@@ -233,17 +235,18 @@ class Discovery(NamedTuple):
             *self.assumptions,
             *(item._replace(kind=NoticeKind.COVERAGE) for item in _iter_coverage_notices(self)),
             *(() if self.target_count else _iter_gitops_notices(self.documents)),
-            *report_unsupported_tools(self.tool_files),
+            *report_unsupported_tools({*self.tool_files} - self.command_inputs),
         )
 
     @property
     def tool_files(self) -> tuple[str, ...]:
         """The unchecked files that only another tool, such as Jsonnet, can render."""
-        handled = {*self.skipped.get(SkipReason.EXCLUDED, ())}
+        handled = {*self.skipped.get(SkipReason.EXCLUDED, ()), *self.resolved_helmfiles, *self.read}
         return tuple(
             file
             for file in self._paths
-            if file not in handled and (_detect_tool(file) or file.endswith(".libsonnet"))
+            if file not in handled
+            and (_detect_tool(file) or file.endswith(".libsonnet") or file in self.command_inputs)
         )
 
     @property
@@ -300,6 +303,13 @@ def build_discovery(
         ),
         assumptions=(*batch.notices, *_iter_encryption_notices(batch.results)),
         values=batch.values,
+        resolved_helmfiles=batch.resolved_helmfiles,
+        command_inputs=frozenset(
+            file
+            for item in failed
+            if isinstance(item.target.spec, CommandSpec)
+            for file in item.target.spec.inputs
+        ),
         graph=batch.graph,
         statuses=batch.statuses,
         missing_sources=batch.missing_sources,
@@ -312,7 +322,7 @@ def build_discovery(
 def _index_detected_variants(results: Iterable[RenderResult]) -> Mapping[str, frozenset[str]]:
     variants: dict[str, frozenset[str]] = {}
     for target in (result.target for result in results):
-        if target.variant and not target.is_configured and not target.deployer:
+        if target.variant and not target.is_configured and target.deployer in ("", "Fleet"):
             variants[target.file] = variants.get(target.file, frozenset()) | {target.variant}
     return variants
 

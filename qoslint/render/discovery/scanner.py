@@ -81,7 +81,12 @@ def discover_documents(
         SkippedFile(item.path, SkipReason.EXCLUDED) if is_excluded(item.path) else item
         for item in tree.walk(paths)
     ]
-    files = (item.path for item in entries if isinstance(item, ManifestFile))
+    files = (
+        item.path
+        for item in entries
+        if isinstance(item, ManifestFile)
+        or (item.reason is SkipReason.NOT_YAML and item.path.endswith(".gotmpl"))
+    )
     # Standard input has no parent directory.
     ancestor_files = iter_ancestor_files(tree, (path for path in paths if path != STDIN))
     layout = read_layout(tree, [*ancestor_files, *files], kind_filter.relevant)
@@ -96,10 +101,9 @@ def discover_documents(
 
         return WorkList(tree, layout, options, kind_filter, alias_budget, shared)
 
+    has_targets = layout.charts or layout.kustomizations or layout.release_files or options.commands
     is_rendering = options.renderer != "none"
-    work_list = (
-        create_work_list() if is_rendering and (layout.charts or layout.kustomizations) else None
-    )
+    work_list = create_work_list() if is_rendering and has_targets else None
     deferred = {item.path for item in entries if item.path != STDIN}.intersection(
         work_list.get_overlay_inputs() if work_list else ()
     )

@@ -29,6 +29,7 @@ from qoslint.render.kustomize.references import (
 from qoslint.render.options import ChartEnvironment, RenderOptions
 from qoslint.render.parsing import KindFilter, ParsedFile
 from qoslint.render.pipeline.checkout import Checkout
+from qoslint.render.pipeline.commands import render_command_target
 from qoslint.render.pipeline.context import RenderContext
 from qoslint.render.pipeline.renderers import Renderers
 from qoslint.render.pipeline.rendering import (
@@ -40,6 +41,7 @@ from qoslint.render.pipeline.rendering import (
 from qoslint.render.pipeline.runner import RenderRunner, SharedRenders
 from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.render.target import (
+    CommandSpec,
     DirectorySpec,
     InlineSpec,
     RenderResult,
@@ -48,6 +50,7 @@ from qoslint.render.target import (
 )
 from qoslint.source.document import Source
 from qoslint.source.loader import AliasBudget
+from qoslint.source.paths import PathSet
 from qoslint.source.worktree import WorkTree
 
 
@@ -165,7 +168,29 @@ class WorkList:
             *_iter_root_overlays(layout.kustomizations, layout.kustomization_files, tree),
         )
         self._unresolved = tuple(item for item in candidates if isinstance(item, UnresolvedTarget))
-        roots = [item for item in candidates if isinstance(item, RenderTarget)]
+        self._commands = tuple(_expand_inputs(item, checkout) for item in options.commands)
+        claimed = {
+            file
+            for item in self._commands
+            if isinstance(item.spec, CommandSpec)
+            for file in item.spec.inputs
+        }
+        self._releases = self._gitops.resolve_release_files(
+            [file for file in layout.release_files if file not in claimed]
+        )
+        claimed.update(posixpath.join(path, CHART_FILE) for path in self._releases.templated_charts)
+        # The kustomizations in a bundle may patch the output of a chart, and not build alone.
+        bundles = PathSet.from_paths(
+            posixpath.dirname(item.file) or "."
+            for item in self._releases.resolutions
+            if isinstance(item, UnresolvedTarget) and item.deployer == "Fleet"
+        )
+        claimed.update(filter(bundles.contains, layout.kustomization_files))
+        roots = [
+            item
+            for item in candidates
+            if isinstance(item, RenderTarget) and (item.is_configured or item.file not in claimed)
+        ]
         overlay_inputs = [
             checkout.find_inputs(item.spec) for item in roots if isinstance(item.spec, Overlay)
         ]
@@ -194,7 +219,12 @@ class WorkList:
         resolutions: list[RenderTarget | UnresolvedTarget | Notice] = []
         for _ in range(_MAX_ROUNDS):
             sources = _collect_gitops_sources(plain, results)
-            resolutions = [*_deduplicate_targets(self._gitops.resolve_targets(sources))]
+            declared = (
+                *self._commands,
+                *self._releases.resolutions,
+                *self._gitops.resolve_targets(sources),
+            )
+            resolutions = [*_deduplicate_targets(declared)]
             current = self._render([item for item in resolutions if isinstance(item, RenderTarget)])
             current += self._render_standalone(current, resolutions)
             current = self._restore_redacted_data(current, plain)
@@ -219,6 +249,7 @@ class WorkList:
                 *(resolution for resolution in resolutions if isinstance(resolution, Notice)),
             ),
             values=tuple(build_values_documents(unresolved)),
+            resolved_helmfiles=self._releases.resolved_files,
         )
 
     def finish(
@@ -320,6 +351,20 @@ class WorkList:
             yield from render_inline_targets(inline, context)
         if directories := [target for target in targets if isinstance(target.spec, DirectorySpec)]:
             yield from render_directory_targets(directories, self._gitops.repository, context)
+        for target in targets:
+            if isinstance(target.spec, CommandSpec):
+                yield render_command_target(target, context, is_allowed=self._options.allow_exec)
+
+
+def _expand_inputs(command: RenderTarget, checkout: Checkout) -> RenderTarget:
+    """Replace the input directories of a command by their files."""
+    assert isinstance(command.spec, CommandSpec)
+    files = (
+        file
+        for path in command.spec.inputs
+        for file in checkout.list_files("" if path == "." else path) or [path]
+    )
+    return command._replace(spec=command.spec._replace(inputs=tuple(dict.fromkeys(files))))
 
 
 def _deduplicate_targets(

@@ -204,7 +204,16 @@ def _flatten_lists(obj: GitOpsObject, depth: int) -> Iterator[GitOpsObject]:
 
 
 DEPLOYING_KINDS = frozenset(
-    {"Application", "ApplicationSet", "FluxInstance", "HelmRelease", "Kustomization", "ResourceSet"}
+    {
+        "Application",
+        "ApplicationSet",
+        "FluxInstance",
+        "HelmChart",
+        "HelmChartConfig",
+        "HelmRelease",
+        "Kustomization",
+        "ResourceSet",
+    }
 )
 
 
@@ -218,7 +227,6 @@ GITOPS_KINDS = frozenset(
         "Bucket",
         "ExternalArtifact",
         "GitRepository",
-        "HelmChart",
         "HelmRepository",
         "OCIRepository",
         "ResourceSetInputProvider",

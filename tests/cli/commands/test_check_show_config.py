@@ -43,6 +43,7 @@ baseline: known.json
 exclude: [/old]
 revisions: [main]
 fetch: {timeout: 5}
+commands: [{run: [cat, k.yaml], file: k.yaml}]
 """
 EXPECTED_OUTPUT = """\
 # Effective configuration. Paths are relative to ROOT. File: deploy/.qoslint.yaml.
@@ -52,6 +53,7 @@ baseline: deploy/known.json # deploy/.qoslint.yaml:28
 revisions: [main] # deploy/.qoslint.yaml:30
 fetch: {timeout: 5} # deploy/.qoslint.yaml:31
 exclude: [/deploy/old] # deploy/.qoslint.yaml:29
+commands: [{run: [cat, k.yaml], file: deploy/k.yaml, directory: deploy}] # deploy/.qoslint.yaml:32
 clusters: # deploy/.qoslint.yaml:4
   - name: prod # deploy/.qoslint.yaml:5
     paths: [deploy/apps] # deploy/.qoslint.yaml:6

@@ -311,7 +311,7 @@ def test_corpus_file_categories(corpus):
 
 def test_unsupported_tools_produce_notices(repository, deployment):
     repository.write("apps/a.yaml", deployment())
-    repository.write("apps/helmfile.yaml", "releases: [{name: web, chart: ./web}]")
+    repository.write("apps/helmfile.yaml", "releases: [{name: '{{ .a }}', chart: ./web}]")
     repository.write("tanka/environments/prod/main.jsonnet", "{}")
     repository.write("tanka/environments/prod/lib.jsonnet", "{}")
     notices = [

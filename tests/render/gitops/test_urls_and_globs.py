@@ -150,21 +150,22 @@ def test_unsupported_tools_are_detected_by_file_name():
         (
             "helmfile.yaml",
             "qoslint does not run helmfile (in . and x/helmfile.d). "
-            "Pipe it in: `helmfile template ... | qoslint check -`.",
+            "Add it to `commands`, or pipe it in: `helmfile template ... | qoslint check -`.",
         ),
         (
             "k/.kluctl.yaml",
             "qoslint does not run kluctl (in k). "
-            "Pipe it in: `kluctl render --print-all ... | qoslint check -`.",
+            "Add it to `commands`, or pipe it in: "
+            "`kluctl render --print-all ... | qoslint check -`.",
         ),
         (
             "environments/prod/main.jsonnet",
             "qoslint does not run Tanka (in environments/prod). "
-            "Pipe it in: `tk show ... | qoslint check -`.",
+            "Add it to `commands`, or pipe it in: `tk show ... | qoslint check -`.",
         ),
         (
             "lib/a.jsonnet",
             "qoslint does not run Jsonnet (in lib). "
-            "Pipe it in: `jsonnet -y ... | qoslint check -`.",
+            "Add it to `commands`, or pipe it in: `jsonnet -y ... | qoslint check -`.",
         ),
     ]

@@ -1,0 +1,1 @@
+"""Helm releases that Fleet, k3s and helmfile declare."""

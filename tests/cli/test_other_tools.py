@@ -1,0 +1,284 @@
+"""Fleet, k3s, helmfile, and the commands in the configuration."""
+
+import json
+import os
+
+import pytest
+
+POD = """\
+apiVersion: v1
+kind: Pod
+metadata:
+  name: %s
+spec:
+  containers:
+    - name: app
+      image: x
+      resources:
+        requests:
+          memory: %s
+        limits:
+          memory: 1Gi
+"""
+CHART = {
+    "charts/web/Chart.yaml": "apiVersion: v2\nname: web\nversion: 1.0.0\n",
+    "charts/web/templates/pod.yaml": POD % ("{{ .Release.Name }}", "{{ .Values.app.memory }}"),
+}
+VALUES = "app:\n  memory: %s\n"
+FLEET = "defaultNamespace: shop\nhelm:\n  chart: charts/web\n  releaseName: web\n"
+HELM_CHART = """\
+apiVersion: helm.cattle.io/v1
+kind: %s
+metadata: {name: web, namespace: kube-system}
+spec: %s
+"""
+RELEASE = "releases:\n- name: web\n  chart: ./charts/web\n  %s\n"
+
+
+def configure(*run, **fields):
+    return {".qoslint.yaml": json.dumps({"commands": [{"run": run, **fields}]})}
+
+
+@pytest.fixture
+def pods(repository, qoslint):
+    """Write files, and return `cluster namespace/name memory-request` for each pod."""
+
+    def run(files, *options):
+        repository.write(files)
+        return sorted(
+            f"{cluster['name']} {pod['namespace']}/{pod['name']} "
+            + pod.get("requests", {}).get("memory", "unknown")
+            for cluster in json.loads(qoslint("facts", *options).stdout)["clusters"]
+            for pod in cluster["pods"]
+        )
+
+    return run
+
+
+@pytest.fixture
+def check(repository, qoslint):
+    def run(files, *options):
+        repository.write(files)
+        result = qoslint("check", "-v", "-o", "concise", *options)
+        return result.returncode, result.stdout + result.stderr
+
+    return run
+
+
+@pytest.fixture
+def real_tools(monkeypatch):
+    directory = os.environ.get("QOSLINT_TEST_DEPLOYERS")
+    if not directory:
+        pytest.skip("QOSLINT_TEST_DEPLOYERS must name the directory of helm, helmfile and Jsonnet")
+    monkeypatch.setenv("PATH", directory, prepend=os.pathsep)
+
+
+@pytest.mark.slow
+def test_fleet_customizations_are_clusters(pods):
+    bundle = f"""{FLEET}\
+  values: {{app: {{memory: 100Mi}}}}
+  valuesFiles: [common.yaml]
+targetCustomizations:
+- {{name: prod, clusterName: a, helm: {{values: {{app: {{memory: 300Mi}}}}}}}}
+- {{name: edge, clusterName: b, helm: {{values: {{app: {{memory: "${{ .ClusterValues.m }}"}}}}}}}}
+- {{name: skipped, clusterName: c, doNotDeploy: true}}
+- {{name: qa, clusterName: e}}
+- {{name: rest, clusterSelector: {{}}}}
+- {{name: unreachable, clusterName: d}}
+"""
+    assert pods({**CHART, "fleet.yaml": bundle, "common.yaml": VALUES % "200Mi"}) == [
+        "edge shop/web unknown",
+        "prod shop/web 300Mi",
+        "qa shop/web 200Mi",
+        "rest shop/web 200Mi",
+    ]
+    config = {".qoslint.yaml": "clusters: [{name: prod, paths: [.]}]"}
+    assert pods(config) == ["prod shop/web 300Mi"]
+
+
+@pytest.mark.slow
+def test_fleet_sets_namespace_of_manifests_and_nested_bundles(pods):
+    files = {
+        "a/fleet.yaml": "defaultNamespace: outer",
+        "a/deep/pod.yaml": POD % ("one", "100Mi"),
+        "a/b/fleet.yaml": "namespace: inner",
+        "a/b/kustomization.yaml": "resources: [pod.yaml]",
+        "a/b/pod.yaml": POD % ("two", "200Mi"),
+    }
+    assert pods(files) == ["default inner/two 200Mi", "default outer/one 100Mi"]
+
+
+def test_fleet_overlay_of_chart_is_not_built_alone(check):
+    files = {
+        "fleet.yaml": f"{FLEET}kustomize: {{dir: prod}}",
+        "prod/kustomization.yaml": "patches: [{path: pod.yaml}]",
+        "prod/pod.yaml": POD % ("web", "2Gi"),
+    }
+    status, output = check({**CHART, **files})
+    assert (status, "Kustomize on top of a chart" in output) == (0, True), output
+
+
+def test_manifest_named_fleet_is_not_a_bundle(pods):
+    assert pods({"fleet.yaml": POD % ("one", "100Mi")}) == ["default default/one 100Mi"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("extra", "memory"), [("", "200Mi"), (", set: {app.memory: 3Mi}", "3Mi")])
+def test_k3s_value_precedence(pods, extra, memory):
+    spec = "{repo: https://charts.example, chart: web, valuesContent: 'app: {memory: 1Mi}'%s}"
+    files = {
+        "chart.yaml": HELM_CHART % ("HelmChart", spec % extra),
+        "config.yaml": HELM_CHART % ("HelmChartConfig", "{valuesContent: 'app: {memory: 200Mi}'}"),
+    }
+    assert pods({**CHART, **files}) == [f"default kube-system/web {memory}"]
+
+
+@pytest.mark.parametrize(
+    ("file", "text"),
+    [
+        ("fleet.yaml", "helm: {repo: https://charts.example, chart: db, values: %s}"),
+        ("fleet.yaml", "helm: {chart: oci://charts.example/db, values: %s}"),
+        ("helmfile.yaml", "releases: [{name: db, chart: acme/db, values: [%s]}]"),
+        ("a.yaml", HELM_CHART % ("HelmChart", "{chart: oci://charts.example/db, values: %s}")),
+        ("a.yaml", HELM_CHART % ("HelmChartConfig", "{valuesContent: '%s'}")),
+    ],
+)
+def test_values_of_remote_charts_are_checked(check, file, text):
+    _, output = check({file: text % "{resources: {requests: {cpu: 2}, limits: {cpu: 1}}}"})
+    assert "QOS902" in output
+    assert "QOS907" in output
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("file", "text", "line"),
+    [
+        ("fleet.yaml", f"{FLEET}  values:\n    app: {{memory: 2Gi}}\n", 6),
+        ("helmfile.yaml", RELEASE % "values:\n  - app: {memory: 2Gi}", 5),
+        ("helmfile.yaml", RELEASE % "set:\n  - name: app.memory\n    value: 2Gi", 6),
+    ],
+)
+def test_findings_point_at_declared_value(repository, file, text, line):
+    findings = repository.write({**CHART, file: text}).commit().check("charts/web").findings
+    assert [(f.rule, f.location.file, f.location.span.start.line) for f in findings] == [
+        ("QOS201", file, line)
+    ]
+
+
+@pytest.mark.parametrize(
+    ("file", "text", "expected"),
+    [
+        ("fleet.yaml", f"{FLEET}  valuesFiles: [../x.yaml]", "'../x.yaml' is not in the"),
+        ("helmfile.yaml", RELEASE % "values: [/etc/passwd]", "'/etc/passwd' is not in the"),
+        ("helmfile.yaml", RELEASE % "values: [v.yaml.gotmpl]", "not plain YAML"),
+        ("helmfile.yaml", RELEASE % "values: ['*']", "matches several files"),
+        ("helmfile.yaml", RELEASE % "jsonPatches: [a]", "jsonPatches is not supported"),
+        ("helmfile.yaml", RELEASE % "namespace: {{ .Values.a }}", "does not run helmfile"),
+        ("helmfile.yaml.gotmpl", RELEASE % "namespace: {{ .Values.a }}", "does not run helmfile"),
+        ("helmfile.yaml", RELEASE % "" + "bases: [helmfile.yaml]", "does not run helmfile"),
+    ],
+)
+def test_unsupported_release_is_unchecked_and_no_error(check, file, text, expected):
+    status, output = check({**CHART, file: text, "v.yaml.gotmpl": "a: {{ env `A` }}"})
+    assert (status, expected in output) == (0, True), output
+    assert check({}, "--require-complete")[0] == 1
+
+
+@pytest.mark.slow
+def test_untemplated_helmfile_matches_real_helmfile(pods, check, real_tools):
+    files = {
+        **CHART,
+        "helmfile.yaml": "bases: [base.yaml]\nhelmfiles: [teams/*.yaml]\n",
+        "base.yaml": "helmDefaults: {wait: true}",
+        "teams/a.yaml": """
+            templates:
+              web: &web {chart: ../charts/web}
+            releases:
+            - {<<: *web, name: glob, values: [{app: {memory: 50Mi}}, ../env/2*.yaml]}
+            - {<<: *web, name: inline, values: [../env/1.yaml, {app: {memory: 300Mi}}]}
+            - <<: *web
+              name: set
+              missingFileHandler: Warn
+              values: [../env/1.yaml, absent.yaml]
+              set: [{name: app.memory, value: 400Mi}]
+            - {<<: *web, name: removed, installed: false}
+        """,
+        "env/1.yaml": VALUES % "100Mi",
+        "env/2.yaml": VALUES % "200Mi",
+    }
+    expected = [f"default default/{pod}" for pod in ("glob 200Mi", "inline 300Mi", "set 400Mi")]
+    assert pods(files) == expected
+    assert check({}, "--require-complete")[0] == 0
+    config = configure("helmfile", "template", file="helmfile.yaml", inputs=["charts"])
+    assert pods(config, "--allow-exec") == expected, check({}, "--allow-exec")[1]
+
+
+@pytest.mark.slow
+def test_templated_helmfile_runs_as_command(pods, real_tools):
+    file = "helmfile.yaml.gotmpl"
+    config = configure("helmfile", "template", file=file, inputs=["charts"], namespace="shop")
+    text = RELEASE % "values: [{app: {memory: {{ mul 2 100 }}Mi}}]"
+    assert pods({**CHART, **config, file: text}, "--allow-exec") == ["default shop/web 200Mi"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("body", ["{a: {b: [pod]}}", "pod"])
+def test_jsonnet_runs_as_command(check, real_tools, body):
+    # The conda package has the library, but no command-line program.
+    script = "import _jsonnet; print(_jsonnet.evaluate_file('main.jsonnet'))"
+    files = {
+        **configure("python", "-c", script, file="main.jsonnet"),
+        "main.jsonnet": "local pod = {apiVersion: 'v1', kind: 'Pod', metadata: {name: 'a'}, "
+        "spec: {containers: [{name: 'c', image: 'x'}]}};" + body,
+    }
+    status, output = check(files, "--allow-exec", "--require-complete")
+    assert (status, output.startswith("main.jsonnet:1"), "QOS103" in output) == (0, True, True)
+
+
+def test_command_needs_allow_exec(check, tmp_path):
+    files = {**configure("touch", "ran", file="in"), "in": ""}
+    status, output = check(files, "--require-complete")
+    assert (status, "--allow-exec" in output, (tmp_path / "ran").exists()) == (1, True, False)
+    assert "printed no Kubernetes objects" in check({}, "--allow-exec")[1]
+    assert (tmp_path / "ran").exists()
+
+
+@pytest.mark.parametrize(
+    ("run", "expected"),
+    [
+        (["./absent"], "cannot run ./absent"),
+        (["sh", "-c", 'echo "<$SHARED$TOKEN>" >&2; exit 3'], "status 3: <shared>"),
+        pytest.param(["yes"], "exceeded the output limit", marks=pytest.mark.slow),
+    ],
+)
+def test_failed_command_is_an_error(check, monkeypatch, run, expected):
+    monkeypatch.setenv("SHARED", "shared")
+    monkeypatch.setenv("TOKEN", "secret")
+    status, output = check({**configure(*run, file="in", env=["SHARED"]), "in": ""}, "--allow-exec")
+    assert (status, expected in output) == (1, True), output
+
+
+@pytest.mark.parametrize("clusters", ["", "clusters: [{each: 'clusters/*'}]"])
+def test_commands_select_their_clusters(pods, clusters):
+    config = f"""
+        {clusters}
+        commands:
+        - {{run: [sed, s/SIZE/100Mi/, pod.yaml], file: pod.yaml, cluster: dev}}
+        - {{run: [sed, s/SIZE/200Mi/, pod.yaml], file: pod.yaml, cluster: prod}}
+    """
+    files = {"pod.yaml": POD % ("a", "SIZE"), "clusters/dev/x": "", "clusters/prod/x": ""}
+    assert pods({**files, ".qoslint.yaml": config}, "--allow-exec") == [
+        "dev default/a 100Mi",
+        "prod default/a 200Mi",
+    ]
+
+
+def test_command_runs_in_both_revisions(repository, check):
+    files = {"render": "#!/bin/sh\ncat pod.in\n", "pod.in": POD % ("a", "2Gi")}
+    repository.write({**files, **configure("./render", file="pod.in")})
+    (repository.root / "render").chmod(0o755)
+    repository.commit()
+    assert check({}, "--allow-exec", "--since", "HEAD")[0] == 0
+    assert check({}, "--since", "HEAD", "--require-complete")[0] == 0
+    assert check({"pod.in": POD % ("b", "2Gi")}, "--allow-exec", "--since", "HEAD")[0] == 1
+    assert check({}, "--since", "HEAD", "--require-complete")[0] == 1

@@ -2,8 +2,8 @@
   name: qoslint
   description: Check how the staged changes affect the QoS class, admission, priority and eviction of pods.
   # No `files` pattern: pre-commit does not match deleted files, and deleting a LimitRange changes
-  # pods. The hook exits early if no relevant file is staged.
-  entry: qoslint check --staged --format concise
+  # pods. The hook exits early if no relevant file is staged. To stay offline, set `args: [--no-fetch]`.
+  entry: qoslint check --staged --fetch --format concise
   language: python
   pass_filenames: false
   always_run: true
@@ -12,7 +12,7 @@
 - id: qoslint-files
   name: qoslint (changed files only)
   description: Check only the changed files. Faster, but misses their effect on pods in other files.
-  entry: qoslint check --format concise --allow-empty --force-exclude --context .
+  entry: qoslint check --fetch --format concise --allow-empty --force-exclude --context .
   args: [--] # Put your own arguments first, as in `args: [--fail-on, warning, --]`
   language: python
   # Manifests, configuration files, and inputs of charts and kustomizations.

@@ -38,6 +38,14 @@ inputs:
   report:
     description: Upload the interactive HTML report as an artifact (true or false).
     default: "false"
+  fetch:
+    description: Download remote charts and bases, and Helm or Kustomize if they are missing (true or false).
+    default: "true"
+  cache:
+    description: >-
+      Keep downloads and rendered output in the GitHub Actions cache (true or false). Pull requests can read
+      that cache, so set it to false in a public repository that fetches private sources.
+    default: "true"
   args:
     description: Additional arguments for `qoslint check`, one per line, or on one line separated by spaces.
     default: ""
@@ -87,6 +95,15 @@ runs:
         "$scratch/venv/bin/python" -I -m pip install --quiet --disable-pip-version-check "$QOSLINT_ACTION"
         echo "scratch=$scratch" >> "$GITHUB_OUTPUT"
 
+    - name: Restore the cache
+      id: restore
+      if: ${{ inputs.cache == 'true' }}
+      uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      with:
+        path: ${{ runner.temp }}/qoslint-cache
+        key: qoslint-${{ runner.os }}-${{ runner.arch }}-${{ inputs.category }}-${{ github.sha }}
+        restore-keys: qoslint-${{ runner.os }}-${{ runner.arch }}-${{ inputs.category }}-
+
     - name: Check
       id: check
       shell: bash
@@ -105,6 +122,9 @@ runs:
         ANNOTATIONS: ${{ inputs.annotations }}
         SUMMARY: ${{ inputs.summary }}
         REPORT: ${{ inputs.report }}
+        FETCH: ${{ inputs.fetch }}
+        CACHE: ${{ inputs.cache }}
+        CACHE_HIT: ${{ steps.restore.outputs.cache-hit }}
         ARGS: ${{ inputs.args }}
       run: |
         list() { # Print the items of $1: its lines if it has several, otherwise its words.
@@ -115,6 +135,8 @@ runs:
           fi
         }
         paths=() common=() change=()
+        if [[ $FETCH == true ]]; then common+=(--fetch); fi
+        if [[ $CACHE == true ]]; then export QOSLINT_CACHE_DIR=$RUNNER_TEMP/qoslint-cache; fi
         while IFS= read -r item; do paths+=("$item"); done < <(list "$PATHS")
         while IFS= read -r item; do common+=("$item"); done < <(list "$ARGS")
         if [[ $CONFIG ]]; then common+=(--config "$CONFIG"); fi
@@ -158,6 +180,9 @@ runs:
           if [[ $SUMMARY == true ]]; then echo "qoslint could not run: see the job log." >> "$GITHUB_STEP_SUMMARY"; fi
           exit 0 # The last step fails the job.
         fi
+        if [[ $CACHE == true && $CACHE_HIT != true && -d $QOSLINT_CACHE_DIR ]]; then
+          echo "save-cache=true" >> "$GITHUB_OUTPUT"
+        fi
         cat "$SCRATCH/annotations"
         if [[ $SUMMARY == true ]]; then cat "$SCRATCH/summary.md" >> "$GITHUB_STEP_SUMMARY"; fi
         "$SCRATCH/venv/bin/python" -I - "$SCRATCH/report.json" >> "$GITHUB_OUTPUT" << 'END'
@@ -192,6 +217,13 @@ runs:
             echo "::warning title=qoslint::Could not add the changed pods to the summary: see the log of this step"
           fi
         fi
+
+    - name: Save the cache # A separate step also saves it if findings fail the job.
+      if: ${{ steps.check.outputs.save-cache == 'true' }}
+      uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      with:
+        path: ${{ runner.temp }}/qoslint-cache
+        key: ${{ steps.restore.outputs.cache-primary-key }}
 
     - name: Upload to code scanning
       if: ${{ steps.check.outputs.upload == 'true' }}

@@ -85,13 +85,14 @@ def package(session: nox.Session) -> None:
         session.run("python", "-m", "build", "--outdir", root, silent=True)
         session.run("python", "-m", "venv", root / "venv")
         session.run(root / "venv/bin/pip", "install", *root.glob("*.whl"), silent=True)
+        # Hide the renderers on the PATH, so that --fetch has to install them.
+        env = {"QOSLINT_RENDERER_PATH": "", "QOSLINT_CACHE_DIR": str(root / "cache")}
         for name, rule in {"gitops": "QOS801", "shop": "QOS701"}.items():
             example = shutil.copytree(Path("examples", name), root / name)
-            output = session.run(
-                root / "venv/bin/qoslint", "check", example, success_codes=[1], silent=True
-            )
-            if rule not in output:
-                session.error(f"examples/{name} does not report {rule}:\n{output}")
+            command = (root / "venv/bin/qoslint", "check", "--fetch", example)
+            output = session.run(*command, env=env, success_codes=[1], silent=True)
+            if rule not in output or "no renderer" in output:
+                session.error(f"examples/{name} must render and report {rule}:\n{output}")
 
 
 @nox.session

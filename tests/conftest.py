@@ -1,6 +1,7 @@
 """Shared fixtures: a scrubbed environment and temporary repositories."""
 
 import itertools
+import os
 import subprocess
 import textwrap
 
@@ -15,6 +16,9 @@ from qoslint.config.lookup import find_project
 
 settings.register_profile("untimed", deadline=None)
 settings.load_profile("untimed")
+
+# Use the embedded renderers whatever is on the PATH. Set the variable to test other binaries.
+os.environ.setdefault("QOSLINT_RENDERER_PATH", "")
 
 BUILTIN_PLUGINS = load_builtin_plugins()
 _SCRUBBED_VARIABLES = ("CI", "NO_COLOR", "FORCE_COLOR", "COLUMNS", "TZ", "GITHUB_WORKSPACE")

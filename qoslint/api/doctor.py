@@ -3,42 +3,38 @@
 from __future__ import annotations
 
 import platform
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 
 from qoslint import __version__
 from qoslint.api.plugin_loader import diagnose_plugins, load_plugins
 from qoslint.config.loader import Config, load_config
 from qoslint.config.lookup import find_project
+from qoslint.config.overrides import Options, override_fetch, resolve_cache_dir
 from qoslint.core.errors import ConfigError, PluginError
 from qoslint.k8s.api.features import DEFAULT_VERSION, SUPPORTED_VERSIONS, VERIFIED_VERSIONS
-from qoslint.render.options import RendererMode
+from qoslint.render.options import RenderOptions
 from qoslint.render.pipeline.renderers import describe_path_programs, describe_renderers
 from qoslint.results.doctor import ConfigFileJson, DoctorDocument, RendererJson
 
 SCHEMA_VERSION = 1
 
 
-def diagnose(
-    paths: Sequence[str],
-    config_path: str | None,
-    renderer: RendererMode | None,
-    resolve_cache_dir: Callable[[Path], Path | None],
-) -> DoctorDocument:
+def diagnose(paths: Sequence[str], options: Options) -> DoctorDocument:
     """Build the `doctor` document, described by `schemas/doctor.schema.json`.
 
-    `resolve_cache_dir` maps a project root to its cache directory. Config and plugin errors are
-    reported in the document instead of being raised.
+    Config and plugin errors are reported in the document instead of being raised.
 
     Raises:
         UsageError: A path does not exist, or the cache directory is not allowed.
     """
-    config = _try_load_config(paths, config_path)
-    root, kubernetes, mode = Path.cwd(), str(DEFAULT_VERSION), renderer or "auto"
+    config = _try_load_config(paths, options.get("config"))
+    root, rendering = Path.cwd(), RenderOptions()
     if isinstance(config, Config):
-        root, kubernetes = config.root, config.rendering.kubernetes(".")
-        mode = renderer or config.rendering.renderer
-    cache_dir = resolve_cache_dir(root)
+        root, rendering = config.root, config.rendering
+    mode = options.get("renderer") or rendering.renderer
+    fetch = override_fetch(rendering.fetch, options, root)
+    cache_dir = resolve_cache_dir(options, root)
     renderers = [
         RendererJson(
             target=status.what,
@@ -48,7 +44,7 @@ def diagnose(
             path=status.at,
             problem=status.problem,
         )
-        for status in describe_renderers(mode, root, kubernetes)
+        for status in describe_renderers(rendering._replace(renderer=mode, fetch=fetch), root)
     ]
     return {
         "schemaVersion": SCHEMA_VERSION,

@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import cache
 from typing import Literal, NamedTuple, TypeAlias
 
+from qoslint.api.cache import prune_cache, read_size_limit
 from qoslint.core.errors import UsageError
 from qoslint.core.findings import Notice
+from qoslint.core.scratch import remove_abandoned_directories
 from qoslint.core.text import join_truncated
 from qoslint.render.discovery.result import Discovery
 from qoslint.render.errors import FileLine
+from qoslint.render.packages import RendererPackage
 from qoslint.render.remote.lock import LOCK_FILE, ResolvedSource, format_lock, read_lock
 from qoslint.render.remote.options import FetchOptions
 from qoslint.render.remote.store import Mounts, SourceStore, StoredSource
-from qoslint.results.fetch import FetchDocument, SourceRow, SourceStatus
+from qoslint.results.fetch import FetchDocument, RendererRow, SourceRow, SourceStatus
 from qoslint.source.remote import RemoteSource
 from qoslint.source.worktree import WorkTree
 
@@ -71,7 +75,13 @@ class Fetcher:
         self._statuses: dict[str, SourceStatus] = {}
         self._errors: dict[str, str] = {}
         self._notices: list[Notice] = []
-        self.mounts = Mounts(self._find_mount, self._errors)
+        self._installations: dict[RendererPackage, str] = {}
+        """The error message, or "", of each attempt to install a renderer."""
+        self._cache, self._size_limit = options.directory.parent, read_size_limit()
+        remove_abandoned_directories(*filter(None, (options.directory, options.renderer_directory)))
+        self.mounts = Mounts(
+            self._find_mount, self._errors, self._install if options.enabled else None
+        )
 
     def run(self, discover: Discover) -> Discovery:
         """Fetch until the rendered output names no new source, and return that output.
@@ -94,6 +104,9 @@ class Fetcher:
         if self._is_complete:
             unused = [item.url for item in self._lock.values() if item.id not in self._stored]
             self._require_locked(unused, "has unused entries for")
+        if self._installations or "fetched" in self._statuses.values():
+            with suppress(OSError):
+                prune_cache(self._cache, self._size_limit, keep_recent=True)
         return discovery._replace(assumptions=(*discovery.assumptions, *self._notices))
 
     def build_result(self) -> FetchResult:
@@ -103,12 +116,18 @@ class Fetcher:
             **{key: stored.resolved for key, stored in self._stored.items()},
         }
         rows = sorted(self._iter_rows(), key=lambda row: (row["url"], row["requested"]))
-        document = FetchDocument(schemaVersion=1, sources=rows)
+        renderers = [
+            RendererRow(program=package.program, version=package.version, error=error or None)
+            for package, error in self._installations.items()
+        ]
+        document = FetchDocument(schemaVersion=1, sources=rows, renderers=renderers)
         return FetchResult(document, format_lock(entries.values()), tuple(self._notices))
 
     @property
     def _is_complete(self) -> bool:
-        return not self._is_partial and len(self._stored) == len(self._references)
+        # A target without a renderer may refer to more sources.
+        is_partial = self._is_partial or any(self._installations.values())
+        return not is_partial and len(self._stored) == len(self._references)
 
     def _require_locked(self, urls: Sequence[str], problem: str) -> None:
         if urls and self._options.locked:
@@ -116,6 +135,13 @@ class Fetcher:
                 f"{LOCK_FILE} is stale: it {problem} {join_truncated(urls, len(urls))}; "
                 "run `qoslint fetch --lock`"
             )
+
+    def _install(self, package: RendererPackage) -> str:
+        if package not in self._installations:
+            from qoslint.render.download.conda import install_renderer
+
+            self._installations[package] = install_renderer(package, self._options)
+        return self._installations[package]
 
     def _find_mount(self, source_id: str) -> StoredSource | None:
         if source_id in self._stored or self._mode != "missing":

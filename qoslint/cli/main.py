@@ -31,6 +31,7 @@ _COMMANDS = (
     "rules",
     "init",
     "doctor",
+    "cache",
     "test",
     "completion",
 )
@@ -91,6 +92,9 @@ def main(*arguments: str) -> None:
     # A run allocates millions of long-lived objects. Garbage collection would take a third of the
     # run time, and run again at exit.
     gc.disable()
+    from qoslint.core.scratch import remove_abandoned_directories  # needs POSIX
+
+    remove_abandoned_directories()
     status = run_command(arguments)
     signal.signal(signal.SIGINT, signal.SIG_DFL)  # no traceback during interpreter shutdown
     gc.freeze()

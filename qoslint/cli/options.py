@@ -198,8 +198,8 @@ _LOAD_OPTIONS: dict[str, Callable[[_Callback], _Callback]] = {
         "--renderer",
         type=click.Choice(("auto", "embedded", "path", "none")),
         metavar="MODE",
-        help="Helm and Kustomize to use: embedded, path (from $PATH), none, or auto (embedded "
-        "if available; default).",
+        help="Helm and Kustomize to use: path (from $PATH), embedded, none, or auto (path, "
+        "embedded, then those that --fetch installs; default).",
     ),
     "allow_exec": click.option(
         "--allow-exec",
@@ -218,7 +218,7 @@ _LOAD_OPTIONS: dict[str, Callable[[_Callback], _Callback]] = {
         "--no-cache", is_flag=True, help="Do not read or write cached renders."
     ),
     "fetch": click.option(
-        "--fetch", is_flag=True, help="Download remote charts, bases and repositories first."
+        "--fetch/--no-fetch", help="Download remote sources and missing renderers first."
     ),
     "locked": click.option(
         "--locked", is_flag=True, help="Fail if qoslint.lock is missing or stale."

@@ -63,6 +63,8 @@ def _build_lines(view: _ConfigView) -> Iterator[AnnotatedLine]:
     config = view.config
     rendering = config.rendering
     yield _build_line("renderer", rendering.renderer, view)
+    if rendering.helm_version:
+        yield _build_line("helmVersion", rendering.helm_version, view)
     yield _build_line("remotes", dict(rendering.remotes), view)
     if config.selection.baseline_file:
         yield _build_line("baseline", config.selection.baseline_file, view)

@@ -169,6 +169,7 @@ def load_config(project: ProjectInputs, plugins: PluginRegistry) -> Config:
     selection = _parse_rules(file, plugins.rule_packs)
     rendering = RenderOptions(
         renderer=file.data.get("renderer", "auto"),
+        helm_version=file.data.get("helmVersion", ""),
         kubernetes=partial(_find_cluster_version, clusters),
         remotes={url: file.resolve_path(("remotes", url)) for url in file.data.get("remotes", {})},
         charts=charts.environments,

@@ -89,7 +89,7 @@ def configure(
         renderer=options.get("renderer") or config.rendering.renderer,
         allow_exec=options.get("allow_exec", False),
         cache=resolve_cache_dir(options, root),
-        fetch=_override_fetch(config.rendering.fetch, options, root),
+        fetch=override_fetch(config.rendering.fetch, options, root),
         exclude=(*config.rendering.exclude, *_parse_exclude(options, root)),
     )
     if has_chart_values(options):
@@ -115,7 +115,8 @@ def configure(
     )
 
 
-def _override_fetch(fetch: FetchOptions, options: Options, root: Path) -> FetchOptions:
+def override_fetch(fetch: FetchOptions, options: Options, root: Path) -> FetchOptions:
+    """Apply the cache and fetch options to the `fetch` section, or raise UsageError."""
     mirrors = {}
     for argument in options.get("mirrors", ()):
         prefix, _, mirrors[prefix] = argument.partition("=")
@@ -286,14 +287,18 @@ def resolve_cache_dir(options: Options, root: Path) -> Path | None:
     """
     if options.get("no_cache"):
         return None
-    explicit_dir = options.get("cache_dir")
-    # Path.expanduser raises for a user without a home directory; run without a cache instead.
-    home = os.path.expanduser("~/.cache")  # noqa: PTH111
-    homes = [os.environ.get("XDG_CACHE_HOME", ""), home]
-    default_dirs = (Path(home, "qoslint") for home in homes if home.startswith("/"))
-    directory = Path(explicit_dir) if explicit_dir is not None else next(default_dirs, None)
-    if directory is None or not directory.resolve().is_relative_to(root):
-        return directory and directory.resolve()
-    if explicit_dir is None:
+    directory = find_cache_dir(options)
+    if directory is None or not directory.is_relative_to(root):
+        return directory
+    if (explicit_dir := options.get("cache_dir")) is None:
         return None
     raise UsageError(f"cache directory '{explicit_dir}' must be outside the project '{root}'")
+
+
+def find_cache_dir(options: Options) -> Path | None:
+    """Return the absolute cache directory, or None for a user without a home directory."""
+    if (explicit_dir := options.get("cache_dir")) is not None:
+        return Path(explicit_dir).resolve()
+    home = os.path.expanduser("~/.cache")  # noqa: PTH111 - Path.expanduser can raise
+    homes = [os.environ.get("XDG_CACHE_HOME", ""), home]
+    return next((Path(home, "qoslint").resolve() for home in homes if home.startswith("/")), None)

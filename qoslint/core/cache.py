@@ -11,12 +11,15 @@ import contextlib
 import hashlib
 import json
 import os
+import re
 import stat
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple, TypeAlias
+
+from qoslint.core.scratch import ScratchDirectory
 
 CachedJson: TypeAlias = Any
 """A JSON value. Its checksum ensures that it has the shape in which it was stored."""
@@ -24,13 +27,16 @@ CachedJson: TypeAlias = Any
 MAX_BYTES = 256 * 1024 * 1024
 MAX_FILE_BYTES = 32 * 1024 * 1024
 
+ENTRY_NAME = r"[0-9a-f]{64}\.json|qoslint-new-\w+"
+"""Matches entries, and the temporary files of interrupted writes."""
+
 _SUFFIX = ".json"
 _HOUR = 3600
 _OPEN_FLAGS = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
 
 
-class _CacheEntry(NamedTuple):
-    """A cache file; `last_used` is a Unix time, accurate to one hour."""
+class CacheEntry(NamedTuple):
+    """A file or directory; `last_used` is a Unix time, accurate to one hour."""
 
     last_used: float
     size: int
@@ -78,14 +84,10 @@ class Cache:
         if self._is_ready:
             return
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
-        entries = sorted(_list_entries(directory), reverse=True)
+        entries = list(iter_entries(directory, ENTRY_NAME))
         if sum(entry.size for entry in entries) > MAX_BYTES:
             # Prune to half the limit so that later runs rarely need to prune.
-            total = 0
-            for entry in entries:
-                total += entry.size
-                if total > MAX_BYTES // 2:
-                    entry.path.unlink(missing_ok=True)
+            prune_entries(entries, MAX_BYTES // 2)
         self._is_ready = True
 
 
@@ -112,7 +114,7 @@ def _read_entry(path: Path) -> bytes:
 
 
 def _write_atomically(path: Path, content: bytes) -> None:
-    descriptor, name = tempfile.mkstemp(dir=path.parent, prefix="new-")
+    descriptor, name = tempfile.mkstemp(dir=path.parent, prefix="qoslint-new-")
     try:
         with open(descriptor, "wb") as stream:  # noqa: PTH123 - a descriptor has no Path
             stream.write(content)
@@ -122,10 +124,45 @@ def _write_atomically(path: Path, content: bytes) -> None:
         raise
 
 
-def _list_entries(directory: Path) -> Iterator[_CacheEntry]:
-    """Yield the cache files, including temporary files left by interrupted runs."""
-    with os.scandir(directory) as entries:
-        for entry in entries:
-            if entry.name.endswith(_SUFFIX) or entry.name.startswith("new-"):
-                status = entry.stat(follow_symlinks=False)
-                yield _CacheEntry(status.st_mtime, status.st_size, Path(entry.path))
+def mark_used(path: Path) -> None:
+    """Record the use of an entry, so that it is pruned last."""
+    with contextlib.suppress(OSError):
+        os.utime(path)
+
+
+def iter_entries(directory: Path, pattern: str) -> Iterator[CacheEntry]:
+    """Yield the files and directories whose name matches a regular expression."""
+    for path in directory.iterdir() if directory.is_dir() else ():
+        if re.fullmatch(pattern, path.name):
+            with contextlib.suppress(FileNotFoundError):  # Another run removed it.
+                status = path.lstat()
+                size = _measure_tree(path) if stat.S_ISDIR(status.st_mode) else status.st_size
+                yield CacheEntry(status.st_mtime, size, path)
+
+
+def _measure_tree(root: Path) -> int:
+    files = (Path(parent, name) for parent, _, names in os.walk(root) for name in names)
+    return sum(file.lstat().st_size for file in files)
+
+
+def prune_entries(
+    entries: Iterable[CacheEntry], max_bytes: int, *, keep_recent: bool = False
+) -> int:
+    """Remove the least recently used entries above `max_bytes`; return the bytes removed.
+
+    `keep_recent` spares the entries of the last two hours, which a running check may need.
+    """
+    total = removed = 0
+    for last_used, size, path in sorted(entries, reverse=True):
+        total += max(size, 1)
+        if total <= max_bytes or (keep_recent and time.time() - last_used < 2 * _HOUR):
+            continue
+        with contextlib.suppress(FileNotFoundError):
+            if path.is_dir():
+                # Rename it first, so that an interruption leaves no partial entry.
+                with ScratchDirectory(path.parent) as scratch:
+                    path.rename(scratch / path.name)
+            else:
+                path.unlink()
+            removed += size
+    return removed

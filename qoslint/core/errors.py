@@ -6,6 +6,7 @@ Problems in manifests are reported as findings and never raise these errors.
 from __future__ import annotations
 
 import difflib
+import errno
 from collections.abc import Iterable
 
 _MAX_WORD_LENGTH = 64
@@ -27,6 +28,18 @@ class ConfigError(QoslintError):
 
 class PluginError(QoslintError):
     """A plugin or rule pack that cannot be loaded."""
+
+
+class ResourceError(QoslintError):
+    """A failure of the machine, such as a full disk, after which no result can be trusted."""
+
+
+def raise_if_disk_full(error: BaseException | None) -> None:
+    """Raise ResourceError if `error` is due to a full disk or quota."""
+    if isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT):
+        raise ResourceError(
+            "no space left for temporary files; free some space, or set TMPDIR or --cache-dir"
+        ) from error
 
 
 def find_closest_match(word: str, known: Iterable[str]) -> str | None:

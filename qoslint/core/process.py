@@ -7,9 +7,12 @@ reported as a result, not raised.
 from __future__ import annotations
 
 import contextlib
+import errno
+import fcntl
 import os
 import resource
 import select
+import shutil
 import signal
 import subprocess
 import tempfile
@@ -19,19 +22,24 @@ from enum import StrEnum
 from pathlib import Path
 from typing import IO, NamedTuple
 
+from qoslint.core.errors import ResourceError, raise_if_disk_full
+from qoslint.core.scratch import ScratchDirectory
+
 MIB = 1 << 20
 
 _DEAD_PROXY = "http://127.0.0.1:9"
 """A closed port, so that network requests fail immediately."""
 
 _OUT_OF_MEMORY_MARKERS = (b"out of memory", b"MemoryError", b"cannot allocate", b"malloc failed")
-_CPU_LIMIT_SIGNALS = frozenset({signal.SIGKILL, signal.SIGXCPU})
+_KILL_SIGNALS = frozenset({signal.SIGKILL, signal.SIGTERM})
+_HAS_MEMFD = hasattr(os, "memfd_create")
 
 
 class ProcessLimits(NamedTuple):
     """Limits on wall-clock and CPU time (seconds) and on memory and output (bytes)."""
 
-    seconds: int = 30
+    seconds: int = 120
+    """Generous, so that a busy machine reaches the CPU limit first."""
     cpu_seconds: int = 30
     memory: int = 1024 * MIB
     output: int = 64 * MIB
@@ -54,6 +62,7 @@ class ProcessResult(NamedTuple):
     stdout: bytes
     stderr: bytes
     exceeded: ExceededLimit | None = None
+    cpu_seconds: float = 0
 
 
 DEFAULT_LIMITS = ProcessLimits()
@@ -93,7 +102,11 @@ class RunningProcess:
         self._deadline = time.monotonic() + limits.seconds
 
     def wait(self) -> ProcessResult:
-        """Wait for the process, kill its remaining children and return the result."""
+        """Wait for the process, kill its remaining children and return the result.
+
+        Raises:
+            ResourceError: Something else killed the process, or the disk is full.
+        """
         if self._result is None:
             self._result = self._collect_result()
         return self._result
@@ -106,16 +119,22 @@ class RunningProcess:
         except subprocess.TimeoutExpired:
             timed_out = True
         finally:
-            _kill_process_group(process)
+            cpu_seconds = _kill_process_group(process)
         stdout, stderr = _read_output(self._stdout, limits), _read_output(self._stderr, limits)
-        return ProcessResult(
-            process.returncode,
-            stdout,
-            stderr,
-            ExceededLimit.TIME
-            if timed_out
-            else _detect_exceeded_limit(process.returncode, stdout, stderr, limits),
-        )
+        result = ProcessResult(process.returncode, stdout, stderr, None, cpu_seconds)
+        exceeded = ExceededLimit.TIME if timed_out else _detect_exceeded_limit(result, limits)
+        if exceeded is not None:
+            # Helm ignores write errors and exits with 0.
+            return result._replace(status=result.status or 1, exceeded=exceeded)
+        if -result.status in _KILL_SIGNALS:
+            raise ResourceError(
+                f"a child process was killed by {signal.Signals(-result.status).name}; "
+                "check that the machine has enough memory, and try again"
+            )
+        may_be_truncated = not _HAS_MEMFD or b"no space left" in stderr.lower()
+        if may_be_truncated and shutil.disk_usage(tempfile.gettempdir()).free < MIB:
+            raise_if_disk_full(OSError(errno.ENOSPC, ""))
+        return result
 
 
 @contextlib.contextmanager
@@ -135,14 +154,15 @@ def start_process(
         OSError: The program cannot be started.
     """
     with (
-        tempfile.TemporaryDirectory(prefix="qoslint-") as home,
-        tempfile.TemporaryFile() as stdin_file,
-        tempfile.TemporaryFile() as stdout,
-        tempfile.TemporaryFile() as stderr,
+        ScratchDirectory() as home,
+        _open_buffer() as stdin_file,
+        _open_buffer() as stdout,
+        _open_buffer() as stderr,
+        _open_lifeline() as lifeline,
     ):
         stdin_file.write(stdin)
         stdin_file.seek(0)
-        isolation = _build_isolated_environment(home, limits) if limits.is_isolated else {}
+        isolation = _build_isolated_environment(str(home), limits) if limits.is_isolated else {}
         process = subprocess.Popen(
             command,
             stdin=stdin_file,
@@ -151,14 +171,41 @@ def start_process(
             cwd=cwd,
             env={**isolation, **environment},
             start_new_session=True,
+            pass_fds=(lifeline,),
         )
         try:
             _apply_limits(process.pid, limits)
+            _attach_lifeline(lifeline, process.pid)
             yield RunningProcess(process, stdout, stderr, limits)
         finally:
             # The pid of a reaped process may have been reused.
             if process.returncode is None:
                 _kill_process_group(process)
+
+
+def _open_buffer() -> IO[bytes]:
+    """Open an anonymous file, in memory if possible, where a full disk cannot truncate it."""
+    return os.fdopen(os.memfd_create("qoslint"), "w+b") if _HAS_MEMFD else tempfile.TemporaryFile()
+
+
+@contextlib.contextmanager
+def _open_lifeline() -> Iterator[int]:
+    """Yield the read end of a pipe whose write end only this process holds."""
+    reader, writer = os.pipe()
+    try:
+        yield reader
+    finally:
+        os.close(reader)
+        os.close(writer)
+
+
+def _attach_lifeline(reader: int, group: int) -> None:
+    """Make Linux kill a process group when the pipe closes, even if this process gets SIGKILL."""
+    if hasattr(fcntl, "F_SETSIG"):
+        with contextlib.suppress(OSError):
+            fcntl.fcntl(reader, fcntl.F_SETOWN, -group)
+            fcntl.fcntl(reader, fcntl.F_SETSIG, signal.SIGKILL)
+            fcntl.fcntl(reader, fcntl.F_SETFL, os.O_ASYNC)
 
 
 def _build_isolated_environment(home: str, limits: ProcessLimits) -> dict[str, str]:
@@ -174,7 +221,8 @@ def _build_isolated_environment(home: str, limits: ProcessLimits) -> dict[str, s
         "PATH": home,
         "TMPDIR": home,
         "LANG": "C.UTF-8",
-        # Make Go collect garbage before it reaches the hard limit.
+        # Make Go collect garbage rarely, but before it reaches the hard limit.
+        "GOGC": "400",
         "GOMEMLIMIT": str(limits.memory * 3 // 4),
     }
 
@@ -191,18 +239,17 @@ def _apply_limits(pid: int, limits: ProcessLimits) -> None:
     ):
         # The process may already have exited.
         with contextlib.suppress(ProcessLookupError):
-            resource.prlimit(pid, rlimit, (maximum, maximum))
+            inherited = resource.getrlimit(rlimit)[1]
+            value = maximum if inherited == resource.RLIM_INFINITY else min(maximum, inherited)
+            resource.prlimit(pid, rlimit, (value, value))
 
 
 def _wait(process: subprocess.Popen[bytes], seconds: float) -> None:
-    """Wait for the process to exit, or raise TimeoutExpired.
-
-    Uses a pidfd if available, because `Popen.wait` polls and can be 50 ms late.
-    """
+    """Wait for the process to exit, or raise TimeoutExpired. Poll only without a pidfd."""
     try:
         descriptor = os.pidfd_open(process.pid)
     except (AttributeError, OSError):
-        process.wait(seconds)
+        _poll(process, seconds)
         return
     try:
         poller = select.poll()
@@ -213,10 +260,30 @@ def _wait(process: subprocess.Popen[bytes], seconds: float) -> None:
         os.close(descriptor)
 
 
-def _kill_process_group(process: subprocess.Popen[bytes]) -> None:
+def _poll(process: subprocess.Popen[bytes], seconds: float) -> None:
+    deadline = time.monotonic() + seconds
+    # Reaping the process here loses its CPU time, but macOS lacks `waitid` before Python 3.13.
+    while (
+        os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOHANG | os.WNOWAIT)
+        if hasattr(os, "waitid")
+        else process.poll()
+    ) is None:
+        if time.monotonic() > deadline:
+            raise subprocess.TimeoutExpired(process.args, seconds)
+        time.sleep(0.003)
+
+
+def _kill_process_group(process: subprocess.Popen[bytes]) -> float:
+    """Kill and reap the process. Return its CPU time in seconds, or 0 if that is unknown."""
     with contextlib.suppress(ProcessLookupError, PermissionError):
         os.killpg(process.pid, signal.SIGKILL)
+    if process.returncode is None:
+        with contextlib.suppress(ChildProcessError):
+            _, status, usage = os.wait4(process.pid, 0)
+            process.returncode = os.waitstatus_to_exitcode(status)
+            return usage.ru_utime + usage.ru_stime
     process.wait()
+    return 0
 
 
 def _read_output(stream: IO[bytes], limits: ProcessLimits) -> bytes:
@@ -224,15 +291,12 @@ def _read_output(stream: IO[bytes], limits: ProcessLimits) -> bytes:
     return stream.read(limits.output)
 
 
-def _detect_exceeded_limit(
-    status: int, stdout: bytes, stderr: bytes, limits: ProcessLimits
-) -> ExceededLimit | None:
-    if status == 0:
-        return None
-    if max(len(stdout), len(stderr)) >= limits.output:
+def _detect_exceeded_limit(result: ProcessResult, limits: ProcessLimits) -> ExceededLimit | None:
+    if max(len(result.stdout), len(result.stderr)) >= limits.output:
         return ExceededLimit.OUTPUT
-    if -status in _CPU_LIMIT_SIGNALS:
+    # The kernel enforces the CPU limit with a coarser clock than the one that it reports.
+    if result.status < 0 and result.cpu_seconds > limits.cpu_seconds / 2:
         return ExceededLimit.TIME
-    if any(marker in stderr for marker in _OUT_OF_MEMORY_MARKERS):
+    if result.status and any(marker in result.stderr for marker in _OUT_OF_MEMORY_MARKERS):
         return ExceededLimit.MEMORY
     return None

@@ -47,7 +47,8 @@ def find_on_path(
             yield path
 
 
-def fingerprint_programs(name: str, root: Path) -> str:
+def fingerprint_programs(name: str, root: Path, search_path: str) -> str:
     """Identify the programs called `name` by path, size and mtime, without running them."""
-    programs = [(path, path.stat()) for path in find_on_path(name, root) if isinstance(path, Path)]
+    found = find_on_path(name, root, search_path)
+    programs = [(path, path.stat()) for path in found if isinstance(path, Path)]
     return ", ".join(f"{path} {stat.st_size} {stat.st_mtime_ns}" for path, stat in programs)

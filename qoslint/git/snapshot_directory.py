@@ -5,17 +5,16 @@ from __future__ import annotations
 import contextlib
 import errno
 import os
-import tempfile
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from qoslint.core.errors import UsageError
+from qoslint.core.scratch import SHARED_MEMORY, ScratchDirectory
 from qoslint.source.git_metadata import read_git_metadata
 from qoslint.source.paths import iter_parents
 from qoslint.source.worktree import MAX_DIRECTORY_DEPTH, Symlink
 
 MAX_IN_MEMORY_BYTES = 64 << 20
-_SHARED_MEMORY = Path("/dev/shm")
 _FILE_OVERHEAD = 4 << 10
 """The bytes reserved for a file's name and its last, partly used page."""
 _INVALID_NAME_ERRNOS = (errno.ENAMETOOLONG, errno.EILSEQ, errno.EINVAL)
@@ -85,10 +84,8 @@ class SnapshotDirectory:
 @contextlib.contextmanager
 def create_snapshot_directory(sizes: Iterable[int]) -> Iterator[SnapshotDirectory]:
     """Yield a temporary directory for files of these sizes in bytes."""
-    with tempfile.TemporaryDirectory(
-        prefix="qoslint-revision-", dir=choose_temp_root(sizes)
-    ) as name:
-        directory = SnapshotDirectory(Path(name).resolve())
+    with ScratchDirectory(choose_temp_root(sizes)) as path:
+        directory = SnapshotDirectory(path)
         try:
             yield directory
         finally:
@@ -104,11 +101,11 @@ def choose_temp_root(sizes: Iterable[int]) -> Path | None:
     if (
         "TMPDIR" in os.environ
         or needed > MAX_IN_MEMORY_BYTES
-        or not os.access(_SHARED_MEMORY, os.W_OK)
+        or not os.access(SHARED_MEMORY, os.W_OK)
     ):
         return None
-    free = os.statvfs(_SHARED_MEMORY)
-    return _SHARED_MEMORY if free.f_bavail * free.f_frsize > 2 * needed else None
+    free = os.statvfs(SHARED_MEMORY)
+    return SHARED_MEMORY if free.f_bavail * free.f_frsize > 2 * needed else None
 
 
 def _make_directories(directory: str) -> None:

@@ -15,7 +15,7 @@ from qoslint.render.target import RenderTarget
 _DEFAULT_KUBERNETES = "1.36"
 
 RendererMode: TypeAlias = Literal["auto", "embedded", "path", "none"]
-"""The renderers to use. `auto` prefers the embedded ones and falls back to the PATH."""
+"""The renderers to use. `auto` tries the PATH, the `embedded` extra, then the cache."""
 
 
 class ChartEnvironment(NamedTuple):
@@ -38,6 +38,8 @@ class RenderOptions(NamedTuple):
     """The options that control rendering."""
 
     renderer: RendererMode = "auto"
+    helm_version: str = ""
+    """The required version, such as `3.19.0`; "" accepts any supported one."""
     kubernetes: Callable[[str], str] = lambda file: _DEFAULT_KUBERNETES
     """A function from a file to the Kubernetes version of its cluster."""
     remotes: Mapping[str, str] = MappingProxyType({})

@@ -37,6 +37,7 @@ class UnreadReason(StrEnum):
     UNREFERENCED = "not listed in a kustomization"
     INVALID = "does not parse"
     RENDER_FAILED = "because rendering failed"
+    NO_RENDERER = "because Helm or Kustomize is missing"
     REMOTE = "because of a remote source"
     UNSUPPORTED = "because of an unsupported feature"
 

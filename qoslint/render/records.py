@@ -92,7 +92,7 @@ class HelmRenderer(NamedTuple):
     """An available Helm, with its version (such as `4.2.3`) and its command line."""
 
     name: str
-    """`embedded` for the SDK, or `path` for an executable on PATH."""
+    """`embedded` for the SDK, or `path` or `cache` for an executable."""
     version: str
     command: tuple[str, ...]
 

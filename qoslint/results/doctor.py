@@ -7,7 +7,7 @@ from typing import TypedDict
 
 
 class RendererJson(TypedDict):
-    """The renderer for charts or kustomizations. `source` is `embedded` or `path`."""
+    """The renderer for charts or kustomizations. `source` is `path`, `embedded` or `cache`."""
 
     target: str
     source: str

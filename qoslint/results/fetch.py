@@ -21,8 +21,17 @@ class SourceRow(TypedDict):
     line: int
 
 
+class RendererRow(TypedDict):
+    """A missing renderer, which is now installed unless there is an `error`."""
+
+    program: str
+    version: str
+    error: str | None
+
+
 class FetchDocument(TypedDict):
     """The remote sources of a project, sorted by URL."""
 
     schemaVersion: int
     sources: list[SourceRow]
+    renderers: list[RendererRow]

@@ -33,7 +33,7 @@ def run_python(code: str, cwd: Path, **limits: int) -> ProcessResult:
 
 def test_process_receives_stdin_and_environment(tmp_path):
     result = run_python("import os; print(input(), os.environ['GREETING'])", tmp_path)
-    assert result == ProcessResult(0, b"given hello\n", b"")
+    assert result[:4] == (0, b"given hello\n", b"", None)
 
 
 def test_process_does_not_inherit_environment(tmp_path, monkeypatch):
@@ -90,7 +90,7 @@ def test_process_runs_concurrently_until_wait(tmp_path):
     code = "import time; time.sleep(0.5); print(open('given').read())"
     with start_process([sys.executable, "-c", code], cwd=tmp_path, environment={}) as running:
         (tmp_path / "given").write_text("later", "utf-8")
-        assert running.wait() == ProcessResult(0, b"later\n", b"")
+        assert running.wait()[:4] == (0, b"later\n", b"", None)
         assert running.wait() is running.wait()
 
 

@@ -38,16 +38,17 @@ class ActionRunner:
         overrides = {name.replace("_", "-"): value for name, value in inputs.items()}
         assert overrides.keys() <= defaults.keys(), "an input that there is not"
         self.context = {"inputs": {**defaults, **overrides}, "github": self.event, "steps": {}}
-        self.context["runner"] = {"os": self.system}
+        self.context["runner"] = {"os": self.system, "temp": str(self.temp)}
         self.failed = False
         summary = self.temp / "summary"
         summary.write_text("before\n", "utf-8")
-        used, log = {}, []
+        used, caches, log = {}, {}, []
         for step in self.action["runs"]["steps"]:
             if not self._should_run(step.get("if", "success()")):
                 continue
             if "uses" in step:
-                used[step["uses"].partition("@")[0]] = self._expand_values(step["with"])
+                name = step["uses"].partition("@")[0]
+                (caches if "/cache/" in name else used)[name] = self._expand_values(step["with"])
             elif step.get("id") == "install" and self.install is not None:
                 self.context["steps"]["install"] = {"outputs": {"scratch": self.install}}
             else:
@@ -59,6 +60,7 @@ class ActionRunner:
             failed=self.failed,
             outputs=outputs,
             used=used,
+            caches=caches,
             log="".join(log),
             summary=summary.read_text("utf-8"),
         )
@@ -86,6 +88,7 @@ class ActionRunner:
                 "GITHUB_STEP_SUMMARY": str(summary),
                 "GITHUB_SHA": self.event.get("sha", ""),
                 "GITHUB_WORKSPACE": str(self.workspace),
+                "QOSLINT_RENDERER_PATH": os.environ["QOSLINT_RENDERER_PATH"],
                 "RUNNER_TEMP": str(self.temp),
             },
             stdout=subprocess.PIPE,

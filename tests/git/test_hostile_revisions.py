@@ -354,7 +354,7 @@ def test_unversioned_files_count_toward_memory_limit(with_submodule, monkeypatch
         return directories[-1]
 
     monkeypatch.setattr("qoslint.git.snapshot_directory.choose_temp_root", recorded)
-    monkeypatch.setattr("qoslint.git.snapshot_directory._SHARED_MEMORY", tmp_path)
+    monkeypatch.setattr("qoslint.git.snapshot_directory.SHARED_MEMORY", tmp_path)
     monkeypatch.setattr("qoslint.git.snapshot_directory.MAX_IN_MEMORY_BYTES", 200_000)
     for size in (1, 200_000):
         (with_submodule.root / "ignored/more.yaml").write_text("#" * size, "utf-8")

@@ -416,7 +416,9 @@ def test_only_renderers_are_started(recorded):
     kubectl = Path(sysconfig.get_path("scripts"), "kubectl")
     allowed = {sys.executable, os.path.realpath(sys.executable), str(kubectl), "/bin/sh"}
     for program in run.started:
-        is_helm_wrapper = program.startswith(f"{scratch}/tmp/qoslint-helm-")
+        is_helm_wrapper = program.startswith(f"{scratch}/tmp/qoslint-run-") and program.endswith(
+            "/helm"
+        )
         assert program in allowed or is_helm_wrapper, program
 
 

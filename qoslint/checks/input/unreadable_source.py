@@ -23,5 +23,8 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
     ref = FieldRef(ObjectId(document.source.id, document.number, ()), ())
     if document.reason in _SEVERITY:
         yield Problem(ref, f"{document.message}.", severity=_SEVERITY[document.reason])
+    elif document.reason is UnreadReason.NO_RENDERER:
+        advice = "Run `qoslint doctor` to see the available renderers."
+        yield Problem(ref, f"{document.message}.", help=advice, group_key=document.message)
     elif document.reason is None:
         yield Problem(ref, f"Cannot parse this document: {document.message}.")

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from functools import partial
-
 import click
 
 from qoslint.api.doctor import diagnose
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import RENDERER_OPTIONS, load_options, output_options, paths_argument
 from qoslint.cli.output import Output
-from qoslint.config.overrides import Options, resolve_cache_dir
+from qoslint.config.overrides import Options
 from qoslint.output.commands.doctor import render_doctor
 from qoslint.results.doctor import is_healthy
 
@@ -26,9 +24,6 @@ def command(paths: tuple[str, ...], options: Options, output: Output) -> int:
     PATHs (default: the current directory), plugins, and supported Kubernetes versions. Exits with 2
     if there is no renderer, or if the configuration or a plugin is invalid.
     """
-
-    document = diagnose(
-        paths, options["config"], options["renderer"], partial(resolve_cache_dir, options)
-    )
+    document = diagnose(paths, options)
     output.print(document, render_doctor)
     return 0 if is_healthy(document) else 2

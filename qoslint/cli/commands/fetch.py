@@ -35,10 +35,10 @@ from qoslint.render.remote.lock import LOCK_FILE
 def command(
     paths: tuple[str, ...], lock: bool, update: bool, options: Options, output: Output
 ) -> int:
-    """Download remote charts, bases and repositories.
+    """Download remote charts, bases, repositories and missing renderers.
 
     The other commands then read them from the cache, without using the network. Exits with status 1
-    if a source cannot be fetched.
+    if a download fails.
 
     \b
     Examples:
@@ -58,4 +58,5 @@ def command(
         write_output(result.lock, str(lock_file))
         if output.style.verbosity >= 0:
             print_stderr(f"qoslint: wrote {LOCK_FILE}")
-    return int(any(row["error"] for row in result.document["sources"]))
+    sources, renderers = result.document["sources"], result.document["renderers"]
+    return int(any(row["error"] for row in sources) or any(row["error"] for row in renderers))

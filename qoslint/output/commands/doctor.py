@@ -29,7 +29,8 @@ def render_doctor(document: DoctorDocument, style: Style) -> str:
 def _list_entries(document: DoctorDocument, verbose: bool) -> Iterator[tuple[str, str, str]]:
     """Yield (label, text, problem)."""
     for renderer in document["renderers"]:
-        source = renderer["path"] if verbose or renderer["source"] == "path" else "embedded"
+        is_short = renderer["source"] == "embedded" and not verbose
+        source = "embedded" if is_short else renderer["path"]
         text = f"{renderer['program']} {renderer['version']} ({source})"
         yield renderer["target"].capitalize(), text, renderer["problem"]
     yield "Renderer mode", document["renderer"], ""

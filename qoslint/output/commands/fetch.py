@@ -25,6 +25,9 @@ def render_fetch(document: FetchDocument, style: Style) -> str:
             name = f"{row['url']} {row['requested']}".rstrip()
             location = styled(f"{row['file']}:{row['line']}:", "strong")
             blocks.append(join(location, f" cannot fetch {name}: {row['error']}"))
+    for renderer in document["renderers"]:
+        name, error = f"{renderer['program']} {renderer['version']}", renderer["error"]
+        blocks.append(f"Cannot install {name}: {error}" if error else f"Installed {name}.")
     counts = Counter(row["status"] for row in sources)
     totals = ", ".join(
         f"{counts[key]} {key}" for key in ("fetched", "cached", "failed") if counts[key]

@@ -330,6 +330,8 @@ def _index_detected_variants(results: Iterable[RenderResult]) -> Mapping[str, fr
 def _classify_failure(result: RenderResult) -> UnreadReason:
     """Return REMOTE only if remote dependencies are the sole cause of failure."""
     reasons = {failure.reason for failure in result.failures}
+    if UnreadReason.NO_RENDERER in reasons:
+        return UnreadReason.NO_RENDERER
     return UnreadReason.REMOTE if reasons == {UnreadReason.REMOTE} else UnreadReason.RENDER_FAILED
 
 

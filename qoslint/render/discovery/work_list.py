@@ -144,7 +144,7 @@ class WorkList:
         """Find the root targets without rendering them."""
         tree = tree.with_mounts(options.mounts.open)
         self._checkout = checkout = Checkout(tree)
-        renderers = Renderers(options.renderer, tree.root, options.kubernetes("."))
+        renderers = Renderers(options, tree.root)
         self._gitops = GitOpsResolver(tree, checkout, options, renderers)
         self._runner = RenderRunner(
             partial(

@@ -12,11 +12,11 @@ import json
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import NamedTuple, TypeVar
 
 from qoslint.core.fields import Fields, get_field
 from qoslint.core.process import DEFAULT_LIMITS
+from qoslint.core.scratch import ScratchDirectory
 from qoslint.render.errors import RendererUnavailableError
 from qoslint.render.helm.renderers import HelmRequest, HelmResponse
 from qoslint.render.helm.rendering import get_runner
@@ -108,7 +108,7 @@ class GoTemplateEngine:
         except RendererUnavailableError as error:
             self._outputs.update(dict.fromkeys(jobs, str(error)))
             return
-        with TemporaryDirectory(prefix="qoslint-") as name:
+        with ScratchDirectory() as name:
             charts = {
                 key: _write_chart(Path(name, str(number)), *key)
                 for number, key in enumerate({job[:2] for job in jobs})

@@ -5,14 +5,15 @@ from __future__ import annotations
 import json
 import posixpath
 import re
-import tempfile
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
+from qoslint.core.errors import raise_if_disk_full
 from qoslint.core.fields import as_mapping
 from qoslint.core.findings import Notice
+from qoslint.core.scratch import ScratchDirectory
 from qoslint.core.span import FieldPath
 from qoslint.render.errors import RenderError
 from qoslint.render.helm import values
@@ -263,14 +264,15 @@ def copy_chart(
 
     `overrides` maps (file, archive path) to new text. Raise RenderError if writing fails.
     """
-    with tempfile.TemporaryDirectory(prefix="qoslint-") as directory:
+    with ScratchDirectory() as directory:
         try:
-            _write_copy(prepared, Path(directory), overrides, keep_schema)
+            _write_copy(prepared, directory, overrides, keep_schema)
         except OSError as error:
+            raise_if_disk_full(error)
             # An archive can contain impossible paths: too long, or nested under a file.
             message = f"cannot copy chart {prepared.tree.name}: {error.strerror}"
             raise RenderError(message, prepared.tree.locate_file("Chart.yaml")[0]) from error
-        yield Path(directory)
+        yield directory
 
 
 def _write_copy(

@@ -6,13 +6,11 @@ import json
 import os
 import re
 import sys
-import time
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from importlib.util import find_spec
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core import process
@@ -23,6 +21,7 @@ from qoslint.render.helm.capabilities import list_builtin_apis
 from qoslint.render.helm.preparation import PreparedChart
 from qoslint.render.helm.values import HelmValues
 from qoslint.render.options import RendererMode
+from qoslint.render.packages import get_search_path
 from qoslint.render.records import HelmRenderer
 
 
@@ -44,7 +43,7 @@ class HelmResponse(NamedTuple):
     templates: dict[str, str]
     error: str = ""
     seconds: float = 0
-    """CPU time for the embedded SDK, wall time for an executable."""
+    """CPU time, or the whole limit if the render exceeded any limit."""
     cacheable: bool = False
     """Whether the same inputs always produce this error."""
 
@@ -136,6 +135,7 @@ def _parse_response(line: dict[str, object]) -> HelmResponse:
     return HelmResponse(templates | crds, seconds=elapsed)
 
 
+_SURROGATE_PAIR = re.compile(r"\\\\|(\\ud[89ab]..\\ud[c-f]..)")
 _ENVIRONMENT = {"HELM_NO_PLUGINS": "1"}
 _VERSION = re.compile(r"v(\d+\.\d+\.\d+)")
 # Helm prints the template name on the line after each document marker.
@@ -165,17 +165,17 @@ def run_executable(
 def _run_helm_template(
     command: Sequence[str], checkout: Path, limits: ProcessLimits, request: HelmRequest
 ) -> HelmResponse:
-    start_time = time.monotonic()
-    with TemporaryDirectory(prefix="qoslint-") as directory:
-        values_file = Path(directory, "values.json")
-        values_file.write_text(request.values, "utf-8")
+    try:
         result = process.run_process(
-            [*command, "template", "--values", str(values_file), *_build_arguments(request)],
+            [*command, "template", "--values", "-", *_build_arguments(request)],
+            stdin=_convert_to_yaml(request.values).encode(),
             cwd=checkout,
             environment=_ENVIRONMENT,
             limits=limits,
         )
-    elapsed = time.monotonic() - start_time
+    except (OSError, ValueError) as error:  # An argument can be too long or contain a NUL.
+        return HelmResponse({}, f"cannot run Helm: {error}")
+    elapsed = limits.cpu_seconds if result.exceeded else result.cpu_seconds
     stderr = result.stderr.decode(errors="replace")
     if result.exceeded is not None:
         return HelmResponse({}, f"Helm {result.exceeded}", seconds=elapsed)
@@ -184,6 +184,11 @@ def _run_helm_template(
         return HelmResponse({}, reason, seconds=elapsed, cacheable=result.status > 0)
     output = result.stdout.decode(errors="replace")
     return HelmResponse(split_by_template(output), seconds=elapsed)
+
+
+def _convert_to_yaml(values: str) -> str:
+    """Unescape the surrogate pairs in JSON, which Helm's YAML parser rejects."""
+    return _SURROGATE_PAIR.sub(lambda m: json.loads(f'"{m[1]}"') if m[1] else m[0], values)
 
 
 def _build_arguments(request: HelmRequest) -> Iterator[str]:
@@ -211,30 +216,36 @@ _EMBEDDED_VERSION_PREFIX = "4."
 
 
 def find_helm_renderer(
-    mode: RendererMode, root: Path, search_path: str | None = None
+    mode: RendererMode, root: Path, search_path: str | None = None, version: str = ""
 ) -> HelmRenderer:
-    """Return the Helm renderer to use, or raise RendererUnavailableError.
+    """Return the Helm on the PATH, or else the embedded one, or raise RendererUnavailableError.
 
     Executables inside `root`, the linted repository, are never used. `search_path` overrides PATH.
+    If `version` is set, other versions are skipped.
     """
     reasons = []
-    if mode != "path":
+    for candidate in find_helm_executables(root, search_path) if mode != "embedded" else ():
+        if isinstance(candidate, RejectedProgram):
+            reasons.append(str(candidate))
+        elif version in ("", candidate.version):
+            return candidate
+        else:
+            reasons.append(f"{candidate.command[0]} is Helm {candidate.version}")
+    if mode == "embedded" or (mode == "auto" and find_embedded_command()):
         try:
-            return _find_embedded()
+            return _find_embedded(version)
         except RendererUnavailableError as error:
             reasons.append(str(error))
-    if mode != "embedded":
-        try:
-            return _find_on_path(root, search_path)
-        except RendererUnavailableError as error:
-            reasons.append(str(error))
-    raise RendererUnavailableError(f"Helm is not available: {' and '.join(reasons)}")
+    name = f"Helm {version}".rstrip()
+    reason = " and ".join(reasons) or "there is no helm on the PATH"
+    raise RendererUnavailableError(f"{name} is not available: {reason}")
 
 
 def find_helm_executables(
     root: Path, search_path: str | None = None
 ) -> Iterator[HelmRenderer | RejectedProgram]:
     """Yield a renderer, or the reason it is unusable, for each `helm` on PATH."""
+    search_path = get_search_path() if search_path is None else search_path
     for candidate in find_on_path("helm", root, search_path):
         yield (
             candidate
@@ -253,7 +264,7 @@ def _probe_executable(path: str) -> HelmRenderer | RejectedProgram:
     return HelmRenderer("path", version, (path,))
 
 
-def _find_embedded() -> HelmRenderer:
+def _find_embedded(required: str) -> HelmRenderer:
     command = find_embedded_command()
     if not command:
         raise RendererUnavailableError("helm-python-sdk is not installed")
@@ -262,21 +273,14 @@ def _find_embedded() -> HelmRenderer:
         raise RendererUnavailableError("helm-python-sdk cannot be loaded on this platform")
     if not version.startswith(_EMBEDDED_VERSION_PREFIX):
         raise RendererUnavailableError(f"helm-python-sdk contains unsupported Helm {version}")
+    if required not in ("", version):
+        raise RendererUnavailableError(f"helm-python-sdk contains Helm {version}")
     return HelmRenderer("embedded", version, command)
-
-
-def _find_on_path(root: Path, search_path: str | None) -> HelmRenderer:
-    reasons = []
-    for candidate in find_helm_executables(root, search_path):
-        if isinstance(candidate, HelmRenderer):
-            return candidate
-        reasons.append(str(candidate))
-    raise RendererUnavailableError(" and ".join(reasons) or "there is no helm on the PATH")
 
 
 def fingerprint_helm(mode: str, root: Path) -> str:
     """Identify the installed Helm for cache keys, without starting it."""
-    return f"{mode}: {_fingerprint_sdk()}, {fingerprint_programs('helm', root)}"
+    return f"{mode}: {_fingerprint_sdk()}, {fingerprint_programs('helm', root, get_search_path())}"
 
 
 def _fingerprint_sdk() -> str:

@@ -6,13 +6,13 @@ import json
 import os
 import posixpath
 import re
-import tempfile
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
 from qoslint.core.process import DEFAULT_LIMITS, ProcessLimits, ProcessResult
+from qoslint.core.scratch import ScratchDirectory
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize import documents as kustomize_documents
 from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
@@ -293,9 +293,7 @@ def run_build(
 ) -> KustomizeOutput:
     """Run Kustomize through a wrapper that enables origin annotations; raise RenderError."""
     checkout = sandbox.root
-    with tempfile.TemporaryDirectory(prefix="qoslint-") as temp_dir:
-        # Kustomize resolves symlinks, so the base of its relative paths must be resolved too.
-        wrapper = Path(temp_dir).resolve()
+    with ScratchDirectory() as wrapper:
         overlay_path = os.path.relpath(checkout.resolve() / overlay.directory, wrapper)
         content = {"resources": [overlay_path], **_build_wrapper_fields(checkout, overlay)}
         (wrapper / "kustomization.yaml").write_text(json.dumps(content), "utf-8")

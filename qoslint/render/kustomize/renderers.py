@@ -15,6 +15,7 @@ from qoslint.core.process import ProcessLimits, ProcessResult, run_process
 from qoslint.core.programs import RejectedProgram, find_on_path, fingerprint_programs
 from qoslint.render.errors import RendererUnavailableError
 from qoslint.render.options import RendererMode
+from qoslint.render.packages import get_search_path
 
 KustomizeProgram: TypeAlias = Literal["kubectl", "kustomize"]
 
@@ -33,13 +34,13 @@ _PROGRAMS: Mapping[KustomizeProgram, _ProgramSpec] = {
 
 _VERSION = re.compile(r"v(\d+)\.(\d+)\.(\d+)\S*")
 _ENVIRONMENT = {"KUBERC": "off", "KUBECONFIG": os.devnull}
-_VERSION_QUERY_LIMITS = ProcessLimits(seconds=10, cpu_seconds=10)
+_VERSION_QUERY_LIMITS = ProcessLimits(seconds=30, cpu_seconds=10)
 
 
 class KustomizeRenderer(NamedTuple):
     """An available Kustomize. Append the directory to build to `command`."""
 
-    name: Literal["embedded", "path"]
+    name: Literal["embedded", "path", "cache"]
     program: KustomizeProgram
     version: str
     """The version of `program`, such as `1.37.1`."""
@@ -49,32 +50,24 @@ class KustomizeRenderer(NamedTuple):
 def find_kustomize_renderer(mode: RendererMode, root: Path) -> KustomizeRenderer:
     """Return the Kustomize renderer to use, or raise RendererUnavailableError.
 
-    The embedded one is preferred if `mode` allows it. Executables inside `root` are never used,
+    One on the PATH is preferred if `mode` allows it. Executables inside `root` are never used,
     because the linted repository is untrusted.
     """
-    embedded = _find_embedded() if mode != "path" else None
-    if embedded is not None:
-        return embedded
-    if mode == "embedded":
-        raise RendererUnavailableError(
-            "there is no embedded kubectl for this platform; "
-            "use --renderer auto with kustomize 5.0 or kubectl 1.27 or later on the PATH"
-        )
-    reasons = []
-    for candidate in find_kustomize_executables(root):
+    reasons = ["there is no embedded kubectl"] if mode == "embedded" else []
+    for candidate in find_kustomize_executables(root) if mode != "embedded" else ():
         if isinstance(candidate, KustomizeRenderer):
             return candidate
         reasons.append(str(candidate))
-    details = f" ({', '.join(reasons)})" if reasons else ""
-    raise RendererUnavailableError(
-        f"Kustomize is not available: install kustomize 5.0 or kubectl 1.27 or later{details}"
-    )
+    if mode != "path" and (embedded := _find_embedded()):
+        return embedded
+    reason = " and ".join(reasons) or "there is no kustomize or kubectl on the PATH"
+    raise RendererUnavailableError(f"Kustomize is not available: {reason}")
 
 
 def find_kustomize_executables(root: Path) -> Iterator[KustomizeRenderer | RejectedProgram]:
     """Yield a renderer or a rejection for each `kustomize`, then each `kubectl`, on PATH."""
     for program, (version_arguments, min_version, subcommand) in _PROGRAMS.items():
-        for candidate in find_on_path(program, root):
+        for candidate in find_on_path(program, root, get_search_path()):
             if isinstance(candidate, RejectedProgram):
                 yield candidate
                 continue
@@ -93,9 +86,8 @@ def find_kustomize_executables(root: Path) -> Iterator[KustomizeRenderer | Rejec
 def fingerprint_kustomize(mode: RendererMode, root: Path) -> str:
     """Identify the installed Kustomize for cache keys, without starting it."""
     embedded = _find_embedded() if mode != "path" else None
-    if embedded is not None:
-        return f"{embedded.name} {embedded.version}"
-    return f"{mode}: {', '.join(fingerprint_programs(program, root) for program in _PROGRAMS)}"
+    programs = (fingerprint_programs(program, root, get_search_path()) for program in _PROGRAMS)
+    return f"{mode}: {embedded and embedded.version}, {', '.join(programs)}"
 
 
 def run_kustomize(

@@ -6,16 +6,17 @@ import json
 import posixpath
 import re
 import shutil
-import tempfile
 from collections import defaultdict
-from collections.abc import Mapping
-from contextlib import suppress
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, contextmanager
 from functools import partial
 from pathlib import Path, PurePosixPath
 from types import MappingProxyType, TracebackType
 from uuid import uuid4
 
+from qoslint.core.errors import raise_if_disk_full
 from qoslint.core.fields import as_mapping
+from qoslint.core.scratch import ScratchDirectory
 from qoslint.core.span import FieldPath
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
@@ -35,9 +36,12 @@ class BuildSandbox:
 
     def __init__(self, checkout: Path, overlay: Overlay, inputs: BuildInputs) -> None:
         """Copy the regular input files and apply the overlay's additions."""
-        self._temp_dir = tempfile.TemporaryDirectory(prefix="qoslint-")
-        self.root = Path(self._temp_dir.name, "checkout").resolve()
-        self.root.mkdir()
+        with ExitStack() as stack:
+            self.root = stack.enter_context(ScratchDirectory())
+            self._populate(checkout, overlay, inputs)
+            self._cleanup = stack.pop_all()
+
+    def _populate(self, checkout: Path, overlay: Overlay, inputs: BuildInputs) -> None:
         self.checkout = checkout
         document = inputs.kustomizations.get(overlay.directory)
         default = posixpath.join(overlay.directory, "kustomization.yaml")
@@ -58,7 +62,7 @@ class BuildSandbox:
             for path in sorted((checkout / directory).rglob("*")):
                 self._copy_file(path.relative_to(checkout).as_posix())
         for file in overlay.empty_files:
-            with suppress(OSError):  # Kustomize reports a path that cannot exist.
+            with _ignore_invalid_path():
                 self._prepare_path(file).touch()
         self.write(_NO_TEXTS, overlay.additions)
 
@@ -73,7 +77,7 @@ class BuildSandbox:
         traceback: TracebackType | None,
     ) -> None:
         """Remove all files."""
-        self._temp_dir.cleanup()
+        self._cleanup.__exit__(kind, error, traceback)
 
     def write(self, texts: Mapping[str, str], additions: Mapping[str, object]) -> None:
         """Undo earlier writes, then write `texts` by path and apply `additions`."""
@@ -98,7 +102,7 @@ class BuildSandbox:
     def _substitute(self, item: FetchedInput) -> None:
         """Make Kustomize read a fetched copy instead of a URL."""
         if item.build_path != item.path:
-            with suppress(OSError, ValueError):  # Kustomize reports a path that cannot exist.
+            with _ignore_invalid_path():
                 original, copy = self.root / item.path, self._prepare_path(item.build_path)
                 if original.is_dir():
                     shutil.copytree(self.checkout / item.path, copy, dirs_exist_ok=True)
@@ -131,6 +135,15 @@ class BuildSandbox:
             shutil.copyfile(source, self._prepare_path(file))
         elif (self.root / file).is_file():
             (self.root / file).unlink()
+
+
+@contextmanager
+def _ignore_invalid_path() -> Iterator[None]:
+    """Leave it to Kustomize to report a path that cannot exist."""
+    try:
+        yield
+    except (OSError, ValueError) as error:
+        raise_if_disk_full(error)
 
 
 def _replace_in_field(value: object, field: FieldPath, old: str, new: str) -> object:

@@ -6,19 +6,17 @@ The copy has no links, and a renderer that is tricked into reading other files f
 
 from __future__ import annotations
 
-import errno
 import hashlib
 import json
 import posixpath
-import shutil
-import tempfile
-import weakref
 from collections.abc import Iterable, Iterator
 from functools import cached_property
 from itertools import islice
 from pathlib import Path
 
+from qoslint.core.errors import raise_if_disk_full
 from qoslint.core.fields import get_str
+from qoslint.core.scratch import ScratchDirectory
 from qoslint.render.errors import FileLine
 from qoslint.render.helm.charts import MAX_CHARTS, iter_available_dependencies
 from qoslint.render.kustomize.documents import parse_valid_documents
@@ -41,14 +39,11 @@ _CHART_PATHS = (
 
 
 class CopyLimitError(Exception):
-    """The render inputs exceed `MAX_BYTES`, `MAX_FILES` or the free disk space."""
+    """The render inputs exceed `MAX_BYTES` or `MAX_FILES`."""
 
     def __init__(self) -> None:
         """State the limits in the message."""
-        super().__init__(
-            f"render inputs exceed {MAX_FILES:,} files, {MAX_BYTES >> 20} MiB "
-            "or the free disk space"
-        )
+        super().__init__(f"render inputs exceed {MAX_FILES:,} files or {MAX_BYTES >> 20} MiB")
 
 
 class Checkout:
@@ -74,9 +69,8 @@ class Checkout:
     @cached_property
     def directory(self) -> Path:
         """The temporary directory that corresponds to the root of the tree."""
-        directory = Path(tempfile.mkdtemp(prefix="qoslint-checkout-")).resolve()
-        weakref.finalize(self, shutil.rmtree, directory, ignore_errors=True)
-        return directory
+        self._scratch = ScratchDirectory()
+        return self._scratch.path
 
     def add(self, files: Iterable[str]) -> None:
         """Copy the files that are not copied yet, skipping unreadable ones.
@@ -104,10 +98,8 @@ class Checkout:
                 copy.parent.mkdir(parents=True, exist_ok=True)
                 copy.write_bytes(content)
             except OSError as error:
-                # Skip the file on other errors: its path is too long, or a file became a directory
-                # during the run.
-                if error.errno == errno.ENOSPC:
-                    raise CopyLimitError from error
+                raise_if_disk_full(error)
+                # The path is too long, or a file became a directory during the run.
                 continue
             self._added[file] = True
 

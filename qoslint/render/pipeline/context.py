@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from qoslint.core.findings import OBJECT, Location, Notice
 from qoslint.core.span import get_line_span
-from qoslint.render.errors import FileLine, RenderError
+from qoslint.render.errors import FileLine, RenderError, RendererUnavailableError
 from qoslint.render.parsing import KindFilter, UnreadReason
 from qoslint.render.pipeline.checkout import Checkout
 from qoslint.render.pipeline.renderers import Renderers
@@ -57,7 +57,11 @@ class RenderContext(NamedTuple):
 
     def fail_at_declaration(self, target: RenderTarget, error: Exception) -> RenderResult:
         """Return the result of a target that failed with an error that has no location."""
-        return self.fail(target, RenderError(str(error), target.file, target.line))
+        result = self.fail(target, RenderError(str(error), target.file, target.line))
+        if not isinstance(error, RendererUnavailableError):
+            return result
+        [failure] = result.failures
+        return result._replace(failures=(failure._replace(reason=UnreadReason.NO_RENDERER),))
 
     def report_omitted(self, target: RenderTarget, error: RenderError) -> InvalidDocument:
         """Represent a dependency that a partial render left out as an invalid document."""

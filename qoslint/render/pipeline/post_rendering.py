@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import json
-import tempfile
 from collections.abc import Sequence
 from dataclasses import dataclass
-from pathlib import Path
 
 from qoslint.core.findings import Location
+from qoslint.core.scratch import ScratchDirectory
 from qoslint.core.span import get_at_path, get_line_span
 from qoslint.render.errors import RenderError, RendererUnavailableError
 from qoslint.render.gitops.flux.substitution import (
@@ -193,8 +192,7 @@ def _kustomize_documents(
     stream: Sequence[Document], kustomization: PostRenderer, renderer: KustomizeRenderer
 ) -> BuiltOverlay:
     """Build a kustomization with `stream` as its resources. Raise RenderError on failure."""
-    with tempfile.TemporaryDirectory(prefix="qoslint-") as name:
-        directory = Path(name).resolve()
+    with ScratchDirectory() as directory:
         texts = (json.dumps(document.data) for document in stream)
         (directory / _STREAM_FILE).write_text("\n---\n".join(texts), "utf-8")
         content = json.dumps({**kustomization, "resources": [_STREAM_FILE]})

@@ -34,3 +34,8 @@ class FetchOptions(NamedTuple):
     def deadline(self) -> float:
         """Seconds that one download may take in total."""
         return self.timeout * 10
+
+    @property
+    def renderer_directory(self) -> Path | None:
+        """The cache of installed renderers."""
+        return self.directory and self.directory.with_name("renderers")

@@ -8,14 +8,15 @@ from __future__ import annotations
 
 import hashlib
 import json
-import tempfile
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from types import MappingProxyType
 from typing import NamedTuple
 
-from qoslint.core.cache import Cache
+from qoslint.core.cache import Cache, mark_used
+from qoslint.core.scratch import ScratchDirectory
+from qoslint.render.packages import RendererPackage
 from qoslint.render.remote.lock import ResolvedSource
 from qoslint.source.worktree import WorkTree
 
@@ -51,6 +52,7 @@ class SourceStore:
         stored = StoredSource(
             ResolvedSource(*resolved), self._directory / "trees" / name, is_pinned
         )
+        mark_used(stored.directory)
         return stored if stored.directory.is_dir() else None
 
     def record(self, stored: StoredSource, *, is_latest: bool) -> None:
@@ -73,6 +75,7 @@ class SourceStore:
                 except OSError:
                     if not directory.is_dir():  # Otherwise another process was faster.
                         raise
+        mark_used(directory)
         return directory
 
     @contextmanager
@@ -80,8 +83,8 @@ class SourceStore:
         """Yield a temporary directory on the file system of the cache."""
         for directory in (self._directory.parent, self._directory):
             directory.mkdir(mode=0o700, parents=True, exist_ok=True)
-        with tempfile.TemporaryDirectory(prefix="new-", dir=self._directory) as name:
-            yield Path(name)
+        with ScratchDirectory(self._directory) as scratch:
+            yield scratch
 
     def _build_key(self, source_id: str, locked: ResolvedSource | None) -> str:
         return json.dumps([self._mirrors, source_id, locked])
@@ -93,6 +96,8 @@ class Mounts(NamedTuple):
     find: Callable[[str], StoredSource | None] = lambda _: None
     errors: Mapping[str, str] = MappingProxyType({})
     """The reason why a source could not be fetched, by id."""
+    install: Callable[[RendererPackage], str] | None = None
+    """While fetching, a function that installs a renderer and returns an error message or ""."""
 
     def open(self, source_id: str) -> WorkTree | None:
         """Return the files of a source, or None if it is not available."""

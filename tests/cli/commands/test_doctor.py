@@ -31,7 +31,10 @@ def run_doctor(qoslint, tmp_path):
     root.mkdir()
 
     def run(*arguments, status=0):
-        environment = {**os.environ, "PATH": f"{tmp_path}/bin:{root}/bin:{tmp_path}/link"}
+        environment = {
+            **os.environ,
+            "QOSLINT_RENDERER_PATH": f"{tmp_path}/bin:{root}/bin:{tmp_path}/link",
+        }
         result = qoslint(
             *("doctor", *arguments, "--format", "json"),
             cwd=root,
@@ -45,14 +48,14 @@ def run_doctor(qoslint, tmp_path):
     return run
 
 
-def test_prefers_embedded_renderers(run_doctor, make_program):
+def test_prefers_path_and_falls_back_to_embedded(run_doctor, make_program):
     helm = make_program("helm", "v3.19.0")
     document = run_doctor()
     assert [
         (renderer["target"], renderer["source"], renderer["program"])
         for renderer in document["renderers"]
     ] == [
-        ("charts", "embedded", "helm"),
+        ("charts", "path", "helm"),
         ("kustomizations", "embedded", "kubectl"),
     ]
     assert document["programs"] == [{"path": helm, "version": "3.19.0", "problem": ""}]
@@ -128,7 +131,7 @@ def test_invalid_config_does_not_hide_other_diagnostics(run_doctor, tmp_path):
 def test_text_output_lists_diagnostics(qoslint, make_program, tmp_path):
     (tmp_path / ".qoslint.yaml").write_text("rendrer: none")
     path = make_program("helm", "v2.17.0", "elsewhere")
-    environment = {**os.environ, "PATH": f"{tmp_path.parent}:{Path(path).parent}"}
+    environment = {**os.environ, "QOSLINT_RENDERER_PATH": f"{tmp_path.parent}:{Path(path).parent}"}
     result = qoslint("doctor", env=environment)
     lines = dict(line.lstrip(" -").split(": ", 1) for line in result.stdout.splitlines())
     assert result.returncode == 2

@@ -29,11 +29,12 @@ def write_fake_helm(directory: Path, version: str) -> Path:
     return path
 
 
-def test_embedded_sdk_is_preferred(tmp_path):
+@pytest.mark.parametrize(
+    ("pin", "expected"), [("", ("path", "4.9.9")), ("4.2.3", ("embedded", "4.2.3"))]
+)
+def test_path_is_preferred_unless_another_version_is_pinned(tmp_path, pin, expected):
     write_fake_helm(tmp_path, "4.9.9")
-    renderer = find_helm_renderer("auto", NOWHERE, str(tmp_path))
-    assert isinstance(renderer, HelmRenderer)
-    assert (renderer.name, renderer.version) == ("embedded", "4.2.3")
+    assert find_helm_renderer("auto", NOWHERE, str(tmp_path), pin)[:2] == expected
 
 
 def test_path_binary_is_used_on_request_or_without_sdk(tmp_path, monkeypatch):
@@ -46,7 +47,7 @@ def test_path_binary_is_used_on_request_or_without_sdk(tmp_path, monkeypatch):
         "Helm is not available: helm-python-sdk is not installed"
     )
     assert get_unavailable_reason(find_helm_renderer, "auto", NOWHERE, "") == (
-        "Helm is not available: helm-python-sdk is not installed and there is no helm on the PATH"
+        "Helm is not available: there is no helm on the PATH"
     )
 
 

@@ -127,7 +127,7 @@ def test_corpus_kustomizations_match_binary(program, corpus_builds):
 @pytest.mark.parametrize("program", PROGRAMS)
 def test_path_kubectl_matches_embedded(program, monkeypatch, tmp_path, kubectl):
     (tmp_path / "kubectl").symlink_to(program)
-    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setenv("QOSLINT_RENDERER_PATH", str(tmp_path))
     renderer = find_kustomize_renderer("path", OVERLAYS)
     assert isinstance(renderer, KustomizeRenderer)
     assert renderer.command == (str(tmp_path / "kubectl"), "kustomize")

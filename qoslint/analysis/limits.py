@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from qoslint.analysis.eviction.population import NodePod, build_population
+from qoslint.analysis.eviction.population import (
+    NodePod,
+    build_population,
+    explain_cannot_host,
+    get_allocatable,
+)
 from qoslint.analysis.eviction.usage import compute_max_memory
-from qoslint.analysis.scheduling import can_host, exceeds_allocatable, get_scheduling_requests
 from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.pod import MEMORY, Container, ContainerType, FieldPath, Resources
 from qoslint.k8s.api.pod_resources import pod_limits
@@ -24,6 +28,9 @@ from qoslint.model.admission.pod_evaluation import PodEvaluation
 from qoslint.model.admission.wording import (
     describe_container,
     format_resource_name,
+)
+from qoslint.model.nodes.fit import (
+    select_fitting,
 )
 from qoslint.model.nodes.kubelet import Kubelet
 
@@ -153,31 +160,14 @@ def _pack_node(
     members: Sequence[NodePod], kubelet: Kubelet, features: Features
 ) -> Iterator[NodePod]:
     """Greedily select pods that fit together on the profile's smallest node."""
-    allocatable = kubelet.resources.allocatable
-    if allocatable is None:
-        return
-    with_requests = [
-        (pod, get_scheduling_requests(pod.evaluation.effective.pod, features)) for pod in members
-    ]
-    with_requests.sort(
-        key=lambda pair: _compute_limit_ratio(pair[0], pair[1], features), reverse=True
-    )
-    total: dict[str, int] = {}
-    for member, request_nanos in with_requests:
-        new_total = {
-            **total,
-            **{name: total.get(name, 0) + nanos for name, nanos in request_nanos.items()},
-        }
-        if not exceeds_allocatable(new_total, allocatable.allocatable):
-            total = new_total
-            yield member
+    ordered = sorted(members, key=lambda pod: _compute_limit_ratio(pod, features), reverse=True)
+    for index in select_fitting((pod.requests for pod in ordered), get_allocatable(kubelet)):
+        yield ordered[index]
 
 
-def _compute_limit_ratio(
-    member: NodePod, request_nanos: Mapping[str, int], features: Features
-) -> int:
+def _compute_limit_ratio(member: NodePod, features: Features) -> int:
     """Return the ratio of memory limit to request, in billionths."""
-    return _get_memory_limit(member, features) * 10**9 // max(request_nanos.get(MEMORY, 0), 1)
+    return _get_memory_limit(member, features) * 10**9 // max(member.requests.get(MEMORY, 0), 1)
 
 
 def _get_memory_limit(member: NodePod, features: Features) -> int:
@@ -225,7 +215,7 @@ def find_unreachable_limits(cluster: EvaluatedCluster) -> Iterator[UnreachableLi
             continue
         for evaluated in workloads:
             member = NodePod(evaluated, evaluation)
-            hosts = [host for host in cluster.kubelets if can_host(host, member)]
+            hosts = [host for host in cluster.kubelets if not explain_cannot_host(host, member)]
             if hosts and not explain_unknown_rank(evaluated):
                 yield from _check_against_hosts(
                     member, hosts, [usable_by_node[id(host)] for host in hosts]

@@ -7,14 +7,14 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from qoslint.analysis.availability import needs_surge_pod
-from qoslint.analysis.eviction.population import filter_uniquely_defined, format_resource_nanos
+from qoslint.analysis.eviction.population import filter_uniquely_defined
 from qoslint.core.span import get_at_path
 from qoslint.k8s.admission.resource_quotas import (
     ResourceQuota,
     compute_quota_usage,
     quota_matches_pod,
 )
-from qoslint.k8s.api.pod import ResourceList
+from qoslint.k8s.api.pod import Pod, ResourceList
 from qoslint.k8s.gocompat.integers import MAX_INT32
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import EvaluatedWorkload, explain_unknown_rank
@@ -31,9 +31,16 @@ from qoslint.model.manifests.autoscalers import (
 from qoslint.model.manifests.kinds import GapExtent
 from qoslint.model.manifests.objects import KubeObject
 from qoslint.model.manifests.workloads import FINISHED, KUSTOMIZED, REMOVED_API, SUPERSEDED
+from qoslint.model.manifests.objects import KubeObject, as_mapping
+from qoslint.model.manifests.workloads import KUSTOMIZED, REMOVED_API
+from qoslint.model.nodes.fit import (
+    format_resource_nanos,
+)
+from qoslint.model.nodes.placement import DAEMON_SET, explain_node_mismatch, is_match_assumed
 
 _LONG_RUNNING_KINDS = frozenset(
     {
+        ("apps", "DaemonSet"),
         ("apps", "Deployment"),
         ("apps", "ReplicaSet"),
         ("apps", "StatefulSet"),
@@ -41,7 +48,7 @@ _LONG_RUNNING_KINDS = frozenset(
         ("", "Pod"),
     }
 )
-"""Kinds that run indefinitely with a declared number of pods."""
+"""Kinds that run indefinitely."""
 
 _EXCLUDED_TAGS = frozenset(
     {KUSTOMIZED, REMOVED_API, FINISHED, SUPERSEDED, "hook", "test", "mirror", "static"}
@@ -98,7 +105,7 @@ class BlockedWorkload(NamedTuple):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class QuotaLoad:
-    """A ResourceQuota and the long-running workloads that count against it."""
+    """A ResourceQuota and the workloads that count against it."""
 
     object: KubeObject
     quota: ResourceQuota
@@ -151,10 +158,10 @@ class QuotaLoad:
 
 
 def compute_quota_loads(cluster: EvaluatedCluster) -> Iterator[QuotaLoad]:
-    """Yield the load of each quota that applies to a long-running workload.
+    """Yield the load of each quota that applies to a long-running workload or a Job.
 
-    Uncertain usage is ignored: pods that terminate, DaemonSets, objects that a kustomization may
-    still change, and targets of a VerticalPodAutoscaler.
+    Uncertain usage is ignored: CronJobs, hooks, bare pods that terminate, objects that a
+    kustomization may still change, and targets of a VerticalPodAutoscaler.
     """
     if not cluster.cluster.is_environment:
         return
@@ -167,7 +174,9 @@ def compute_quota_loads(cluster: EvaluatedCluster) -> Iterator[QuotaLoad]:
     if not with_quotas:
         return
     long_running = [
-        workload for workload in cluster.workloads if _is_long_running(workload, cluster)
+        workload
+        for workload in cluster.workloads
+        if _is_long_running(workload, cluster) or _is_active_job(workload, cluster)
     ]
     counted = {id(workload) for workload in filter_uniquely_defined(long_running)}
     scaling = index_horizontal_autoscalers(
@@ -181,7 +190,8 @@ def compute_quota_loads(cluster: EvaluatedCluster) -> Iterator[QuotaLoad]:
         for evaluated in workloads:
             name = _get_workload_key(evaluated)
             if id(evaluated) in counted and name not in resized:
-                share = _build_share(evaluated, usage, scaling.get(name, ()))
+                pods = _count_pods(evaluated, evaluation.effective.pod, cluster)
+                share = _build_share(evaluated, usage, pods, scaling.get(name, ()))
                 for obj, quota in quotas:
                     loads.setdefault(obj, (quota, []))[1].append(share)
     for obj, (quota, shares) in loads.items():
@@ -231,9 +241,9 @@ def _has_known_minimum(evaluated: EvaluatedWorkload) -> bool:
 def _build_share(
     evaluated: EvaluatedWorkload,
     usage: ResourceList,
+    replicas: int,
     workload_scalers: Sequence[HorizontalAutoscaler],
 ) -> QuotaShare:
-    replicas = evaluated.workload.replicas or 0
     if replicas > MAX_INT32:
         replicas = 0  # the API server rejects this count
     if not workload_scalers or not replicas:  # zero replicas disable autoscaling
@@ -244,6 +254,40 @@ def _build_share(
         min(scaler.min_replicas for scaler in workload_scalers),
         tuple(workload_scalers),
     )
+
+
+def _is_active_job(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -> bool:
+    obj = evaluated.workload.object
+    status = as_mapping(obj.data.get("status"))
+    return (
+        (obj.group, obj.kind) == ("batch", "Job")
+        and _EXCLUDED_TAGS.isdisjoint(evaluated.workload.tags)
+        and get_at_path(obj.data, ("spec", "suspend")) is not True
+        and (not status or bool(status.get("active")))
+        and _has_known_namespace(obj, cluster)
+        and not explain_unknown_rank(evaluated)
+    )
+
+
+def _count_pods(evaluated: EvaluatedWorkload, pod: Pod, cluster: EvaluatedCluster) -> int:
+    """Return a lower bound on the pods that the workload's controller runs at once."""
+    obj, replicas = evaluated.workload.object, evaluated.workload.replicas or 0
+    if obj.kind == "Job":
+        # `pkg/controller/job/job_controller.go manageJob`
+        completions = get_at_path(obj.data, ("spec", "completions"))
+        return max(0, min(replicas, completions)) if isinstance(completions, int) else replicas
+    if obj.kind != DAEMON_SET:
+        return replicas
+    if not cluster.kubelets:
+        keys = {key for key, value in pod.node_selector if value != "linux"}
+        return 0 if keys or pod.required_node_affinity is not None else 1
+    counts = [
+        node.count or 0
+        for node in (kubelet.node for kubelet in cluster.kubelets)
+        if not explain_node_mismatch(node, pod, DAEMON_SET) and not is_match_assumed(node, pod)
+    ]
+    # A pool of unknown size may be scaled to zero, but at least one node is assumed.
+    return max(sum(counts), 1) if counts else 0
 
 
 def _iter_vpa_targets(cluster: EvaluatedCluster) -> Iterator[ScaleTarget]:

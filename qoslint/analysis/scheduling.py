@@ -2,28 +2,35 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from operator import attrgetter
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from qoslint.analysis.eviction.population import (
     NodePod,
-    RequestExcess,
     filter_uniquely_defined,
-    format_resource_nanos,
+    get_allocatable,
     get_exclusion_reason,
 )
 from qoslint.analysis.eviction.preemption import can_preempt
 from qoslint.core.span import FieldPath
-from qoslint.k8s.api.features import Features
-from qoslint.k8s.api.pod import Pod, ResourceList
-from qoslint.k8s.api.pod_resources import find_peak_containers, pod_requests
-from qoslint.k8s.kubelet.allocatable import PODS
+from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, Pod
+from qoslint.k8s.api.pod_resources import find_peak_containers
+from qoslint.k8s.api.quantity import ZERO
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.admission.effective_pod import explain_unknown_rank
+from qoslint.model.admission.effective_pod import EvaluatedWorkload, explain_unknown_rank
 from qoslint.model.clusters.expectations import ExpectFits
+from qoslint.model.nodes.fit import (
+    RequestExcess,
+    Requests,
+    compute_requests,
+    find_excesses,
+    format_resource_nanos,
+    select_fitting,
+    sum_requests,
+)
 from qoslint.model.nodes.kubelet import Kubelet
-from qoslint.model.nodes.placement import DAEMON_SET, is_pinned_to_nodes
+from qoslint.model.nodes.placement import DAEMON_SET, is_match_assumed
 
 
 class NodeShortage(NamedTuple):
@@ -35,6 +42,8 @@ class NodeShortage(NamedTuple):
     """The pod's request in billionths."""
     daemon_count: int
     """The number of DaemonSets counted; 0 if the pod does not fit even alone."""
+    is_certain: bool
+    """False if it depends on varying memory, an undeclared device or which DaemonSets run."""
 
     @property
     def request_text(self) -> str:
@@ -48,105 +57,105 @@ class NodeShortage(NamedTuple):
 
 
 class UnschedulableWorkload(NamedTuple):
-    """A workload whose pods fit on no node profile."""
+    """A workload whose pods fit on no node profile, or a DaemonSet that does not fit on some."""
 
     member: NodePod
     shortages: tuple[NodeShortage, ...]
     """One for each otherwise eligible profile."""
     excluded: tuple[tuple[str, str], ...]
     """(name, reason) for each ineligible profile."""
+    fits_elsewhere: bool = False
+    """Whether this is a DaemonSet that may fit on other profiles."""
+
+    @property
+    def is_certain(self) -> bool:
+        """Whether the result holds even if the profiles omit labels or devices."""
+        certain = [shortage.is_certain for shortage in self.shortages]
+        return bool(certain) and all(certain)
 
     @property
     def path(self) -> FieldPath:
-        """The PodSpec path of the largest request for the scarce resource."""
-        return _find_largest_request(
-            self.member.evaluation.effective.pod, self.shortages[0].excess.resource
+        """The PodSpec path of the largest request for the scarce resource, or of the selector."""
+        pod = self.member.evaluation.effective.pod
+        if self.shortages:
+            return _find_largest_request(pod, self.shortages[0].excess.resource)
+        spec = self.member.evaluated.workload.pod_spec
+        return next(
+            ((key,) for key in ("nodeSelector", "affinity", "tolerations") if spec.get(key)), ()
         )
 
 
-ResourceNanos: TypeAlias = Mapping[str, int]
-"""Billionths by resource name, including `pods`."""
-
-
 class _NodeLoad(NamedTuple):
-    """A profile, with the pods of DaemonSets that each of its nodes runs."""
+    """A profile and the DaemonSets that create a pod for each of its nodes."""
 
     kubelet: Kubelet
-    allocatable: ResourceList
-    daemons: tuple[tuple[NodePod, ResourceNanos], ...]
-    daemon_requests: ResourceNanos
+    running: Mapping[NodePod, Requests]
+    pending: frozenset[NodePod]
+    """The DaemonSets that do not fit with the running ones."""
+    is_contended: bool
+    """Whether a pending DaemonSet could run instead of another, had it been created first."""
+    used: Requests
 
-    def find_shortage(
-        self, requests: ResourceNanos, daemon_requests: ResourceNanos, daemon_count: int
-    ) -> NodeShortage | None:
-        """Return the first resource that does not fit on top of `daemon_requests`, or None."""
-        for name, available in self.allocatable.items():
-            request = requests.get(name, 0)
-            total = request + daemon_requests.get(name, 0)
-            # The scheduler ignores resources that the pod does not request.
-            if request and total > available.nanos:
-                return NodeShortage(
-                    self.kubelet, RequestExcess(name, total, available.nanos), request, daemon_count
-                )
+    def find_shortage(self, member: NodePod, requests: Requests) -> NodeShortage | None:
+        """Return the first resource that does not fit after preemption, or None."""
+        smallest = get_allocatable(self.kubelet)
+        # Every node has CPU and a disk, but it has devices and huge pages only if declared.
+        if absent := sorted(requests.keys() - smallest.keys() - {CPU, EPHEMERAL_STORAGE}):
+            smallest = smallest.with_items(dict.fromkeys(absent, ZERO))
+        if not any(find_excesses(requests, smallest, self.used)):
+            return None
+        pod, largest = member.evaluation.effective.pod, self.kubelet.max_allocatable
+        staying = [
+            amounts
+            for daemon, amounts in self.running.items()
+            if daemon != member and not can_preempt(pod, daemon.evaluation.effective.pod)
+        ]
+        for allocatable, daemons, is_certain in (
+            (largest, [], True),
+            (largest, staying, member in self.pending or not self.is_contended),
+            (smallest, [], False),
+            (smallest, staying, False),
+        ):
+            for excess in find_excesses(requests, allocatable, sum_requests(daemons)):
+                request = requests[excess.resource]
+                return NodeShortage(self.kubelet, excess, request, len(daemons), is_certain)
         return None
 
 
 def find_unschedulable(cluster: EvaluatedCluster) -> Iterator[UnschedulableWorkload]:
     """Yield the workloads that fit on no node with the DaemonSets they cannot preempt.
 
-    Skip pods that bypass the scheduler, are eligible for no profile, or have a fit expectation.
+    A DaemonSet must fit on every node that it selects. Pods that bypass the scheduler or have a fit
+    expectation are skipped.
     """
     nodes = tuple(_iter_node_loads(cluster)) if cluster.kubelets else ()
     for evaluation, workloads in cluster.evaluations if nodes else ():
         pod = evaluation.effective.pod
         if pod.node_name or pod.static or pod.mirror:
             continue
-        requests = get_scheduling_requests(pod, evaluation.features)
-        crowded = [
-            node.find_shortage(requests, node.daemon_requests, 0) is not None for node in nodes
-        ]
-        # Fast path: most pods fit on every node even with all DaemonSets.
-        for evaluated in workloads if any(crowded) else ():
-            has_fit_expectation = any(
-                isinstance(expectation.condition, ExpectFits)
-                for expectation in evaluated.expectations
-            )
-            if not has_fit_expectation and not explain_unknown_rank(evaluated):
-                yield from _check_nodes(NodePod(evaluated, evaluation), requests, nodes, crowded)
+        requests = compute_requests(pod, evaluation.features)
+        for evaluated in workloads:
+            result = _check_nodes(NodePod(evaluated, evaluation), requests, nodes)
+            if (
+                result
+                and (result.shortages or _needs_node(evaluated, cluster))
+                and not explain_unknown_rank(evaluated)
+                and not any(
+                    isinstance(item.condition, ExpectFits) for item in evaluated.expectations
+                )
+            ):
+                yield result
 
 
-def can_host(kubelet: Kubelet, member: NodePod) -> bool:
-    """Return whether the pod can be scheduled on an empty node of the profile."""
-    if get_exclusion_reason(kubelet, *member):
-        return False
-    requests = get_scheduling_requests(member.evaluation.effective.pod, member.evaluation.features)
+def _needs_node(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -> bool:
+    """Return whether it is a problem that no profile accepts the workload."""
     return (
-        _NodeLoad(kubelet, kubelet.max_allocatable, (), {}).find_shortage(requests, {}, 0) is None
+        cluster.cluster.is_environment
+        and evaluated.workload.object.kind != DAEMON_SET
+        and evaluated.workload.replicas != 0
+        # A profile that lists its pods describes only part of the cluster.
+        and not any(kubelet.node.pods for kubelet in cluster.kubelets)
     )
-
-
-def get_scheduling_requests(pod: Pod, features: Features) -> ResourceNanos:
-    """Return the requests that the scheduler checks, under the control plane's features."""
-    return {
-        PODS: 10**9,
-        **{name: quantity.nanos for name, quantity in pod_requests(pod, features).items()},
-    }
-
-
-def exceeds_allocatable(requests: ResourceNanos, allocatable: ResourceList) -> bool:
-    """Return whether `requests` exceed any resource listed in `allocatable`.
-
-    `pkg/scheduler/framework/plugins/noderesources/fit.go fitsRequest`.
-    """
-    return any(requests.get(name, 0) > available.nanos for name, available in allocatable.items())
-
-
-def _sum_requests(requests: Iterable[ResourceNanos]) -> ResourceNanos:
-    total: dict[str, int] = {}
-    for amounts in requests:
-        for name, nanos in amounts.items():
-            total[name] = total.get(name, 0) + nanos
-    return total
 
 
 def _iter_node_loads(cluster: EvaluatedCluster) -> Iterator[_NodeLoad]:
@@ -159,53 +168,52 @@ def _iter_node_loads(cluster: EvaluatedCluster) -> Iterator[_NodeLoad]:
         id(daemon) for daemon in daemon_sets if daemon.admitted and not explain_unknown_rank(daemon)
     }
     daemons = [
-        (
-            NodePod(evaluated, evaluation),
-            get_scheduling_requests(evaluation.effective.pod, evaluation.features),
-        )
+        NodePod(evaluated, evaluation)
         for evaluation, workloads in (cluster.evaluations if certain else ())
         for evaluated in workloads
-        if id(evaluated) in certain and not is_pinned_to_nodes(evaluation.effective.pod)
+        if id(evaluated) in certain
     ]
-    for kubelet in cluster.kubelets:
-        allocatable = kubelet.max_allocatable
-        running = tuple(
-            daemon for daemon in daemons if not get_exclusion_reason(kubelet, *daemon[0])
+    daemons.sort(
+        key=lambda daemon: (
+            -(daemon.evaluation.effective.pod.priority or 0),
+            daemon.evaluated.label,
         )
-        daemon_requests = _sum_requests(amounts for _, amounts in running)
-        if exceeds_allocatable(daemon_requests, allocatable):
-            running, daemon_requests = (), {}  # not all of them run there
-        yield _NodeLoad(kubelet, allocatable, running, daemon_requests)
+    )
+    for kubelet in cluster.kubelets:
+        eligible = [
+            daemon
+            for daemon in daemons
+            if not get_exclusion_reason(kubelet, *daemon)
+            and not is_match_assumed(kubelet.node, daemon.evaluation.effective.pod)
+        ]
+        requests, allocatable = [daemon.requests for daemon in eligible], kubelet.max_allocatable
+        running = {
+            eligible[index]: requests[index] for index in select_fitting(requests, allocatable)
+        }
+        pending = frozenset(eligible).difference(running)
+        is_contended = any(
+            not any(find_excesses(daemon.requests, allocatable)) for daemon in pending
+        )
+        yield _NodeLoad(kubelet, running, pending, is_contended, sum_requests(running.values()))
 
 
 def _check_nodes(
-    member: NodePod, requests: ResourceNanos, nodes: Sequence[_NodeLoad], crowded: Sequence[bool]
-) -> Iterator[UnschedulableWorkload]:
-    shortages: list[NodeShortage] = []
+    member: NodePod, requests: Requests, nodes: Sequence[_NodeLoad]
+) -> UnschedulableWorkload | None:
+    required = [node for node in nodes if member in node.running or member in node.pending]
+    shortages = [item for node in required if (item := node.find_shortage(member, requests))]
+    if shortages:
+        shown = [shortage for shortage in shortages if shortage.is_certain] or shortages
+        return UnschedulableWorkload(member, tuple(shown), (), len(shown) < len(nodes))
     excluded: list[tuple[str, str]] = []
-    for node, is_crowded in zip(nodes, crowded, strict=True):
+    for node in nodes:
         if reason := get_exclusion_reason(node.kubelet, *member):
             excluded.append((node.kubelet.node.name, reason))
-        elif is_crowded and (shortage := _find_shortage_after_preemption(member, requests, node)):
+        elif shortage := node.find_shortage(member, requests):
             shortages.append(shortage)
         else:
-            return
-    if shortages:
-        yield UnschedulableWorkload(member, tuple(shortages), tuple(excluded))
-
-
-def _find_shortage_after_preemption(
-    member: NodePod, requests: ResourceNanos, node: _NodeLoad
-) -> NodeShortage | None:
-    pod = member.evaluation.effective.pod
-    staying = [
-        amounts
-        for daemon, amounts in node.daemons
-        if daemon.evaluated is not member.evaluated
-        and not can_preempt(pod, daemon.evaluation.effective.pod)
-    ]
-    alone = node.find_shortage(requests, {}, 0)
-    return alone or node.find_shortage(requests, _sum_requests(staying), len(staying))
+            return None
+    return UnschedulableWorkload(member, tuple(shortages), tuple(excluded))
 
 
 def _find_largest_request(pod: Pod, resource: str) -> FieldPath:

@@ -17,7 +17,7 @@ from qoslint.cli.output import (
 from qoslint.config.overrides import PRESETS, Options
 from qoslint.core.errors import UsageError
 from qoslint.engine.registry import load_pages
-from qoslint.model.nodes.presets import load_node_profiles
+from qoslint.model.nodes.presets import Presets
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -105,7 +105,7 @@ def output_options(*formats: str, extensible: bool = False) -> Callable[[_Callba
 
 
 def _complete_nodes(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]:
-    presets = load_node_profiles(load_plugins().node_profiles)
+    presets = Presets(load_plugins().node_profiles)
     return [name for name in presets if name.startswith(incomplete)]
 
 

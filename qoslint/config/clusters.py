@@ -27,7 +27,7 @@ from qoslint.model.injection.injectors import (
     load_injectors,
     parse_injector,
 )
-from qoslint.model.nodes.presets import load_node_profiles
+from qoslint.model.nodes.presets import Presets
 from qoslint.model.nodes.profile import parse_supported_version
 
 _InjectorReader = Callable[[FieldPath], tuple[Injector, ...]]
@@ -89,9 +89,7 @@ def parse_clusters(file: ConfigFile, plugins: PluginRegistry) -> tuple[ClusterEn
     Unless every cluster has paths, the last entry holds the defaults for detected clusters.
     """
     readers = _ListReaders(
-        build_node_reader(
-            file.at_origin(), cache(lambda: load_node_profiles(plugins.node_profiles))
-        ),
+        build_node_reader(file.at_origin(), Presets(plugins.node_profiles)),
         _build_injector_reader(file, cache(lambda: load_injectors(plugins.injectors))),
     )
     declared = tuple(_require_unique_clusters(file, _expand_entries(file, readers)))

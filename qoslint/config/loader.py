@@ -22,7 +22,7 @@ from qoslint.engine.plugins.registry import PluginRegistry
 from qoslint.engine.registry import RuleException, RuleSelection, load_pages, validate_rule_options
 from qoslint.engine.rule_pages import RulePack
 from qoslint.k8s.api.features import VERIFIED_VERSIONS, KubernetesVersion
-from qoslint.k8s.api.pod import MEMORY
+from qoslint.model.admission.wording import format_size_range
 from qoslint.model.clusters.expectations import (
     ConfiguredExpectations,
     Expectation,
@@ -343,10 +343,8 @@ def report_approximate_nodes(clusters: Iterable[ClusterSpec]) -> Iterator[Notice
     nodes = {node.name: node for spec in clusters for node in spec.nodes}
     for name, node in sorted(nodes.items()):
         if node.approximate:
+            memory = format_size_range(str(node.memory_bytes), str(node.max_memory_bytes))
             yield Notice(
-                f"Node profile {name} has {node.capacity[MEMORY]} to "
-                f"{node.approximate.max_memory} of memory; scores use the minimum. Set the "
-                "capacity for exact scores.",
-                node.ref.object.source,
+                f"{name} has {memory} of memory; scores use the minimum.",
                 kind=NoticeKind.ASSUMPTION,
             )

@@ -24,10 +24,14 @@ from qoslint.k8s.api.features import KubernetesVersion, resolve_features
 from qoslint.model.clusters.spec import ClusterSpec
 from qoslint.model.manifests.objects import as_mapping, as_str
 from qoslint.model.nodes.kubelet import build_kubelet
-from qoslint.model.nodes.kubelet_sources import find_kubelet_sources
+from qoslint.model.nodes.kubelet_sources import (
+    DefaultsProvider,
+    KubeletSource,
+    find_kubelet_sources,
+)
 from qoslint.model.nodes.live_nodes import ImportedProfiles, import_node_profiles
-from qoslint.model.nodes.presets import build_preset_aliases
-from qoslint.model.nodes.profile import KubeletField, NodeProfile, ProfileError, parse_node_profile
+from qoslint.model.nodes.presets import Presets, build_image_defaults, build_preset_aliases
+from qoslint.model.nodes.profile import NodeProfile, ProfileError, parse_node_profile
 from qoslint.source.document import Document
 from qoslint.source.encoding import NotTextError, decode_text
 from qoslint.source.locations import locate_field
@@ -39,8 +43,8 @@ _SUPPORTED_FORMATS_HINT = (
 )
 
 
-def _read_kubelet_file(path: Path, name: str) -> Mapping[str, KubeletField]:
-    """Read the fields of the file's only kubelet configuration; flags take precedence."""
+def _read_kubelet_file(path: Path, name: str) -> list[KubeletSource]:
+    """Read the file's only kubelet configuration, followed by the flags that override it."""
     documents = list(read_config_documents(path, name))
     sources = [source for document in documents for source in find_kubelet_sources(document)]
     if not sources:
@@ -48,7 +52,6 @@ def _read_kubelet_file(path: Path, name: str) -> Mapping[str, KubeletField]:
             f"{name}:{_find_kind_line(documents)}: {_describe_missing_kubelet(documents)}; "
             f"{_SUPPORTED_FORMATS_HINT}"
         )
-    fields: dict[str, KubeletField] = {}
     for from_flags in (False, True):
         matching = [
             source for source in sources if source.fields and source.from_flags is from_flags
@@ -60,8 +63,7 @@ def _read_kubelet_file(path: Path, name: str) -> Mapping[str, KubeletField]:
                 f"configuration, {second.name} after {first.name}; use a file that contains only "
                 "one"
             )
-        fields.update(*(source.fields for source in matching))
-    return fields
+    return sorted(sources, key=lambda source: source.from_flags)
 
 
 def _describe_missing_kubelet(documents: list[Document]) -> str:
@@ -86,12 +88,10 @@ NodeListReader = Callable[[FieldPath, KubernetesVersion], tuple[NodeProfile, ...
 """A function that parses the `nodes` list at a field path for a Kubernetes version."""
 
 
-def build_node_reader(
-    file: ConfigFile, get_presets: Callable[[], Mapping[str, Json]]
-) -> NodeListReader:
+def build_node_reader(file: ConfigFile, presets: Presets) -> NodeListReader:
     """Return a caching reader of `nodes` lists, which raises ConfigError for bad entries.
 
-    An entry is an inline profile, a file path or a name from `get_presets`.
+    An entry is an inline profile, a file path or a name from `presets`.
     """
 
     @cache
@@ -109,29 +109,63 @@ def build_node_reader(
         for index, entry in enumerate(file.get_value(path)):
             field = (*path, index)
             if isinstance(entry, dict):
-                yield _parse_profile(file, field, version)
+                yield _parse_profile(file, field, version, presets)
             elif entry.endswith(MANIFEST_SUFFIXES):
-                yield _parse_profile(read_profile_file(file.resolve_path(field)), (), version)
-            elif entry in get_presets():
-                yield parse_node_profile(get_presets()[entry], version, _build_ref(file, field))
-            else:
-                hint = (
-                    format_suggestion(entry, get_presets())
-                    or "; use a YAML file or an inline profile"
+                yield _parse_profile(
+                    read_profile_file(file.resolve_path(field)), (), version, presets
                 )
-                raise file.field_error(field, f"refers to unknown node profile {entry!r}{hint}")
+            else:
+                data = presets[_resolve_preset(file, field, presets)]
+                yield parse_node_profile(data, version, _build_ref(file, field))
 
     return read_nodes
 
 
-def _parse_profile(file: ConfigFile, field: FieldPath, version: KubernetesVersion) -> NodeProfile:
+def _resolve_preset(file: ConfigFile, field: FieldPath, presets: Presets) -> str:
+    name = file.get_value(field)
+    if resolved := presets.resolve(name):
+        return resolved
+    hint = format_suggestion(name, presets) or "; see `qoslint nodes --presets`, or set `capacity`"
+    raise file.field_error(field, f"refers to unknown node profile {name!r}{hint}")
+
+
+def _extend_preset(preset: Json, data: Json) -> Json:
+    """Merge profile data over a preset, except for the kubelet fields."""
+    merged = {**preset, "kubelet": {}, **data}
+    for key in ("capacity", "labels", "daemons"):
+        merged[key] = {**preset.get(key, {}), **data.get(key, {})}
+    if "memory" in data.get("capacity", {}) and "approximate" not in data:
+        merged.pop("approximate", None)
+    return merged
+
+
+def _parse_profile(
+    file: ConfigFile, field: FieldPath, version: KubernetesVersion, presets: Presets
+) -> NodeProfile:
+    """Layer a preset or node image, the `kubeletConfig` file and the profile's own fields."""
     data = file.get_value(field)
-    base_fields: Mapping[str, KubeletField] = {}
+    sources: list[KubeletSource] = []
     if "kubeletConfig" in data:
         path = file.resolve_path((*field, "kubeletConfig"))
-        base_fields = _read_kubelet_file(file.root / path, path)
+        sources = _read_kubelet_file(file.root / path, path)
+    images = {item.image for item in sources if item.defaults is DefaultsProvider.IMAGE}
+    # A NodePool does not identify its provider, so an AKSNodeClass in the same file decides.
+    provider = "aks" if "aks" in images else next(iter(images), None)
+    defaults: Mapping[str, Json] = {}
+    if "extends" in data:
+        name = _resolve_preset(file, (*field, "extends"), presets)
+        provider, defaults = presets.find_provider(name), presets[name].get("kubelet", {})
+        data = _extend_preset(presets[name], data)
+    fields = {key: value for source in sources for key, value in source.fields.items()}
+    # A flag replaces a whole mapping.
+    flags = {key for source in sources if source.from_flags for key in source.fields}
     try:
-        profile = parse_node_profile(data, version, _build_ref(file, field), base_fields)
+        profile = parse_node_profile(data, version, _build_ref(file, field), fields)
+        if provider:
+            defaults = build_image_defaults(provider, profile)
+        profile = profile.with_kubelet_defaults(
+            {key: value for key, value in defaults.items() if key not in flags}
+        )
         build_kubelet(profile, resolve_features(profile.version))
     except ProfileError as error:
         raise file.field_error((*field, *error.path), error.message) from error
@@ -182,7 +216,7 @@ def _read_stdin_text() -> str:
 def override_nodes(
     arguments: Iterable[str],
     clusters: Sequence[ClusterSpec],
-    presets: Mapping[str, Json],
+    presets: Presets,
     root: Path,
     origin: Path | None = None,
 ) -> tuple[tuple[ClusterSpec, ...], tuple[Document, ...]]:
@@ -197,11 +231,11 @@ def override_nodes(
         ConfigError: A profile is invalid.
     """
     configured = {node.name for spec in clusters for node in spec.nodes}
-    aliases = build_preset_aliases(presets)
     selected: set[str] = set()
     files: dict[str, ConfigFile] = {}
     for argument in arguments:
-        name = argument if argument in configured else aliases.get(argument.lower(), argument)
+        is_literal = argument in configured or "=" in argument
+        name = argument if is_literal else presets.resolve(argument) or argument
         if name in configured:
             selected.add(name)
             continue
@@ -210,7 +244,7 @@ def override_nodes(
             names = "".join(f"{name}, " for name in sorted(configured)[:5])
             hint = (
                 format_suggestion(argument, configured)
-                or format_suggestion(argument, aliases)
+                or format_suggestion(argument, build_preset_aliases(presets))
                 or (
                     f"; use {names}a preset from `qoslint nodes --presets`, a file, "
                     "or cpu=8,memory=32Gi"
@@ -218,12 +252,13 @@ def override_nodes(
             )
             raise UsageError(f"unknown node profile {argument!r}{hint}")
         file.validate("node-profile")
-        files[file.data["name"]] = file
+        files[file.data.get("name") or presets.resolve(file.data["extends"]) or name] = file
 
     @cache
     def parse_profiles(version: str) -> tuple[NodeProfile, ...]:
         return tuple(
-            _parse_profile(file, (), KubernetesVersion.parse(version)) for file in files.values()
+            _parse_profile(file, (), KubernetesVersion.parse(version), presets)
+            for file in files.values()
         )
 
     selected -= files.keys()

@@ -26,7 +26,7 @@ from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.findings import Notice
 from qoslint.engine.plugins.registry import PluginRegistry
 from qoslint.engine.registry import RuleSelection, load_pages
-from qoslint.model.nodes.presets import load_node_profiles
+from qoslint.model.nodes.presets import Presets
 from qoslint.model.nodes.profile import parse_supported_version
 from qoslint.render.options import ChartEnvironment, RendererMode
 from qoslint.render.records import HelmParameter
@@ -96,7 +96,7 @@ def configure(
         environments = (_build_environment(options, root),)
         rendering = rendering._replace(charts=dict.fromkeys(find_charts(inputs), environments))
     if nodes := options.get("nodes"):
-        presets = load_node_profiles(plugins.node_profiles)
+        presets = Presets(plugins.node_profiles)
         clusters, documents = override_nodes(nodes, config.clusters, presets, root, origin)
         outdated = set(report_approximate_nodes(config.clusters))
         notices = (notice for notice in config.notices if notice not in outdated)
@@ -104,7 +104,7 @@ def configure(
             clusters=clusters,
             node_documents=documents,
             notices=(
-                *(Notice(item.message) for item in report_approximate_nodes(clusters)),
+                *report_approximate_nodes(clusters),
                 *notices,
             ),
         )

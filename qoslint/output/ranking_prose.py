@@ -19,15 +19,6 @@ def is_count_signal(signal: str) -> bool:
     return signal.endswith(("inodesFree", "pid.available"))
 
 
-def format_size(quantity: str) -> str:
-    """Format bytes in the largest binary unit, rounded to one decimal: `2Gi`, `4.1Gi`."""
-    count = parse_quantity(quantity).value()
-    for suffix, unit in (("Ti", 2**40), ("Gi", 2**30), ("Mi", 2**20), ("Ki", 2**10)):
-        if count >= unit:
-            return f"{count / unit:.1f}{suffix}" if count % unit else f"{count // unit}{suffix}"
-    return f"{count}B" if count else "0"
-
-
 def format_signal_amount(signal: str, text: str) -> str:
     """Format a quantity in Mi, or unchanged for inode and PID signals."""
     return text if is_count_signal(signal) else format_mebibytes(text).replace(".0Mi", "Mi")

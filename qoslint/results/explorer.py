@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from operator import le, sub
 from typing import TypedDict
 
 from qoslint.analysis.eviction.measurements import ClusterMeasurements
@@ -12,7 +11,6 @@ from qoslint.analysis.eviction.population import (
     Population,
     build_population,
     get_allocatable,
-    get_request_vector,
 )
 from qoslint.core.text import format_count
 from qoslint.k8s.api.features import Features
@@ -27,6 +25,9 @@ from qoslint.model.admission.effective_pod import (
     EffectivePod,
     EvaluatedWorkload,
     explain_unknown_rank,
+)
+from qoslint.model.nodes.fit import (
+    select_fitting,
 )
 from qoslint.model.nodes.kubelet import Kubelet
 from qoslint.model.nodes.placement import DAEMON_SET
@@ -224,16 +225,16 @@ def _serialize_node(
 
 def _select_fitting_members(population: Population, kubelet: Kubelet) -> Iterator[int]:
     """Yield the indexes of the pods known to share the node, or else of a set that fits on it."""
-    free = [quantity.nanos for quantity in get_allocatable(kubelet).values()]
+    if population.known:
+        yield from range(len(population.members))
+        return
     daemon_sets_first = sorted(
         enumerate(population.members),
         key=lambda item: item[1].evaluated.workload.object.kind != DAEMON_SET,
     )
-    for index, member in daemon_sets_first:
-        requests = get_request_vector(member, kubelet)
-        if population.known or all(map(le, requests, free)):
-            free = list(map(sub, free, requests))
-            yield index
+    requests = (member.requests for _, member in daemon_sets_first)
+    for position in select_fitting(requests, get_allocatable(kubelet)):
+        yield daemon_sets_first[position][0]
 
 
 def _serialize_thresholds(kubelet: Kubelet) -> Iterator[ExplorerThreshold]:

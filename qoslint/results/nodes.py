@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import TypeAlias, TypedDict
 
-from qoslint.core.errors import UsageError, format_suggestion
+from qoslint.core.errors import UsageError
 from qoslint.core.findings import HERE, FieldRef
 from qoslint.core.schema import Json
 from qoslint.k8s.api.features import DEFAULT_VERSION, Features, KubernetesVersion, resolve_features
@@ -24,7 +24,7 @@ from qoslint.model.nodes.kubelet import (
     find_configured_threshold,
     get_threshold_origin,
 )
-from qoslint.model.nodes.presets import ProviderData, load_providers
+from qoslint.model.nodes.presets import Presets, load_provider
 from qoslint.model.nodes.profile import NO_PROFILE_HELP, parse_node_profile
 from qoslint.results.common import (
     LocationJson,
@@ -359,36 +359,21 @@ def _group_profiles(
         yield cluster_features.version, kubelet, names
 
 
-def build_presets_document(
-    presets: Mapping[str, Json], selected: Collection[str] = ()
-) -> NodesDocument:
-    """Build the document of the `selected` presets, or all, at the default version.
-
-    Raises:
-        UsageError: A selected preset is unknown.
-    """
-    for name in selected:
-        if name not in presets:
-            raise UsageError(f"unknown preset {name!r}{format_suggestion(name, presets)}")
-    providers = {provider["name"]: provider for provider in load_providers()}
+def build_presets_document(presets: Presets, names: Iterable[str]) -> NodesDocument:
+    """Build the document of the named presets at the default version."""
     return {
         "schemaVersion": _SCHEMA_VERSION,
         "nodes": [],
         "presets": [
-            _serialize_preset(data, providers.get(name.partition("/")[0]))
-            for name, data in presets.items()
-            if not selected or name in selected
+            _serialize_preset(presets[name], presets.find_provider(name)) for name in names
         ],
     }
 
 
-def _serialize_preset(data: Mapping[str, Json], provider: ProviderData | None) -> PresetJson:
+def _serialize_preset(data: Mapping[str, Json], provider: str | None) -> PresetJson:
     node = parse_node_profile(data, DEFAULT_VERSION, FieldRef(HERE, ()))
-    shape = node.name.partition("/")[2]
-    machine = provider["machines"].get(shape) if provider else None
-    # A plugin may replace a preset with its own profile.
-    origin = provider if machine else None
-    size = {"cpu": machine["cpu"], "memory": machine["memory"]} if machine else {}
+    origin = load_provider(provider) if provider else None
+    size = {CPU: data["capacity"][CPU], MEMORY: data["approximate"][MEMORY]} if origin else {}
     return {
         "product": origin["product"] if origin else None,
         "versions": origin["versions"] if origin else None,

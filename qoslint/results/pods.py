@@ -14,7 +14,8 @@ from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.admission.pod_evaluation import PodEvaluation
 from qoslint.model.admission.summary import REJECTED, UNKNOWN, explain_status, get_pod_status
 from qoslint.model.manifests.selectors import LabelRequirements, matches_labels
-from qoslint.model.nodes.placement import OS_LABEL, explain_node_mismatch
+from qoslint.model.nodes.placement import explain_node_mismatch
+from qoslint.model.nodes.profile import OS_LABEL
 
 QOS_VALUES = ("Guaranteed", "Burstable", "BestEffort", "Rejected", "Unknown")
 _STATUS_NAMES = {REJECTED: "Rejected", UNKNOWN: "Unknown"}

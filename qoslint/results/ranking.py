@@ -8,7 +8,7 @@ from typing import TypedDict
 
 from qoslint.analysis.eviction.bounds import Witness
 from qoslint.analysis.eviction.node_ranking import NodeRanking, format_qualified_name
-from qoslint.analysis.eviction.population import Population, RequestExcess
+from qoslint.analysis.eviction.population import Population
 from qoslint.analysis.eviction.preemption import compute_preemption_order
 from qoslint.analysis.eviction.ranking import RankBound, RankingRow
 from qoslint.analysis.eviction.usage import DefaultUsage, SignalPressure
@@ -18,6 +18,9 @@ from qoslint.k8s.eviction.ranking import usage_to_quantity
 from qoslint.k8s.gocompat.duration import format_duration
 from qoslint.k8s.kubelet.thresholds import Signal, Threshold
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.model.nodes.fit import (
+    RequestExcess,
+)
 from qoslint.model.nodes.kubelet import find_configured_threshold
 from qoslint.model.nodes.profile import get_capacity_key
 from qoslint.results.common import QuantitiesJson, serialize_quantities

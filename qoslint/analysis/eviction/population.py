@@ -10,14 +10,20 @@ from itertools import chain, repeat
 from typing import NamedTuple
 
 from qoslint.core.span import FieldPath
-from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, MEMORY, ResourceList, is_hugepage
-from qoslint.k8s.api.pod_resources import pod_requests
-from qoslint.k8s.api.quantity import ZERO, QuantityFormat, quantity_from_nanos
+from qoslint.k8s.api.pod import ResourceList
+from qoslint.k8s.api.quantity import ZERO, quantity_from_nanos
 from qoslint.k8s.kubelet.allocatable import PODS
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.admission.pod_evaluation import PodEvaluation
 from qoslint.model.manifests.workloads import FINISHED, SUPERSEDED
+from qoslint.model.nodes.fit import (
+    RequestExcess,
+    Requests,
+    compute_requests,
+    find_excesses,
+    sum_requests,
+)
 from qoslint.model.nodes.kubelet import Kubelet
 from qoslint.model.nodes.placement import DAEMON_SET, explain_node_mismatch
 
@@ -39,38 +45,17 @@ class NodePod(NamedTuple):
     evaluated: EvaluatedWorkload
     evaluation: PodEvaluation
 
+    @property
+    def requests(self) -> Requests:
+        """The requests that the scheduler checks."""
+        return compute_requests(self.evaluation.effective.pod, self.evaluation.features)
+
 
 class ExcludedWorkload(NamedTuple):
     """A workload with no pod on the node, and the reason as a clause."""
 
     evaluated: EvaluatedWorkload
     reason: str
-
-
-class RequestExcess(NamedTuple):
-    """A resource whose total requests exceed allocatable; amounts are in billionths."""
-
-    resource: str
-    requested: int
-    allocatable: int
-
-    @property
-    def requested_text(self) -> str:
-        """The total requests as a canonical quantity."""
-        return format_resource_nanos(self.requested, self.resource)
-
-    @property
-    def allocatable_text(self) -> str:
-        """The allocatable amount as a canonical quantity."""
-        return format_resource_nanos(self.allocatable, self.resource)
-
-
-def format_resource_nanos(nanos: int, resource: str) -> str:
-    """Format billionths of `resource` as a canonical quantity."""
-    in_bytes = resource in (MEMORY, EPHEMERAL_STORAGE) or is_hugepage(resource)
-    return quantity_from_nanos(
-        nanos, QuantityFormat.BINARY_SI if in_bytes else QuantityFormat.DECIMAL_SI
-    ).canonical()
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -107,9 +92,7 @@ def build_population(cluster: EvaluatedCluster, kubelet: Kubelet) -> Population:
         evaluation = evaluations.get(evaluated)
         if evaluation is None:
             excluded.append(ExcludedWorkload(evaluated, _explain_unevaluated(evaluated)))
-        elif reason := get_exclusion_reason(kubelet, evaluated, evaluation) or _explain_oversized(
-            kubelet, evaluation
-        ):
+        elif reason := explain_cannot_host(kubelet, NodePod(evaluated, evaluation)):
             excluded.append(ExcludedWorkload(evaluated, reason))
         else:
             members.append(NodePod(evaluated, evaluation))
@@ -145,19 +128,15 @@ def get_exclusion_reason(
     return explain_node_mismatch(kubelet.node, evaluation.effective.pod, obj.kind)
 
 
-def _explain_oversized(kubelet: Kubelet, evaluation: PodEvaluation) -> str | None:
-    """Return why the pod does not fit even on an empty node, or None.
-
-    `pkg/scheduler/framework/plugins/noderesources/fit.go fitsRequest`, also used by the kubelet.
-    """
-    allocatable = kubelet.max_allocatable
-    for name, quantity in pod_requests(evaluation.effective.pod, kubelet.features).items():
-        available = allocatable.get(name)
-        if available is not None and quantity.nanos > available.nanos:
-            return (
-                f"it requests {name} {format_resource_nanos(quantity.nanos, name)}, but only "
-                f"{format_resource_nanos(available.nanos, name)} is allocatable"
-            )
+def explain_cannot_host(kubelet: Kubelet, member: NodePod) -> str | None:
+    """Return why the pod cannot run even on the profile's largest node when empty, or None."""
+    if reason := get_exclusion_reason(kubelet, *member):
+        return reason
+    for excess in find_excesses(member.requests, kubelet.max_allocatable):
+        return (
+            f"it requests {excess.resource} {excess.requested_text}, but only "
+            f"{excess.allocatable_text} is allocatable"
+        )
     return None
 
 
@@ -170,14 +149,11 @@ def compute_largest_request(
     """
     evaluated = members[index].evaluated
     replicas = sum(other.evaluated is evaluated for other in members)
-    others = [
-        get_request_vector(other, kubelet) for other in members if other.evaluated is not evaluated
-    ]
-    remaining = {}
-    for position, (name, quantity) in enumerate(get_allocatable(kubelet).items()):
-        taken = sum(other[position] for other in others)
-        remaining[name] = quantity_from_nanos((quantity.nanos - taken) // replicas, quantity.format)
-    return ResourceList(remaining)
+    used = sum_requests(other.requests for other in members if other.evaluated is not evaluated)
+    return ResourceList(
+        (name, quantity_from_nanos((quantity.nanos - used[name]) // replicas, quantity.format))
+        for name, quantity in get_allocatable(kubelet).items()
+    )
 
 
 def filter_uniquely_defined(workloads: Iterable[EvaluatedWorkload]) -> Iterator[EvaluatedWorkload]:
@@ -203,7 +179,7 @@ def _create_population(
     excluded: Sequence[ExcludedWorkload],
     kubelet: Kubelet,
 ) -> Population:
-    excess = tuple(find_request_excesses(members, kubelet))
+    excess = tuple(_find_total_excesses(members, kubelet))
     return Population(kind, tuple(members), tuple(excluded), excess)
 
 
@@ -214,7 +190,7 @@ def _expand_replicas(members: Iterable[NodePod], kubelet: Kubelet) -> tuple[Node
     if sum(count for _, count in counts) > max_pods:
         return None
     replicas = tuple(chain.from_iterable(repeat(member, count) for member, count in counts))
-    return None if any(find_request_excesses(replicas, kubelet)) else replicas
+    return None if any(_find_total_excesses(replicas, kubelet)) else replicas
 
 
 def _count_replicas(evaluated: EvaluatedWorkload) -> int:
@@ -225,29 +201,13 @@ def _count_replicas(evaluated: EvaluatedWorkload) -> int:
     return 1 if replicas is None else replicas
 
 
-def find_request_excesses(members: Sequence[NodePod], kubelet: Kubelet) -> Iterator[RequestExcess]:
-    """Yield the resources for which the members' requests exceed allocatable.
-
-    `pkg/scheduler/framework/plugins/noderesources/fit.go fitsRequest`.
-    """
-    sums = map(sum, zip(*(get_request_vector(member, kubelet) for member in members), strict=True))
-    # Without members there are no sums.
-    for total, (name, quantity) in zip(sums, get_allocatable(kubelet).items(), strict=False):
-        if total > quantity.nanos:
-            yield RequestExcess(name, total, quantity.nanos)
-
-
-def get_request_vector(member: NodePod, kubelet: Kubelet) -> tuple[int, ...]:
-    """Return the pod's requests in billionths, in the order of `get_allocatable`."""
-    requests = pod_requests(member.evaluation.effective.pod, kubelet.features)
-    return tuple(
-        10**9 if name == PODS else requests.get(name, ZERO).nanos
-        for name in get_allocatable(kubelet)
-    )
+def _find_total_excesses(members: Sequence[NodePod], kubelet: Kubelet) -> Iterator[RequestExcess]:
+    total = sum_requests(member.requests for member in members)
+    return find_excesses(total, get_allocatable(kubelet))
 
 
 def get_allocatable(kubelet: Kubelet) -> ResourceList:
-    """Return the allocatable resources of a node of the profile."""
+    """Return the allocatable resources of the profile's smallest node."""
     breakdown = kubelet.resources.allocatable
     assert breakdown is not None, "invalid kubelet configurations are rejected earlier"
     return breakdown.allocatable

@@ -4,16 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from functools import cache
-from operator import add, le
 from typing import NamedTuple, TypeVar
 
 from qoslint.analysis.eviction.population import (
     NodePod,
     Population,
     build_population,
+    explain_cannot_host,
     get_allocatable,
-    get_exclusion_reason,
-    get_request_vector,
 )
 from qoslint.analysis.eviction.usage import (
     EvictionCandidate,
@@ -33,6 +31,10 @@ from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import explain_unknown_rank
 from qoslint.model.clusters.expectations import ExpectedCondition
 from qoslint.model.manifests.selectors import PodSelector
+from qoslint.model.nodes.fit import (
+    Requests,
+    find_excesses,
+)
 from qoslint.model.nodes.kubelet import Kubelet
 
 NO_NODES = Undetermined(
@@ -98,12 +100,9 @@ def build_placement_context(cluster: EvaluatedCluster) -> PlacementContext:
 
     @cache
     def pods_on(index: int) -> Mapping[int, NodePod]:
-        kubelet, available = cluster.kubelets[index], capacity(index)
+        kubelet = cluster.kubelets[index]
         return {
-            key: entry
-            for key, entry in known.items()
-            if not get_exclusion_reason(kubelet, *entry)
-            and all(map(le, requests(index, key), available))
+            key: entry for key, entry in known.items() if not explain_cannot_host(kubelet, entry)
         }
 
     @cache
@@ -112,20 +111,16 @@ def build_placement_context(cluster: EvaluatedCluster) -> PlacementContext:
         return NodePressure(kubelet, signal, compute_pressure(kubelet, signal))
 
     @cache
-    def requests(index: int, key: int) -> tuple[int, ...]:
-        return get_request_vector(known[key], cluster.kubelets[index])
-
-    @cache
-    def capacity(index: int) -> tuple[int, ...]:
-        return tuple(entry.nanos for entry in get_allocatable(cluster.kubelets[index]).values())
+    def requests(key: int) -> Requests:
+        return known[key].requests
 
     @cache
     def population_on(index: int) -> Population:
         return build_population(cluster, cluster.kubelets[index])
 
     def can_share(index: int, member: NodePod, other: NodePod) -> bool:
-        both = requests(index, id(member.evaluated)), requests(index, id(other.evaluated))
-        return all(map(le, map(add, *both), capacity(index)))
+        first, second = requests(id(member.evaluated)), requests(id(other.evaluated))
+        return not any(find_excesses(first, get_allocatable(cluster.kubelets[index]), second))
 
     @cache
     def select(pods: PodSelector) -> SelectedPods:

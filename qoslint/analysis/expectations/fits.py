@@ -6,8 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.analysis.eviction.population import (
     NodePod,
-    RequestExcess,
-    find_request_excesses,
+    get_allocatable,
     get_exclusion_reason,
 )
 from qoslint.analysis.expectations.context import (
@@ -25,11 +24,15 @@ from qoslint.analysis.expectations.evaluation import (
 from qoslint.core.errors import format_suggestion_sentence
 from qoslint.core.findings import OBJECT
 from qoslint.core.text import format_count, join_truncated
-from qoslint.k8s.api.pod_resources import pod_requests
-from qoslint.k8s.api.quantity import ZERO, Quantity
 from qoslint.k8s.kubelet.allocatable import PODS
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.clusters.expectations import ExpectFits
+from qoslint.model.nodes.fit import (
+    RequestExcess,
+    find_excesses,
+    format_resource_nanos,
+    sum_requests,
+)
 from qoslint.model.nodes.placement import DAEMON_SET
 
 
@@ -51,12 +54,11 @@ def evaluate_fits(cluster: EvaluatedCluster) -> Iterator[ExpectationResult]:
         if reason := get_exclusion_reason(kubelet, *member):
             return f"{OBJECT} should fit on node {name} but cannot be scheduled there: {reason}."
         neighbors = list_daemons(index, member)
-        requests = pod_requests(member.evaluation.effective.pod, kubelet.features)
-        for excess in find_request_excesses((member, *neighbors), kubelet):
-            request = requests.get(excess.resource, ZERO)
-            # The scheduler ignores resources that the pod does not request.
-            if request.nanos or excess.resource == PODS:
-                return _describe_violation(excess, request, len(neighbors), name)
+        used = sum_requests(daemon.requests for daemon in neighbors)
+        for excess in find_excesses(member.requests, get_allocatable(kubelet), used):
+            return _describe_violation(
+                excess, member.requests[excess.resource], len(neighbors), name
+            )
         return ""
 
     def evaluate(member: NodePod, condition: ExpectFits) -> ExpectationOutcome:
@@ -75,12 +77,12 @@ def evaluate_fits(cluster: EvaluatedCluster) -> Iterator[ExpectationResult]:
     yield from evaluate_expectations(cluster, context, ExpectFits, evaluate)
 
 
-def _describe_violation(
-    excess: RequestExcess, request: Quantity, daemon_sets: int, node: str
-) -> str:
+def _describe_violation(excess: RequestExcess, request: int, daemon_sets: int, node: str) -> str:
     resource = excess.resource
     request_phrase = (
-        f"requests {request.canonical()} of {resource}" if request.nanos else "needs 1 pod slot"
+        "needs 1 pod slot"
+        if resource == PODS
+        else f"requests {format_resource_nanos(request, resource)} of {resource}"
     )
     daemon_phrase = f" with {format_count(daemon_sets, 'DaemonSet')}" if daemon_sets else ""
     return (

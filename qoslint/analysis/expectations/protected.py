@@ -19,7 +19,6 @@ from qoslint.analysis.eviction.population import (
     Population,
     PopulationKind,
     get_allocatable,
-    get_request_vector,
 )
 from qoslint.analysis.eviction.usage import EvictionCandidate, PressureRange
 from qoslint.analysis.expectations.context import (
@@ -91,8 +90,7 @@ def describe_memory_headroom(population: Population, kubelet: Kubelet) -> str:
     budget = next(entry for entry in _iter_memory_budgets(kubelet) if entry.signal is Signal.MEMORY)
     pods, requests = budget.pods, f"at most {_format_nanos(budget.pods)}"
     if population.kind is PopulationKind.ALL:
-        index = [*get_allocatable(kubelet)].index(MEMORY)
-        total = sum(get_request_vector(entry, kubelet)[index] for entry in population.members)
+        total = sum(entry.requests.get(MEMORY, 0) for entry in population.members)
         if total <= budget.pods:
             pods, requests = total, _format_nanos(total)
     return (

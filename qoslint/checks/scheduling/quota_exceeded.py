@@ -55,7 +55,7 @@ def _report_exceeded_quota(
         ref = load.object.field_ref(("spec", "hard", first.key))
     yield Problem(
         ref,
-        f"{name} is too small: its workloads need {totals}.",
+        f"{name} has no room for its pods: they need {totals}.",
         () if not checked else (RelatedField(largest.workload.field_ref(), largest.label),),
         object_label=name if checked else largest.label,
         help=f"Raise the quota or reduce {first.key}: {join_truncated(breakdown)}.",

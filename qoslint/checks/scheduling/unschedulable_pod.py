@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.analysis.scheduling import NodeShortage, UnschedulableWorkload, find_unschedulable
-from qoslint.core.findings import OBJECT, Problem
+from qoslint.core.findings import OBJECT, Problem, Severity
 from qoslint.core.text import format_count
 from qoslint.k8s.api.pod import MEMORY
 from qoslint.k8s.kubelet.allocatable import PODS
@@ -25,18 +25,22 @@ def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
         evaluated = unschedulable.member.evaluated
         if evaluated not in checked:
             continue
+        get_ref = (
+            evaluated.quantity_ref if unschedulable.shortages else evaluated.workload.field_ref
+        )
         yield Problem(
-            evaluated.quantity_ref(unschedulable.path),
+            get_ref(unschedulable.path),
             _build_message(unschedulable),
             object_label=evaluated.label,
+            severity=None if unschedulable.is_certain else Severity.WARNING,
+            help=_build_help(unschedulable),
         )
 
 
 def _build_message(unschedulable: UnschedulableWorkload) -> str:
-    first, *rest = unschedulable.shortages
+    shortages = unschedulable.shortages
     clauses = [
-        _describe_allocatable(first),
-        *(_describe_next_shortage(shortage, first) for shortage in rest),
+        *(_describe_next_shortage(shortage, shortages[0]) for shortage in shortages),
         *(f"node {name} is excluded because {reason}" for name, reason in unschedulable.excluded),
     ]
     hidden = len(clauses) - _MAX_SHOWN
@@ -45,7 +49,33 @@ def _build_message(unschedulable: UnschedulableWorkload) -> str:
         if hidden > 0
         else clauses
     )
-    return f"{OBJECT} {_describe_request(first)} and fits on no node: {'; '.join(shown)}."
+    if not shortages:
+        return f"{OBJECT} matches no node profile: {'; '.join(shown)}."
+    if unschedulable.fits_elsewhere:
+        verb = "does" if unschedulable.is_certain else "may"
+        verdict = f"{verb} not fit on every node that it selects"
+    else:
+        verdict = "fits on no node" if unschedulable.is_certain else "may not fit on any node"
+    return f"{OBJECT} {_describe_request(shortages[0])} and {verdict}: {'; '.join(shown)}."
+
+
+def _build_help(unschedulable: UnschedulableWorkload) -> str:
+    if not unschedulable.shortages:
+        return (
+            "Correct the selector or tolerations, or add the missing labels or profile to `nodes`."
+        )
+    first = unschedulable.shortages[0]
+    node, resource = first.kubelet.node, first.excess.resource
+    if resource != PODS and resource not in node.capacity:
+        return f"If the nodes provide {resource}, add it to the profile's capacity."
+    if unschedulable.fits_elsewhere:
+        return "Lower the requests, or exclude these nodes with a node selector."
+    if node.approximate and resource == MEMORY:
+        return (
+            f"Lower the request or use larger nodes. The estimate for {node.name} assumes maxPods "
+            f"{first.kubelet.configuration.max_pods}; `qoslint nodes --from` gives exact profiles."
+        )
+    return ""
 
 
 def _describe_request(shortage: NodeShortage) -> str:
@@ -64,7 +94,10 @@ def _describe_next_shortage(shortage: NodeShortage, first: NodeShortage) -> str:
 
 def _describe_allocatable(shortage: NodeShortage) -> str:
     kubelet, excess = shortage.kubelet, shortage.excess
-    qualifier = "at most " if kubelet.node.approximate and excess.resource == MEMORY else ""
+    qualifier = ""
+    if kubelet.node.approximate and excess.resource == MEMORY:
+        is_maximum = excess.allocatable == kubelet.max_allocatable[MEMORY].nanos
+        qualifier = "at most " if is_maximum else "about "
     clause = f"node {kubelet.node.name} has {qualifier}{excess.allocatable_text} allocatable"
     if not shortage.daemon_count:
         return clause

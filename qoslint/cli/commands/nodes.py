@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 
 import click
 
@@ -17,7 +17,7 @@ from qoslint.config.overrides import Options
 from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.findings import Notice
 from qoslint.model.nodes.live_nodes import format_profiles_yaml
-from qoslint.model.nodes.presets import build_preset_aliases, load_node_profiles
+from qoslint.model.nodes.presets import Presets, build_preset_aliases
 from qoslint.output.commands.nodes import render_nodes
 from qoslint.results.nodes import build_presets_document
 
@@ -25,7 +25,9 @@ from qoslint.results.nodes import build_presets_document
 @click.command("nodes", cls=GroupedCommand)
 @click.argument("paths", nargs=-1, metavar="[PATH|PRESET]...", shell_complete=complete_files)
 @load_options("config", "nodes", "kube_version")
-@click.option("--presets", is_flag=True, help="List the built-in node presets.")
+@click.option(
+    "--presets", is_flag=True, help="List the presets, or those whose name contains an argument."
+)
 @click.option(
     "--from",
     "imports",
@@ -48,15 +50,18 @@ def command(
     Examples:
       qoslint nodes
       qoslint nodes eks/m5.large n2-standard-8
+      qoslint nodes --presets m7g
       kubectl get nodes -o json | qoslint nodes --from -
     """
     if sum(map(bool, (options["nodes"], presets, imports))) > 1:
         raise UsageError("--node, --presets and --from are mutually exclusive")
-    profiles = load_node_profiles(load_plugins().node_profiles)
+    profiles = Presets(load_plugins().node_profiles)
     if imports:
         _print_imported_profiles((*imports, *paths), output)
     elif presets:
-        output.print(build_presets_document(profiles), render_nodes)
+        output.print(
+            build_presets_document(profiles, _search_presets(paths, profiles)), render_nodes
+        )
     elif names := _parse_preset_names(paths, profiles):
         if options["nodes"] or options["kube_version"]:
             raise UsageError("to combine a preset with other options, pass it as --node PRESET")
@@ -69,16 +74,28 @@ def command(
     return 0
 
 
-def _parse_preset_names(arguments: Sequence[str], presets: Collection[str]) -> list[str]:
+def _search_presets(terms: Sequence[str], presets: Presets) -> list[str]:
+    names = [
+        name for name in presets if any(term.lower() in name.lower() for term in terms or [""])
+    ]
+    if not names:
+        raise UsageError(f"no preset name contains {' or '.join(map(repr, terms))}")
+    return names
+
+
+def _parse_preset_names(arguments: Sequence[str], presets: Presets) -> list[str]:
     """Return the presets that the arguments name, or nothing if they are paths."""
-    aliases = build_preset_aliases(presets)
-    names = [argument for argument in arguments if not os.path.lexists(argument)]
-    for name in names:
-        if name.lower() not in aliases:
-            raise UsageError(f"unknown preset or path {name!r}{format_suggestion(name, aliases)}")
+    names = []
+    for argument in arguments:
+        if os.path.lexists(argument):
+            continue
+        if (name := presets.resolve(argument)) is None:
+            hint = format_suggestion(argument, build_preset_aliases(presets))
+            raise UsageError(f"unknown preset or path {argument!r}{hint}")
+        names.append(name)
     if names and len(names) < len(arguments):
         raise UsageError("presets and paths are mutually exclusive")
-    return [aliases[name.lower()] for name in names]
+    return list(dict.fromkeys(names))
 
 
 def _print_imported_profiles(files: tuple[str, ...], output: Output) -> None:

@@ -165,6 +165,8 @@ def _validate_kind_tables(items: Iterable[object]) -> Iterator[Json]:
 
 def _validate_profiles(items: Iterable[object]) -> Iterator[Json]:
     for label, profile in _validate_items("qoslint_node_profiles", "node-profile", items):
+        if "extends" in profile:
+            raise PluginError(f"{label}: plugins cannot use extends; set name and capacity")
         try:
             parse_node_profile(profile, DEFAULT_VERSION, _NO_REF)
         except ProfileError as error:

@@ -25,13 +25,12 @@ from qoslint.model.nodes.configuration import (
 )
 from qoslint.model.nodes.kubelet import Kubelet, thaw_json
 from qoslint.model.nodes.kubelet_sources import (
-    INSTANCE_TYPE_LABEL,
     KUBELET_SOURCE_READERS,
     DefaultsProvider,
     KubeletSource,
     read_kubelet_sources,
 )
-from qoslint.model.nodes.profile import KubeletField, NodeProfile
+from qoslint.model.nodes.profile import INSTANCE_TYPE_LABEL, KubeletField, NodeProfile
 from qoslint.source.paths import is_under_any
 
 _TYPE_META = {"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration"}
@@ -113,7 +112,7 @@ def _evaluate_source(
     if not owning_specs and any(is_under_any(spec.context, file) for spec in specs):
         return  # context files are not checked
     for spec in owning_specs or specs:
-        gates = resolve_features(spec.kubernetes)
+        gates = resolve_features(spec.kubernetes, spec.feature_gates)
         configuration = _validate_source(source, values, gates, spec.name if owning_specs else "")
         # The node profiles of a declared cluster do not apply to files outside it.
         nodes = spec.nodes if owning_specs or not spec.declared else ()

@@ -17,7 +17,7 @@ from qoslint.k8s.api.pod import (
     is_node_critical_pod,
 )
 from qoslint.k8s.api.qos import GuaranteedObstacle
-from qoslint.k8s.api.quantity import Quantity, QuantityFormat, new_quantity
+from qoslint.k8s.api.quantity import Quantity, QuantityFormat, new_quantity, parse_quantity
 from qoslint.model.admission.steps import AdmissionStep
 from qoslint.model.manifests.objects import CONTAINER_LISTS
 from qoslint.model.manifests.workloads import Workload
@@ -31,6 +31,21 @@ _CONTAINER_NOUNS = {
     ContainerType.INIT: "init container",
     ContainerType.SIDECAR: "sidecar",
 }
+
+
+def format_size(quantity: str) -> str:
+    """Format bytes in the largest binary unit, rounded to one decimal: `2Gi`, `4.1Gi`."""
+    count = parse_quantity(quantity).value()
+    for suffix, unit in (("Ti", 2**40), ("Gi", 2**30), ("Mi", 2**20), ("Ki", 2**10)):
+        if count >= unit:
+            return f"{count / unit:.1f}{suffix}" if count % unit else f"{count // unit}{suffix}"
+    return f"{count}B" if count else "0"
+
+
+def format_size_range(minimum: str, maximum: str) -> str:
+    """Format two byte quantities as a rounded range: `30.6-32Gi`."""
+    upper = format_size(maximum)
+    return f"{format_size(minimum).removesuffix(upper[-2:])}-{upper}"
 
 
 def format_exact_bytes(count: int) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
@@ -161,7 +162,7 @@ class NodeConfiguration:
         """Return whether `kubeReserved` or `systemReserved` reserves some of the resource."""
         declared = (self.fields[name].value for name in RESERVATION_FIELDS if name in self.fields)
         return any(
-            isinstance(value, Mapping) and value.get(resource) not in (None, ("0"))
+            isinstance(value, Mapping) and re.match(r"[+0.]*[1-9]", str(value.get(resource)))
             for value in declared
         )
 

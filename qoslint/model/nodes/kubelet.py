@@ -27,11 +27,16 @@ from qoslint.k8s.kubelet.thresholds import (
     Threshold,
     parse_threshold_config,
 )
-from qoslint.model.nodes.profile import INODES, NodeProfile, ProfileError, get_capacity_key
+from qoslint.model.nodes.profile import (
+    INODES,
+    MAX_PODS,
+    NodeProfile,
+    ProfileError,
+    get_capacity_key,
+)
 
 _TYPE_META = {"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration"}
 _PODS = "pods"
-_MAX_PODS_FIELD = "maxPods"
 _RESERVABLE_RESOURCES = (CPU, MEMORY, EPHEMERAL_STORAGE, "pid")
 _FIELDS_BY_STEP: Mapping[str, tuple[str, ...]] = {
     "kubeReserved": ("kubeReserved",),
@@ -128,7 +133,7 @@ def build_kubelet(node: NodeProfile, features: Features) -> Kubelet:
 
     values = {name: thaw_json(kubelet_field.value) for name, kubelet_field in node.kubelet.items()}
     if _PODS in node.capacity:
-        values.setdefault(_MAX_PODS_FIELD, node.capacity[_PODS].value())
+        values.setdefault(MAX_PODS, node.capacity[_PODS].value())
     try:
         configuration = decode_kubelet_configuration({**_TYPE_META, **values}, features)
     except KubeletConfigurationError as error:

@@ -12,7 +12,7 @@ from qoslint.core.findings import FieldRef, ObjectId
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.model.manifests.objects import KubeObject, as_list, as_mapping, as_str, iter_objects
 from qoslint.model.nodes.kubelet_flags import parse_kubelet_flags, split_flag
-from qoslint.model.nodes.profile import KubeletField, build_kubelet_fields
+from qoslint.model.nodes.profile import INSTANCE_TYPE_LABEL, KubeletField, build_kubelet_fields
 from qoslint.source.document import Document
 
 
@@ -49,12 +49,13 @@ class KubeletSource(NamedTuple):
     defaults: DefaultsProvider = DefaultsProvider.KUBELET
     node_group: str = ""
     """The node group's name, which is matched against profile names."""
+    image: str = "eks"
+    """The preset provider that describes the machine image, if `defaults` is `IMAGE`."""
 
 
 KubeletSourceReader: TypeAlias = Callable[[KubeObject], Iterator[KubeletSource]]
 
 _META_KEYS = frozenset({"apiVersion", "kind", "metadata"})
-INSTANCE_TYPE_LABEL = "node.kubernetes.io/instance-type"
 
 
 def find_kubelet_sources(document: Document) -> Iterator[KubeletSource]:
@@ -101,6 +102,15 @@ def _read_embedded(
     yield KubeletSource(
         _format_name(obj), obj.field_ref(), _read_fields(obj, path), defaults=defaults
     )
+
+
+def _read_aks_node_class(obj: KubeObject) -> Iterator[KubeletSource]:
+    """See `pkg/apis/v1beta1/aksnodeclass.go` of Azure/karpenter-provider-azure."""
+    (source,) = _read_embedded(("spec", "kubelet"), DefaultsProvider.IMAGE, obj)
+    fields = dict(source.fields)
+    if max_pods := _read_fields(obj, ("spec",)).get("maxPods"):
+        fields["maxPods"] = max_pods
+    yield source._replace(fields=fields, image="aks")
 
 
 def _read_node_pool(obj: KubeObject) -> Iterator[KubeletSource]:
@@ -255,9 +265,7 @@ KUBELET_SOURCE_READERS: Mapping[tuple[str, str], KubeletSourceReader] = MappingP
         ("karpenter.k8s.aws", "EC2NodeClass"): partial(
             _read_embedded, ("spec", "kubelet"), DefaultsProvider.IMAGE
         ),
-        ("karpenter.azure.com", "AKSNodeClass"): partial(
-            _read_embedded, ("spec", "kubelet"), DefaultsProvider.IMAGE
-        ),
+        ("karpenter.azure.com", "AKSNodeClass"): _read_aks_node_class,
         ("eksctl.io", "ClusterConfig"): _read_eksctl,
         ("node.eks.aws", "NodeConfig"): _read_eks_node_config,
         ("kubeadm.k8s.io", "InitConfiguration"): partial(_read_kubeadm, ((),)),

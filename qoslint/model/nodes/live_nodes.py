@@ -8,13 +8,21 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from typing import NamedTuple
 
 from qoslint.core.errors import UsageError
 from qoslint.core.schema import Json
 from qoslint.core.span import get_at_path
-from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, MEMORY
-from qoslint.k8s.api.quantity import Quantity, QuantityError, quantity_from_json
+from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, MEMORY, is_hugepage
+from qoslint.k8s.api.quantity import (
+    Quantity,
+    QuantityError,
+    QuantityFormat,
+    quantity_from_json,
+    quantity_from_nanos,
+)
+from qoslint.k8s.kubelet.thresholds import Signal, get_default_eviction_hard, parse_threshold_config
 from qoslint.model.manifests.objects import as_list, as_mapping, as_str, as_str_map
 from qoslint.model.nodes.kubelet_flags import KUBELET_FLAGS
 from qoslint.source.edit.changes import UnsafeEditError
@@ -40,8 +48,9 @@ _TRANSIENT_TAINT_PREFIXES = (
 """Taints that reflect the state of a node rather than its type."""
 _VARYING_RESOURCES = (MEMORY, EPHEMERAL_STORAGE)
 """Capacities that vary slightly between machines of one type."""
-_WITHHELD_BY_DEFAULT = 100 * 2**20
-"""Bytes of memory that the default hard threshold keeps free, if nothing is reserved."""
+_EVICTION_SIGNALS = {MEMORY: Signal.MEMORY, EPHEMERAL_STORAGE: Signal.NODEFS}
+_RESERVATION_STEP = 2**24 * 10**9
+"""16Mi in billionths. Percentage thresholds make memory reservations vary slightly in a pool."""
 _RELEVANT_KUBELET_FIELDS = frozenset(flag.field for flag in KUBELET_FLAGS.values()) | {
     "evictionHard",
     "memoryReservationPolicy",
@@ -73,8 +82,8 @@ class _LiveNode(NamedTuple):
     name: str
     common: Mapping[str, Json]
     varying: Mapping[str, Quantity]
-    has_custom_reservation: bool
-    """Whether allocatable memory differs from what the Kubernetes defaults give."""
+    withheld: Mapping[str, int]
+    """Billionths of CPU, memory and storage that reservations and hard thresholds deduct."""
 
 
 def import_node_profiles(documents: Iterable[Json]) -> ImportedProfiles:
@@ -97,19 +106,22 @@ def import_node_profiles(documents: Iterable[Json]) -> ImportedProfiles:
     if not nodes:
         missing = "/configz output has no node capacity" if configs else "No nodes found"
         raise NodeImportError(f"{missing}; pass the output of `kubectl get nodes -o json`.")
-    kubelet = {"kubelet": _extract_kubelet_fields(configs[0])} if configs else {}
-    by_attributes: dict[str, list[_LiveNode]] = {}
+    groups: dict[str, list[_LiveNode]] = {}
     for node in nodes:
-        by_attributes.setdefault(json.dumps(node.common, sort_keys=True), []).append(node)
-    groups = list(by_attributes.values())
-    names = list(_name_groups(groups))
-    return ImportedProfiles(
-        tuple(
-            {"name": name, **_build_profile(group), **kubelet}
-            for name, group in zip(names, groups, strict=True)
-        ),
-        () if configs else tuple(_build_notes(names, groups)),
-    )
+        reserved = node.withheld.get(CPU), node.withheld.get(MEMORY, 0) // _RESERVATION_STEP
+        groups.setdefault(json.dumps((node.common, reserved), sort_keys=True), []).append(node)
+    profiles, notes = [], []
+    for name, group in zip(_name_groups(groups.values()), groups.values(), strict=True):
+        kubelet = _extract_kubelet_fields(configs[0]) if configs else _infer_kubelet_fields(group)
+        profiles.append(
+            {"name": name, **_build_profile(group), **({"kubelet": kubelet} if kubelet else {})}
+        )
+        if kubelet and not configs:
+            notes.append(
+                f"The kubelet fields of {name} are inferred from allocatable. For exact values, "
+                f"add `kubectl get --raw /api/v1/nodes/{group[0].name}/proxy/configz`."
+            )
+    return ImportedProfiles(tuple(profiles), tuple(notes))
 
 
 def format_profiles_yaml(imported: ImportedProfiles) -> str:
@@ -157,9 +169,7 @@ def _parse_node(node: Mapping[str, object]) -> _LiveNode:
         name,
         {key: value for key, value in common.items() if value},
         {key: capacity[key] for key in _VARYING_RESOURCES if key in capacity},
-        _has_custom_reservation(
-            capacity[MEMORY], get_at_path(node, ("status", "allocatable", MEMORY))
-        ),
+        dict(_compute_withheld(capacity, as_mapping(get_at_path(node, ("status", "allocatable"))))),
     )
 
 
@@ -185,14 +195,46 @@ def _parse_taints(reported: Iterable[object]) -> Iterator[Json]:
             yield {key: value for key, value in taint.items() if value}
 
 
-def _has_custom_reservation(capacity: Quantity, allocatable: object) -> bool:
-    if not isinstance(allocatable, str):
-        return False
-    try:
-        allocatable_memory = quantity_from_json(allocatable)
-    except QuantityError:
-        return False
-    return capacity.value() - allocatable_memory.value() != _WITHHELD_BY_DEFAULT
+def _compute_withheld(
+    capacity: Mapping[str, Quantity], allocatable: Mapping[str, object]
+) -> Iterator[tuple[str, int]]:
+    hugepages = sum(size.nanos for name, size in capacity.items() if is_hugepage(name))
+    for name in (CPU, *_VARYING_RESOURCES):
+        if name in capacity and allocatable.get(name) is not None:
+            with suppress(QuantityError):
+                withheld = capacity[name].nanos - quantity_from_json(allocatable[name]).nanos
+                yield name, max(0, withheld - (hugepages if name == MEMORY else 0))
+
+
+def _infer_kubelet_fields(group: list[_LiveNode]) -> dict[str, Json]:
+    """Return kubelet fields that reproduce the allocatable resources of the smallest node.
+
+    A Node shows only the sum of its reservations and hard threshold. The default threshold is
+    assumed unless the sum is below it.
+    """
+    defaults = get_default_eviction_hard(group[0].common.get("os", "linux"))
+    reserved, lowered = {}, {}
+    for name in group[0].withheld:
+        node = min(
+            (node for node in group if name in node.withheld),
+            key=lambda node: node.varying.get(name, node.varying[MEMORY]).nanos,
+        )
+        withheld, unit = node.withheld[name], QuantityFormat.DECIMAL_SI
+        if signal := _EVICTION_SIGNALS.get(name):
+            unit = QuantityFormat.BINARY_SI
+            threshold = parse_threshold_config({signal: defaults[signal]})[0]
+            default = threshold.resolve(node.varying[name].value()).nanos
+            if withheld < default:
+                lowered[str(signal)] = (
+                    str(quantity_from_nanos(withheld, unit)) if withheld else "0%"
+                )
+            withheld -= default
+        if withheld > 0:
+            reserved[name] = str(quantity_from_nanos(withheld, unit))
+    hard = {str(signal): value for signal, value in defaults.items()} | lowered if lowered else {}
+    return {
+        key: value for key, value in (("kubeReserved", reserved), ("evictionHard", hard)) if value
+    }
 
 
 def _name_groups(groups: Iterable[list[_LiveNode]]) -> Iterator[str]:
@@ -227,15 +269,6 @@ def _build_profile(group: list[_LiveNode]) -> dict[str, Json]:
 
 def _get_nanos(quantity: Quantity) -> int:
     return quantity.nanos
-
-
-def _build_notes(names: Iterable[str], groups: Iterable[list[_LiveNode]]) -> Iterator[str]:
-    for name, group in zip(names, groups, strict=True):
-        if any(node.has_custom_reservation for node in group):
-            yield (
-                f"The kubelet of {name} has non-default reservations; add its configuration from "
-                f"`kubectl get --raw /api/v1/nodes/{group[0].name}/proxy/configz`."
-            )
 
 
 def _extract_kubelet_fields(config: Mapping[str, object]) -> dict[str, Json]:

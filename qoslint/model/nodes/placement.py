@@ -7,31 +7,42 @@ from collections.abc import Mapping
 from qoslint.k8s.api.pod import NodeSelectorTerm, Pod
 from qoslint.k8s.api.scheduling import (
     DAEMON_SET_TOLERATIONS,
+    NO_EXECUTE,
     find_unmatched_node_selector,
     find_untolerated_taint,
     matches_required_affinity,
 )
-from qoslint.model.nodes.profile import NodeProfile
+from qoslint.model.nodes.profile import ARCH_LABEL, INSTANCE_TYPE_LABEL, OS_LABEL, NodeProfile
 
-OS_LABEL = "kubernetes.io/os"
 HOSTNAME_LABEL = "kubernetes.io/hostname"
 DAEMON_SET = "DaemonSet"
+
+_LABEL_ALIASES = (
+    (HOSTNAME_LABEL,),
+    (OS_LABEL, "beta.kubernetes.io/os"),
+    (ARCH_LABEL, "beta.kubernetes.io/arch"),
+    (INSTANCE_TYPE_LABEL, "beta.kubernetes.io/instance-type"),
+    ("topology.kubernetes.io/zone", "failure-domain.beta.kubernetes.io/zone"),
+    ("topology.kubernetes.io/region", "failure-domain.beta.kubernetes.io/region"),
+)
+"""`staging/src/k8s.io/kubelet/pkg/apis/well_known_labels.go kubeletLabels`, grouped by value."""
+_WELL_KNOWN_LABELS = frozenset(key for aliases in _LABEL_ALIASES for key in aliases)
 
 
 def explain_node_mismatch(node: NodeProfile, pod: Pod, kind: str) -> str | None:
     """Return a clause on why the pod cannot run on the profile's nodes, or None if it may.
 
-    `kind` is the workload's kind. Node names are unknown, so requirements on them are assumed to
-    match. A pod with `nodeName` bypasses the scheduler, so taints are not checked for it.
+    `kind` is the workload's kind. Requirements on the node name, or on well-known labels that the
+    profile omits, are assumed to match.
     """
     if pod.os not in (None, node.os):
         return f"it requires {pod.os}"
-    labels = {OS_LABEL: node.os, **node.labels}
+    labels = _get_labels(node, pod)
     selected = pod._replace(
         node_selector=tuple(
             (key, value)
             for key, value in pod.node_selector
-            if key != HOSTNAME_LABEL or key in labels
+            if key not in _WELL_KNOWN_LABELS or key in labels
         )
     )
     if missing := find_unmatched_node_selector(selected, labels):
@@ -40,54 +51,60 @@ def explain_node_mismatch(node: NodeProfile, pod: Pod, kind: str) -> str | None:
         return f"its nodeSelector requires {key}: {value}, but the node {actual}"
     if not _matches_affinity(pod, labels, node.name):
         return "its required node affinity does not match the node's labels"
-    if pod.node_name:
+    taints = node.taints
+    if pod.static or pod.mirror:
         return None
+    if pod.node_name:
+        # Only the kubelet checks this pod (`pkg/kubelet/lifecycle/predicate.go generalFilter`).
+        taints = tuple(taint for taint in taints if taint.effect == NO_EXECUTE)
     implicit_tolerations = DAEMON_SET_TOLERATIONS if kind == DAEMON_SET else ()
-    if taint := find_untolerated_taint((*pod.tolerations, *implicit_tolerations), node.taints):
+    if taint := find_untolerated_taint((*pod.tolerations, *implicit_tolerations), taints):
         value = f"={taint.value}" if taint.value else ""
         return f"it does not tolerate the taint {taint.key}{value}:{taint.effect}"
     return None
 
 
-def is_pinned_to_nodes(pod: Pod) -> bool:
-    """Return whether the pod selects nodes by name."""
-    expressions = (
-        requirement
-        for term in pod.required_node_affinity or ()
-        for requirement in term.match_expressions
-    )
-    fields = (
-        requirement
-        for term in pod.required_node_affinity or ()
-        for requirement in term.match_fields
-    )
-    labels = (
-        *(key for key, _ in pod.node_selector),
-        *(requirement.key for requirement in expressions),
-    )
-    return bool(pod.node_name) or HOSTNAME_LABEL in labels or any(True for _ in fields)
+def is_match_assumed(node: NodeProfile, pod: Pod) -> bool:
+    """Return whether the pod selects nodes by name, or by a well-known label of unknown value."""
+    terms = pod.required_node_affinity or ()
+    keys = {key for key, _ in pod.node_selector}
+    keys.update(requirement.key for term in terms for requirement in term.match_expressions)
+    unknown = (keys & _WELL_KNOWN_LABELS) - _get_labels(node, pod).keys()
+    return bool(pod.node_name or unknown) or any(term.match_fields for term in terms)
+
+
+def _get_labels(node: NodeProfile, pod: Pod) -> Mapping[str, str]:
+    """Return the profile's labels with their aliases, if the pod selects by any."""
+    if not pod.node_selector and not pod.required_node_affinity:
+        return {}
+    labels = {OS_LABEL: node.os, **node.labels}
+    implied = {
+        alias: labels[key]
+        for aliases in _LABEL_ALIASES
+        for key in aliases
+        if key in labels
+        for alias in aliases
+    }
+    return implied | labels
 
 
 def _matches_affinity(pod: Pod, labels: Mapping[str, str], name: str) -> bool:
-    """Return whether any term matches, assuming that node name requirements do."""
+    """Return whether any term matches, assuming that requirements on unknown values do."""
     terms = pod.required_node_affinity
     if terms is None:
         return True
-    without_hostname = tuple(
+    decidable = tuple(
         NodeSelectorTerm(
             tuple(
                 requirement
                 for requirement in term.match_expressions
-                if requirement.key != HOSTNAME_LABEL or requirement.key in labels
+                if requirement.key not in _WELL_KNOWN_LABELS or requirement.key in labels
             )
         )
         for term in terms
     )
     if any(
-        not any(term) and any(original)
-        for term, original in zip(without_hostname, terms, strict=True)
+        not any(term) and any(original) for term, original in zip(decidable, terms, strict=True)
     ):
-        return True  # the term constrains only the node name
-    return matches_required_affinity(
-        pod._replace(required_node_affinity=without_hostname), labels, name
-    )
+        return True  # the term constrains only unknown values
+    return matches_required_affinity(pod._replace(required_node_affinity=decidable), labels, name)

@@ -8,6 +8,7 @@ formulas use whole MiB and millicores.
 from __future__ import annotations
 
 import functools
+import statistics
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from types import MappingProxyType
@@ -15,7 +16,9 @@ from typing import Any, NamedTuple, TypeAlias
 
 from qoslint.core.package_data import find_data_dir
 from qoslint.core.schema import Json
-from qoslint.k8s.api.quantity import parse_quantity
+from qoslint.k8s.api.pod import CPU, MEMORY
+from qoslint.k8s.api.quantity import ZERO
+from qoslint.model.nodes.profile import ARCH_LABEL, INSTANCE_TYPE_LABEL, NodeProfile
 from qoslint.source.document import load_yaml
 
 _MIB_PER_GIB = 1024
@@ -61,9 +64,8 @@ def compute_eks_reserved(machine: MachineSize) -> Mapping[str, str]:
 def compute_gke_reserved(machine: MachineSize) -> Mapping[str, str]:
     """Return an upper bound for `kubeReserved` on GKE Standard.
 
-    See https://cloud.google.com/kubernetes-engine/docs/concepts/plan-node-sizes (2026). GKE applies
-    the tiers to the reported memory, a few percent below the nominal size, and may reserve less
-    since 1.37.
+    See https://cloud.google.com/kubernetes-engine/docs/concepts/plan-node-sizes (2026). GKE may
+    reserve less since 1.37.
     """
     small = machine.mebibytes < _MIB_PER_GIB
     memory = 255 if small else _sum_tiers(machine.mebibytes, _MEMORY_TIERS)
@@ -110,28 +112,81 @@ def _sum_tiers(amount: int, tiers: Iterable[tuple[int | None, int]]) -> int:
 ProviderData: TypeAlias = Mapping[str, Any]
 """The data of one provider's machines."""
 
-_KIB = 1024
-_MIB = 1024 * 1024
+
+class InstanceType(NamedTuple):
+    """One size of a family in a provider's data."""
+
+    family: Mapping[str, Any]
+    size: MachineSize
+    gpus: int
 
 
-def load_node_profiles(extra: Mapping[str, Json]) -> Mapping[str, Json]:
-    """Return the profile data of the presets by name, extended or overridden by `extra`."""
-    return MappingProxyType({**load_presets(), **extra})
+class Presets(Mapping[str, Json]):
+    """Profile data by preset name, such as `eks/m5.large`. A lookup reads only one provider."""
+
+    def __init__(self, extra: Mapping[str, Json] = MappingProxyType({})) -> None:
+        """Add `extra`, the profiles of plugins, which override built-in presets."""
+        self._extra = extra
+
+    def __getitem__(self, name: str) -> Json:
+        """Build the data of one profile."""
+        if name in self._extra:
+            return self._extra[name]
+        provider, _, instance_type = name.partition("/")
+        return _build_profile(provider, instance_type)
+
+    def __iter__(self) -> Iterator[str]:
+        """Yield all names, which reads every provider."""
+        builtin = (
+            f"{provider}/{name}"
+            for provider in list_providers()
+            for name in load_instance_types(provider)
+        )
+        return iter(dict.fromkeys((*builtin, *self._extra)))
+
+    def __len__(self) -> int:
+        """Count the presets."""
+        return sum(1 for _ in self)
+
+    def resolve(self, name: str) -> str | None:
+        """Return the full name of a preset or instance type in any letter case, or None."""
+        return name if name in self else build_preset_aliases(self).get(name.lower())
+
+    def find_provider(self, name: str) -> str | None:
+        """Return the provider of an existing preset, or None if a plugin defines it."""
+        return None if name in self._extra else name.partition("/")[0]
 
 
 @functools.cache
-def load_presets() -> Mapping[str, Json]:
-    """Return the profile data of the presets by name, such as `eks/m5.large`."""
-    return MappingProxyType(
-        {profile["name"]: profile for profile in _build_profiles(load_providers())}
-    )
+def list_providers() -> tuple[str, ...]:
+    """Return the sorted names of the providers."""
+    return tuple(sorted(file.stem for file in find_data_dir("nodes").glob("*.yaml")))
 
 
-def load_providers() -> tuple[ProviderData, ...]:
-    """Load the data of all providers, sorted by file name."""
-    files = sorted(find_data_dir("nodes").glob("*.yaml"))
-    providers: tuple[Any, ...] = tuple(load_yaml(file.read_text("utf-8")) for file in files)
-    return providers
+@functools.cache
+def load_provider(name: str) -> ProviderData:
+    """Load the data of a provider, raising KeyError if there is none."""
+    if name not in list_providers():
+        raise KeyError(name)
+    data: Any = load_yaml((find_data_dir("nodes") / f"{name}.yaml").read_text("utf-8"))
+    return MappingProxyType(data)
+
+
+@functools.cache
+def load_instance_types(provider: str) -> Mapping[str, InstanceType]:
+    """Return a provider's instance types by name, ordered by family and size."""
+    data = load_provider(provider)
+
+    def parse(family: Json, cpus: int, gib: float, pods: int = 0, gpus: int = 0) -> InstanceType:
+        size = MachineSize(cpus * _CORE, round(gib * _MIB_PER_GIB), pods or data["pods"])
+        return InstanceType(family, size, gpus)
+
+    families = [(name, family) for family in data["families"] for name in family["names"]]
+    return {
+        name.replace("*", size): parse(family, *numbers)
+        for name, family in sorted(families, key=lambda pair: pair[0])
+        for size, numbers in family["sizes"].items()
+    }
 
 
 def build_preset_aliases(presets: Collection[str]) -> dict[str, str]:
@@ -143,32 +198,55 @@ def build_preset_aliases(presets: Collection[str]) -> dict[str, str]:
 
 def find_instance_preset(instance_type: str) -> str | None:
     """Return the preset name for an instance type such as `m5.large`, or None."""
-    return next((name for name in load_presets() if name.partition("/")[2] == instance_type), None)
+    return next((name for name in Presets() if name.partition("/")[2] == instance_type), None)
 
 
-def _build_profiles(providers: Iterable[ProviderData]) -> Iterator[Json]:
-    for provider in providers:
-        for instance_type, machine in provider["machines"].items():
-            yield _build_profile(provider, instance_type, machine)
+def build_image_defaults(provider: str, node: NodeProfile) -> dict[str, Json]:
+    """Return the kubelet fields that a provider's node image sets on the profile's nodes.
+
+    If the instance type is unknown, the default pod limit is that of the most similar types.
+    """
+    types = load_instance_types(provider)
+    machine = types.get(node.labels.get(INSTANCE_TYPE_LABEL, ""))
+    if machine is None:
+        cpu, memory = node.capacity.get(CPU, ZERO).milli_value(), node.max_memory_bytes >> 20
+        limits: dict[tuple[int, int], list[int]] = {}
+        for _, size, _ in types.values():
+            distance = abs(size.millicores - cpu) if cpu else 0, abs(size.mebibytes - memory)
+            limits.setdefault(distance, []).append(size.max_pods)
+        machine = InstanceType(
+            {}, MachineSize(cpu, memory, statistics.mode(limits[min(limits)])), 0
+        )
+    # A provider without one default (EKS) reserves for the instance type's limit even if maxPods is
+    # overridden: `UsesENILimitedMemoryOverhead` in aws/karpenter-provider-aws.
+    if "pods" in load_provider(provider) and node.max_pods:
+        machine = machine._replace(size=machine.size._replace(max_pods=node.max_pods))
+    return _build_kubelet_fields(load_provider(provider), machine)
 
 
-def _build_profile(provider: ProviderData, instance_type: str, machine: Mapping[str, Any]) -> Json:
-    max_bytes = parse_quantity(machine["memory"]).value()
-    pods = machine.get("pods") or provider["pods"]
-    reserved = RESERVATION_FORMULAS[provider["reservation"]](
-        MachineSize(1000 * machine["cpu"], max_bytes // _MIB, pods)
-    )
-    kubelet = {"maxPods": pods, **provider.get("kubelet", {})}
-    if reserved:
-        kubelet["kubeReserved"] = dict(reserved)
-    min_kib = max_bytes * (1000 - provider["memoryOverheadPerMille"]) // 1000 // _KIB
-    labels = {"kubernetes.io/os": "linux", "kubernetes.io/arch": "amd64"}
-    if provider["instanceTypes"]:
-        labels["node.kubernetes.io/instance-type"] = instance_type
+def _build_kubelet_fields(provider: ProviderData, machine: InstanceType) -> dict[str, Json]:
+    reserved = {
+        **RESERVATION_FORMULAS[provider["reservation"]](machine.size),
+        **machine.family.get("kubeReserved", {}),
+    }
+    return {**provider.get("kubelet", {}), **({"kubeReserved": reserved} if reserved else {})}
+
+
+def _build_profile(provider_name: str, instance_type: str) -> Json:
+    provider = load_provider(provider_name)
+    family, size, gpus = machine = load_instance_types(provider_name)[instance_type]
+    overhead = family.get("memoryOverhead", provider["memoryOverhead"])
+    minimum = size.mebibytes * (1000 - overhead["perMille"]) // 1000 - overhead["mebibytes"]
+    labels = {ARCH_LABEL: family.get("arch", "amd64"), INSTANCE_TYPE_LABEL: instance_type}
     return {
-        "name": f"{provider['name']}/{instance_type}",
-        "capacity": {"cpu": machine["cpu"], "memory": f"{min_kib}Ki", "pods": pods},
-        "labels": labels,
-        "kubelet": kubelet,
-        "approximate": {"source": provider["sources"][0], "memory": machine["memory"]},
+        "name": f"{provider_name}/{instance_type}",
+        "capacity": {
+            CPU: size.millicores // _CORE,
+            MEMORY: f"{minimum}Mi",
+            "pods": size.max_pods,
+            **({"nvidia.com/gpu": gpus} if gpus else {}),
+        },
+        "labels": labels if provider["instanceTypes"] else {},
+        "kubelet": _build_kubelet_fields(provider, machine),
+        "approximate": {"source": provider["sources"][0], MEMORY: f"{size.mebibytes}Mi"},
     }

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from types import MappingProxyType
 from typing import NamedTuple
 
@@ -15,7 +15,7 @@ from qoslint.k8s.api.features import SUPPORTED_VERSIONS, KubernetesVersion
 from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, MEMORY, ResourceList
 from qoslint.k8s.api.quantity import Quantity, QuantityError, quantity_from_json
 from qoslint.k8s.api.scheduling import Taint
-from qoslint.k8s.kubelet.allocatable import PID
+from qoslint.k8s.kubelet.allocatable import PID, PODS
 from qoslint.k8s.kubelet.config import KUBELET_FIELDS
 from qoslint.k8s.kubelet.thresholds import (
     FilesystemLayout,
@@ -24,6 +24,11 @@ from qoslint.k8s.kubelet.thresholds import (
     signal_to_resource,
 )
 from qoslint.model.manifests.selectors import PodSelector, build_pod_selector
+
+OS_LABEL = "kubernetes.io/os"
+ARCH_LABEL = "kubernetes.io/arch"
+INSTANCE_TYPE_LABEL = "node.kubernetes.io/instance-type"
+MAX_PODS = "maxPods"
 
 INODES = "inodes"
 IMAGEFS = "imagefs"
@@ -164,6 +169,22 @@ class NodeProfile:
         approximation = self.approximate
         return self.memory_bytes if approximation is None else approximation.max_memory.value()
 
+    @property
+    def max_pods(self) -> int | None:
+        """The declared `maxPods`, or else the pod capacity. None if neither is valid."""
+        if setting := self.kubelet.get(MAX_PODS):
+            return setting.value if isinstance(setting.value, int) else None
+        return self.capacity[PODS].value() if PODS in self.capacity else None
+
+    def with_kubelet_defaults(self, defaults: Mapping[str, Json]) -> NodeProfile:
+        """Merge the kubelet fields over `defaults`; mappings merge by key, as in a drop-in file."""
+        fields = {**build_kubelet_fields(self.ref, defaults, "kubelet"), **self.kubelet}
+        for name, setting in self.kubelet.items():
+            if isinstance(setting.value, Mapping) and isinstance(defaults.get(name), Mapping):
+                merged = freeze_json({**defaults[name], **setting.value})
+                fields[name] = KubeletField(merged, setting.ref)
+        return replace(self, kubelet=MappingProxyType(fields))
+
 
 def parse_supported_version(text: str) -> KubernetesVersion:
     """Parse a Kubernetes version such as `1.31` or `v1.31.9+k3s1`.
@@ -207,6 +228,8 @@ def parse_node_profile(
             raise ProfileError(("daemons", name), f"must be at most the {upper_bound}")
     _check_kubelet_fields(data.get("kubelet", {}))
     profile_fields = build_kubelet_fields(ref, data.get("kubelet", {}), "kubelet")
+    if MAX_PODS in data:
+        profile_fields |= build_kubelet_fields(ref, {MAX_PODS: data[MAX_PODS]})
     return NodeProfile(
         name=data["name"],
         version=_parse_version(data["version"]) if "version" in data else version,

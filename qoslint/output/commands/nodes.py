@@ -6,9 +6,10 @@ from collections.abc import Iterator
 
 from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.k8s.kubelet.thresholds import Signal
+from qoslint.model.admission.wording import format_size, format_size_range
 from qoslint.output.console import Block, Column, Table, render, styled
 from qoslint.output.prose import format_file_line
-from qoslint.output.ranking_prose import describe_missing_threshold, format_size, format_threshold
+from qoslint.output.ranking_prose import describe_missing_threshold, format_threshold
 from qoslint.output.style import Style
 from qoslint.results.common import LocationJson
 from qoslint.results.nodes import (
@@ -59,9 +60,8 @@ def _build_row(profile: NodeProfileJson) -> tuple[str, ...]:
     capacity = {item["resource"]: item["capacity"] for item in profile["resources"]}
     allocatable = {item["resource"]: item["allocatable"] for item in profile["resources"]}
     memory = format_size(capacity["memory"]) if "memory" in capacity else "-"
-    if profile["approximate"]:
-        maximum = format_size(profile["approximate"]["maxMemory"])
-        memory = f"{memory.removesuffix(maximum[-2:])}-{maximum}"
+    if profile["approximate"] and "memory" in capacity:
+        memory = format_size_range(capacity["memory"], profile["approximate"]["maxMemory"])
     thresholds = [
         item["value"] for item in profile["thresholds"] if item["signal"] == Signal.MEMORY
     ]

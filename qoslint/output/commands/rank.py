@@ -9,7 +9,7 @@ from operator import itemgetter
 from qoslint.core.text import join_truncated, join_with_and
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.k8s.gocompat.integers import MAX_INT64
-from qoslint.model.admission.wording import format_exact_bytes
+from qoslint.model.admission.wording import format_exact_bytes, format_size
 from qoslint.output.commands.markdown import render_markdown
 from qoslint.output.console import Cell, Column, Table, render, styled
 from qoslint.output.ranking_prose import (
@@ -20,7 +20,6 @@ from qoslint.output.ranking_prose import (
     format_rank_range,
     format_scenario,
     format_signal_amount,
-    format_size,
     is_count_signal,
     shorten_pod_names,
 )

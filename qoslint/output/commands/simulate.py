@@ -9,6 +9,7 @@ from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.k8s.eviction.simulation import MONITORING_PERIOD_SECONDS
 from qoslint.k8s.kubelet.thresholds import Signal
+from qoslint.model.admission.wording import format_size
 from qoslint.output.commands.markdown import render_markdown
 from qoslint.output.console import Cell, Column, Table, render, styled
 from qoslint.output.prose import format_mebibytes
@@ -16,7 +17,6 @@ from qoslint.output.ranking_prose import (
     describe_deciding_key,
     describe_missing_threshold,
     describe_population,
-    format_size,
     shorten_pod_names,
 )
 from qoslint.output.style import PLAIN_STYLE, Style

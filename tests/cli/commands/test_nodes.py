@@ -117,7 +117,10 @@ def test_each_reservation_has_source_location(run_nodes):
 
 
 def test_allocatable_is_capacity_minus_reservations(run_nodes):
-    presets = parse_profiles(run_nodes("--presets", "--format", "json"), "presets")
+    presets = parse_profiles(
+        run_nodes("--presets", "m5.large", "e2-medium", "D4s_v5", "4cpu", "--format", "json"),
+        "presets",
+    )
     configured = parse_profiles(run_nodes("--format", "json"))
     for node in (*presets.values(), *configured.values()):
         for entry in node["resources"]:
@@ -190,8 +193,8 @@ def test_locates_profiles_in_toml(run_nodes, tmp_path):
 
 
 def test_presets_are_listed_and_one_is_explained_with_its_formula(run_nodes):
-    table = run_nodes("--presets", "-q").stdout.splitlines()
-    assert sum(row.split(" ")[0].count("/") for row in table) == 58
+    table = run_nodes("--presets", "EKS/t3.", "-q").stdout.splitlines()
+    assert sum(row.split(" ")[0].count("/") for row in table) == 7
     for arguments in (("eks/m5.large",), ("m5.large",)):
         text = run_nodes("-v", *arguments).stdout
         assert "Reserved memory: 255Mi" in text

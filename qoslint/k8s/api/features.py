@@ -49,7 +49,6 @@ def _deprecated_off(minor: int) -> GateStage:
 
 FEATURE_GATES: dict[str, tuple[GateStage, ...]] = {
     "AllowOverwriteTerminationGracePeriodSeconds": (
-        _ga(0),
         _deprecated_off(32),
         GateStage(35, "deprecated", default=False, locked=True),
     ),
@@ -108,70 +107,121 @@ GATE_DEPENDENCIES: dict[str, tuple[str, ...]] = {
     "WindowsGracefulNodeShutdown": ("GracefulNodeShutdown",),
 }
 
-_IGNORED_GATE_NAMES = """
-APIResponseCompression APIServerIdentity APIServerTracing APIServingWithRoutine
-AllowParsingUserUIDFromCertAuth AllowUnsafeMalformedObjectDeletion
-AnonymousAuthConfigurableEndpoints AnyVolumeDataSource AppArmor AppArmorFields
-AuthorizeNodeWithSelectors AuthorizeWithSelectors BtreeWatchCache CBORServingAndStorage CPUManager
-CPUManagerPolicyAlphaOptions CPUManagerPolicyBetaOptions CPUManagerPolicyOptions
-CRDValidationRatcheting CSIMigrationPortworx CSIServiceAccountTokenSecrets CSIVolumeHealth
-ClusterTrustBundle ClusterTrustBundleProjection ComponentFlagz ComponentSLIs ComponentStatusz
-ConcurrentWatchObjectDecode ConsistentListFromCache ConstrainedImpersonation ContainerCheckpoint
-ContainerStopSignals ContextualLogging CoordinatedLeaderElection CronJobsScheduledAnnotation
-CrossNamespaceVolumeDataSource CustomResourceFieldSelectors DRAAdminAccess DRAConsumableCapacity
-DRADeviceBindingConditions DRADeviceTaintRules DRADeviceTaints DRAPartitionableDevices
-DRAPrioritizedList DRAResourceClaimDeviceStatus DRASchedulerFilterTimeout DeclarativeValidation
-DeclarativeValidationTakeover DeploymentReplicaSetTerminatingReplicas DetectCacheInconsistency
-DisableAllocatorDualWrite DisableCloudProviders DisableKubeletCloudCredentialProviders
-DisableNodeKubeProxyVersion DynamicResourceAllocation EnvFiles EventedPLEG EvictionRequestAPI
-ExecProbeTimeout ExternalServiceAccountTokenSigner GangScheduling GenericWorkload
-GitRepoVolumeDriver HPAConfigurableTolerance HPAScaleToZero HonorPVReclaimPolicy HostnameOverride
-ImageVolume ImageVolumeWithDigest InPlacePodVerticalScalingAllocatedStatus
-InPlacePodVerticalScalingMemoryBackedVolumes InPlacePodVerticalScalingSchedulerPreemption
-InTreePluginPortworxUnregister JobBackoffLimitPerIndex JobManagedBy JobPodReplacementPolicy
-JobSuccessPolicy KMSv1 KMSv2 KMSv2KDF KubeletCgroupDriverFromCRI KubeletEnsureSecretPulledImages
-KubeletFineGrainedAuthz KubeletPodResourcesDynamicResources KubeletPodResourcesGet
-KubeletPodResourcesListUseActivePods KubeletRegistrationGetOnExistsOnly
-KubeletServiceAccountTokenForCredentialProviders KubeletTracing ListFromCacheSnapshot
-LoadBalancerIPMode LogarithmicScaleDown LoggingAlphaOptions LoggingBetaOptions
-MatchLabelKeysInPodAffinity MatchLabelKeysInPodTopologySpread
-MatchLabelKeysInPodTopologySpreadSelectorMerge MaxUnavailableStatefulSet MemoryManager
-MultiCIDRServiceAllocator MutableCSINodeAllocatableCount MutablePVNodeAffinity
-MutableSchedulingDirectivesForSuspendedJobs MutatingAdmissionPolicy NFTablesProxyMode
-NodeInclusionPolicyInPodTopologySpread NodeLogQuery NominatedNodeNameForExpectation OpenAPIEnums
-OpportunisticBatching OrderedNamespaceDeletion PodCertificateRequest PodDeletionCost
-PodDisruptionConditions PodHostIPs PodIndexLabel PodLifecycleSleepActionAllowZero
-PodLogsQuerySplitStreams PodObservedGenerationTracking PodReadyToStartContainersCondition
-PodSchedulingReadiness PodTopologyLabelsAdmission PortForwardWebsockets
-PreferSameTrafficDistribution PreventStaticPodAPIReferences ProbeHostPodSecurityStandards
-ProcMountType RecoverVolumeExpansionFailure RecursiveReadOnlyMounts RelaxedDNSSearchValidation
-RelaxedEnvironmentVariableValidation RelaxedServiceNameValidation
-ReloadKubeletServerCertificateFile RemoteRequestHeaderUID ResilientWatchCacheInitialization
-ResourceHealthStatus RestartAllContainersOnContainerExits RetryGenerateName
-RotateKubeletServerCertificate RuntimeClassInImageCriAPI SELinuxChangePolicy SELinuxMount
-SELinuxMountReadWriteOncePod SchedulerAsyncAPICalls SchedulerAsyncPreemption
-SchedulerPopFromBackoffQ SchedulerQueueingHints SeparateCacheWatchRPC
-SeparateTaintEvictionController ServiceAccountNodeAudienceRestriction ServiceAccountTokenJTI
-ServiceAccountTokenNodeBinding ServiceAccountTokenNodeBindingValidation
-ServiceAccountTokenPodNodeInfo ServiceTrafficDistribution SizeMemoryBackedVolumes
-StatefulSetAutoDeletePVC StatefulSetSemanticRevisionComparison StatefulSetStartOrdinal
-StorageCapacityScoring StorageNamespaceIndex StorageVersionAPI StorageVersionHash
-StorageVersionMigrator StreamingCollectionEncodingToJSON StreamingCollectionEncodingToProtobuf
-StrictCostEnforcementForVAP StrictCostEnforcementForWebhooks StrictIPCIDRValidation
-StructuredAuthenticationConfiguration StructuredAuthenticationConfigurationEgressSelector
-StructuredAuthorizationConfiguration SupplementalGroupsPolicy SystemdWatchdog
-TokenRequestServiceAccountUIDValidation TopologyAwareHints TopologyManagerPolicyAlphaOptions
-TopologyManagerPolicyBetaOptions TopologyManagerPolicyOptions
-TranslateStreamCloseWebsocketRequests UnauthenticatedHTTP2DOSMitigation
-UnknownVersionInteroperabilityProxy UserNamespacesHostNetworkSupport
-UserNamespacesPodSecurityStandards UserNamespacesSupport ValidatingAdmissionPolicy
-VolumeAttributesClass VolumeCapacityPriority VolumeLimitScaling WatchBookmark
-WatchCacheInitializationPostStartHook WatchFromStorageWithoutResourceVersion WatchList
-WatchListClient WinDSR WinOverlay WindowsCPUAndMemoryAffinity WindowsHostNetwork
-WindowsHostProcessContainers ZeroLimitedNominalConcurrencyShares
+# Gates that change no result here, but that a component validates. The first column has one
+# character per supported version: - unknown, + settable, T or F locked to true or false.
+# 1.31 to 1.34 were measured with kubelet binaries. 1.35 and 1.36 follow client-go and Gardener's
+# extract of `versioned_feature_list.yaml` (gardener/gardener at b312835d). 1.37 is incomplete.
+_OTHER_GATES_TABLE = """\
++++++++ APIResponseCompression APIServerIdentity APIServingWithRoutine AllowDNSOnlyNodeCSR
++++++++ AllowInsecureKubeletCertificateSigningRequests CPUManagerPolicyAlphaOptions
++++++++ CPUManagerPolicyBetaOptions CSIVolumeHealth CloudControllerManagerWebhook ClusterTrustBundle
++++++++ ClusterTrustBundleProjection ConcurrentWatchObjectDecode ContainerCheckpoint
++++++++ ContextualLogging CoordinatedLeaderElection CrossNamespaceVolumeDataSource EventedPLEG
++++++++ HPAScaleToZero InformerResourceVersion KMSv1 LoggingAlphaOptions LoggingBetaOptions
++++++++ MatchLabelKeysInPodTopologySpread MaxUnavailableStatefulSet MutatingAdmissionPolicy
++++++++ OpenAPIEnums PodDeletionCost PodReadyToStartContainersCondition PortForwardWebsockets
++++++++ ReloadKubeletServerCertificateFile ResourceHealthStatus RotateKubeletServerCertificate
++++++++ RuntimeClassInImageCriApi SELinuxMount SELinuxMountReadWriteOncePod StorageNamespaceIndex
++++++++ StorageVersionAPI StorageVersionHash StorageVersionMigrator
++++++++ TopologyManagerPolicyAlphaOptions TopologyManagerPolicyBetaOptions
++++++++ TopologyManagerPolicyOptions TranslateStreamCloseWebsocketRequests
++++++++ UnauthenticatedHTTP2DOSMitigation UnknownVersionInteroperabilityProxy
++++++++ WatchCacheInitializationPostStartHook WatchList WatchListClient WindowsHostNetwork
++++++-- InTreePluginPortworxUnregister
++++++FF SeparateCacheWatchRPC
++++++TT DisableNodeKubeProxyVersion ImageVolume KubeletPodResourcesDynamicResources
++++++TT KubeletPodResourcesGet NodeLogQuery ProcMountType UserNamespacesSupport
++++++TT VolumeAttributesClass
+++++--- UserNamespacesPodSecurityStandards
+++++TTT DisableAllocatorDualWrite DynamicResourceAllocation ExecProbeTimeout JobManagedBy
+++++TTT SupplementalGroupsPolicy
++++TTTT APIServerTracing AnonymousAuthConfigurableEndpoints AuthorizeNodeWithSelectors
++++TTTT AuthorizeWithSelectors ConsistentListFromCache JobPodReplacementPolicy
++++TTTT KubeletCgroupDriverFromCRI KubeletTracing MultiCIDRServiceAllocator OrderedNamespaceDeletion
++++TTTT RecoverVolumeExpansionFailure RelaxedEnvironmentVariableValidation
++++TTTT ResilientWatchCacheInitialization SchedulerQueueingHints SeparateTaintEvictionController
++++TTTT StructuredAuthenticationConfiguration WinDSR WinOverlay
+++----- VolumeCapacityPriority
+++FFF-- WatchFromStorageWithoutResourceVersion
+++TTT-- CSIMigrationPortworx HonorPVReclaimPolicy ServiceTrafficDistribution TopologyAwareHints
+++TTTTT AnyVolumeDataSource CPUManagerPolicyOptions CRDValidationRatcheting JobBackoffLimitPerIndex
+++TTTTT JobSuccessPolicy MatchLabelKeysInPodAffinity NFTablesProxyMode
+++TTTTT NodeInclusionPolicyInPodTopologySpread RecursiveReadOnlyMounts
+++TTTTT ServiceAccountTokenNodeBinding
++------ DRAControlPlaneController
++FFF--- AllowServiceLBStatusOnNonLB
++TTT--- ComponentSLIs CronJobsScheduledAnnotation LoadBalancerIPMode PodIndexLabel
++TTT--- SizeMemoryBackedVolumes StatefulSetAutoDeletePVC StrictCostEnforcementForVAP
++TTT--- StrictCostEnforcementForWebhooks
++TTTT-- MemoryManager StructuredAuthorizationConfiguration
++TTTTTT CustomResourceFieldSelectors RetryGenerateName ServiceAccountTokenJTI
++TTTTTT ServiceAccountTokenNodeBindingValidation ServiceAccountTokenPodNodeInfo
+-++++++ AllowUnsafeMalformedObjectDeletion CBORServingAndStorage ClientsAllowCBOR ClientsPreferCBOR
+-++++++ ComponentFlagz ComponentStatusz DRAResourceClaimDeviceStatus
+-++++++ KubeletRegistrationGetOnExistsOnly PodLogsQuerySplitStreams RemoteRequestHeaderUID
+-++++++ SchedulerAsyncPreemption ServiceAccountNodeAudienceRestriction WindowsCPUAndMemoryAffinity
+-++++-- InPlacePodVerticalScalingAllocatedStatus
+-++++TT DRAAdminAccess ExternalServiceAccountTokenSigner KubeletFineGrainedAuthz SELinuxChangePolicy
+-+++TTT SystemdWatchdog
+-++TTTT PodLifecycleSleepActionAllowZero RelaxedDNSSearchValidation
+-+TTTTT BtreeWatchCache
+--+++++ AllowParsingUserUIDFromCertAuth ContainerStopSignals DRADeviceTaints DRAPartitionableDevices
+--+++++ DRAPrioritizedList DeclarativeValidationTakeover DeploymentReplicaSetTerminatingReplicas
+--+++++ HPAConfigurableTolerance KubeletEnsureSecretPulledImages
+--+++++ KubeletServiceAccountTokenForCredentialProviders ListFromCacheSnapshot
+--+++++ PodTopologyLabelsAdmission SchedulerPopFromBackoffQ StorageCapacityScoring
+--+++++ StrictIPCIDRValidation
+--+++FF GitRepoVolumeDriver
+--+++TT DeclarativeValidation InOrderInformers MutableCSINodeAllocatableCount
+--++TTT AggregatedDiscoveryRemoveBetaType PodObservedGenerationTracking
+--++TTT PreferSameTrafficDistribution
+--+---- LegacySidecarContainers
+--+TTTT StreamingCollectionEncodingToJSON StreamingCollectionEncodingToProtobuf
+---++++ ClearingNominatedNodeNameAfterBinding DRAConsumableCapacity DRADeviceBindingConditions
+---++++ DRASchedulerFilterTimeout DetectCacheInconsistency EnvFiles HostnameOverride
+---++++ KubeletPodResourcesListUseActivePods MatchLabelKeysInPodTopologySpreadSelectorMerge
+---++++ NominatedNodeNameForExpectation PodCertificateRequest PreventStaticPodAPIReferences
+---++++ RelaxedServiceNameValidation SchedulerAsyncAPICalls SizeBasedListCostEstimate
+---++++ StatefulSetSemanticRevisionComparison StructuredAuthenticationConfigurationEgressSelector
+---++++ TokenRequestServiceAccountUIDValidation
+----+++ AuthorizePodWebsocketUpgradeCreatePermission CRDObservedGenerationTracking
+----+++ ChangeContainerStatusOnKubeletRestart CloudControllerManagerWatchBasedRoutesReconciliation
+----+++ ConstrainedImpersonation DRADeviceTaintRules GangScheduling GenericWorkload
+----+++ InOrderInformersBatchProcess MutablePVNodeAffinity
+----+++ MutableSchedulingDirectivesForSuspendedJobs OpportunisticBatching
+----+++ RestartAllContainersOnContainerExits StructuredAuthenticationConfigurationJWKSMetrics
+----+++ UserNamespacesHostNetworkSupport VolumeLimitScaling
+----+TT CSIServiceAccountTokenSecrets
+-----++ AllowServiceExternalIPs AtomicFIFO CRIListStreaming ClientsAllowCARotation
+-----++ ClientsAllowTLSCacheGC ControllerManagerReleaseLeaderElectionLockOnExit
+-----++ DRAListTypeAttributes DRAResourceClaimGranularStatusAuthorization DRAResourcePoolStatus
+-----++ DRAWorkloadResourceClaims DeclarativeValidationBeta ExtendWebSocketsToKubelet
+-----++ ImageVolumeWithDigest ManifestBasedAdmissionControlConfig NativeHistograms
+-----++ PLEGOnDemandRelist PersistentVolumeClaimUnusedSinceTime PodsAPI ReloadKubeletClientCAFile
+-----++ ResourceHealthStatusMessage ServiceCIDRStatusFieldWiping ShardedListAndWatch
+-----++ StaleControllerConsistencyDaemonSet StaleControllerConsistencyJob
+-----++ StaleControllerConsistencyReplicaSet StaleControllerConsistencyStatefulSet
+-----++ TopologyAwareWorkloadScheduling UnlockWhileProcessingFIFO WorkloadWithJob
+------+ EvictionRequestAPI InPlacePodVerticalScalingMemoryBackedVolumes
+------+ InPlacePodVerticalScalingSchedulerPreemption
+---T--- ProbeHostPodSecurityStandards
+T------ CloudDualStackNodeIPs HPAContainerMetrics KMSv2 KMSv2KDF LegacyServiceAccountTokenCleanUp
+T------ MinDomainsInPodTopologySpread NewVolumeManagerReconstruction NodeOutOfServiceVolumeDetach
+T------ PodHostIPs ServerSideApply ServerSideFieldValidation StableLoadBalancerNodeSet
+T------ ValidatingAdmissionPolicy ZeroLimitedNominalConcurrencyShares
+TT----- APIListChunking AdmissionWebhookMatchConditions AggregatedDiscoveryEndpoint AppArmor
+TT----- AppArmorFields CPUManager DisableCloudProviders DisableKubeletCloudCredentialProviders
+TT----- EfficientWatchResumption JobPodFailurePolicy KubeProxyDrainingTerminatingNodes
+TT----- PDBUnhealthyPodEvictionPolicy PersistentVolumeLastPhaseTransitionTime RemainingItemCount
+TT----- WatchBookmark
+TTT---- DevicePluginCDIDevices ElasticIndexedJob PodDisruptionConditions StatefulSetStartOrdinal
+TTTTTTT LogarithmicScaleDown PodSchedulingReadiness
 """
-IGNORED_GATES = frozenset(_IGNORED_GATE_NAMES.split())
-"""Names of gates that change no result here; accepted with either value in any version."""
+_OTHER_GATES = {
+    name: states
+    for states, *names in map(str.split, _OTHER_GATES_TABLE.splitlines())
+    for name in names
+}
 
 
 _VERSION = re.compile(r"v?(\d{1,4})\.(\d{1,4})(?:[.+-].*)?")
@@ -303,8 +353,8 @@ def validate_feature_gates(base: Features, overrides: Mapping[str, bool]) -> Ite
 
 def list_gate_names(version: KubernetesVersion) -> tuple[str, ...]:
     """Return the sorted names of all feature gates that a version accepts."""
-    known = {gate for gate in FEATURE_GATES if _find_stage(version, gate)}
-    return tuple(sorted(known | IGNORED_GATES | _GATE_GROUPS.keys()))
+    known = {gate for gate in (*FEATURE_GATES, *_OTHER_GATES) if _find_stage(version, gate)}
+    return tuple(sorted(known | _GATE_GROUPS.keys()))
 
 
 def _parse_supported_version(version: KubernetesVersion | str) -> KubernetesVersion:
@@ -319,12 +369,15 @@ def _parse_supported_version(version: KubernetesVersion | str) -> KubernetesVers
 
 
 def _find_stage(version: KubernetesVersion, gate: str) -> GateStage | None:
+    if gate in _OTHER_GATES:
+        state = _OTHER_GATES[gate][SUPPORTED_VERSIONS.index(version)]
+        return None if state == "-" else GateStage(0, "", state == "T", locked=state != "+")
     reached = [stage for stage in FEATURE_GATES.get(gate, ()) if stage.since <= version.minor]
     return reached[-1] if reached else None
 
 
 def _validate_override(version: KubernetesVersion, gate: str, value: bool) -> str | None:
-    if gate in IGNORED_GATES or gate in _GATE_GROUPS:
+    if gate in _GATE_GROUPS:
         return None
     stage = _find_stage(version, gate)
     if stage is None:

@@ -6,6 +6,9 @@ import json
 import pytest
 
 from qoslint.core.schema import validate_json
+from qoslint.k8s.api.features import resolve_features
+from qoslint.k8s.api.quantity import parse_quantity
+from qoslint.model.nodes.kubelet import build_kubelet
 from qoslint.model.nodes.live_nodes import (
     NodeImportError,
     format_profiles_yaml,
@@ -93,6 +96,7 @@ def test_converts_node_to_profile():
         },
         "taints": [{"key": "dedicated", "value": "batch", "effect": "NoSchedule"}],
         "count": 1,
+        "kubelet": {"kubeReserved": {"cpu": "70m", "memory": "574Mi"}},
     }
     assert list(validate_json(profile, "node-profile")) == []
 
@@ -107,8 +111,33 @@ def test_custom_reservation_prompts_for_configz():
 
 def test_default_reservation_needs_no_configz():
     plain = copy.deepcopy(NODE)
-    plain["status"]["allocatable"]["memory"] = f"{7935348 - 100 * 1024}Ki"
+    plain["status"]["allocatable"] = {"cpu": "2", "memory": f"{7935348 - 100 * 1024}Ki"}
     assert import_node_profiles([plain]).notes == ()
+
+
+@pytest.mark.parametrize(
+    ("capacity", "allocatable"),
+    [
+        ({}, {"cpu": "1930m", "memory": "7245172Ki", "ephemeral-storage": "76224326324"}),
+        ({}, {"cpu": "2", "memory": "7935348Ki", "ephemeral-storage": "81592405338"}),
+        ({}, {"memory": "7900000Ki"}),
+        ({"hugepages-1Gi": "2Gi"}, {"memory": "5Gi"}),
+    ],
+    ids=["eks", "k3s", "low-threshold", "hugepages"],
+)
+def test_profile_reproduces_allocatable(repository, capacity, allocatable):
+    status = {"capacity": NODE["status"]["capacity"] | capacity, "allocatable": allocatable}
+    text = format_profiles_yaml(import_node_profiles([NODE | {"status": status}]))
+    (node,) = repository.load_text(text).clusters[0].nodes
+    actual = build_kubelet(node, resolve_features(node.version)).max_allocatable
+    for name, amount in allocatable.items():
+        assert actual[name].nanos == parse_quantity(amount).nanos, name
+
+
+def test_nodes_with_different_reservations_stay_apart():
+    other = make_node("b")
+    other["status"]["allocatable"]["memory"] = "5Gi"
+    assert len(import_node_profiles([NODE, other]).profiles) == 2
 
 
 def test_imports_only_relevant_configz_fields():

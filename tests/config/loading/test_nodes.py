@@ -209,3 +209,70 @@ def test_rejects_symlinked_profile(repository, tmp_path_factory):
     (repository.root / "n1.yaml").symlink_to(outside)
     with pytest.raises(ConfigError, match=r"but 'n1.yaml' is a symbolic link$"):
         repository.load_text("nodes: [n1.yaml]")
+
+
+def load_node(repository, text):
+    return repository.load_text(f"nodes: [{text}]").clusters[0].nodes[0]
+
+
+def test_profile_extends_preset(repository):
+    node = load_node(
+        repository,
+        "{extends: m7g.large, labels: {pool: a}, taints: [{key: a, effect: NoSchedule}], "
+        "kubelet: {evictionHard: {memory.available: 5%}, kubeReserved: {cpu: 200m}}}",
+    )
+    values = get_kubelet_values(node)
+    assert (node.name, len(node.taints), node.max_memory_bytes) == ("eks/m7g.large", 1, 8 << 30)
+    assert (node.labels["pool"], node.labels["kubernetes.io/arch"]) == ("a", "arm64")
+    assert values["evictionHard"]["memory.available"] == "5%"
+    assert values["evictionHard"]["nodefs.available"] == "10%"
+    assert values["kubeReserved"] == {"cpu": "200m", "memory": "574Mi", "ephemeral-storage": "1Gi"}
+
+
+@pytest.mark.parametrize("field", ["maxPods: 50", "kubelet: {maxPods: 50}", "capacity: {pods: 50}"])
+@pytest.mark.parametrize(
+    ("preset", "reserved"), [("aks/Standard_D4s_v5", "1050Mi"), ("eks/m5.large", "574Mi")]
+)
+def test_max_pods_changes_reservation_only_on_aks(repository, field, preset, reserved):
+    node = load_node(repository, f"{{extends: {preset}, {field}}}")
+    assert (node.max_pods, node.kubelet["kubeReserved"].value["memory"]) == (50, reserved)
+
+
+def test_declared_memory_makes_preset_exact(repository):
+    node = load_node(repository, "{extends: eks/m5.large, capacity: {memory: 7700Mi}}")
+    assert (node.approximate, node.memory_bytes, node.capacity["cpu"].value()) == (
+        None,
+        7700 << 20,
+        2,
+    )
+
+
+def test_unknown_preset_is_reported_at_extends(repository):
+    with pytest.raises(ConfigError, match=r":3: .*'eks/m5.larg', did you mean 'eks/m5.large'"):
+        repository.load_text("nodes:\n- name: a\n  extends: eks/m5.larg\n")
+
+
+@pytest.mark.parametrize("base", ["name: a, capacity: {cpu: 4, memory: 16Gi}", "extends: %s"])
+@pytest.mark.parametrize(
+    ("group", "kind", "preset", "reserved"),
+    [
+        ("karpenter.k8s.aws", "EC2NodeClass", "eks/m5.xlarge", "893Mi"),
+        ("karpenter.azure.com", "AKSNodeClass", "aks/Standard_D4s_v5", "650Mi"),
+    ],
+)
+def test_node_class_merges_over_image_defaults(repository, base, group, kind, preset, reserved):
+    repository.write_file(
+        "class.yaml",
+        f"apiVersion: {group}/v1\nkind: {kind}\nmetadata: {{name: a}}\n"
+        "spec: {maxPods: 30, kubelet: {evictionHard: {memory.available: 300Mi}}}\n",
+    )
+    node = load_node(repository, f"{{{base.replace('%s', preset)}, kubeletConfig: class.yaml}}")
+    hard = node.kubelet["evictionHard"].value
+    assert (hard["memory.available"], hard["nodefs.available"]) == ("300Mi", "10%")
+    assert node.kubelet["kubeReserved"].value["memory"] == reserved
+
+
+def test_flag_replaces_mapping_of_preset(repository):
+    repository.write_file("k3s.yaml", "kubelet-arg: ['eviction-hard=memory.available<1Gi']\n")
+    node = load_node(repository, "{extends: k3s/4cpu-8gi, kubeletConfig: k3s.yaml}")
+    assert node.kubelet["evictionHard"].value == {"memory.available": "1Gi"}

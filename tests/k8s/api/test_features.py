@@ -84,6 +84,18 @@ def test_gate_default_depends_on_version(gate, first_on):
 @pytest.mark.parametrize(
     ("version", "gates", "message"),
     [
+        (
+            "1.31",
+            {"AllowOverwriteTerminationGracePeriodSeconds": True},
+            "unrecognized feature gate: AllowOverwriteTerminationGracePeriodSeconds",
+        ),
+        (
+            "1.33",
+            {"CPUManagerPolicyOptions": False},
+            "cannot set feature gate CPUManagerPolicyOptions to false, feature is locked to true",
+        ),
+        ("1.33", {"CPUManager": True}, "unrecognized feature gate: CPUManager"),
+        ("1.33", {"EnvFiles": True}, "unrecognized feature gate: EnvFiles"),
         ("1.36", {"NoSuch": True}, "unrecognized feature gate: NoSuch"),
         ("1.31", {"PodLevelResources": True}, "unrecognized feature gate: PodLevelResources"),
         (
@@ -134,7 +146,14 @@ def test_explicit_gate_overrides_all_alpha():
 
 
 def test_a_known_gate_without_effect_is_accepted():
-    assert resolve_features("1.36", {"UserNamespacesSupport": False}) == resolve_features("1.36")
+    assert resolve_features("1.36", {"ContextualLogging": False}) == resolve_features("1.36")
+
+
+@pytest.mark.parametrize(("version", "value"), [("1.32", False), ("1.33", True)])
+def test_accepts_gate_before_lock_or_with_locked_value(version, value):
+    assert resolve_features(version, {"CPUManagerPolicyOptions": value}) == resolve_features(
+        version
+    )
 
 
 def test_gate_names_exclude_later_gates():

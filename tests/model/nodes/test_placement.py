@@ -101,3 +101,26 @@ def test_daemon_set_tolerates_unschedulable_node():
     cordoned = make_profile(taints=[taint])
     assert explain_node_mismatch(cordoned, Pod(()), "DaemonSet") is None
     assert explain_node_mismatch(cordoned, Pod(()), "Deployment") is not None
+
+
+@pytest.mark.parametrize(
+    ("labels", "key", "value", "matches"),
+    [
+        ({}, "beta.kubernetes.io/os", "linux", True),
+        ({}, "beta.kubernetes.io/os", "windows", False),
+        ({}, "kubernetes.io/arch", "arm64", True),
+        ({}, "topology.kubernetes.io/zone", "a", True),
+        ({"kubernetes.io/arch": "arm64"}, "beta.kubernetes.io/arch", "arm64", True),
+        ({"kubernetes.io/arch": "arm64"}, "beta.kubernetes.io/arch", "amd64", False),
+    ],
+)
+def test_well_known_labels_are_assumed(labels, key, value, matches):
+    pod = Pod((), node_selector=((key, value),))
+    assert (explain_node_mismatch(make_profile(labels=labels), pod, "Pod") is None) is matches
+
+
+def test_kubelet_rejects_bound_pod_for_no_execute_taint():
+    node = make_profile(taints=[{"key": "a", "effect": "NoExecute"}])
+    pod = Pod((), node_name="node-1")
+    assert "a:NoExecute" in explain_node_mismatch(node, pod, "Pod")
+    assert explain_node_mismatch(node, pod._replace(static=True), "Pod") is None

@@ -45,6 +45,17 @@ def run_check(repository):
     return check
 
 
+@pytest.fixture
+def get_severities(repository):
+    def check(nodes, *texts):
+        repository.write({".qoslint.yaml": CONFIG % nodes, "app.yaml": "---\n".join(texts)})
+        report = repository.check()
+        assert report.failed_checks == ()
+        return [finding.severity.name.lower() for finding in report.findings]
+
+    return check
+
+
 def get_codes(findings):
     return [code for code, _ in findings]
 
@@ -58,12 +69,70 @@ spec: {hard: {%s}}
 
 
 class TestNodes:
-    def test_preset_uses_largest_possible_capacity(self, run_check):
-        # 8Gi less 574Mi for the kubelet and 100Mi for evictions; a machine reports less than 8Gi.
-        fits = make_pod("a", requests="cpu: 1, memory: 7518Mi")
-        above = make_pod("b", requests="cpu: 1, memory: 7519Mi")
-        assert get_codes(run_check("[eks/m5.large]", fits)) == []
-        assert get_codes(run_check("[eks/m5.large]", above)) == ["QOS801"]
+    # 7518Mi is the nominal 8Gi minus 574Mi for the kubelet and 100Mi for evictions.
+    @pytest.mark.parametrize(
+        ("memory", "expected"),
+        [("6900Mi", []), ("7Gi", ["warning"]), ("7518Mi", ["warning"]), ("7519Mi", ["error"])],
+    )
+    def test_preset_gives_error_only_above_nominal_memory(self, get_severities, memory, expected):
+        pod = make_pod("a", requests=f"memory: {memory}")
+        assert get_severities("[eks/m5.large]", pod) == expected
+
+    @pytest.mark.parametrize(
+        ("nodes", "limit", "expected"),
+        [
+            (N4, "nvidia.com/gpu: 1", ["warning"]),
+            (N4, "hugepages-2Mi: 4Mi", ["warning"]),
+            (N4, "nvidia.com/gpu: 0", []),
+            ("[eks/m5.large, eks/g5.xlarge]", "nvidia.com/gpu: 1", []),
+            ("[eks/g5.xlarge]", "nvidia.com/gpu: 2", ["error"]),
+        ],
+    )
+    def test_extended_resources(self, get_severities, nodes, limit, expected):
+        assert get_severities(nodes, make_pod("a", limits=f"cpu: 1, {limit}")) == expected
+
+    @pytest.mark.parametrize(
+        ("kind", "fields", "expected"),
+        [
+            ("Deployment", "", ["warning"]),
+            ("Deployment", "  replicas: 0\n", []),
+            ("DaemonSet", "", []),
+        ],
+    )
+    def test_workload_that_no_profile_accepts(self, get_severities, kind, fields, expected):
+        selective = make_workload("a", kind, fields, "      nodeSelector: {pool: a}\n")
+        tainted = "[{extends: kind/2cpu-4gi, taints: [{key: a, effect: NoSchedule}]}]"
+        assert get_severities(N4, selective) == expected
+        assert get_severities(tainted, make_workload("a", kind, fields)) == expected
+
+    def test_daemon_set_must_fit_on_every_selected_node(self, run_check):
+        nodes = "[eks/m7g.large, eks/m5.2xlarge]"
+        ((_, message),) = run_check(nodes, make_workload("a", "DaemonSet", requests="cpu: 3"))
+        assert "does not fit on every node that it selects: node eks/m7g.large has 1930m" in message
+        spec = "      nodeSelector: {kubernetes.io/arch: amd64}\n"
+        assert run_check(nodes, make_workload("a", "DaemonSet", spec=spec, requests="cpu: 3")) == []
+
+    def test_reports_daemon_set_of_lowest_priority(self, run_check):
+        critical = "      priorityClassName: system-node-critical\n"
+        ((_, message),) = run_check(
+            N4,
+            make_workload("a", "DaemonSet", requests="cpu: 2"),
+            make_workload("b", "DaemonSet", spec=critical, requests="cpu: 3"),
+            make_pod("c", requests="cpu: 1"),
+        )
+        assert message.startswith("DaemonSet shop/a requests 2 of CPU and fits on no node")
+
+    def test_oversized_daemon_set_does_not_hide_the_others(self, get_severities):
+        daemons = [make_workload(f"d{cpu}", "DaemonSet", requests=f"cpu: {cpu}") for cpu in (1, 9)]
+        assert get_severities(N4, *daemons, make_pod("a", requests="cpu: 4")) == ["error"] * 2
+
+    def test_daemon_sets_for_different_architectures_do_not_add_up(self, run_check):
+        spec = "      nodeSelector: {kubernetes.io/arch: %s}\n"
+        daemons = [
+            make_workload(arch, "DaemonSet", spec=spec % arch, requests="cpu: 3")
+            for arch in ("amd64", "arm64")
+        ]
+        assert run_check(N4, *daemons) == []
 
     def test_request_equal_to_allocatable_fits(self, run_check):
         assert get_codes(run_check(N4, make_pod("a", requests="cpu: 4, memory: 3996Mi"))) == []
@@ -166,7 +235,8 @@ class TestQuotas:
         five = "  replicas: 5\n"
         hook = make_workload("h", fields=five, metadata=", annotations: {helm.sh/hook: test}")
         uncounted = (
-            make_workload("d", "DaemonSet"),
+            make_pod("counted"),
+            make_workload("d", "DaemonSet", spec="      nodeSelector: {pool: a}\n"),
             hook,
             make_pod("once", "  restartPolicy: Never\n"),
             make_pod("static", "").replace(
@@ -174,6 +244,38 @@ class TestQuotas:
             ),
         )
         assert get_codes(run_check("[]", QUOTA % "pods: 1", *uncounted)) == []
+
+    @pytest.mark.parametrize(
+        ("nodes", "pods"),
+        [
+            ("[]", 1),
+            ("[kind/2cpu-4gi, kind/4cpu-8gi]", 1),
+            ("[{extends: kind/2cpu-4gi, count: 2}, {extends: kind/4cpu-8gi, count: 3}]", 5),
+            ("[kind/2cpu-4gi, {name: w, capacity: {memory: 8Gi}, count: 3, os: windows}]", 1),
+        ],
+    )
+    def test_daemon_set_counts_once_per_node(self, run_check, nodes, pods):
+        linux = "      nodeSelector: {kubernetes.io/os: linux}\n"
+        texts = make_workload("d", "DaemonSet", spec=linux), make_pod("a")
+        assert get_codes(run_check(nodes, QUOTA % f"pods: {pods}", *texts)) == ["QOS803"]
+        assert run_check(nodes, QUOTA % f"pods: {pods + 1}", *texts) == []
+
+    @pytest.mark.parametrize(
+        ("extra", "expected"),
+        [
+            ("", ["QOS803"]),
+            ("  completions: 2", []),
+            ("  suspend: true", []),
+            ("status: {succeeded: 3}", []),
+        ],
+    )
+    def test_job_counts_its_parallel_pods(self, run_check, extra, expected):
+        job = (
+            "apiVersion: batch/v1\nkind: Job\nmetadata: {name: a, namespace: shop}\nspec:\n"
+            "  template: {spec: {restartPolicy: Never, containers: [{name: a, image: x}]}}\n"
+            f"  parallelism: 3\n{extra}\n"
+        )
+        assert get_codes(run_check("[]", QUOTA % "pods: 2", job)) == expected
 
     def test_autoscaler_overrides_replicas(self, run_check):
         app = make_workload("a", fields="  replicas: 9\n", requests="cpu: 1")

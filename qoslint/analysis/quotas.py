@@ -29,13 +29,9 @@ from qoslint.model.manifests.autoscalers import (
     parse_vertical_autoscaler,
 )
 from qoslint.model.manifests.kinds import GapExtent
-from qoslint.model.manifests.objects import KubeObject
-from qoslint.model.manifests.workloads import FINISHED, KUSTOMIZED, REMOVED_API, SUPERSEDED
 from qoslint.model.manifests.objects import KubeObject, as_mapping
-from qoslint.model.manifests.workloads import KUSTOMIZED, REMOVED_API
-from qoslint.model.nodes.fit import (
-    format_resource_nanos,
-)
+from qoslint.model.manifests.workloads import FINISHED, KUSTOMIZED, REMOVED_API, SUPERSEDED
+from qoslint.model.nodes.fit import format_resource_nanos
 from qoslint.model.nodes.placement import DAEMON_SET, explain_node_mismatch, is_match_assumed
 
 _LONG_RUNNING_KINDS = frozenset(

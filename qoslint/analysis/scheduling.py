@@ -17,7 +17,7 @@ from qoslint.core.span import FieldPath
 from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, Pod
 from qoslint.k8s.api.pod_resources import find_peak_containers
 from qoslint.k8s.api.quantity import ZERO
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, include_context
 from qoslint.model.admission.effective_pod import EvaluatedWorkload, explain_unknown_rank
 from qoslint.model.clusters.expectations import ExpectFits
 from qoslint.model.nodes.fit import (
@@ -159,6 +159,7 @@ def _needs_node(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -> bool
 
 
 def _iter_node_loads(cluster: EvaluatedCluster) -> Iterator[_NodeLoad]:
+    checked, cluster = frozenset(cluster.workloads), include_context(cluster)
     # Manifests that are not deployed together, such as examples, need not share nodes.
     deployed = cluster.workloads if cluster.cluster.is_environment else ()
     daemon_sets = filter_uniquely_defined(
@@ -176,6 +177,7 @@ def _iter_node_loads(cluster: EvaluatedCluster) -> Iterator[_NodeLoad]:
     daemons.sort(
         key=lambda daemon: (
             -(daemon.evaluation.effective.pod.priority or 0),
+            daemon.evaluated in checked,  # context is already running
             daemon.evaluated.label,
         )
     )

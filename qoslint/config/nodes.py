@@ -30,7 +30,7 @@ from qoslint.model.nodes.kubelet_sources import (
     find_kubelet_sources,
 )
 from qoslint.model.nodes.live_nodes import ImportedProfiles, import_node_profiles
-from qoslint.model.nodes.presets import Presets, build_image_defaults, build_preset_aliases
+from qoslint.model.nodes.presets import Presets, build_image_defaults
 from qoslint.model.nodes.profile import NodeProfile, ProfileError, parse_node_profile
 from qoslint.source.document import Document
 from qoslint.source.encoding import NotTextError, decode_text
@@ -125,7 +125,7 @@ def _resolve_preset(file: ConfigFile, field: FieldPath, presets: Presets) -> str
     name = file.get_value(field)
     if resolved := presets.resolve(name):
         return resolved
-    hint = format_suggestion(name, presets) or "; see `qoslint nodes --presets`, or set `capacity`"
+    hint = presets.suggest(name) or "; see `qoslint nodes --presets`, or set `capacity`"
     raise file.field_error(field, f"refers to unknown node profile {name!r}{hint}")
 
 
@@ -244,7 +244,7 @@ def override_nodes(
             names = "".join(f"{name}, " for name in sorted(configured)[:5])
             hint = (
                 format_suggestion(argument, configured)
-                or format_suggestion(argument, build_preset_aliases(presets))
+                or presets.suggest(argument)
                 or (
                     f"; use {names}a preset from `qoslint nodes --presets`, a file, "
                     "or cpu=8,memory=32Gi"

@@ -9,7 +9,7 @@ from qoslint.core.findings import OBJECT, Problem, Severity
 from qoslint.core.text import format_count
 from qoslint.k8s.api.pod import MEMORY
 from qoslint.k8s.kubelet.allocatable import PODS
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, include_context
+from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.wording import format_resource_name
 
 _MAX_SHOWN = 4
@@ -20,11 +20,8 @@ def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
     if not cluster.kubelets:
         return
 
-    checked = frozenset(cluster.workloads)
-    for unschedulable in find_unschedulable(include_context(cluster)):
+    for unschedulable in find_unschedulable(cluster):
         evaluated = unschedulable.member.evaluated
-        if evaluated not in checked:
-            continue
         get_ref = (
             evaluated.quantity_ref if unschedulable.shortages else evaluated.workload.field_ref
         )

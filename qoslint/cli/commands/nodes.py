@@ -14,10 +14,10 @@ from qoslint.cli.options import complete_files, load_options, output_options
 from qoslint.cli.output import Output, dump_json, write_output
 from qoslint.config.nodes import read_kubectl_nodes
 from qoslint.config.overrides import Options
-from qoslint.core.errors import UsageError, format_suggestion
+from qoslint.core.errors import UsageError
 from qoslint.core.findings import Notice
 from qoslint.model.nodes.live_nodes import format_profiles_yaml
-from qoslint.model.nodes.presets import Presets, build_preset_aliases
+from qoslint.model.nodes.presets import Presets
 from qoslint.output.commands.nodes import render_nodes
 from qoslint.results.nodes import build_presets_document
 
@@ -90,8 +90,7 @@ def _parse_preset_names(arguments: Sequence[str], presets: Presets) -> list[str]
         if os.path.lexists(argument):
             continue
         if (name := presets.resolve(argument)) is None:
-            hint = format_suggestion(argument, build_preset_aliases(presets))
-            raise UsageError(f"unknown preset or path {argument!r}{hint}")
+            raise UsageError(f"unknown preset or path {argument!r}{presets.suggest(argument)}")
         names.append(name)
     if names and len(names) < len(arguments):
         raise UsageError("presets and paths are mutually exclusive")

@@ -7,6 +7,7 @@ formulas use whole MiB and millicores.
 
 from __future__ import annotations
 
+import difflib
 import functools
 import statistics
 from collections import Counter
@@ -23,6 +24,7 @@ from qoslint.source.document import load_yaml
 
 _MIB_PER_GIB = 1024
 _CORE = 1000
+_MAX_NAME_LENGTH = 64
 _CPU_TIERS = ((1 * _CORE, 600), (1 * _CORE, 100), (2 * _CORE, 50), (None, 25))
 """6% of the first core, 1% of the next, 0.5% of the next two, 0.25% of all others."""
 _MEMORY_TIERS = (
@@ -150,7 +152,17 @@ class Presets(Mapping[str, Json]):
 
     def resolve(self, name: str) -> str | None:
         """Return the full name of a preset or instance type in any letter case, or None."""
-        return name if name in self else build_preset_aliases(self).get(name.lower())
+        return name if name in self else _build_aliases(self).get(name.lower())
+
+    def suggest(self, name: str) -> str:
+        """Return the clause ", did you mean 'x'?", or "" if no preset is similar."""
+        known = {
+            full if "/" in alias else full.rpartition("/")[2]
+            for alias, full in _build_aliases(self).items()
+        }
+        # `format_suggestion` compares too few candidates for thousands of similar names.
+        matches = difflib.get_close_matches(name[:_MAX_NAME_LENGTH], known, n=1, cutoff=0.75)
+        return f", did you mean {matches[0]!r}?" if matches else ""
 
     def find_provider(self, name: str) -> str | None:
         """Return the provider of an existing preset, or None if a plugin defines it."""
@@ -189,7 +201,7 @@ def load_instance_types(provider: str) -> Mapping[str, InstanceType]:
     }
 
 
-def build_preset_aliases(presets: Collection[str]) -> dict[str, str]:
+def _build_aliases(presets: Collection[str]) -> dict[str, str]:
     """Map lowercase preset names and unambiguous instance types to preset names."""
     pairs = {(alias.lower(), name) for name in presets for alias in (name.rpartition("/")[2], name)}
     counts = Counter(alias for alias, _ in pairs)

@@ -69,6 +69,7 @@ def make_node(name, memory="7935348Ki", **labels):
     changed["metadata"]["name"] = name
     changed["metadata"]["labels"] |= {"kubernetes.io/hostname": name, **labels}
     changed["status"]["capacity"]["memory"] = memory
+    changed["status"]["allocatable"]["memory"] = str(parse_quantity(memory).value() - (674 << 20))
     return changed
 
 
@@ -190,7 +191,7 @@ def test_output_loads_as_config(repository):
 
 def test_remarks_are_printed_as_comments():
     lines = format_profiles_yaml(import_node_profiles([NODE])).splitlines()
-    assert lines[0].startswith("# The kubelet of workers has non-default reservations")
+    assert lines[0].startswith("# The kubelet fields of workers are inferred")
     assert lines[1:3] == ["nodes:", "  - name: workers"]
 
 

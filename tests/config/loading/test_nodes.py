@@ -173,8 +173,8 @@ def test_rejects_profile_outside_root(repository):
 
 def test_rejects_unknown_profile_name(repository):
     assert repository.load_error("nodes:\n- hetzner/cx22\n") == (
-        ".qoslint.yaml:2: nodes[0] refers to unknown node profile 'hetzner/cx22'; use a YAML "
-        "file or an inline profile"
+        ".qoslint.yaml:2: nodes[0] refers to unknown node profile 'hetzner/cx22'; see "
+        "`qoslint nodes --presets`, or set `capacity`"
     )
 
 
@@ -185,10 +185,7 @@ def test_loads_preset_by_name(repository):
     assert node.max_memory_bytes == 8 * 2**30
     assert node.kubelet["evictionHard"].ref.path == ("nodes", 0, "kubelet", "evictionHard")
     (notice,) = config.notices
-    assert notice.file == ".qoslint.yaml"
-    assert notice.message.startswith(
-        "Node profile eks/m5.large has 7759462Ki to 8Gi of memory; scores use "
-    )
+    assert notice.message == "eks/m5.large has 7.4-8Gi of memory; scores use the minimum."
 
 
 def test_misspelled_preset_gets_suggestion(repository):

@@ -9,11 +9,13 @@ from types import MappingProxyType
 from typing import NamedTuple
 
 from qoslint.analysis.declared_objects import iter_declared_values
+from qoslint.analysis.eviction.measured_requests import MeasuredRequest, iter_measured_requests
 from qoslint.api.state import ProjectState, load_state
 from qoslint.config.file import locate_project_refs
 from qoslint.config.loader import Config
+from qoslint.config.usage.loader import load_usage
 from qoslint.core.errors import UsageError, format_suggestion
-from qoslint.core.findings import Coverage, Finding, Report
+from qoslint.core.findings import Coverage, Finding, Notice, NoticeKind, Report
 from qoslint.engine.deduplication import build_findings, group_violations
 from qoslint.engine.fixes import apply_fixes
 from qoslint.engine.locations import annotate_stdin_findings
@@ -22,6 +24,7 @@ from qoslint.engine.rule_pages import RulePack, RulePage
 from qoslint.engine.runner import (
     ChangeSubjects,
     collect_subjects,
+    collect_usage_subjects,
     filter_runnable,
     run_checks,
 )
@@ -69,6 +72,7 @@ class RuleRun(NamedTuple):
     coverage: Coverage
     failed_checks: tuple[str, ...]
     """One message for each check that raised an exception."""
+    notices: tuple[Notice, ...] = ()
 
 
 class FixResult(NamedTuple):
@@ -118,6 +122,9 @@ def run_rules(
         **collect_subjects(state.requested.invalid, state.clusters, nodes, values),
         **changes,
     }
+    requests, notices = _load_measured_requests(state, config)
+    if config.usage:
+        subjects["check_usage"] = collect_usage_subjects(requests)
     rules = filter_runnable(select_rules(selection, config.plugins.rule_packs), subjects)
     run = run_checks(rules, subjects, partial(locate_refs, documents=documents))
     coverage = state.coverage
@@ -144,8 +151,32 @@ def run_rules(
         group_violations(filtered.remaining), selection.baseline, selection.strict, documents
     )
     return RuleRun(
-        rules, scanned, filtered, baseline_match, coverage, run.failures + filtered.failures
+        rules,
+        scanned,
+        filtered,
+        baseline_match,
+        coverage,
+        run.failures + filtered.failures,
+        notices,
     )
+
+
+def _load_measured_requests(
+    state: ProjectState, config: Config
+) -> tuple[list[MeasuredRequest], tuple[Notice, ...]]:
+    if not config.usage:
+        return [], ()
+    usage = load_usage(config.usage, state.clusters)
+    requests = [
+        request
+        for cluster in state.clusters
+        for request in iter_measured_requests(cluster, usage.for_cluster(cluster))
+    ]
+    if any(request.usage.peak for request in requests):
+        return requests, usage.notices
+    reason = "has only upper bounds" if requests else "matches no memory request"
+    notice = Notice(f"Peak memory was not checked: --usage {reason}.", kind=NoticeKind.UNCHECKED)
+    return requests, (*usage.notices, notice)
 
 
 def build_report(rule_run: RuleRun, state: ProjectState, config: Config) -> CheckResult:
@@ -157,7 +188,7 @@ def build_report(rule_run: RuleRun, state: ProjectState, config: Config) -> Chec
         findings=annotate_stdin_findings(
             build_findings(rule_run.baseline_match.new, documents), config.stdin
         ),
-        notices=(*state.notices, *report_stale_entries(stale)),
+        notices=(*state.notices, *rule_run.notices, *report_stale_entries(stale)),
         rules=tuple(rule.describe() for rule in rule_run.rules),
         coverage=rule_run.coverage,
         kubernetes=tuple(

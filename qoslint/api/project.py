@@ -197,7 +197,7 @@ class Project:
         """
         clusters = self._select_clusters(cluster)
         selected = tuple(workload for name in pods for workload, _ in find_workload(name, clusters))
-        query, notices = _build_query(clusters, signal, scenario, usage)
+        query, notices = _build_query(clusters, signal, scenario, usage or self.config.usage)
         return self._build_result(
             build_rank_document(rank_nodes(clusters, query), scenario, selected), notices
         )
@@ -231,7 +231,7 @@ class Project:
             matches = tuple((match, owner) for match, owner in matches if owner.kubelets)
             if not matches:
                 raise UsageError(f"no cluster that runs {workload!r} has the node profile {name!r}")
-            query, notices = _build_query(clusters, signal, scenario, usage)
+            query, notices = _build_query(clusters, signal, scenario, usage or self.config.usage)
             node = NodeRankQuery(name, query)
         return self._build_result(
             self._locate(build_explain_document(matches, assignments, node)), notices
@@ -265,6 +265,7 @@ class Project:
         `ramps` are like `api=900Mi..2Gi@10Mi/s`, and `daemons` like `512Mi..2Gi@5Mi/s`. `scenario`
         sets the usage of the other pods; it defaults to `usage` if measured, else to `requests`.
         """
+        usage = usage or self.config.usage
         scenario = scenario or ("usage" if usage else "requests")
         _parse_scenario(scenario)
         if scenario == "usage" and not usage:
@@ -278,7 +279,7 @@ class Project:
 
     def report(self, *, usage: Paths = ()) -> Result[str]:
         """Build the self-contained HTML report. `usage` lists measurement files."""
-        measured = load_usage(list_paths(usage), self.state.clusters)
+        measured = load_usage(list_paths(usage or self.config.usage), self.state.clusters)
         document = build_explorer_document(self.state.clusters, measured.for_cluster)
         title = ", ".join((self.config.root / path).name for path in self.paths[:3])
         page = render_html(document, *self.check(), title, shlex.join(self.paths))

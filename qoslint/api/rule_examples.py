@@ -10,7 +10,7 @@ from typing import NamedTuple, TypeAlias
 
 from qoslint.api import commands
 from qoslint.api.comparison import RevisionInput, check_since
-from qoslint.config.loader import load_config
+from qoslint.config.loader import Config, load_config
 from qoslint.config.lookup import ProjectInputs, find_project
 from qoslint.core.errors import PluginError, QoslintError, format_suggestion
 from qoslint.core.findings import Finding, Report
@@ -43,7 +43,7 @@ def run_example(example: RuleExample, plugins: PluginRegistry) -> ExampleResult:
         report = _check_change_example(example, plugins)
     else:
         with _create_temp_project(example.files) as project:
-            report, _ = commands.check(project.paths, load_config(project, plugins))
+            report, _ = commands.check(project.paths, _load_example_config(project, plugins))
     return ExampleResult(
         frozenset(example.parse_markers()),
         frozenset(
@@ -56,6 +56,11 @@ def run_example(example: RuleExample, plugins: PluginRegistry) -> ExampleResult:
         ),
         report.failed_checks,
     )
+
+
+def _load_example_config(project: ProjectInputs, plugins: PluginRegistry) -> Config:
+    usage = tuple(map(str, project.root.glob("usage.yaml")))
+    return load_config(project, plugins)._replace(usage=usage)
 
 
 def _check_change_example(example: RuleExample, plugins: PluginRegistry) -> Report:
@@ -87,7 +92,7 @@ def fix_example(example: RuleExample, plugins: PluginRegistry) -> ExampleFixResu
     if example.is_change:
         return ExampleFixResult(files, frozenset(), frozenset(), frozenset())
     with _create_temp_project(files) as project:
-        result = commands.fix(project.paths, load_config(project, plugins))
+        result = commands.fix(project.paths, _load_example_config(project, plugins))
     return ExampleFixResult(
         {**files, **{rewrite.path: rewrite.after.decode("utf-8") for rewrite in result.rewrites}},
         frozenset(map(_build_key, result.initial.report.findings)),

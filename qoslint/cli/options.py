@@ -126,7 +126,8 @@ usage_option = click.option(
     metavar="FILE",
     shell_complete=complete_files,
     help="Measured usage: output of `kubectl top pod --containers`, a Prometheus result, "
-    "KRR JSON or a usage file. Repeatable.",
+    "a kubelet /stats/summary, KRR JSON or a usage file. CLUSTER=FILE applies it to one "
+    "cluster. Repeatable.",
 )
 signal_option = click.option(
     "--signal",
@@ -248,6 +249,7 @@ _LOAD_OPTIONS: dict[str, Callable[[_Callback], _Callback]] = {
     ),
     "extend": _rule_option("--extend", "Also run these rules."),
     "ignore": _rule_option("--ignore", "Do not run these rules."),
+    "usage": usage_option,
     "baseline": click.option("--baseline", metavar="FILE", help="Suppress the findings in FILE."),
 }
 RENDERER_OPTIONS = ("renderer", "cache_dir", "no_cache")

@@ -121,6 +121,8 @@ class Config(NamedTuple):
     """The `charts` entries of each chart directory."""
     node_documents: tuple[Document, ...] = ()
     """The profiles that --node describes."""
+    usage: tuple[str, ...] = ()
+    """The measurement files of --usage, relative to the current directory."""
 
     def with_fetch(self, fetch: FetchOptions) -> Config:
         """Return the config with other fetch options."""

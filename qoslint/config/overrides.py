@@ -65,6 +65,7 @@ class Options(TypedDict, total=False):
     extend: Sequence[str]
     ignore: Sequence[str]
     baseline: str | None
+    usage: Sequence[str]
 
 
 def configure(
@@ -112,6 +113,7 @@ def configure(
         file=inputs.file and config.file,
         rendering=rendering,
         selection=_select_rules(config, options),
+        usage=tuple(map(str, options.get("usage", ()))),
     )
 
 

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from qoslint.analysis.declared_objects import DeclaredObject, RuleOptions
 from qoslint.analysis.diff.impact import ChangeSet
 from qoslint.analysis.diff.records import WorkloadChange
+from qoslint.analysis.eviction.measured_requests import MeasuredRequest
 from qoslint.core.errors import PluginError, UsageError, format_suggestion
 from qoslint.core.findings import FindingKey, Problem, RuleInfo, Severity
 from qoslint.core.span import FieldPath
@@ -82,6 +83,7 @@ CHECK_SUBJECTS: Mapping[str, object] = {
     "check_cluster": EvaluatedCluster,
     "check_node": NodeConfiguration,
     "check_repository": tuple[EvaluatedCluster, ...],
+    "check_usage": MeasuredRequest,
     "check_suppression": EvaluatedSuppression,
     "check_new_suppression": NewSuppression,
     "check_change": WorkloadChange,

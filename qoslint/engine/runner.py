@@ -8,6 +8,7 @@ from itertools import product
 from typing import Any, NamedTuple, TypeAlias
 
 from qoslint.analysis.declared_objects import DeclaredObject, build_declared_object
+from qoslint.analysis.eviction.measured_requests import MeasuredRequest
 from qoslint.core.findings import (
     HERE,
     OBJECT,
@@ -111,6 +112,11 @@ def collect_subjects(
         "check_repository": (CheckSubject(all_clusters, (AffectedObject("the repository", ""),)),),
         "check_suppression": (),  # run later, once the other results are known
     }
+
+
+def collect_usage_subjects(requests: Iterable[MeasuredRequest]) -> tuple[CheckSubject, ...]:
+    """Return the subjects of `check_usage`."""
+    return tuple(CheckSubject(item, (_build_affected_object(item.evaluated),)) for item in requests)
 
 
 def _label_invalid_document(document: InvalidDocument) -> str:

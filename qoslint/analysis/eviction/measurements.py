@@ -66,6 +66,14 @@ class MeasuredUsage(NamedTuple):
     hi: int | None
     """None if the maximum is unknown."""
     ref: FieldRef
+    is_upper_bound: bool = False
+    """Whether `hi` is only a bound, which usage may not have reached."""
+
+    @property
+    def range(self) -> MeasuredRange:
+        """The measured amounts."""
+        peak = self.lo if self.is_upper_bound or self.hi is None else self.hi
+        return MeasuredRange(self.lo, self.hi, self.ref, peak)
 
     @property
     def label(self) -> str:
@@ -256,6 +264,8 @@ class MeasuredRange(NamedTuple):
     """None if the maximum is unknown."""
     ref: FieldRef
     """The first measurement."""
+    peak: int = 0
+    """The highest amount that was observed; for a sum of containers, the sum of their peaks."""
 
     def clamp(self, lo: int, hi: int) -> tuple[int, int]:
         """Return the measured minimum and maximum clamped to [lo, hi]."""
@@ -275,14 +285,15 @@ NO_MEASUREMENTS = ClusterMeasurements({}, {})
 
 
 def match_measurements(
-    usages: Iterable[MeasuredUsage], workloads: Iterable[PodOwner]
+    usages: Iterable[MeasuredUsage], workloads: Iterable[PodOwner], others: Iterable[PodOwner] = ()
 ) -> ClusterMeasurements:
     """Assign each measurement to its workload; report unmatched and ambiguous ones.
 
     Without a pod-level measurement, a pod uses the sum of its containers. Its maximum is then known
-    only if every running container was measured.
+    only if every running container was measured. Measurements that match only `others`, such as the
+    workloads of another cluster, are skipped without a notice.
     """
-    owners = PodOwnerIndex(workloads)
+    owners, other_owners = PodOwnerIndex(workloads), PodOwnerIndex(others)
     by_owner: dict[PodOwner, list[MeasuredUsage]] = {}
     unknown: list[MeasuredUsage] = []
     notices: list[MeasurementNotice] = []
@@ -297,7 +308,7 @@ def match_measurements(
             by_owner.setdefault(candidates[0], []).append(usage)
         elif first and candidates:
             notices.append(_report_ambiguous(usage, candidates))
-        elif first:
+        elif first and not _find_owners(other_owners, usage):
             unknown.append(usage)
     pods: dict[tuple[PodOwner, UsageResource], MeasuredRange] = {}
     containers: dict[tuple[PodOwner, str, UsageResource], MeasuredRange] = {}
@@ -343,13 +354,14 @@ def _compute_pod_range(owner: PodOwner, usages: Collection[MeasuredUsage]) -> Me
     names = {entry.name for entry in whole}
     parts = _group_by_container(entry for entry in usages if entry.name not in names)
     counted = {name: part for name, part in parts.items() if name not in owner.completed}
-    intervals = [MeasuredRange(entry.lo, entry.hi, entry.ref) for entry in whole]
+    intervals = [entry.range for entry in whole]
     if parts:
         ref = next(iter(parts.values())).ref
         maxima = [part.hi for part in counted.values() if part.hi is not None]
         all_known = owner.running and owner.running <= counted.keys()
         hi = sum(maxima) if all_known and len(maxima) == len(counted) else None
-        intervals.append(MeasuredRange(sum(part.lo for part in counted.values()), hi, ref))
+        peak = sum(part.peak for part in counted.values())
+        intervals.append(MeasuredRange(sum(part.lo for part in counted.values()), hi, ref, peak))
     return _merge_ranges(intervals)
 
 
@@ -357,14 +369,15 @@ def _group_by_container(usages: Iterable[MeasuredUsage]) -> dict[str, MeasuredRa
     grouped: defaultdict[str, list[MeasuredRange]] = defaultdict(list)
     for usage in usages:
         if usage.container is not None:
-            grouped[usage.container].append(MeasuredRange(usage.lo, usage.hi, usage.ref))
+            grouped[usage.container].append(usage.range)
     return {name: _merge_ranges(intervals) for name, intervals in grouped.items()}
 
 
 def _merge_ranges(intervals: list[MeasuredRange]) -> MeasuredRange:
     maxima = [interval.hi for interval in intervals if interval.hi is not None]
     hi = max(maxima) if len(maxima) == len(intervals) else None
-    return MeasuredRange(min(interval.lo for interval in intervals), hi, intervals[0].ref)
+    peak = max(interval.peak for interval in intervals)
+    return MeasuredRange(min(interval.lo for interval in intervals), hi, intervals[0].ref, peak)
 
 
 def _report_ambiguous(usage: MeasuredUsage, candidates: list[PodOwner]) -> MeasurementNotice:

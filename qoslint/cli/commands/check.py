@@ -223,7 +223,7 @@ _FAIL_LEVELS = ("error", "warning", "note", "never")
     multiple=True,
     metavar="PATH",
     shell_complete=complete_files,
-    help="Read LimitRanges, quotas and PriorityClasses from PATH without checking it. "
+    help="Read LimitRanges, quotas, PriorityClasses and workloads from PATH without checking it. "
     "Unnecessary if clusters are configured. Repeatable.",
 )
 @click.option(

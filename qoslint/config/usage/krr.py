@@ -59,7 +59,15 @@ def parse_scans(file: ConfigFile) -> Iterator[MeasuredUsage | MeasurementNotice]
             except AmountError as error:
                 raise file.field_error(field, str(error)) from error
             yield MeasuredUsage(
-                namespace, kind, name, container, UsageResource.MEMORY, 0, max_bytes, ref
+                namespace,
+                kind,
+                name,
+                container,
+                UsageResource.MEMORY,
+                0,
+                max_bytes,
+                ref,
+                is_upper_bound=True,
             )
     if unmeasured:
         yield MeasurementNotice(

@@ -97,7 +97,17 @@ def _parse_row(name: str, line: _TableLine, row: Mapping[str, str]) -> Iterator[
             raise ConfigError(message) from error
         if resource is UsageResource.MEMORY and _MEBIBYTES.fullmatch(row[column]):
             hi += _MEBI - 1
-        yield MeasuredUsage(row.get(_NAMESPACE), POD_KIND, pod, container, resource, lo, hi, ref)
+        yield MeasuredUsage(
+            row.get(_NAMESPACE),
+            POD_KIND,
+            pod,
+            container,
+            resource,
+            lo,
+            hi,
+            ref,
+            is_upper_bound=True,
+        )
 
 
 def _split_table(text: str) -> Iterator[_TableLine]:

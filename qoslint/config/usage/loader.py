@@ -17,7 +17,7 @@ from qoslint.analysis.eviction.measurements import (
     match_measurements,
 )
 from qoslint.config.file import ConfigFile, parse_config_text, read_input_text
-from qoslint.config.usage import krr, kubectl_top, native, prometheus
+from qoslint.config.usage import krr, kubectl_top, native, prometheus, stats_summary
 from qoslint.core.errors import ConfigError, format_suggestion_sentence
 from qoslint.core.findings import Notice
 from qoslint.core.schema import Json
@@ -57,6 +57,9 @@ _FORMATS = (
     _UsageFormat("data", "a Prometheus query response", prometheus.parse_response),
     _UsageFormat("status", "a Prometheus query response", prometheus.parse_response),
     _UsageFormat("scans", "KRR JSON (krr simple -f json)", lambda file, _: krr.parse_scans(file)),
+    _UsageFormat(
+        "pods", "a kubelet /stats/summary", lambda file, _: stats_summary.parse_summary(file)
+    ),
 )
 _KUBECTL_TOP_DESCRIPTION = "`kubectl top pod --containers` output"
 
@@ -123,13 +126,31 @@ class LoadedUsage(NamedTuple):
 
 
 def load_usage(files: Iterable[str], clusters: Sequence[EvaluatedCluster]) -> LoadedUsage:
-    """Read usage files and match them to workloads; raise ConfigError for a bad file."""
-    usage_files = {name: read_usage(Path(name), name) for name in files}
-    usages = [usage for file in usage_files.values() for usage in file.usages]
+    """Read usage files and match them to workloads; raise ConfigError for a bad file.
+
+    `CLUSTER=FILE` applies a file to one cluster only.
+    """
+    names = {evaluated.cluster.name for evaluated in clusters}
+    targets: dict[str, set[str]] = {}
+    for argument in files:
+        prefix, _, rest = argument.partition("=")
+        name, selected = (rest, {prefix}) if rest and prefix in names else (argument, names)
+        targets.setdefault(name, set()).update(selected)
+    if not targets:
+        return LoadedUsage({}, ())
+    usage_files = {name: read_usage(Path(name), name) for name in targets}
+    owners = {cluster: list(map(build_pod_owner, cluster.workloads)) for cluster in clusters}
+    all_owners = {owner for group in owners.values() for owner in group}
     unused = [entry for file in usage_files.values() for entry in file.unused]
     by_cluster: dict[str, ClusterMeasurements] = {}
-    for cluster in clusters if usage_files else ():
-        joined = match_measurements(usages, map(build_pod_owner, cluster.workloads))
+    for cluster in clusters:
+        usages = [
+            usage
+            for file in usage_files.values()
+            if cluster.cluster.name in targets[file.name]
+            for usage in file.usages
+        ]
+        joined = match_measurements(usages, owners[cluster], all_owners)
         by_cluster[cluster.cluster.name] = joined
         unused += joined.notices
         for kubelet in cluster.kubelets:

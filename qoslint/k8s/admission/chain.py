@@ -114,6 +114,10 @@ def _read_stored_pod(pod: Pod, scope: AdmissionScope) -> AdmissionOutcome:
     if pod.priority is None:
         outcome = admit_priority(outcome, scope.priority_classes, complete=False)
     qos = compute_pod_qos(outcome.pod, scope.features)
+    # Pod-level defaults can be added after the class is set. The kubelet uses the status
+    # (`qos.go GetPodQOS`). Without them, a different status means that the export was edited.
+    if pod.resources is not None and pod.stored_qos in {*QOSClass}:
+        qos = QOSClass(pod.stored_qos)
     return outcome._replace(qos=qos, validated=outcome.pod)
 
 

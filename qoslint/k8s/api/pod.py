@@ -240,6 +240,8 @@ class Pod(NamedTuple):
     """The API server's copy of a static pod (annotation `kubernetes.io/config.mirror`)."""
     stored: bool = False
     """Read back from the API server, so admission has already run."""
+    stored_qos: str = ""
+    """`status.qosClass` of a stored pod."""
 
     def containers_with_paths(self) -> Iterator[tuple[FieldPath, Container]]:
         """Yield init containers, then containers, each with its path in the PodSpec."""

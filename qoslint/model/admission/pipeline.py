@@ -39,6 +39,7 @@ from qoslint.model.clusters.expectations import (
 from qoslint.model.clusters.scopes import NamespaceScope
 from qoslint.model.injection.webhooks import NO_INJECTION, InjectionPlan
 from qoslint.model.manifests.kinds import ModelGap
+from qoslint.model.manifests.objects import as_str
 from qoslint.model.manifests.placeholders import find_placeholders, has_placeholder
 from qoslint.model.manifests.workloads import (
     EXPORTED,
@@ -68,7 +69,10 @@ def decode_authored_pod(
         rejection for rejection in all_rejections if not _is_filled_in_later(rejection, workload)
     )
     if isinstance(decoded, BarePod) and decoded.template is None:
-        return decoded.spec._replace(stored=EXPORTED in workload.tags), rejections
+        if EXPORTED in workload.tags:
+            qos = as_str(get_at_path(obj.data, ("status", "qosClass")))
+            return decoded.spec._replace(stored=True, stored_qos=qos), ()
+        return decoded.spec, rejections
     if rejections:
         return None, rejections
     template = None if decoded is None else get_pod_template(decoded)

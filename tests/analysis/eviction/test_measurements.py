@@ -37,7 +37,7 @@ def test_pod_usage_is_sum_of_containers(make_owner, make_measurement):
         [make_measurement(ONE, 10, 20, "main"), make_measurement(ONE, 1, 2, "proxy")], [api]
     )
     assert get_memory_range(matched, api) == (11, 22)
-    assert matched.containers[api, "main", UsageResource.MEMORY] == MeasuredRange(10, 20, REF)
+    assert matched.containers[api, "main", UsageResource.MEMORY] == MeasuredRange(10, 20, REF, 20)
 
 
 def test_unmeasured_container_leaves_maximum_unknown(make_owner, make_measurement):

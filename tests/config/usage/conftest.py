@@ -18,9 +18,7 @@ class UsageParser:
 
     def rows(self, text, default_resource=None):
         """Return each measurement as a tuple, without its field reference."""
-        return [
-            tuple(measurement[:-1]) for measurement in self.parse(text, default_resource).usages
-        ]
+        return [tuple(measurement[:7]) for measurement in self.parse(text, default_resource).usages]
 
     def notices(self, text, default_resource=None):
         file = self.parse(text, default_resource)

@@ -7,7 +7,8 @@ from qoslint.core.errors import ConfigError
 
 UNKNOWN_FORMAT_ERROR = (
     "u:1: unknown usage format; expected a qoslint usage file (YAML with `usage`), a Prometheus "
-    "query response, KRR JSON (krr simple -f json) or `kubectl top pod --containers` output."
+    "query response, KRR JSON (krr simple -f json), a kubelet /stats/summary or "
+    "`kubectl top pod --containers` output."
 )
 
 

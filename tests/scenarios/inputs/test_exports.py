@@ -148,6 +148,13 @@ def test_existing_pod_is_not_admitted_again(load, fields):
     assert (row["qos"], row["priority"]) == ("Burstable", fields.get("priority", 0))
 
 
+def test_status_decides_the_class_of_a_pod_with_pod_level_resources(load):
+    pod = make_workload("Pod", "web", resources={"limits": {"cpu": "0"}})
+    project = load([export(pod, qosClass="BestEffort")])
+    assert list_classes(project) == {"web": "BestEffort"}
+    assert "QOS706" not in list_findings(project)
+
+
 def test_generated_job_selector_is_valid_only_in_an_export(load):
     job = make_workload("Job", "once")
     assert list_findings(load([job])) == {"QOS213"}

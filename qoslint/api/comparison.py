@@ -105,8 +105,13 @@ def diff_revisions(base: RevisionInput, head: RevisionInput) -> DiffResult:
 def compare_revisions(base: RevisionInput, head: RevisionInput) -> ComparedRevisions:
     """Load and compare both revisions, and map the differences to source locations."""
     shared_renders = SharedRenders()
+    before = _load_revision(base, shared_renders)
+    if before and before.inventory.items and not before.discovery.graph.evidence:
+        # Otherwise, adding one Application would exempt everything else as not deployed.
+        rendering = head.config.rendering._replace(ignore_graph=True)
+        head = head._replace(config=head.config._replace(rendering=rendering))
     states = {
-        RevisionSide.BASE: _load_revision(base, shared_renders),
+        RevisionSide.BASE: before,
         RevisionSide.HEAD: _load_revision(head, shared_renders),
     }
     comparison = compare_clusters(*(state.clusters if state else () for state in states.values()))

@@ -18,6 +18,8 @@ from qoslint.source.encoding import NotTextError, decode_text, is_sops_encrypted
 from qoslint.source.loader import AliasBudget
 from qoslint.source.worktree import SkipReason
 
+REVISION_ADVICE = "Check out that revision, or list it under `revisions` in the configuration."
+
 
 class UnreadReason(StrEnum):
     """A reason why a file or target was not read."""
@@ -39,7 +41,8 @@ class UnreadReason(StrEnum):
     RENDER_FAILED = "because rendering failed"
     NO_RENDERER = "because Helm or Kustomize is missing"
     REMOTE = "because of a remote source"
-    UNSUPPORTED = "because of an unsupported feature"
+    UNSUPPORTED = "because of an unsupported feature or missing input"
+    OTHER_REVISION = "because another Git revision is deployed"
 
 
 _HARMLESS_REASONS = frozenset(

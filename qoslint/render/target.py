@@ -165,6 +165,7 @@ class UnresolvedTarget(NamedTuple):
     destination: str = ""
     directory: str | None = None
     """The local directory that would have been rendered, if it is known."""
+    is_other_revision: bool = False
 
     @property
     def route(self) -> Route:
@@ -179,6 +180,8 @@ class UnresolvedTarget(NamedTuple):
     @property
     def reason(self) -> UnreadReason:
         """The category of the failure."""
+        if self.is_other_revision:
+            return UnreadReason.OTHER_REVISION
         return UnreadReason.REMOTE if self.remote else UnreadReason.UNSUPPORTED
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from qoslint.core.findings import FieldRef, ObjectId, Problem, Severity
-from qoslint.render.parsing import UnreadReason
+from qoslint.render.parsing import REVISION_ADVICE, UnreadReason
 from qoslint.source.document import InvalidDocument
 
 _SEVERITY: Mapping[object, Severity | None] = {
@@ -26,5 +26,11 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
     elif document.reason is UnreadReason.NO_RENDERER:
         advice = "Run `qoslint doctor` to see the available renderers."
         yield Problem(ref, f"{document.message}.", help=advice, group_key=document.message)
+    elif document.reason is UnreadReason.OTHER_REVISION:
+        message = document.message.replace(" is not rendered: it", "", 1)
+        yield Problem(ref, f"{message}.", severity=Severity.WARNING, help=REVISION_ADVICE)
+    elif document.reason is UnreadReason.UNDEPLOYED:
+        message = f"Cannot parse this document, which is not deployed: {document.message}."
+        yield Problem(ref, message, severity=Severity.WARNING)
     elif document.reason is None:
         yield Problem(ref, f"Cannot parse this document: {document.message}.")

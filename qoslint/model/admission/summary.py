@@ -13,7 +13,7 @@ from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.admission.pod_evaluation import PodEvaluation
 from qoslint.model.clusters.inventory import Inventory
 from qoslint.render.discovery.result import Discovery
-from qoslint.render.parsing import UnreadReason
+from qoslint.render.parsing import REVISION_ADVICE, UnreadReason
 from qoslint.source.paths import PathSet
 from qoslint.source.worktree import SkipReason
 
@@ -95,7 +95,12 @@ _TARGET_CAUSES = {
         "QOS901",
     ),
     UnreadReason.RENDER_FAILED: ("rendering failed", "Fix the error reported as QOS901.", "QOS901"),
-    UnreadReason.UNSUPPORTED: ("unsupported feature", _PIPE_REMEDY, "QOS901"),
+    UnreadReason.UNSUPPORTED: (
+        "unsupported feature or missing input",
+        "See the QOS901 warning.",
+        "QOS901",
+    ),
+    UnreadReason.OTHER_REVISION: ("another Git revision", REVISION_ADVICE, "QOS901"),
 }
 _FILE_REMEDIES: Mapping[str, str] = {
     SkipReason.TEMPLATE: _PIPE_REMEDY,
@@ -115,7 +120,8 @@ def _group_unread_inputs(discovery: Discovery) -> Iterator[UncheckedGroup]:
         yield UncheckedGroup("target", cause, names, remedy, rule)
     # The templates and patches of a target that did not render are not a separate cause.
     roots = (file for target in discovery.unrendered for file in target.files)
-    failed = PathSet.from_paths(posixpath.dirname(file) or "." for file in roots)
+    directories = [posixpath.dirname(file) or "." for file in roots]
+    failed = PathSet.from_paths((*directories, *discovery.raw_inputs) if directories else ())
     inputs = (
         UnreadReason.CHART_TEMPLATE,
         UnreadReason.KUSTOMIZATION,

@@ -116,6 +116,15 @@ def _collect_by_graph(
 ) -> Iterator[ClusterMembers]:
     graph = inventory.graph
     routes = [target.route for target in inventory.targets if is_free(target.route)]
+    if any(graph.find_clusters(item.route) for item in items):
+        # A bootstrap chart that fails without its install-time values is no evidence of a cluster.
+        routes = [
+            route
+            for route in routes
+            if route.variant
+            or posixpath.basename(route.file) != "Chart.yaml"
+            or route not in inventory.failed_routes
+        ]
     # A hub that only deploys to other clusters has nothing to check.
     used = {
         name

@@ -7,6 +7,7 @@ belongs to every variant that has all the labels in its path.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import pairwise
@@ -25,9 +26,12 @@ from qoslint.model.clusters.members import (
     group_by_key,
 )
 from qoslint.model.clusters.spec import ClusterSpec
+from qoslint.render.discovery.graph import SHARED_NAMES
 from qoslint.source.document import Route
 
 VariantLabels: TypeAlias = frozenset[str]
+
+_ENVIRONMENT_PARENTS = ("clusters", "environments", "envs", "overlays")
 
 
 class LabelGroup(NamedTuple):
@@ -78,6 +82,16 @@ def find_variant_labels(conflicts: Iterable[list[InventoryItem]]) -> VariantLabe
     return frozenset(labels - {""})
 
 
+def _add_sibling_labels(labels: VariantLabels, items: Iterable[InventoryItem]) -> VariantLabels:
+    """Add the other environments: if `overlays/prod` is one, so is any `overlays/edu`."""
+    children = defaultdict(set)
+    for directory in {item.directory for item in items}:
+        for parent, name in pairwise(directory.split("/")):
+            if parent in _ENVIRONMENT_PARENTS and name not in SHARED_NAMES:
+                children[parent].add(name)
+    return labels.union(*(names for names in children.values() if names & labels))
+
+
 def group_by_labels(
     items: Iterable[InventoryItem], variant_labels: VariantLabels
 ) -> Iterator[LabelGroup]:
@@ -124,7 +138,8 @@ def infer_variants(
         for key, definitions in by_key.items()
         if len(definitions) > 1 and len(deduplicate_items(definitions)) > 1
     }
-    index = LabelIndex(group_by_labels(all_items, find_variant_labels(conflicts.values())))
+    labels = _add_sibling_labels(find_variant_labels(conflicts.values()), all_items)
+    index = LabelIndex(group_by_labels(all_items, labels))
     environments = _find_maximal_groups(index.groups)
     if _are_environments(spec, environments, index.groups, conflicts):
         variants = list(_split_environments(spec, index, environments))

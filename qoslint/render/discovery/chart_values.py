@@ -7,6 +7,8 @@ import re
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 
+from qoslint.core.findings import Notice
+from qoslint.core.text import join_truncated
 from qoslint.render.discovery.failures import downgrade_failures
 from qoslint.render.discovery.result import has_deploying_object
 from qoslint.render.options import RenderOptions
@@ -60,6 +62,29 @@ def render_standalone(
         if working or not default.errors:
             # A values file may be meant to be combined with others.
             yield from map(downgrade_failures, others)
+
+
+def report_skipped_values(
+    roots: Sequence[RenderTarget],
+    results: Sequence[RenderResult],
+    checkout: Checkout,
+    options: RenderOptions,
+) -> Iterator[Notice]:
+    """Yield a notice if `render_standalone` skipped values files that name no cluster."""
+    standalone = {result.target.file for result in results if not result.target.deployer}
+    files = [
+        target.spec.layers[0].file
+        for root in roots
+        if options.path_clusters and root.file in standalone
+        for target in _iter_variants(root, _VALUES_FILE, checkout, options)
+        if isinstance(target.spec, ChartSpec) and target.variant not in options.path_clusters
+    ]
+    if files:
+        yield Notice(
+            "Values files that are not named after a configured cluster are not checked: "
+            f"{join_truncated(files, len(files))}. List them under `charts`.",
+            files[0],
+        )
 
 
 def _iter_variants(

@@ -28,7 +28,7 @@ _SAMPLE = re.compile(
     r"(?:^|/)[._]?(?:archived?|deprecated|disabled|docs?|examples?|samples?|skeleton|templates?)/"
 )
 _CLUSTER_DIRECTORY = re.compile(r"(?:.*/)?clusters/(?:overlays/|envs/)?([^/]+)")
-_SHARED_NAMES = frozenset({"base", "bases", "_base", "common", "components", "shared"})
+SHARED_NAMES = frozenset({"all", "base", "bases", "_base", "common", "components", "shared"})
 _GENERIC_NAMES = frozenset(
     {"bootstrap", "cluster", "clusters", "config", "flux", "flux-system", "k8s", "kubernetes"}
 )
@@ -134,6 +134,11 @@ def build_graph(
     )
 
 
+def is_sample(file: str) -> bool:
+    """Return whether a file is in a directory such as `examples` or `archive`."""
+    return _SAMPLE.search(file) is not None
+
+
 def _list_parent_routes(file: str, readers: Mapping[str, Sequence[RenderTarget]]) -> list[Route]:
     return [item.route for item in readers.get(file, ()) if item.deployer and item.file != file]
 
@@ -184,7 +189,7 @@ def _select_active(entries: Mapping[Route, list[_Target]]) -> dict[Route, list[_
         if any(target.name == _BOOTSTRAP for target in targets)
         or not any(builders[parent] - {entry.file} for parent in iter_parents(entry.file))
     }
-    real = {entry: targets for entry, targets in enabled.items() if not _SAMPLE.search(entry.file)}
+    real = {entry: targets for entry, targets in enabled.items() if not is_sample(entry.file)}
     return real or enabled
 
 
@@ -199,7 +204,7 @@ def _find_flux_directories(entries: Mapping[Route, list[_Target]]) -> tuple[set[
         if (
             _find_synced(targets) is None
             and _find_enclosing(entry.file, bootstrapped) is None
-            and _SHARED_NAMES.isdisjoint(directory.split("/"))
+            and SHARED_NAMES.isdisjoint(directory.split("/"))
             # The Kustomization of a single application points into its own directory.
             and any(
                 target.deployer == "Kustomization"
@@ -300,7 +305,7 @@ def _find_cluster_labels(entries: Mapping[Route, list[_Target]]) -> set[str]:
     labels.update(
         name for group in siblings.values() if len({*group.values()}) > 1 for name in group
     )
-    return labels - _SHARED_NAMES
+    return labels - SHARED_NAMES
 
 
 def _summarize_source(target: _Target) -> str:

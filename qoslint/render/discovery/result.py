@@ -182,6 +182,8 @@ class Discovery(NamedTuple):
     resolved_helmfiles: frozenset[str] = frozenset()
     command_inputs: frozenset[str] = frozenset()
     """The inputs of the commands that failed or did not run."""
+    raw_inputs: frozenset[str] = frozenset()
+    """The files that failed targets would have read."""
     failed_routes: frozenset[Route] = frozenset()
     """The routes of the local targets that failed, whose objects are missing from `documents`."""
     detected_variants: Mapping[str, frozenset[str]] = MappingProxyType({})
@@ -311,6 +313,7 @@ def build_discovery(
             for file in item.target.spec.inputs
         ),
         graph=batch.graph,
+        raw_inputs=frozenset(batch.raw_inputs),
         statuses=batch.statuses,
         missing_sources=batch.missing_sources,
         failed_routes=frozenset(item.target.route for item in failed)

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Container, Iterable, Mapping
+import re
+from collections.abc import Container, Iterable, Iterator, Mapping
 
 from qoslint.core.progress import stage
+from qoslint.render.discovery.graph import is_sample
 from qoslint.render.discovery.layout import (
     CHART_FILE,
     RepositoryLayout,
@@ -32,8 +34,10 @@ from qoslint.render.parsing import (
     parse_file_bytes,
 )
 from qoslint.render.pipeline.runner import SharedRenders
+from qoslint.source.document import Route, Source
 from qoslint.source.exclusion import build_exclude_filter
 from qoslint.source.loader import AliasBudget
+from qoslint.source.paths import PathSet
 from qoslint.source.worktree import (
     STDIN,
     ManifestFile,
@@ -57,6 +61,9 @@ DEFAULT_EXCLUDE = (
 # These files can look like complete objects. Files with any other role are still read if they
 # contain a workload.
 _NEVER_PARSED = (UnreadReason.PATCH, UnreadReason.CHART_TEMPLATE, UnreadReason.TEST_INPUT)
+
+_UNUSED_IF_UNDEPLOYED = (UnreadReason.INVALID, UnreadReason.KUSTOMIZATION, UnreadReason.PATCH)
+_GITOPS_GROUP = re.compile(r"(?:argoproj|fluxcd|fluxcd\.controlplane)\.io/v")
 
 
 @stage("reading and rendering manifests")
@@ -122,6 +129,8 @@ def discover_documents(
     for file in plain.keys() & batch.raw_inputs.keys():
         if batch.raw_inputs[file] is UnreadReason.UNDEPLOYED or not classify_by_path(file, layout):
             plain[file] = _withhold_objects(plain[file], batch.raw_inputs[file])
+    unused = dict(_iter_unused_files(plain, batch))
+    plain |= unused
     rendered = _collect_render_inputs(batch)
     parsed_files = [
         (item.path, rendered[item.path] if item.path in rendered else plain[item.path])
@@ -133,12 +142,44 @@ def discover_documents(
         batch,
         charts=_find_unrendered_directories(layout.charts, (CHART_FILE,), rendered) & walked,
         kustomizations=_find_unrendered_directories(
-            layout.kustomizations, KUSTOMIZATION_FILE_NAMES, {*rendered, *batch.raw_inputs}
+            layout.kustomizations, KUSTOMIZATION_FILE_NAMES, {*rendered, *batch.raw_inputs, *unused}
         )
         & walked,
         references=layout.references,
         patched=layout.patched,
         namespaces=layout.namespaces,
+    )
+
+
+def _iter_unused_files(
+    plain: Mapping[str, ParsedFile], batch: RenderBatch
+) -> Iterator[tuple[str, ParsedFile]]:
+    """Mark the invalid files, components and patches that nothing deploys, which are not gaps."""
+    needed = PathSet.from_paths(
+        (
+            STDIN,
+            *batch.raw_inputs,
+            *(item.directory or "." for item in batch.unresolved if item.directory is not None),
+            *(layer.file for item in batch.unresolved for layer in item.layers),
+        )
+    )
+    reason = UnreadReason.UNDEPLOYED
+    for file, parsed in plain.items():
+        if (
+            parsed.reason in _UNUSED_IF_UNDEPLOYED
+            and batch.graph.is_undeployed(Route(file))
+            and not needed.contains(file)
+            # A broken entry point deploys nothing, so it only looks unused.
+            and not (parsed.invalid and _is_possible_entry(parsed.invalid[0].source))
+        ):
+            invalid = tuple(item._replace(reason=item.reason or reason) for item in parsed.invalid)
+            yield file, parsed._replace(invalid=invalid, reason=reason)
+
+
+def _is_possible_entry(source: Source) -> bool:
+    is_kustomization = posixpath.basename(source.path) in KUSTOMIZATION_FILE_NAMES
+    return not is_sample(source.path) and bool(
+        is_kustomization or _GITOPS_GROUP.search(source.text)
     )
 
 

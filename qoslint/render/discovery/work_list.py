@@ -8,7 +8,7 @@ from functools import partial
 
 from qoslint.core.cache import Cache
 from qoslint.core.findings import Notice
-from qoslint.render.discovery.chart_values import render_standalone
+from qoslint.render.discovery.chart_values import render_standalone, report_skipped_values
 from qoslint.render.discovery.crds import CustomApis
 from qoslint.render.discovery.failures import apply_failures, find_failed_inputs
 from qoslint.render.discovery.gitops_resolver import (
@@ -126,6 +126,10 @@ def _is_subchart(directory: str, charts: Container[str]) -> bool:
 _MAX_ROUNDS = 10
 """The maximum nesting of Applications that deploy Applications."""
 
+_GRAPH_IGNORED = (
+    "The base revision has no Argo CD or Flux entry point, so everything is checked as deployed. "
+    "`qoslint clusters` shows the clusters after this change."
+)
 _TOO_DEEP = f"GitOps objects nested more than {_MAX_ROUNDS} levels deep are not checked."
 
 
@@ -246,6 +250,7 @@ class WorkList:
             unresolved,
             notices=(
                 *self._collect_notices(results),
+                *report_skipped_values(self._roots, results, self._checkout, self._options),
                 *(resolution for resolution in resolutions if isinstance(resolution, Notice)),
             ),
             values=tuple(build_values_documents(unresolved)),
@@ -258,6 +263,9 @@ class WorkList:
         """Add the deployment graph to the last batch, and decide which failures count."""
         failed = find_failed_inputs(batch.results, self._checkout)
         graph = self._build_graph(batch.results, batch.unresolved, plain, paths)
+        if graph.evidence and self._options.ignore_graph:
+            graph = DeploymentGraph()
+            batch = batch._replace(notices=(*batch.notices, Notice(_GRAPH_IGNORED)))
         return apply_failures(batch, graph, failed, self._runner.context)
 
     def _collect_notices(self, results: Iterable[RenderResult]) -> Iterable[Notice]:
@@ -297,6 +305,8 @@ class WorkList:
         self, deployed: Sequence[RenderResult], resolutions: Sequence[TargetResolution]
     ) -> list[RenderResult]:
         """Render configured environments, and the roots that no GitOps target covers."""
+        # An inline target inherits the inputs of the root that declares it, but does not cover it.
+        deployed = [item for item in deployed if not isinstance(item.target.spec, InlineSpec)]
         directories = {
             result.target.directory
             for result in deployed

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import posixpath
 import re
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -29,6 +30,7 @@ PIPE_ADVICE = "pipe the rendered manifests into `qoslint check -`"
 REMOTES_ADVICE = "map its URL to a local directory under `remotes`"
 
 MAX_TARGETS = 20_000
+_MAX_TOP_ENTRIES = 200
 _REMOTE_SECTION = re.compile(r'\s*\[\s*remote\s+"[^"]*"\s*\]', re.IGNORECASE)
 _URL = re.compile(r"\s*url\s*=\s*(.*?)\s*", re.IGNORECASE)
 
@@ -88,6 +90,8 @@ class LocalRepository(NamedTuple):
     templates: GoTemplateEngine = GoTemplateEngine()
     has_load_restrictor_none: Callable[[], bool] = lambda: False
     """Whether Argo CD runs Kustomize with `--load-restrictor LoadRestrictionsNone`."""
+    find_kustomize_plugins: Callable[[], Mapping[str, bool]] = dict
+    """The Argo CD plugins that only run Kustomize, each with whether it passes that option."""
     list_mount: Callable[[str], Sequence[str]] = lambda _: ()
     """A function from the id of a remote source to its sorted files, which `files` omits."""
 
@@ -125,6 +129,18 @@ class LocalRepository(NamedTuple):
         start = bisect_left(files, f"{directory}/")
         # "0" is the character after "/".
         return files[start : bisect_left(files, f"{directory}0")]
+
+    def list_top_directories(self) -> list[str]:
+        """Return the directories in the root, or nothing if there are too many to search."""
+        names: list[str] = []
+        index = 0
+        for _entry in range(_MAX_TOP_ENTRIES):
+            if index == len(self.files):
+                return names
+            name, slash, _ = self.files[index].partition("/")
+            names += [name] if slash else []
+            index = bisect_left(self.files, f"{name}0") if slash else index + 1
+        return []
 
     def list_components(self, options: Fields, directory: str) -> list[str]:
         """Return the Kustomize `components` in `options`, applying `ignoreMissingComponents`."""
@@ -221,7 +237,7 @@ def resolve_source_roots(
     A source whose URL is not in Git, such as Flux's bootstrap source, is assumed to be this
     repository if most of its referenced paths exist here. If no referenced URL is known to be this
     repository, the same applies to the only URL that qualifies. If there are Git remotes, as in a
-    fork, that URL must share its name with one.
+    fork, that URL must share its name with one. So must a mirror on another host.
     """
     roots = {
         normalize_repo_url(url): directory
@@ -236,40 +252,59 @@ def resolve_source_roots(
         key = normalize_repo_url(source)
         original_urls.setdefault(key, source)
         paths.setdefault(key, set()).add(join_under_root(path) or "")
-    plausible = [
-        key for key in paths if key not in roots and _has_most_paths(key, paths[key], repository)
-    ]
-    assumed = [key for key in plausible if _is_url_unknown(key)]
-    if not any(roots.get(key) == "" for key in paths):
-        names = {_get_repo_name(normalize_repo_url(url)) for url in repository.origins}
-        urls = [
-            key
-            for key in plausible
-            if key not in assumed and (not names or _get_repo_name(key) in names)
-        ]
-        assumed += urls if len(urls) == 1 else []
+    origins = [*map(normalize_repo_url, repository.origins)]
+    plausible = {
+        key: root
+        for key in paths
+        if key not in roots
+        and (
+            _is_url_unknown(key)
+            or not origins
+            or _get_repo_name(key) in map(_get_repo_name, origins)
+        )
+        and (root := _guess_root(original_urls[key], paths[key], repository)) is not None
+    }
+    hosts = tuple(f"{origin.partition('/')[0]}/" for origin in origins)
+    assumed = {
+        key: root
+        for key, root in plausible.items()
+        if _is_url_unknown(key) or (hosts and not key.startswith(hosts))
+    }
+    if len(plausible) == len(assumed) + 1 and not any(roots.get(key) == "" for key in paths):
+        assumed = plausible
     notices = tuple(
         Notice(
-            f"'{original_urls[key]}' is assumed to be this repository because its paths exist "
-            "here. Map it under `remotes` to confirm or change this.",
+            f"'{redact_url(original_urls[key])}' is assumed to be "
+            f"{f'{root}/ in ' if root else ''}this repository because its paths exist here. "
+            "Map it under `remotes` to confirm or change this.",
             kind=NoticeKind.ASSUMPTION,
         )
-        for key in assumed
+        for key, root in assumed.items()
     )
-    return SourceRoots(roots | dict.fromkeys(assumed, ""), notices, repository.find_fetched)
+    return SourceRoots(roots | assumed, notices, repository.find_fetched)
+
+
+def _guess_root(source: str, paths: set[str], repository: LocalRepository) -> str | None:
+    """Return the only directory that has the paths. An artifact is often a top-level directory."""
+    # The root exists in every repository.
+    paths = {path for path in paths if path and "${" not in path}
+    is_bootstrap = _is_url_unknown(source) and source.endswith("flux-system")
+
+    def has_paths(root: str) -> bool:
+        count = sum(repository.exists(posixpath.join(root, path)) for path in paths)
+        return count > (0 if is_bootstrap and not root else len(paths) / 2)
+
+    if has_paths(""):
+        return ""
+    if not source.startswith(("oci://", "OCIRepository ", "Bucket ")):
+        return None
+    found = [*filter(has_paths, repository.list_top_directories())]
+    return found[0] if len(found) == 1 else None
 
 
 def _is_url_unknown(source: str) -> bool:
     """Return whether a source is the title of a missing object, or contains a placeholder."""
     return " " in source or "${" in source
-
-
-def _has_most_paths(source: str, paths: set[str], repository: LocalRepository) -> bool:
-    # The root exists in every repository.
-    found = [repository.exists(path) for path in paths if path and "${" not in path]
-    if _is_url_unknown(source) and source.endswith("flux-system"):
-        return any(found)
-    return 2 * sum(found) > len(found)
 
 
 def report_revision_mismatch(
@@ -282,11 +317,8 @@ def report_revision_mismatch(
     name = revision.removeprefix("refs/heads/").removeprefix("refs/tags/")
     is_checked = name in ("", "HEAD", "main", "master") or "${" in name
     if not is_checked and not any(fnmatchcase(name, item) for item in repository.revisions):
-        yield owner.build_unresolved(
-            f"it deploys revision '{revision}', but the working tree was checked instead; "
-            "check out that revision, or add it to `revisions` in the configuration",
-            *path,
-        )
+        message = f"it deploys revision '{revision}', but the working tree was checked instead"
+        yield owner.build_unresolved(message, *path)._replace(is_other_revision=True)
 
 
 def _get_repo_name(key: str) -> str:

@@ -389,3 +389,26 @@ def test_revision_mismatch_is_unchecked(argo, application, revision, count):
     text = application(f"path: charts/web\ntargetRevision: {revision}")
     resolutions = argo({**CHART, "app.yaml": text}, revisions=("release-*",))
     assert [item.line for item in resolutions if isinstance(item, UnresolvedTarget)] == [12] * count
+
+
+@pytest.mark.parametrize(
+    "definition",
+    [
+        "configs: {cmp: {plugins: {build: SPEC}}}",
+        "kind: ConfigManagementPlugin\nmetadata: {name: build}\nspec: SPEC",
+        "data:\n  plugin.yaml: |\n    metadata: {name: build}\n    spec: SPEC",
+    ],
+)
+@pytest.mark.parametrize(
+    ("spec", "is_built"),
+    [
+        ("{generate: {command: [sh, -c], args: [kustomize build --enable-helm]}}", True),
+        ("{generate: {command: [kustomize, build, .]}}", True),
+        ("{generate: {command: [sh, -c, kustomize build | envsubst]}}", False),
+        ("{init: {command: [make]}, generate: {command: [kustomize, build]}}", False),
+    ],
+)
+def test_plugin_that_only_runs_kustomize(argo, application, definition, spec, is_built):
+    files = {"x/kustomization.yaml": "", "cmp.yaml": definition.replace("SPEC", spec)}
+    (target,) = argo({**files, "app.yaml": application("path: x\nplugin: {name: build}\n")})
+    assert hasattr(target, "spec") is is_built

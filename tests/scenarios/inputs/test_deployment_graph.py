@@ -396,3 +396,134 @@ def test_clusters_command(run_command):
     document = json.loads(run_command("clusters", files, "-o", "json"))
     assert not [*validate_json(document, "clusters")]
     assert "plugin" in document["clusters"][0]["targets"][1]["reason"]
+
+
+@pytest.mark.parametrize(
+    ("file", "text", "severity"),
+    [
+        ("old/x.yaml", pod("x", spec="{"), Severity.WARNING),
+        ("examples/app.yaml", app("x", "a", spec="{"), Severity.WARNING),
+        ("a/x.yaml", pod("x", spec="{"), Severity.ERROR),
+        ("root.yaml", app("x", "a", spec="{"), Severity.ERROR),
+    ],
+)
+def test_invalid_yaml_is_an_error_only_if_it_may_be_deployed(repository, file, text, severity):
+    assert list_rules(repository.write({**FLEET, file: text}), severity=severity) == ["QOS901"]
+    assert list_rules(repository, ".", file) == ["QOS901"]
+
+
+def test_unused_component_is_not_a_gap(repository):
+    component = "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\n"
+    files = {"c/kustomization.yaml": component + "patches: [{path: p.yaml}]", "c/p.yaml": pod("a")}
+    assert repository.write(files).check().coverage.gaps
+    assert not repository.write(FLEET).check().coverage.gaps
+
+
+@slow
+def test_inputs_of_failed_target_are_not_listed_separately(repository):
+    files = {
+        "prod/kustomization.yaml": "resources: [../a, missing.yaml]",
+        "a/kustomization.yaml": "resources: [pod.yaml]",
+        "a/pod.yaml": pod("a"),
+    }
+    assert [group.names for group in repository.write(files).check().coverage.unchecked] == [
+        ("prod",)
+    ]
+
+
+@slow
+@pytest.mark.parametrize("path", ["a", "limits", "other"])
+def test_first_application_does_not_exempt_a_change(history, path):
+    history.commit({"a/pod.yaml": pod("a", "1Gi"), "limits/all.yaml": LIMITS})
+    history.commit(
+        {"a/pod.yaml": pod("a"), "other/pod.yaml": pod("o", "1Gi"), "app.yaml": app("x", path)}
+    )
+    assert history.status("check", "--since", "HEAD~1", "--select", "QOS203") == 1
+
+
+@slow
+def test_bootstrap_chart_without_its_values_is_not_a_cluster(repository):
+    repository.write(FLEET | chart(app("root", "envs/{{ .Values.environment }}")))
+    assert list_pods(repository) == SPLIT
+    assert list_rules(repository, severity=Severity.WARNING) == ["QOS901"]
+
+
+def test_exported_application_counts_only_without_an_original(repository):
+    export = app("a", "a").replace("metadata: {", "metadata: {uid: abc, ")
+    assert list_pods(repository.write({**PODS, "backup.yaml": export}))["in-cluster"] == "a"
+    assert list_pods(repository.write(FLEET)) == SPLIT
+
+
+def test_environment_without_conflicts_is_still_separate(repository):
+    files = {
+        "web/overlays/dev/pod.yaml": pod("web"),
+        "web/overlays/prod/pod.yaml": pod("web", "3Gi"),
+        "lab/overlays/edu/all.yaml": LIMITS + pod("lab", "1Gi"),
+    }
+    assert list_pods(repository.write(files)) == {"dev": "web", "edu": "lab", "prod": "web"}
+    assert list_rules(repository) == []
+    assert list_rules(repository.write({"web/overlays/common/all.yaml": LIMITS})) == ["QOS203"]
+
+
+@slow
+def test_skipped_values_file_is_reported(repository):
+    config = {".qoslint.yaml": "clusters: [{name: prod, paths: [.]}]"}
+    report = repository.write(chart(OPTIONAL, prod="a: 1", ha="a: 2") | config).check()
+    assert any("not checked: chart/values-ha.yaml." in item.message for item in report.notices)
+
+
+def test_other_revision_has_its_own_advice(repository):
+    files = {"a/pod.yaml": pod("a"), "app.yaml": app("a", "a", source="targetRevision: v1")}
+    (finding,) = repository.write(files).check().findings
+    assert finding.message.startswith("Application argocd/a deploys revision 'v1'")
+    assert "`revisions`" in finding.help
+
+
+def test_context_option_reaches_detected_clusters(history):
+    history.repository.write({**FLEET, "live/limits.yaml": LIMITS})
+    assert history.status("check") == 0
+    assert history.status("check", "--context", "live") == 1
+    assert history.status("check", "a", "--context", ".") == 0
+
+
+OCI_SOURCE = "kind: OCIRepository, name: flux-system"
+GENERATOR = f"""\
+apiVersion: source.extensions.fluxcd.io/v1beta1
+kind: ArtifactGenerator
+metadata: {{name: all, namespace: flux-system}}
+spec:
+  sources: [{{alias: repo, {OCI_SOURCE}}}]
+  artifacts: [{{name: a, copy: [{{from: "@repo/apps/a/", to: "@artifact/apps/a/"}}]}}]
+"""
+
+
+@slow
+@pytest.mark.parametrize("source", [OCI_SOURCE, "kind: ExternalArtifact, name: a"])
+def test_artifact_built_from_a_subdirectory(repository, source):
+    entry = flux("a", "apps/a").replace("kind: GitRepository, name: flux-system", source)
+    files = {"k8s/clusters/east/a.yaml": entry + GENERATOR, "k8s/apps/a/pod.yaml": pod("a")}
+    assert list_pods(repository.write(files)) == {"east": "a"}
+    assert "east" not in list_pods(repository.write({"other/apps/a/pod.yaml": pod("b")}))
+
+
+@pytest.mark.parametrize(
+    ("url", "is_mirror"),
+    [
+        ("http://gitea.local/deploy.git", True),
+        ("http://gitea.local/other.git", False),
+        ("https://git.example/upstream/deploy", False),
+    ],
+)
+def test_mirror_on_another_host(history, url, is_mirror):
+    history.git("remote", "add", "origin", URL)
+    files = {**FLEET, "argo/c.yaml": app("c", "a", "name: lab").replace(URL, url)}
+    assert list_pods(history.repository.write(files))["lab"] == ("a" if is_mirror else "")
+
+
+@slow
+def test_resource_set_in_a_standalone_kustomization(repository):
+    header = "apiVersion: fluxcd.controlplane.io/v1\nkind: ResourceSet\nmetadata: {name: s}\n"
+    text = f"{header}spec: {{resourcesTemplate: {json.dumps(pod('a'))}}}"
+    repository.write({"x/kustomization.yaml": "resources: [s.yaml]", "x/s.yaml": text})
+    assert list_pods(repository) == {"default": "a"}
+    assert not any("nested" in notice.message for notice in repository.check().notices)

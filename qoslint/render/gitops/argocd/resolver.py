@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import chain
 
+from qoslint.core.fields import get_field, get_str, iter_mappings
 from qoslint.render.gitops.argocd import application_set as argocd_application_set
 from qoslint.render.gitops.argocd.application import (
     GROUP,
@@ -38,7 +39,7 @@ def resolve_argocd_targets(
     Nothing is rendered here. The output of a target may contain more Applications.
     """
     declared = list(iter_gitops_objects(documents))
-    objects = [obj for obj in declared if obj.group == GROUP]
+    objects = _drop_exports([obj for obj in declared if obj.group == GROUP])
     applications = [Application(obj, obj.data) for obj in objects if obj.kind == "Application"]
     application_sets = [obj for obj in objects if obj.kind == "ApplicationSet"]
     paths = chain(
@@ -52,6 +53,21 @@ def resolve_argocd_targets(
     context = ArgoContext(repository, sources, ScanBudget(), _list_clusters(declared, repository))
     resolutions = _resolve_all(applications, application_sets, context)
     yield from limit_targets(resolutions)
+
+
+def _drop_exports(objects: Sequence[GitOpsObject]) -> list[GitOpsObject]:
+    """Drop saved `kubectl get` output for objects that Git also declares or generates."""
+
+    def is_export(obj: GitOpsObject) -> bool:
+        return obj.document.source.rendered is None and bool(get_str(obj.data, "metadata", "uid"))
+
+    def has_original(obj: GitOpsObject) -> bool:
+        owners = iter_mappings(get_field(obj.data, "metadata", "ownerReferences"))
+        keys = [(get_str(owner, "kind"), get_str(owner, "name")) for owner in owners]
+        return not originals.isdisjoint([(obj.kind, obj.name), *keys])
+
+    originals = {(obj.kind, obj.name) for obj in objects if not is_export(obj)}
+    return [obj for obj in objects if not (is_export(obj) and has_original(obj))]
 
 
 def _resolve_all(

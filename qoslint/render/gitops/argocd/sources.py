@@ -452,7 +452,12 @@ def resolve_application(
             yield source.build_unresolved(str(error))
             continue
         yield from application.object.report_unsupported(
-            source.path, "kustomize.version", "kustomize.kubeVersion", "kustomize.apiVersions"
+            source.path,
+            "kustomize.version",
+            "kustomize.kubeVersion",
+            "kustomize.apiVersions",
+            "directory.disableExtensionFilter",
+            "tagPrefix",
         )
         yield from application.object.report_unsupported(
             (*application.root, "spec"), "syncPolicy.managedNamespaceMetadata"
@@ -489,6 +494,9 @@ def _build_spec(
     if tool == "kustomize":
         return _build_kustomize_spec(source, merged.data, directory, context)
     if tool == "plugin":
+        plugins = context.repository.find_kustomize_plugins()
+        if (name := get_str(merged.data, "plugin", "name")) in plugins:
+            return Overlay(directory, load_restrictor_none=plugins[name])
         source.reject(
             f"qoslint does not run config management plugins; {PIPE_ADVICE}",
             "plugin",
@@ -523,6 +531,10 @@ def _locate_source(source: ApplicationSource, context: ArgoContext) -> tuple[str
     root = context.sources.find_root(url, remote)
     if root is None and PLACEHOLDER_VALUE.search(url):
         source.reject("repoURL depends on the labels or annotations of the cluster", "repoURL")
+    if root is None and "${" in url:
+        source.reject(
+            f"repoURL '{redact_url(url)}' contains a variable that is not in Git", "repoURL"
+        )
     if root is None:
         source.reject(
             f"the source is another repository, {redact_url(url)}; "

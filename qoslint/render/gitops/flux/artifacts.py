@@ -127,6 +127,9 @@ def _find_copied_directory(
         for copy in copies
     }
     bases = {(copy.source, _get_stripped_prefix(copy)) for copy in copies}
+    if len(copies) == 1 and owner.kind == "Kustomization" and _make_relative(copies[0].to, path):
+        # The kustomization that Flux generates for a parent directory includes only this copy.
+        path = copies[0].to
     for copy in reversed(copies):
         relative_path = _make_relative(path, copy.to)
         if relative_path is None:

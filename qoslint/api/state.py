@@ -79,13 +79,23 @@ def _report_missing_context(paths: Sequence[str], config: Config) -> Iterator[No
         )
 
 
-def _add_exports(config: Config, inventory: Inventory) -> list[ClusterSpec]:
-    """Add the exports that --context names to the context of every cluster.
+def _add_context_files(config: Config, inventory: Inventory) -> list[ClusterSpec]:
+    """Add the exports and undeployed files that --context names to every cluster.
 
-    As members, they would conflict with the manifests that they were created from.
+    As members, exports would conflict with the manifests that they were created from.
     """
+    graph = inventory.graph
     items = inventory.iter_under(path for path in config.context_paths if path != ".")
-    files = dict.fromkeys(item.object.file for item in items if item.object.is_exported)
+    files = dict.fromkeys(
+        item.object.file
+        for item in items
+        if item.object.is_exported
+        or (
+            item.is_supporting
+            and graph.named.contains(item.route.file)
+            and not graph.find_clusters(item.route)
+        )
+    )
     return [spec._replace(context=(*spec.context, *files)) for spec in config.clusters]
 
 
@@ -202,7 +212,7 @@ def load_state(
         trusted = load_state((), own.as_base(), shared_renders=shared_renders)
         discovery = _replace_context(discovery, trusted, config)
     inventory = Inventory(discovery, config.plugins.kinds)
-    clusters, notices = assemble_clusters(_add_exports(config, inventory), inventory)
+    clusters, notices = assemble_clusters(_add_context_files(config, inventory), inventory)
     evaluated = tuple(
         evaluate_cluster(cluster.restrict_to(paths, config.context_paths)) for cluster in clusters
     )

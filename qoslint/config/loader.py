@@ -265,9 +265,10 @@ def _iter_argo_clusters(file: ConfigFile, entries: Iterable[ClusterEntry]) -> It
 
 
 def _add_stdin_and_context(config: Config, project: ProjectInputs) -> Config:
-    """Add stdin and context paths; declared clusters use the latter only with stdin."""
-    if project.stdin is None and config.clusters[0].declared:
-        return config
+    """Add stdin and context paths; if all clusters have paths, the latter need stdin."""
+    if project.stdin is None:
+        is_detecting = not config.clusters[-1].declared
+        return config._replace(context_paths=project.context_paths) if is_detecting else config
     clusters = (
         spec._replace(context=(*spec.context, *project.context_paths)) if spec.declared else spec
         for spec in config.clusters

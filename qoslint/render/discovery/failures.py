@@ -21,7 +21,10 @@ from qoslint.render.remote.references import is_fetchable
 from qoslint.render.target import CommandSpec, RenderResult, RenderTarget, UnresolvedTarget
 from qoslint.source.remote import RemoteSource, strip_mounts
 
-_APPLICATION = re.compile(r"^kind: *[\"']?Application", re.MULTILINE)
+DEPLOYER_PATTERN = re.compile(
+    r"""kind"?: *["']?(?:Application|FluxInstance)|kustomize\.toolkit\.fluxcd\.io/v"""
+)
+"""Matches text, even a template or invalid YAML, that may declare an entry point."""
 _PATCH_FIELDS = (
     "components",
     "patches",
@@ -132,15 +135,24 @@ def _find_missing_sources(
 
 
 def _is_possible_entry(target: RenderTarget, checkout: Checkout) -> bool:
-    """Return whether a failed standalone target might have rendered to Applications."""
+    """Return whether a failed standalone target might be an entry point."""
     if target.deployer or target.is_configured:
         return False
+    names = target.directory.split("/")
+    return "bootstrap" in names or (
+        (isinstance(target.spec, ChartSpec) or "clusters" in names)
+        and has_deployer_input(target, checkout)
+    )
+
+
+def has_deployer_input(target: RenderTarget, checkout: Checkout) -> bool:
+    """Return whether a chart or kustomization appears to contain objects that deploy others."""
     files = (
-        checkout.list_chart_files(target.directory) if isinstance(target.spec, ChartSpec) else ()
+        checkout.find_inputs(target.spec).files
+        if isinstance(target.spec, Overlay)
+        else checkout.list_chart_files(target.directory)
     )
-    return "bootstrap" in target.directory.split("/") or any(
-        _APPLICATION.search(checkout.read_text(file) or "") for file in files
-    )
+    return any(DEPLOYER_PATTERN.search(checkout.read_text(file) or "") for file in files)
 
 
 def _withhold_dependents(

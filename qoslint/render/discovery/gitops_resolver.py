@@ -14,6 +14,7 @@ from qoslint.render.gitops.argocd.plugins import find_kustomize_plugins
 from qoslint.render.gitops.argocd.resolver import resolve_argocd_targets
 from qoslint.render.gitops.argocd.sources import has_load_restrictor_none
 from qoslint.render.gitops.destinations import normalize_destination
+from qoslint.render.gitops.flux.kustomization import KUSTOMIZATION_GROUP
 from qoslint.render.gitops.flux.references import iter_data_references
 from qoslint.render.gitops.flux.resolver import resolve_flux_targets
 from qoslint.render.gitops.go_templates import GoTemplateEngine
@@ -126,6 +127,16 @@ class GitOpsResolver:
                 if item.number not in stubbed
             )
         return self._parsed[source]
+
+    @cached_property
+    def is_unrestricted(self) -> bool:
+        """Whether Flux or Argo CD builds this repository without Kustomize's load restriction."""
+        repository = self.repository
+        return repository.has_load_restrictor_none() or any(
+            f"{KUSTOMIZATION_GROUP}/v" in (repository.read(file) or "")
+            for file in repository.files
+            if file.endswith((".yaml", ".yml"))
+        )
 
     @cached_property
     def repository(self) -> LocalRepository:

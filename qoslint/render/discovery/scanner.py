@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import posixpath
-import re
 from collections.abc import Container, Iterable, Iterator, Mapping
 
 from qoslint.core.progress import stage
+from qoslint.render.discovery.failures import DEPLOYER_PATTERN
 from qoslint.render.discovery.graph import is_sample
 from qoslint.render.discovery.layout import (
     CHART_FILE,
@@ -63,7 +63,6 @@ DEFAULT_EXCLUDE = (
 _NEVER_PARSED = (UnreadReason.PATCH, UnreadReason.CHART_TEMPLATE, UnreadReason.TEST_INPUT)
 
 _UNUSED_IF_UNDEPLOYED = (UnreadReason.INVALID, UnreadReason.KUSTOMIZATION, UnreadReason.PATCH)
-_GITOPS_GROUP = re.compile(r"(?:argoproj|fluxcd|fluxcd\.controlplane)\.io/v")
 
 
 @stage("reading and rendering manifests")
@@ -179,7 +178,7 @@ def _iter_unused_files(
 def _is_possible_entry(source: Source) -> bool:
     is_kustomization = posixpath.basename(source.path) in KUSTOMIZATION_FILE_NAMES
     return not is_sample(source.path) and bool(
-        is_kustomization or _GITOPS_GROUP.search(source.text)
+        is_kustomization or DEPLOYER_PATTERN.search(source.text)
     )
 
 

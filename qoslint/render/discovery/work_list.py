@@ -10,7 +10,7 @@ from qoslint.core.cache import Cache
 from qoslint.core.findings import Notice
 from qoslint.render.discovery.chart_values import render_standalone, report_skipped_values
 from qoslint.render.discovery.crds import CustomApis
-from qoslint.render.discovery.failures import apply_failures, find_failed_inputs
+from qoslint.render.discovery.failures import apply_failures, find_failed_inputs, has_deployer_input
 from qoslint.render.discovery.gitops_resolver import (
     GitOpsResolver,
     drop_overridden_objects,
@@ -126,6 +126,9 @@ def _is_subchart(directory: str, charts: Container[str]) -> bool:
 _MAX_ROUNDS = 10
 """The maximum nesting of Applications that deploy Applications."""
 
+_RESTRICTED = "is not in or below"
+"""Part of the error that Kustomize gives for a file outside the kustomization's directory."""
+
 _GRAPH_IGNORED = (
     "The base revision has no Argo CD or Flux entry point, so everything is checked as deployed. "
     "`qoslint clusters` shows the clusters after this change."
@@ -165,6 +168,7 @@ class WorkList:
             shared,
         )
         self._options = options
+        self._is_unrestricted = False
         self._custom_apis = CustomApis()
         self._known: dict[str, RenderResult] = {}
         candidates = (
@@ -221,7 +225,11 @@ class WorkList:
         """
         results = list(previous.results)
         resolutions: list[RenderTarget | UnresolvedTarget | Notice] = []
-        for _ in range(_MAX_ROUNDS):
+        # Most other roots turn out to be deployed, so rendering them now would be wasted.
+        roots = self._roots
+        if not results:
+            roots = tuple(root for root in roots if has_deployer_input(root, self._checkout))
+        for remaining in reversed(range(_MAX_ROUNDS)):
             sources = _collect_gitops_sources(plain, results)
             declared = (
                 *self._commands,
@@ -229,11 +237,14 @@ class WorkList:
                 *self._gitops.resolve_targets(sources),
             )
             resolutions = [*_deduplicate_targets(declared)]
-            current = self._render([item for item in resolutions if isinstance(item, RenderTarget)])
-            current += self._render_standalone(current, resolutions)
-            current = self._restore_redacted_data(current, plain)
-            self._known.update((result.target.id, result) for result in current)
-            is_stable = _identify_outputs(current) == _identify_outputs(results)
+            current = self._render_round(resolutions, roots, plain)
+            before = _identify_outputs(results)
+            if len(roots) < len(self._roots) and (
+                not remaining or _identify_outputs(current) == before
+            ):
+                roots = self._roots
+                current = self._render_round(resolutions, roots, plain)
+            is_stable = _identify_outputs(current) == before
             results = current
             graph = partial(self._build_graph, results, resolutions, plain, ())
             if is_stable and not self._custom_apis.update(results, plain, graph):
@@ -291,6 +302,38 @@ class WorkList:
             paths,
         )
 
+    def _render_round(
+        self,
+        resolutions: Sequence[TargetResolution],
+        roots: Sequence[RenderTarget],
+        plain: Mapping[str, ParsedFile],
+    ) -> list[RenderResult]:
+        results = self._render([item for item in resolutions if isinstance(item, RenderTarget)])
+        results += self._render_standalone(roots, results, resolutions)
+        results = self._restore_redacted_data(results, plain)
+        self._known.update((result.target.id, result) for result in results)
+        return results
+
+    def _render_roots(self, roots: Sequence[RenderTarget]) -> list[RenderResult]:
+        """Render roots, without Kustomize's load restriction if the deploying tool has none."""
+        if not self._is_unrestricted:
+            results = self._render(roots)
+            messages = (error.message for result in results for error in result.errors)
+            if (
+                not any(_RESTRICTED in item for item in messages)
+                or not self._gitops.is_unrestricted
+            ):
+                return results
+            self._is_unrestricted = True
+        return self._render(
+            [
+                root._replace(spec=root.spec._replace(load_restrictor_none=True))
+                if isinstance(root.spec, Overlay)
+                else root
+                for root in roots
+            ]
+        )
+
     def _render(self, targets: Sequence[RenderTarget]) -> list[RenderResult]:
         """Return the result of each target, reusing those of earlier rounds."""
         targets = [*map(self._custom_apis.apply, targets)]
@@ -302,7 +345,10 @@ class WorkList:
         return [known[target.id] for target in targets]
 
     def _render_standalone(
-        self, deployed: Sequence[RenderResult], resolutions: Sequence[TargetResolution]
+        self,
+        roots: Sequence[RenderTarget],
+        deployed: Sequence[RenderResult],
+        resolutions: Sequence[TargetResolution],
     ) -> list[RenderResult]:
         """Render configured environments, and the roots that no GitOps target covers."""
         # An inline target inherits the inputs of the root that declares it, but does not cover it.
@@ -327,12 +373,12 @@ class WorkList:
         origins.difference_update(*(result.inputs for result in deployed))
         roots = [
             root
-            for root in self._roots
+            for root in roots
             if root.is_configured
             or root.file in origins
             or (root.directory not in directories and root.file not in covered)
         ]
-        return [*render_standalone(roots, self._render, self._checkout, self._options)]
+        return [*render_standalone(roots, self._render_roots, self._checkout, self._options)]
 
     def _restore_redacted_data(
         self, results: list[RenderResult], plain: Mapping[str, ParsedFile]

@@ -479,8 +479,9 @@ def test_other_revision_has_its_own_advice(repository):
     assert "`revisions`" in finding.help
 
 
-def test_context_option_reaches_detected_clusters(history):
-    history.repository.write({**FLEET, "live/limits.yaml": LIMITS})
+@pytest.mark.parametrize("config", ["{}", "clusters: [{name: east}]"])
+def test_context_option_reaches_detected_clusters(history, config):
+    history.repository.write({".qoslint.yaml": config, **FLEET, "live/limits.yaml": LIMITS})
     assert history.status("check") == 0
     assert history.status("check", "--context", "live") == 1
     assert history.status("check", "a", "--context", ".") == 0
@@ -527,3 +528,18 @@ def test_resource_set_in_a_standalone_kustomization(repository):
     repository.write({"x/kustomization.yaml": "resources: [s.yaml]", "x/s.yaml": text})
     assert list_pods(repository) == {"default": "a"}
     assert not any("nested" in notice.message for notice in repository.check().notices)
+
+
+@slow
+def test_flux_entry_point_may_load_files_outside_its_directory(repository):
+    files = {
+        "clusters/east/kustomization.yaml": "resources: [../../sync/all.yaml]",
+        "sync/all.yaml": pod("x"),
+        "a/kustomization.yaml": "resources: [../shared/pod.yaml]",
+        "shared/pod.yaml": pod("a"),
+    }
+    (repository.root / ".git").mkdir()
+    assert list_rules(repository.write(files), "a") == ["QOS901"]
+    repository.write({"sync/all.yaml": flux("flux-system", "clusters/east") + flux("a", "a")})
+    assert list_pods(repository) == {"east": "a"}
+    assert list_rules(repository, "a") == []

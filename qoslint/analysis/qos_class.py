@@ -65,7 +65,9 @@ def find_injected_demotions(evaluated: EvaluatedWorkload) -> tuple[InjectedDemot
 
 
 def _iter_demotions(effective: EffectivePod) -> Iterator[InjectedDemotion]:
-    active = {entry.injector.name: entry for entry in effective.injection.applied}
+    active = {entry.name: entry for entry in effective.injection.applied}
+    changes = effective.primary_outcome.changes
+    changed_by = {change.path[:2]: change.injector for change in changes if change.injector}
     all_obstacles = find_guaranteed_obstacles(
         effective.pod, effective.namespace_scope.scope.features
     )
@@ -73,8 +75,9 @@ def _iter_demotions(effective: EffectivePod) -> Iterator[InjectedDemotion]:
         container_obstacles = tuple(group)
         origin = effective.primary_outcome.find_origin(path)
         container = container_obstacles[0].container
-        if container is not None and origin is not None and origin.injector in active:
-            yield _build_demotion(active[origin.injector], container, container_obstacles)
+        name = (origin.injector if origin else "") or changed_by.get(path[:2], "")
+        if container is not None and name in active:
+            yield _build_demotion(active[name], container, container_obstacles)
 
 
 def _build_demotion(
@@ -82,7 +85,8 @@ def _build_demotion(
     container: Container,
     container_obstacles: tuple[GuaranteedObstacle, ...],
 ) -> InjectedDemotion:
-    profiles = [profile for profile in active.injector.containers if profile.name == container.name]
+    templates = active.injector.containers if active.injector else ()
+    profiles = [profile for profile in templates if profile.name == container.name]
     keys: dict[str, None] = {}
     unset = []
     for obstacle in container_obstacles:

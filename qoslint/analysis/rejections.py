@@ -35,6 +35,7 @@ def report_rejection(
         f"{describe_rejecter(rejection)} rejects {subject}{container}: "
         f"{rejection.message.rstrip('.')}.",
         related=(*locate_rejection_cause(rejection), *locate_defaults(defaults)),
+        severity=rejection.severity,
     )
 
 
@@ -65,9 +66,12 @@ def report_missing_class(
     """
     field, effect, reason = _CLASS_REFERENCES[kind]
     unknowns = evaluated.effective.primary_outcome.unknowns if evaluated.effective else ()
-    if any(rejection.reason is reason for rejection in evaluated.rejections):
-        severity = rejected_severity
-        message = f"The API server rejects {evaluated.pods_phrase}: {kind} {name!r} does not exist."
+    if rejection := next((item for item in evaluated.rejections if item.reason is reason), None):
+        severity = rejection.severity or rejected_severity
+        message = (
+            f"The API server rejects {evaluated.pods_phrase}: "
+            f"{kind} {name!r} does not exist{rejection.condition}."
+        )
     elif any(unknown.kind == kind for unknown in unknowns):
         severity = unknown_severity
         message = (

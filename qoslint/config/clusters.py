@@ -142,6 +142,7 @@ def _parse_common_fields(file: ConfigFile, field: FieldPath, readers: _ListReade
         kubernetes=str(version),
         feature_gates=_parse_feature_gates(file, field, version),
         destination=entry.get("destination", ""),
+        autopilot=entry.get("autopilot", False),
         complete=entry.get("complete", True),
         namespace=entry.get("namespace", "default"),
         nodes=readers.read_nodes(nodes_path, version) if nodes_path else (),

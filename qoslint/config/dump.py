@@ -140,6 +140,10 @@ def _dump_clusters(view: _ConfigView) -> Iterator[AnnotatedLine]:
             origin = view.describe_origin("", (*field, "context"))
             yield AnnotatedLine(f"    context: {format_flow_value(spec.context)}", origin)
         yield AnnotatedLine(
+            f"    autopilot: {format_flow_value(spec.autopilot)}",
+            view.describe_origin("", (*field, "autopilot")),
+        )
+        yield AnnotatedLine(
             f"    complete: {format_flow_value(spec.complete)}",
             view.describe_origin("", (*field, "complete")),
         )

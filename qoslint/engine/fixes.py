@@ -6,8 +6,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 
 from qoslint.core.findings import Edit, Finding, Replacement, SetField
-from qoslint.core.span import FieldPath, LineIndex
+from qoslint.core.span import FieldPath, LineIndex, get_at_path
 from qoslint.engine.runner import Violation
+from qoslint.model.manifests.objects import as_str
+from qoslint.model.manifests.placeholders import has_placeholder
 from qoslint.source.document import Document
 from qoslint.source.edit.changes import DELETE, NewValue
 from qoslint.source.edit.replacements import apply_splices, compute_replacements, select_disjoint
@@ -34,8 +36,12 @@ def compute_fixes(
             continue
         changes = [list(map(resolve_edit, edits)) for _, edits in by_document[key]]
         verified = compute_replacements(document, changes)
-        for (index, _), replacement in zip(by_document[key], verified, strict=True):
-            fixes[index] = replacement
+        for (index, _), change, replacement in zip(
+            by_document[key], changes, verified, strict=True
+        ):
+            # A literal must not replace the reference to a Template parameter.
+            if not any(has_placeholder(as_str(get_at_path(document.data, at))) for at, _ in change):
+                fixes[index] = replacement
     return fixes
 
 

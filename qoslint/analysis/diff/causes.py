@@ -35,7 +35,6 @@ from qoslint.k8s.api.pod import Pod
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import EffectivePod, EvaluatedWorkload
 from qoslint.model.clusters.scopes import NamespaceScope
-from qoslint.model.injection.webhooks import AppliedInjector
 from qoslint.model.manifests.objects import KubeObject
 from qoslint.model.nodes.kubelet import Kubelet
 
@@ -210,14 +209,14 @@ def _build_injection_cause(
     pair: MatchedWorkload, before: EffectivePod, after: EffectivePod
 ) -> ChangeCause:
     """Build the cause for the first changed injection, at the field that enables it."""
-    old = {entry.injector.name: entry for entry in before.injection.applied}
-    new = {entry.injector.name: entry for entry in after.injection.applied}
+    old = {entry.name: entry for entry in before.injection.applied}
+    new = {entry.name: entry for entry in after.injection.applied}
     names = dict.fromkeys((*new, *old))
     name = next(
         (
             entry
             for entry in names
-            if _get_injection(old.get(entry)) != _get_injection(new.get(entry))
+            if _get_injections(before, entry) != _get_injections(after, entry)
         ),
         next(iter(names)),
     )
@@ -234,11 +233,16 @@ def _build_injection_cause(
     presence = InputChangeType.ADDED if name in new else InputChangeType.DELETED
     change_type = InputChangeType.CHANGED if name in old and name in new else presence
     edit = FieldChange(format_field_path(field), earlier, later, ref)
-    return ChangeCause(CauseKind.INJECTION, f"Injection by {name}", change_type, (edit,))
+    return ChangeCause(
+        CauseKind.INJECTION,
+        f"Injection by {name}" if active.injector else name,
+        change_type,
+        (edit,),
+    )
 
 
-def _get_injection(active: AppliedInjector | None) -> Injection | None:
-    return active and active.injection
+def _get_injections(effective: EffectivePod, name: str) -> list[Injection]:
+    return [item for item in effective.injection.injections if item.injector == name]
 
 
 def _build_cluster_cause(pair: MatchedWorkload) -> ChangeCause:

@@ -123,10 +123,12 @@ def filter_relevant_changes(
             names = {
                 authored.priority_class_name,
                 *(injection.priority_class_name for injection in injections),
+                *(outcome.pod.priority_class_name for outcome in outcomes),
             }
             yield from _select_by_name(scope_diff, names)
         case CauseKind.RUNTIME_CLASS:
-            yield from _select_by_name(scope_diff, {authored.runtime_class_name})
+            pods = (authored, *(outcome.pod for outcome in outcomes))
+            yield from _select_by_name(scope_diff, {pod.runtime_class_name for pod in pods})
         case CauseKind.LIMIT_RANGE:
             for change in scope_diff.changes:
                 if _has_limit_range_effect(

@@ -24,7 +24,9 @@ def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
     for rejection in evaluated.rejections:
         if rejection.reason is RejectionReason.POD_LEVEL:
             steps = (step for step in defaults if step.path[-1] == rejection.path[-1])
-            yield report_rejection(evaluated, rejection, steps)._replace(severity=Severity.ERROR)
+            yield report_rejection(evaluated, rejection, steps)._replace(
+                severity=rejection.severity or Severity.ERROR
+            )
     if defaults and evaluated.effective and evaluated.admitted is not False:
         limits = [step for step in defaults if step.path[-2] == "limits"]
         pod_requests = list(_iter_derived_pod_requests(evaluated.effective))

@@ -29,6 +29,7 @@ def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
                     f"Set limits.{rejection.path[-1]} to at least {request}, or lower the request."
                 ),
                 related=(RelatedField(step.cause, step.actor),) if step and step.cause else (),
+                severity=rejection.severity,
             )
 
 

@@ -1,4 +1,4 @@
-"""QOS151: injected containers make a Guaranteed pod Burstable."""
+"""QOS151: injected containers or policies make a Guaranteed pod Burstable."""
 
 from __future__ import annotations
 
@@ -18,9 +18,10 @@ def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
         return
     for injection in dict.fromkeys(demotion.active for demotion in demotions):
         injector_demotions = [demotion for demotion in demotions if demotion.active is injection]
+        verb = "injects" if injection.injector else "leaves"
         yield Problem(
             evaluated.trigger_ref(injection.trigger),
-            f"{OBJECT} is Burstable, not Guaranteed: {injection.injector.name} injects "
+            f"{OBJECT} is Burstable, not Guaranteed: {injection.name} {verb} "
             f"{join_with_and(_describe_containers(injector_demotions))}.",
             help=_suggest_fix(injector_demotions),
         )
@@ -38,6 +39,8 @@ def _describe_containers(demotions: list[InjectedDemotion]) -> Iterator[str]:
 
 
 def _suggest_fix(demotions: list[InjectedDemotion]) -> str:
+    if demotions[0].active.injector is None:
+        return "Exclude the workload from the policy. If it only sets defaults, declare requests."
     keys = dict.fromkeys(key for demotion in demotions for key in demotion.annotations)
     if not keys:
         return "Set equal requests and limits in the injector's configuration."

@@ -21,7 +21,7 @@ def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
     if not any(demotion.active.size_annotations for demotion in demotions):
         return
     for demotion in demotions:
-        injector = demotion.active.injector.name
+        injector = demotion.active.name
         yield Problem(
             evaluated.trigger_ref(_find_annotation(evaluated, demotion.active)),
             f"{OBJECT} is Burstable despite its annotations: {injector} injects container "

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.analysis.rejections import describe_rejecter, locate_rejection_cause
-from qoslint.core.findings import Problem
+from qoslint.core.findings import Problem, RelatedField
 from qoslint.core.text import join_with_and
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.admission.rejections import RejectionReason
@@ -15,13 +15,24 @@ def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
     """Report each rejection that would not occur without injection."""
     for rejection in evaluated.rejections:
         if rejection.reason is RejectionReason.INJECTED and evaluated.effective:
-            injections = evaluated.effective.injection.applied
-            names = join_with_and(injection.injector.name for injection in injections)
+            applied = evaluated.effective.injection.applied
+            actors = {step.actor for step in evaluated.effective.steps}
+            injections = [entry for entry in applied if entry.name in actors] or applied
+            first = injections[0]
+            action = "injection" if first.injector else "mutation"
+            trigger = evaluated.trigger_ref(first.trigger)
+            related = () if first.injector else (RelatedField(trigger, first.name),)
+            names = join_with_and(dict.fromkeys(entry.name for entry in injections))
             container = rejection.injected_container
             injected = f" of container {container!r}" if container else ""
             yield Problem(
-                evaluated.trigger_ref(injections[0].trigger),
+                trigger
+                if first.injector
+                else evaluated.workload.field_ref(
+                    rejection.path[len(evaluated.workload.spec_path) :]
+                ),
                 f"{describe_rejecter(rejection)} rejects {evaluated.pods_phrase} after "
-                f"injection{injected} by {names}: {rejection.message.rstrip('.')}.",
-                related=locate_rejection_cause(rejection),
+                f"{action}{injected} by {names}: {rejection.message.rstrip('.')}.",
+                related=(*related, *locate_rejection_cause(rejection)),
+                severity=rejection.severity,
             )

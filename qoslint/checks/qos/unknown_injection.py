@@ -8,6 +8,8 @@ from qoslint.core.findings import OBJECT, Problem
 from qoslint.model.admission.effective_pod import EffectivePod, EvaluatedWorkload
 from qoslint.model.injection.webhooks import UnknownMutation
 
+_POLICY_HELP = "Inspect the mutated pod in a cluster with `kubectl get pod -o yaml`."
+
 
 def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
     """Report each unknown mutation that may apply to the pods."""
@@ -19,6 +21,7 @@ def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
             evaluated.trigger_ref(mutation.trigger),
             f"{mutation.mutator} {_describe_effect(mutation)} {OBJECT} "
             f"({_describe_outcome(effective)}): {mutation.reason}.",
+            help=_POLICY_HELP if mutation.unrestricted else "",
         )
 
 

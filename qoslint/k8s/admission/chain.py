@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 
+from qoslint.k8s.admission.assignments import apply_assignments
 from qoslint.k8s.admission.injection import Injection, apply_injections
 from qoslint.k8s.admission.limit_ranges import (
     MAX_LIMIT_RANGE_ORDERS,
@@ -102,7 +103,11 @@ def admit_pod(
     """
     if pod.stored:
         return (_read_stored_pod(pod, scope),)
-    drafts = run_mutating_plugins(apply_pod_defaults(pod, scope.features), scope)
+    template = AdmissionOutcome(pod)
+    for injection in injections:
+        template = apply_assignments(template, injection.template_assignments, injection.injector)
+    defaulted = apply_pod_defaults(template.pod, scope.features)
+    drafts = run_mutating_plugins(template.with_changes(defaulted.pod, defaulted.changes), scope)
     if injections:
         drafts = _run_injectors(drafts, scope, injections)
     return tuple(finish_admission(draft, scope, metadata_rejections) for draft in drafts)
@@ -215,6 +220,8 @@ def _inject_and_reinvoke(
         return
     features = scope.features
     injected = apply_injections(draft, injections)
+    for item in injections:
+        injected = apply_assignments(injected, item.assignments, item.injector, scope.limit_ranges)
     injected = injected._replace(pod=drop_disabled_fields(injected.pod, features))
     decoded = injected.with_changes(*set_defaults_pod(injected.pod, features))
     for outcome in run_mutating_plugins(decoded, scope):

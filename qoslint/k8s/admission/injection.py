@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
+from qoslint.k8s.admission.assignments import Assignment
 from qoslint.k8s.api.admission_outcome import (
     AdmissionChange,
     AdmissionOutcome,
@@ -33,11 +34,14 @@ class ContainerInjection(NamedTuple):
 
 
 class Injection(NamedTuple):
-    """The changes that one injector makes; an empty `priority_class_name` sets no class."""
+    """The changes of one injector or policy rule; an empty `priority_class_name` sets no class."""
 
     injector: str
     containers: tuple[ContainerInjection, ...] = ()
     priority_class_name: str = ""
+    assignments: tuple[Assignment, ...] = ()
+    template_assignments: tuple[Assignment, ...] = ()
+    """Assignments to the controller's pod template, which precede all defaulting."""
 
 
 class _TrackedContainer(NamedTuple):

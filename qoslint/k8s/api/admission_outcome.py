@@ -14,7 +14,7 @@ _CONTAINER_LISTS = (("initContainers",), ("containers",))
 
 
 class AdmissionStage(StrEnum):
-    """A stage of pod creation; all but `DEFAULTS` and `INJECTOR` can reject the pod."""
+    """A stage of pod creation; all but `DEFAULTS`, `INJECTOR` and `POLICY` can reject the pod."""
 
     DECODE = "Decode"
     DEFAULTS = "Defaulting"
@@ -23,6 +23,7 @@ class AdmissionStage(StrEnum):
     PRIORITY = "Priority"
     RUNTIME_CLASS = "RuntimeClass"
     INJECTOR = "Injector"
+    POLICY = "Policy"
     RESOURCE_QUOTA = "ResourceQuota"
 
 

@@ -42,10 +42,28 @@ class EffectivePod:
     @property
     def steps(self) -> tuple[AdmissionStep, ...]:
         """The changes of the primary outcome, in order."""
-        return tuple(
+        policies = {
+            entry.name: entry.trigger.cause
+            for entry in reversed(self.injection.applied)
+            if entry.injector is None
+        }
+        steps = (
             build_admission_step(change, self.namespace_scope, self.namespace)
             for change in self.primary_outcome.changes
         )
+        return tuple(step._replace(cause=policies.get(step.actor, step.cause)) for step in steps)
+
+    @property
+    def unknown_mutators(self) -> tuple[str, ...]:
+        """The names of the policies and webhooks that may change any field in time to matter."""
+        # The Priority and RuntimeClass plugins can reject a pod before any webhook sees it.
+        is_early = all(outcome.qos is None and not outcome.origins for outcome in self.outcomes)
+        names = (
+            mutation.mutator
+            for mutation in self.injection.unknown
+            if mutation.unrestricted and (mutation.on_template or not is_early)
+        )
+        return tuple(dict.fromkeys(names))
 
     @property
     def pod(self) -> Pod:
@@ -71,7 +89,7 @@ class EffectivePod:
 
     def _is_admission_uncertain(self, admitted: bool | None) -> bool:
         """Return whether an unknown mutation could change the admission result."""
-        if any(mutation.unrestricted for mutation in self.injection.unknown):
+        if self.unknown_mutators:
             return True
         scope, pod = self.namespace_scope.scope, self.authored
         bounded = scope.limit_ranges or scope.quotas or pod.resources is not None
@@ -94,7 +112,7 @@ class EffectivePod:
                 else (outcome.qos,)
             )
         }
-        if any(mutation.unrestricted for mutation in self.injection.unknown):
+        if self.injection.unknown and self.unknown_mutators:
             classes = set(QOSClass)
         elif classes and self.injection.unknown:
             classes.add(QOSClass.BURSTABLE)

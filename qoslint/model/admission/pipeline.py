@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from functools import cache
 
+from qoslint.core.findings import Severity
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.k8s.admission.chain import admit_pod, validate_workload
 from qoslint.k8s.api.admission_outcome import AdmissionOutcome, AdmissionRejection, AdmissionStage
@@ -53,7 +54,7 @@ from qoslint.model.manifests.workloads import (
 
 
 def decode_authored_pod(
-    workload: Workload, features: Features
+    workload: Workload, features: Features, injection: InjectionPlan
 ) -> tuple[Pod | None, tuple[AdmissionRejection, ...]]:
     """Decode the pod template, returning the pod and the API server's rejections.
 
@@ -73,6 +74,14 @@ def decode_authored_pod(
             qos = as_str(get_at_path(obj.data, ("status", "qosClass")))
             return decoded.spec._replace(stored=True, stored_qos=qos), ()
         return decoded.spec, rejections
+    if injection.changes_template:
+        # Container resources are validated again in the pod, after the policies have changed them.
+        depth = len(workload.spec_path) + 2
+        rejections = tuple(
+            item
+            for item in rejections
+            if item.stage is AdmissionStage.DECODE or item.path[depth : depth + 1] != ("resources",)
+        )
     if rejections:
         return None, rejections
     template = None if decoded is None else get_pod_template(decoded)
@@ -166,9 +175,7 @@ def collect_pod_rejections(
     """
     namespace_scope = effective.namespace_scope
     always_rejected = all(outcome.admitted is False for outcome in effective.outcomes)
-    mutators = [
-        mutation.mutator for mutation in effective.injection.unknown if mutation.unrestricted
-    ]
+    mutators = effective.unknown_mutators
     unless = f", unless {' or '.join(mutators)} changes the pod" if mutators else ""
     rejected = any(outcome.rejections for outcome in effective.outcomes)
     injected = rejected and _is_rejected_by_injection(effective)
@@ -194,6 +201,7 @@ def collect_pod_rejections(
                 format_cause(cause, namespace_scope, namespace) if cause else "",
                 condition,
                 _find_injected_container(rejection.path, outcome),
+                Severity.WARNING if mutators else None,
             )
 
 
@@ -273,14 +281,13 @@ def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
             return EvaluatedWorkload(
                 workload, cluster.name, namespace, reported, unresolved_inputs=unresolved
             )
-        pod, rejections = decode_authored_pod(workload, cluster.features)
+        injection = cluster.webhooks.plan_injection(workload, namespace)
+        pod, rejections = decode_authored_pod(workload, cluster.features, injection)
         if pod is None:
             reported = tuple(collect_object_rejections(workload, rejections))
             return EvaluatedWorkload(workload, cluster.name, namespace, reported)
         pod = _replace_placeholder_names(pod)
-        injection = (
-            NO_INJECTION if pod.stored else cluster.webhooks.plan_injection(workload, namespace)
-        )
+        injection = NO_INJECTION if pod.stored else injection
         effective = build_effective_pod(
             pod, rejections, namespace_scope, namespace, injection, workload.gaps
         )

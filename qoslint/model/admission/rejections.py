@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 
-from qoslint.core.findings import FieldRef
+from qoslint.core.findings import FieldRef, Severity
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.k8s.admission.scope import ScopeObjectError
 from qoslint.k8s.api.admission_outcome import AdmissionRejection, AdmissionStage
@@ -58,6 +58,8 @@ class WorkloadRejection:
     """A message suffix such as `, if LimitRange b comes before a`. Empty if unconditional."""
     injected_container: str = ""
     """The name of the rejected container, if an injector added it."""
+    severity: Severity | None = None
+    """A warning if an unknown mutation may prevent the rejection, otherwise the rule's own."""
 
 
 def classify_rejection(

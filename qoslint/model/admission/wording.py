@@ -118,7 +118,8 @@ def locate_defaults(steps: Iterable[AdmissionStep]) -> Iterator[RelatedField]:
     for actor, group in groupby(steps, key=lambda step: step.actor):
         actor_steps = list(group)
         if cause := actor_steps[0].cause:
-            yield RelatedField(cause, f"{actor} sets default {describe_defaults(actor_steps)}")
+            verb = "sets" if actor_steps[0].before else "sets default"
+            yield RelatedField(cause, f"{actor} {verb} {describe_defaults(actor_steps)}")
 
 
 def format_container_clause(workload: Workload, path: FieldPath) -> str:

@@ -23,6 +23,7 @@ from qoslint.model.clusters.expectations import ConfiguredExpectations
 from qoslint.model.clusters.inventory import Inventory, InventoryItem
 from qoslint.model.clusters.members import ClusterMembers
 from qoslint.model.clusters.ownership import Ownership, resolve_ownership
+from qoslint.model.clusters.policies import load_policies
 from qoslint.model.clusters.scopes import (
     InvalidScopeObject,
     NamespaceScope,
@@ -31,8 +32,7 @@ from qoslint.model.clusters.scopes import (
     is_scope_object,
 )
 from qoslint.model.clusters.spec import ClusterSpec
-from qoslint.model.injection.policies import POLICY_KINDS, find_mutating_policies
-from qoslint.model.injection.webhooks import INJECTOR_WEBHOOKS, Webhooks
+from qoslint.model.injection.webhooks import Webhooks
 from qoslint.model.manifests.autoscalers import SCALER_KINDS
 from qoslint.model.manifests.kinds import WorkloadKind
 from qoslint.model.manifests.objects import Fields, KubeObject
@@ -63,6 +63,7 @@ class Cluster:
     """The scope objects under the configured paths that the deployment graph does not reach."""
     nodes: tuple[NodeProfile, ...]
     webhooks: Webhooks
+    policy_notices: tuple[Notice, ...]
     expectations: tuple[ConfiguredExpectations, ...]
     """The expectations from the configuration."""
     workloads: tuple[Workload, ...]
@@ -254,6 +255,7 @@ def assemble_clusters(
         built = [_build_cluster(spec, part, inventory, loader) for part in members]
         clusters.extend(built)
         notices.extend(notice for part in members for notice in part.notices)
+        notices.extend(dict.fromkeys(n for cluster in built for n in cluster.policy_notices))
         notices.extend(_report_missing_namespaces(built))
     return tuple(clusters), tuple(notices)
 
@@ -278,13 +280,19 @@ def _build_cluster(
     # A target that failed to render may define the objects that appear to be missing.
     if any(map(members.contains, inventory.failed_routes)):
         spec = spec._replace(complete=False)
+
+    def find_objects(kind: tuple[str, str]) -> tuple[KubeObject, ...]:
+        return tuple(
+            obj for obj in inventory.by_kind.get(kind, ()) if _is_present(spec, members, obj)
+        )
+
+    policies = load_policies(spec, members, find_objects, loader)
     without_namespace = tuple(
         obj for obj in scope_objects if members.is_variant and _lacks_namespace(obj)
     )
     with_namespace = [
         obj for obj in scope_objects if not members.is_variant or not _lacks_namespace(obj)
     ]
-    namespaces = {obj.name: obj for obj in supporting if obj.kind == "Namespace"}
     checked = sorted((*members.workloads, *members.supporting), key=lambda item: item.sort_key)
     return Cluster(
         name=members.name,
@@ -304,7 +312,8 @@ def _build_cluster(
             and inventory.graph.is_undeployed(item.route)
         ),
         nodes=spec.nodes,
-        webhooks=_build_webhooks(spec, members, namespaces, inventory),
+        webhooks=policies.webhooks,
+        policy_notices=policies.notices,
         expectations=spec.expectations,
         workloads=tuple(_iter_workloads(members.workloads, spec, members, inventory)),
         context_workloads=tuple(_iter_workloads(members.context, spec, members, inventory)),
@@ -312,7 +321,7 @@ def _build_cluster(
         ownership=ownership,
         objects=tuple(item.object for item in checked),
         kinds={item.object: item.kind for item in checked if item.kind is not None},
-        namespaces=namespaces,
+        namespaces=policies.webhooks.namespaces,
         disruption_budgets=tuple(
             obj
             for obj in inventory.by_kind.get(("policy", "PodDisruptionBudget"), ())
@@ -326,7 +335,7 @@ def _build_cluster(
         ),
         checked_paths=PathSet.from_paths(spec.paths or (".",)),
         conflicts=tuple(tuple(item.object for item in items) for items in members.conflicts),
-        _scope_objects=_group_by_namespace(with_namespace, spec.namespace),
+        _scope_objects=_group_by_namespace((*with_namespace, *policies.generated), spec.namespace),
         _isolated=isolated,
         _without_namespace=without_namespace,
         _limit_range_namespaces={}
@@ -368,30 +377,6 @@ def _iter_workloads(
             yield from item.workloads
 
 
-def _build_webhooks(
-    spec: ClusterSpec,
-    members: ClusterMembers,
-    namespaces: Mapping[str, KubeObject],
-    inventory: Inventory,
-) -> Webhooks:
-    def find_objects(kind: tuple[str, str]) -> tuple[KubeObject, ...]:
-        return tuple(
-            obj for obj in inventory.by_kind.get(kind, ()) if _is_present(spec, members, obj)
-        )
-
-    size_objects = {
-        source: tuple(filter(source.matches, find_objects((source.group, source.kind))))
-        for injector in spec.injectors
-        for source in injector.size_sources
-    }
-    policies = tuple(
-        find_mutating_policies(
-            {kind: find_objects(kind) for kind in POLICY_KINDS}, INJECTOR_WEBHOOKS
-        )
-    )
-    return Webhooks(spec.injectors, namespaces, size_objects, policies, spec.complete)
-
-
 def _is_present(spec: ClusterSpec, members: ClusterMembers, obj: KubeObject) -> bool:
     return members.contains(obj.document.source.route) or obj.is_under(
         PathSet.from_paths(spec.context)
@@ -412,7 +397,11 @@ def _report_missing_namespaces(clusters: Sequence[Cluster]) -> Iterator[Notice]:
     if missing:
         names = sorted({name for name, _ in missing})
         namespaces = sorted({namespace for _, namespace in missing})
-        mutators = clusters[0].webhooks.namespace_dependent_mutators
+        mutators = list(
+            dict.fromkeys(
+                name for item in clusters for name in item.webhooks.namespace_dependent_mutators
+            )
+        )
         yield Notice(
             f"Namespace {join_truncated(namespaces, len(namespaces))} is not defined in "
             f"{'clusters' if len(names) > 1 else 'cluster'} {join_truncated(names, len(names))}. "

@@ -42,6 +42,7 @@ class ClusterSpec(NamedTuple):
     charts: tuple[str, ...] = ()
     destination: str = ""
     """The detected name or server URL of the cluster, if it differs from `name`."""
+    autopilot: bool = False
 
     @property
     def required_paths(self) -> tuple[str, ...]:

@@ -87,7 +87,8 @@ class SizeSource(NamedTuple):
 class InjectedContainer(NamedTuple):
     """A container that is injected if `when` is empty or any of its conditions matches.
 
-    With `drops_defaults`, a single size annotation discards all default sizes.
+    With `drops_defaults`, a single size annotation discards all default sizes. With `paired`, an
+    annotated request is also the limit and vice versa, and zero removes a value.
     """
 
     name: str
@@ -98,6 +99,7 @@ class InjectedContainer(NamedTuple):
     resources: Resources
     annotations: tuple[tuple[str, ResourceField], ...]
     drops_defaults: bool
+    paired: bool
     size_sources: tuple[SizeSource, ...]
 
     def find_annotation(self, field: ResourceField) -> str | None:
@@ -211,6 +213,7 @@ def _parse_container(entry: Mapping[str, Json], path: FieldPath) -> InjectedCont
         ),
         annotations=tuple(_parse_annotations(entry.get("annotations", {}))),
         drops_defaults=entry.get("drops") == "all",
+        paired=entry.get("paired", False),
         size_sources=tuple(map(_parse_size_source, entry.get("values", ()))),
     )
 

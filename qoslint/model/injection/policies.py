@@ -1,351 +1,307 @@
-"""Mutating webhooks and policies (Kyverno and others) found in the repository.
-
-Their mutations are not evaluated. A policy is assumed to change every pod that it may select.
-"""
+"""Readers for the mutating webhooks and policies in a repository, one per kind."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from itertools import islice
-from typing import NamedTuple, TypeAlias
+import re
+from collections.abc import Callable, Iterator, Mapping
+from functools import partial
 
-from qoslint.core.findings import FieldRef
-from qoslint.core.span import FieldPath, get_at_path
-from qoslint.model.manifests.objects import Fields, KubeObject, as_list, as_mapping, as_str
-from qoslint.model.manifests.selectors import (
-    matches_any_wildcard,
-    matches_labels,
-    parse_label_selector,
+from qoslint.core.span import get_at_path
+from qoslint.k8s.admission.assignments import PercentOfLimit, ResourceAssignment
+from qoslint.k8s.api.pod import CPU, MEMORY
+from qoslint.model.injection.generation import GENERATING_POLICY_KIND, PROFILE_KIND
+from qoslint.model.injection.kyverno import (
+    AUTOGEN_KINDS,
+    EXCEPTION_KIND,
+    KYVERNO_KINDS,
+    read_kyverno_policy,
 )
-
-_NAMESPACE_NAME_LABEL = "kubernetes.io/metadata.name"
-"""The label that Kubernetes sets to the name of every namespace."""
-
-
-class AdmissionRequest(NamedTuple):
-    """The attributes of a new pod that webhooks and policies select on.
-
-    If `namespace_object` is None, the namespace is assumed to have only its name label.
-    """
-
-    kind: str
-    """The kind of the workload that creates the pod."""
-    labels: Mapping[str, str]
-    namespace: str
-    namespace_object: KubeObject | None
-
-    @property
-    def namespace_labels(self) -> Mapping[str, str]:
-        """The labels of the namespace, including its name label."""
-        return {
-            **(self.namespace_object.labels if self.namespace_object else {}),
-            _NAMESPACE_NAME_LABEL: self.namespace,
-        }
-
-
-class MutatingPolicy(NamedTuple):
-    """A policy or webhook that may change the pods it selects."""
-
-    name: str
-    description: str
-    """A clause that describes the mutation."""
-    ref: FieldRef
-    unrestricted: bool
-    """Whether it may change any field, rather than only add containers."""
-    selects: Callable[[AdmissionRequest], bool]
-    uses_namespace_labels: bool = False
-    """Whether it selects on namespace labels other than the name."""
-
-
-def may_select(selector: object, labels: Mapping[str, str]) -> bool:
-    """Return whether a LabelSelector matches `labels` or cannot be parsed."""
-    requirements = parse_label_selector(selector)
-    return requirements is None or matches_labels(requirements, labels)
-
-
-def has_label_requirements(selector: object) -> bool:
-    """Return whether a namespace selector tests a label other than the name."""
-    return any(
-        requirement.key != _NAMESPACE_NAME_LABEL
-        for requirement in parse_label_selector(selector) or ()
-    )
-
-
-def matches_pod_creation(rules: object) -> bool:
-    """Return whether the rules of a webhook or admission policy match pod creation.
-
-    Mirrors `staging/src/k8s.io/apiserver/pkg/admission/plugin/webhook/predicates/rules/rules.go
-    Matcher.Matches`.
-    """
-    return any(
-        {"*", ""} & {*iter_strings(rule, "apiGroups")}
-        and any(name in ("*", "*/*", "pods") for name in iter_strings(rule, "resources"))
-        and {"*", "CREATE"} & {*iter_strings(rule, "operations")}
-        for _, rule in enumerate_mappings(rules)
-    )
-
-
-def enumerate_mappings(value: object) -> Iterator[tuple[int, Fields]]:
-    """Yield the index and value of each mapping in a list."""
-    for index, item in enumerate(as_list(value)):
-        if isinstance(item, dict):
-            yield index, item
-
-
-def iter_strings(parent: Fields, key: str) -> Iterator[str]:
-    """Yield the strings in the list `parent[key]`."""
-    yield from (item for item in as_list(parent.get(key)) if isinstance(item, str))
-
-
-_KYVERNO_QOS_FIELDS = frozenset(
-    {
-        "resources",
-        "requests",
-        "limits",
-        "initContainers",
-        "priorityClassName",
-        "priority",
-        "preemptionPolicy",
-        "runtimeClassName",
-        "overhead",
-    }
+from qoslint.model.injection.matching import (
+    AdmissionRequest,
+    Match,
+    enumerate_mappings,
+    get_strings,
+    match_names,
+    match_operations,
+    match_resources,
+    match_selector,
+    uses_namespace_labels,
 )
-_KYVERNO_QOS_PATHS = (
-    "resources",
-    "initContainers",
-    "containers/-",
-    "priority",
-    "runtimeClassName",
-    "overhead",
+from qoslint.model.injection.mutations import (
+    UNKNOWN_CONTAINER,
+    FieldWrite,
+    MutatingPolicy,
+    PolicyContext,
+    compile_writes,
 )
-
-_KYVERNO_WILDCARDS = str.maketrans("?.", "**")
-"""A translation of `?` and `.` to `*`, so that a rule may match more but never less.
-
-In `github.com/IGLOU-EU/go-wildcard/v2`, `?` is at most one character and `.` exactly one.
-"""
-
-
-def _read_kyverno_policy(obj: KubeObject) -> Iterator[MutatingPolicy]:
-    """Yield the mutate rules that may change QoS-relevant fields of new pods."""
-    for index, rule in enumerate_mappings(get_at_path(obj.data, ("spec", "rules"))):
-        mutate = as_mapping(rule.get("mutate"))
-        if not mutate or "targets" in mutate or not _mutates_qos_fields(mutate):
-            continue
-        path: FieldPath = ("spec", "rules", index, "mutate")
-        any_of, all_of = _read_kyverno_filters(as_mapping(rule.get("match")))
-        yield MutatingPolicy(
-            name=f"{obj.kind} {obj.name}",
-            description=(
-                f"its rule {as_str(rule.get('name'))!r} mutates pod resources, containers or "
-                "priority"
-            ),
-            ref=obj.field_ref(path),
-            unrestricted=True,
-            selects=_build_kyverno_matcher(obj, any_of, all_of),
-            uses_namespace_labels=any(
-                has_label_requirements(entry.get("namespaceSelector"))
-                for entry in (*any_of, *all_of)
-            ),
-        )
-
-
-def _read_kyverno_filters(match: Fields) -> tuple[list[Fields], list[Fields]]:
-    """Return the `any` and `all` resource filters of a `match` block."""
-    any_of = [
-        as_mapping(entry.get("resources")) for _, entry in enumerate_mappings(match.get("any"))
-    ]
-    all_of = [
-        as_mapping(entry.get("resources")) for _, entry in enumerate_mappings(match.get("all"))
-    ]
-    if "resources" in match:
-        all_of.append(as_mapping(match["resources"]))
-    return any_of, all_of
-
-
-def _build_kyverno_matcher(
-    obj: KubeObject, any_of: list[Fields], all_of: list[Fields]
-) -> Callable[[AdmissionRequest], bool]:
-    policy_namespace = obj.namespace if obj.kind == "Policy" else None
-
-    def selects(request: AdmissionRequest) -> bool:
-        return (
-            policy_namespace in (None, request.namespace)
-            and bool(any_of or all_of)
-            and (not any_of or any(_matches_kyverno_filter(entry, request) for entry in any_of))
-            and all(_matches_kyverno_filter(entry, request) for entry in all_of)
-        )
-
-    return selects
-
-
-def _matches_kyverno_filter(resources: Fields, request: AdmissionRequest) -> bool:
-    """Return whether a resource filter may match the pod or its workload."""
-    kinds = [kind.rpartition("/")[2] for kind in iter_strings(resources, "kinds")]
-    if kinds and not {"*", "Pod", request.kind} & {*kinds}:
-        return False
-    namespaces = [
-        name.translate(_KYVERNO_WILDCARDS) for name in iter_strings(resources, "namespaces")
-    ]
-    if namespaces and not matches_any_wildcard(request.namespace, namespaces):
-        return False
-    selector = resources.get("selector")
-    if "Pod" in kinds and not _has_wildcards(selector) and not may_select(selector, request.labels):
-        return False
-    namespace_selector = resources.get("namespaceSelector")
-    return _has_wildcards(namespace_selector) or may_select(
-        namespace_selector, request.namespace_labels
-    )
-
-
-def _has_wildcards(selector: object) -> bool:
-    serialized = str(selector)
-    return "*" in serialized or "?" in serialized
-
-
-def _mutates_qos_fields(value: object, depth: int = 40) -> bool:
-    """Return whether a mutation sets a field that affects QoS class, admission or rank.
-
-    A key in parentheses is a conditional anchor; other anchors only control how it is set.
-    """
-    if depth == 0:
-        return True
-    if isinstance(value, str):
-        return any(path in value for path in _KYVERNO_QOS_PATHS)
-    if isinstance(value, list):
-        return any(_mutates_qos_fields(item, depth - 1) for item in value)
-    if not isinstance(value, dict):
-        return False
-    keys = {key.lstrip("+").strip("()=") for key in value if not key.startswith("(")}
-    adds_container = {"name", "image"} <= keys
-    return (
-        adds_container
-        or not _KYVERNO_QOS_FIELDS.isdisjoint(keys)
-        or any(_mutates_qos_fields(item, depth - 1) for item in value.values())
-    )
-
-
-_ADMISSION_GROUP = "admissionregistration.k8s.io"
+from qoslint.model.manifests.objects import CONTAINER_LISTS, Fields, KubeObject, as_mapping, as_str
 
 MAX_POLICIES = 100
 """The limit on separate policies, because each is matched against every pod."""
 
-_PolicyReader: TypeAlias = Callable[[KubeObject], Iterator[MutatingPolicy]]
+_ADMISSION_GROUP = "admissionregistration.k8s.io"
+_BINDING_KIND = (_ADMISSION_GROUP, "MutatingAdmissionPolicyBinding")
+_ASSIGN_KIND = ("mutations.gatekeeper.sh", "Assign")
+_GATEKEEPER_CONFIG_KIND = ("config.gatekeeper.sh", "Config")
+_OVERRIDE_KIND = ("operator.autoscaling.openshift.io", "ClusterResourceOverride")
+_OVERRIDE_WEBHOOK = "clusterresourceoverrides.admission.autoscaling.openshift.io"
+
+_INJECTOR_WEBHOOKS = (
+    "sidecar-injector.istio.io",
+    "linkerd-proxy-injector.linkerd.io",
+    "vault.hashicorp.com",
+    "sidecar-injector.dapr.io",
+    "admission.datadoghq.com",
+    "mpod.kb.io",
+    "gcsfuse-sidecar-injector.csi.storage.gke.io",
+)
+"""The name suffixes of the webhooks that the built-in injector profiles describe."""
+
+_ENGINE_WEBHOOKS = {
+    "mutation.gatekeeper.sh": (_ASSIGN_KIND,),
+    "mutate.kyverno.svc-fail": KYVERNO_KINDS,
+    "mutate.kyverno.svc-ignore": KYVERNO_KINDS,
+    _OVERRIDE_WEBHOOK: (_OVERRIDE_KIND,),
+}
+"""The webhooks that only carry out policies, with the kinds of those policies."""
+
+_OVERRIDES = {
+    "memoryRequestToLimitPercent": ("requests", MEMORY, MEMORY),
+    "limitCPUToMemoryPercent": ("limits", CPU, MEMORY),
+    "cpuRequestToLimitPercent": ("requests", CPU, CPU),
+}
+"""The field and resource that each option sets, and the limit that it scales, in order."""
 
 
-def find_mutating_policies(
-    by_kind: Mapping[tuple[str, str], tuple[KubeObject, ...]], injector_webhooks: Iterable[str]
-) -> Iterator[MutatingPolicy]:
-    """Yield the policies that may change pods, merging those beyond `MAX_POLICIES`.
-
-    `injector_webhooks` are the name suffixes of webhooks to skip because injector profiles describe
-    them.
-    """
-    policies = _read_policies(by_kind, tuple(injector_webhooks))
-    yield from islice(policies, MAX_POLICIES)
-    overflow = list(policies)
-    if overflow:
-        yield overflow[0]._replace(
-            name=f"{overflow[0].name} and {len(overflow) - 1} more policies",
-            unrestricted=True,
-            selects=lambda _: True,
-            uses_namespace_labels=False,
-        )
+def find_mutating_policies(context: PolicyContext) -> list[MutatingPolicy]:
+    """Return the policies that may change pods."""
+    return [
+        policy
+        for kind, read in _READERS.items()
+        for obj in context.by_kind[kind]
+        for policy in read(obj, context)
+    ]
 
 
-def _read_policies(
-    by_kind: Mapping[tuple[str, str], tuple[KubeObject, ...]], injector_webhooks: tuple[str, ...]
-) -> Iterator[MutatingPolicy]:
-    for kind, read in _POLICY_READERS.items():
-        for obj in by_kind.get(kind, ()):
-            yield from read(obj)
-    for obj in by_kind.get((_ADMISSION_GROUP, "MutatingWebhookConfiguration"), ()):
-        yield from _read_webhook_configuration(obj, injector_webhooks)
+def limit_policies(policies: list[MutatingPolicy]) -> tuple[MutatingPolicy, ...]:
+    """Merge the policies beyond `MAX_POLICIES` into one that may change every pod."""
+    overflow = policies[MAX_POLICIES:]
+    if len(overflow) > 2:
+        first = overflow[0]
+        name = f"{first.name} and {len(overflow) - 1} more policies"
+        merged = MutatingPolicy(name, first.description, first.ref, lambda _: Match.MAYBE)
+        return (*policies[:MAX_POLICIES], merged)
+    return tuple(policies)
 
 
-def _read_webhook_configuration(
-    obj: KubeObject, injector_webhooks: tuple[str, ...]
-) -> Iterator[MutatingPolicy]:
+def _read_webhooks(obj: KubeObject, context: PolicyContext) -> Iterator[MutatingPolicy]:
     for index, webhook in enumerate_mappings(obj.data.get("webhooks")):
         name = as_str(webhook.get("name"))
-        if name.endswith(injector_webhooks) or not matches_pod_creation(webhook.get("rules")):
-            continue
-        description = f"its webhook {name} may mutate matching pods"
-        yield _build_selector_policy(obj, description, obj.field_ref(("webhooks", index)), webhook)
+        is_modeled = name.endswith(_INJECTOR_WEBHOOKS) or any(
+            context.complete or context.by_kind[kind] for kind in _ENGINE_WEBHOOKS.get(name, ())
+        )
+        # Most webhooks are for custom resources, and must not count towards MAX_POLICIES.
+        rules = webhook.get("rules")
+        if (
+            rules
+            and not is_modeled
+            and any(match_resources({}, rules, r) for r in _BUILTIN_REQUESTS)
+        ):
+            yield MutatingPolicy(
+                f"{obj.kind} {obj.name}",
+                f"its webhook {name} may mutate matching pods",
+                obj.field_ref(("webhooks", index)),
+                partial(_match_webhook, webhook),
+                uses_namespace_labels(webhook),
+            )
 
 
-def _read_admission_policy(obj: KubeObject) -> Iterator[MutatingPolicy]:
+_BUILTIN_REQUESTS = tuple(
+    AdmissionRequest(group, kind, "", None)
+    for group in ("", "apps", "batch")
+    for kind in ("Pod", *AUTOGEN_KINDS)
+    if (kind in ("Pod", "ReplicationController")) == (not group)
+)
+
+
+def _match_webhook(webhook: Fields, request: AdmissionRequest) -> Match:
+    # An operator's own defaulting webhook is part of the model of its kind.
+    return Match.NO if request.is_custom else match_resources(webhook, webhook["rules"], request)
+
+
+def _read_admission_policy(obj: KubeObject, context: PolicyContext) -> Iterator[MutatingPolicy]:
+    """Read a CEL policy. Kubernetes' kind needs a binding; Kyverno's kinds have none."""
     constraints = as_mapping(get_at_path(obj.data, ("spec", "matchConstraints")))
-    if matches_pod_creation(constraints.get("resourceRules")):
-        description = "it mutates matching pods"
-        yield _build_selector_policy(obj, description, obj.field_ref(("spec",)), constraints)
+    is_kyverno = obj.group != _ADMISSION_GROUP
+    bindings = [
+        as_mapping(get_at_path(binding.data, ("spec", "matchResources")))
+        for binding in context.by_kind[_BINDING_KIND]
+        if get_at_path(binding.data, ("spec", "policyName")) == obj.name
+    ]
+    if is_kyverno or not (bindings or context.complete):
+        bindings = [{}]
 
+    def match(request: AdmissionRequest) -> Match:
+        if obj.kind.startswith("Namespaced") and obj.namespace not in (None, request.namespace):
+            return Match.NO
+        own, *bound = (
+            match_resources(fields, fields.get("resourceRules"), request)
+            for fields in (constraints, *bindings)
+        )
+        return min(own, max(bound))
 
-def _build_selector_policy(
-    obj: KubeObject, description: str, ref: FieldRef, selectors: Fields
-) -> MutatingPolicy:
-    object_selector = selectors.get("objectSelector")
-    namespace_selector = selectors.get("namespaceSelector")
-
-    def selects(request: AdmissionRequest) -> bool:
-        return may_select(object_selector, request.labels) and may_select(
-            namespace_selector, request.namespace_labels
+    if bindings and constraints.get("resourceRules"):
+        yield MutatingPolicy(
+            f"{obj.kind} {obj.name}",
+            "its CEL expressions are not evaluated",
+            obj.field_ref(("spec",)),
+            match,
+            uses_namespace_labels(constraints, *bindings),
+            autogen_kinds=AUTOGEN_KINDS if is_kyverno else frozenset(),
         )
 
-    uses_namespace_labels = has_label_requirements(namespace_selector)
-    return MutatingPolicy(
-        f"{obj.kind} {obj.name}", description, ref, True, selects, uses_namespace_labels
+
+def _read_assign(obj: KubeObject, context: PolicyContext) -> Iterator[MutatingPolicy]:
+    spec = as_mapping(obj.data.get("spec"))
+    path = _parse_location(spec.get("location"))
+    assign = as_mapping(get_at_path(spec, ("parameters", "assign")))
+    tests = {
+        (_parse_location(test.get("subPath")), as_str(test.get("condition")))
+        for _, test in enumerate_mappings(get_at_path(spec, ("parameters", "pathTests")))
+    }
+    if_absent = (path, "MustNotExist")
+    # Assignments never create a container, and every container has a `resources` field.
+    depth = path.index("resources") + 1 if "resources" in path else 0
+    is_literal = "value" in assign and all(
+        condition == "MustExist" and len(subpath) <= depth
+        for subpath, condition in tests - {if_absent}
+    )
+    exempt = [
+        name
+        for config in context.by_kind[_GATEKEEPER_CONFIG_KIND]
+        for _, entry in enumerate_mappings(get_at_path(config.data, ("spec", "match")))
+        if {"*", "mutation-webhook"} & {*get_strings(entry, "processes")}
+        for name in get_strings(entry, "excludedNamespaces")
+    ]
+    policy = MutatingPolicy(
+        f"Assign {obj.name}",
+        "it mutates pod resources, containers or priority",
+        obj.field_ref(("spec", "location")),
+        partial(_match_assign, spec, ["gatekeeper-system", *exempt]),
+        uses_namespace_labels(as_mapping(spec.get("match"))),
+    )
+    write = FieldWrite(path, assign.get("value"), overwrite=if_absent not in tests)
+    for compiled in compile_writes(policy, [write]):
+        yield compiled if is_literal else policy
+
+
+def _parse_location(location: object) -> tuple[str, ...]:
+    """Split `spec.containers[name: *].resources.limits."nvidia.com/gpu"` into keys."""
+    text = as_str(location).replace(" ", "").replace("[name:", "[")
+    keys = re.findall(r""""[^"]*"|'[^']*'|[^.\[\]"']+""", text)
+    return tuple(UNKNOWN_CONTAINER if ":" in key else key.strip("\"'") for key in keys)
+
+
+def _match_assign(spec: Fields, exempt: list[str], request: AdmissionRequest) -> Match:
+    def match_kinds(entries: object, groups_key: str) -> Match:
+        return Match.of(
+            any(
+                match_names(get_strings(entry, groups_key), request.group)
+                and match_names(get_strings(entry, "kinds"), request.kind)
+                and match_operations(get_strings(entry, "operations") or ["*"], request)
+                for _, entry in enumerate_mappings(entries)
+            )
+        )
+
+    fields = as_mapping(spec.get("match"))
+    excluded = [*exempt, *get_strings(fields, "excludedNamespaces")]
+    return min(
+        match_kinds(spec.get("applyTo"), "groups"),
+        match_kinds(fields.get("kinds") or [{}], "apiGroups"),
+        Match.of(fields.get("scope") != "Cluster" and fields.get("source") != "Generated"),
+        Match.of("admission.gatekeeper.sh/ignore" not in request.namespace_labels),
+        match_names(get_strings(fields, "name"), request.name),
+        match_names(get_strings(fields, "namespaces"), request.namespace),
+        match_names(excluded, request.namespace).negate(),
+        match_selector(fields.get("labelSelector"), request.labels),
+        match_selector(fields.get("namespaceSelector"), request.namespace_labels),
     )
 
 
-def _adds_containers(obj: KubeObject, *fields: str) -> bool:
-    return any(any(enumerate_mappings(get_at_path(obj.data, ("spec", field)))) for field in fields)
+def _read_resource_override(obj: KubeObject, _: PolicyContext) -> Iterator[MutatingPolicy]:
+    """Mirror `pkg/clusterresourceoverride` of openshift/cluster-resource-override-admission."""
+    path = ("spec", "podResourceOverride", "spec")
+    options = as_mapping(get_at_path(obj.data, path))
+    percents = {key: value for key, value in options.items() if key.endswith("Percent") and value}
+    assignments = tuple(
+        ResourceAssignment(containers, "*", field, resource, PercentOfLimit(limit, percent))
+        for key, (field, resource, limit) in _OVERRIDES.items()
+        if type(percent := percents.get(key)) is int and 0 < percent < 2**31
+        for containers in CONTAINER_LISTS
+    )
 
+    def match(request: AdmissionRequest) -> Match:
+        is_enabled = request.namespace_labels.get(f"{_OVERRIDE_WEBHOOK}/enabled") == "true"
+        # Only some versions exempt the system namespaces.
+        is_system = request.namespace.partition("-")[0] in ("openshift", "kubernetes", "kube")
+        return min(Match.of(request.kind == "Pod" and is_enabled), Match.unsure_if(is_system))
 
-def _read_pod_default(obj: KubeObject) -> Iterator[MutatingPolicy]:
-    if _adds_containers(obj, "initContainers", "sidecars"):
-        selector = get_at_path(obj.data, ("spec", "selector"))
-
-        def selects(request: AdmissionRequest) -> bool:
-            same_namespace = obj.namespace in (None, request.namespace)
-            return same_namespace and may_select(selector, request.labels)
-
-        description = "it adds containers to matching pods"
+    if percents:
+        is_supported = len(assignments) == len(percents) * len(CONTAINER_LISTS)
         yield MutatingPolicy(
-            f"PodDefault {obj.name}", description, obj.field_ref(("spec",)), False, selects
+            f"{obj.kind} {obj.name}",
+            "it overrides container resources",
+            obj.field_ref(path),
+            match,
+            uses_namespace_labels=True,
+            assignments=assignments if is_supported else (),
         )
 
 
-def _read_sidecar_set(obj: KubeObject) -> Iterator[MutatingPolicy]:
-    if _adds_containers(obj, "initContainers", "containers"):
-        spec = as_mapping(obj.data.get("spec"))
-        namespace_selector = spec.get("namespaceSelector")
+def _read_sidecars(obj: KubeObject, _: PolicyContext) -> Iterator[MutatingPolicy]:
+    spec = as_mapping(obj.data.get("spec"))
+    namespace = obj.namespace if obj.kind == "PodDefault" else spec.get("namespace")
 
-        def selects(request: AdmissionRequest) -> bool:
-            return (
-                as_str(spec.get("namespace")) in ("", request.namespace)
-                and may_select(spec.get("selector"), request.labels)
-                and may_select(namespace_selector, request.namespace_labels)
-            )
+    def match(request: AdmissionRequest) -> Match:
+        return min(
+            Match.of(request.kind == "Pod" and namespace in (None, "", request.namespace)),
+            match_selector(spec.get("selector"), request.labels),
+            match_selector(spec.get("namespaceSelector"), request.namespace_labels),
+        )
 
+    if any(any(enumerate_mappings(spec.get(key))) for key in (*CONTAINER_LISTS, "sidecars")):
         yield MutatingPolicy(
-            name=f"SidecarSet {obj.name}",
-            description="it adds containers to matching pods",
-            ref=obj.field_ref(("spec",)),
+            f"{obj.kind} {obj.name}",
+            "it adds containers to matching pods",
+            obj.field_ref(("spec",)),
+            match,
+            uses_namespace_labels(spec),
             unrestricted=False,
-            selects=selects,
-            uses_namespace_labels=has_label_requirements(namespace_selector),
         )
 
 
-_POLICY_READERS: Mapping[tuple[str, str], _PolicyReader] = {
+_READERS: Mapping[
+    tuple[str, str], Callable[[KubeObject, PolicyContext], Iterator[MutatingPolicy]]
+] = {
     (_ADMISSION_GROUP, "MutatingAdmissionPolicy"): _read_admission_policy,
     ("policies.kyverno.io", "MutatingPolicy"): _read_admission_policy,
-    ("kyverno.io", "ClusterPolicy"): _read_kyverno_policy,
-    ("kyverno.io", "Policy"): _read_kyverno_policy,
-    ("kubeflow.org", "PodDefault"): _read_pod_default,
-    ("apps.kruise.io", "SidecarSet"): _read_sidecar_set,
+    ("policies.kyverno.io", "NamespacedMutatingPolicy"): _read_admission_policy,
+    **dict.fromkeys(KYVERNO_KINDS, read_kyverno_policy),
+    _ASSIGN_KIND: _read_assign,
+    _OVERRIDE_KIND: _read_resource_override,
+    ("kubeflow.org", "PodDefault"): _read_sidecars,
+    ("apps.kruise.io", "SidecarSet"): _read_sidecars,
+    (_ADMISSION_GROUP, "MutatingWebhookConfiguration"): _read_webhooks,
 }
 
-POLICY_KINDS = frozenset({*_POLICY_READERS, (_ADMISSION_GROUP, "MutatingWebhookConfiguration")})
-"""The API group and kind of every supported policy."""
+POLICY_KINDS = frozenset(
+    {
+        *_READERS,
+        _BINDING_KIND,
+        _GATEKEEPER_CONFIG_KIND,
+        EXCEPTION_KIND,
+        GENERATING_POLICY_KIND,
+        PROFILE_KIND,
+    }
+)
+"""The API group and kind of every object in a `PolicyContext`."""

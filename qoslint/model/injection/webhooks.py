@@ -1,17 +1,21 @@
-"""Simulation of injection webhooks: the containers added to a pod and their sizes."""
+"""Simulation of mutating webhooks: the injectors and policies that change a pod."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
+from functools import lru_cache
+from itertools import product
 from types import MappingProxyType
 from typing import NamedTuple
 
 from qoslint.core.findings import FieldRef
 from qoslint.core.span import FieldPath, get_at_path
+from qoslint.k8s.admission.assignments import ResourceAssignment, is_order_dependent
 from qoslint.k8s.admission.injection import ContainerInjection, Injection
 from qoslint.k8s.api.pod import Container, ContainerType, ResourceList, Resources
 from qoslint.k8s.api.quantity import Quantity, QuantityError, parse_quantity, quantity_from_json
+from qoslint.model.injection.autopilot import build_autopilot_policy
 from qoslint.model.injection.injectors import (
     InjectedContainer,
     InjectionCondition,
@@ -21,7 +25,8 @@ from qoslint.model.injection.injectors import (
     SizeSource,
     load_injectors,
 )
-from qoslint.model.injection.policies import AdmissionRequest, MutatingPolicy
+from qoslint.model.injection.matching import AdmissionRequest, Match, iter_requests
+from qoslint.model.injection.mutations import MutatingPolicy
 from qoslint.model.manifests.objects import Fields, KubeObject, as_mapping, iter_authored_containers
 from qoslint.model.manifests.placeholders import find_placeholders
 from qoslint.model.manifests.selectors import LabelOperator, LabelRequirements, matches_labels
@@ -29,6 +34,9 @@ from qoslint.model.manifests.workloads import Workload
 
 MAX_SIZE_OBJECTS = 100
 """The limit on objects per size source, because each is examined for every pod."""
+
+_MAX_ASSIGNMENTS = 200
+"""The limit on assignments to one pod, because they are compared pairwise."""
 
 _RESOURCE_LISTS = ("requests", "limits")
 
@@ -66,6 +74,13 @@ def compute_injected_resources(
         sizes = {}
     for key, field in annotated.items():
         _apply_size_annotation(sizes, key, field, injector, sizing.annotations[key])
+    if container.paired:
+        for list_name, resource in annotated.values():
+            other = ("limits" if list_name == "requests" else "requests", resource)
+            size = sizes.get((list_name, resource))
+            if size is not None and size.nanos and other not in annotated.values():
+                sizes[other] = size
+        sizes = {field: size for field, size in sizes.items() if size.nanos}
     return Resources(_build_resource_list(sizes, "requests"), _build_resource_list(sizes, "limits"))
 
 
@@ -155,21 +170,11 @@ def _parse_size(value: object, obj: KubeObject) -> Quantity:
         raise UnknownSizeError(message) from error
 
 
-INJECTION_HINTS = ("inject", "dapr.io/enabled", "istio.io/rev", "datadoghq.com/")
+INJECTION_HINTS = ("inject", "dapr.io/enabled", "istio.io/rev", "datadoghq.com/", "gke-gcsfuse/")
 """Substrings of the label and annotation keys that enable a built-in injector.
 
 They avoid loading the profiles, which is slow, for repositories that use no injector.
 """
-
-INJECTOR_WEBHOOKS = (
-    "sidecar-injector.istio.io",
-    "linkerd-proxy-injector.linkerd.io",
-    "vault.hashicorp.com",
-    "sidecar-injector.dapr.io",
-    "admission.datadoghq.com",
-    "mpod.kb.io",
-)
-"""The webhook name suffixes of the built-in injectors."""
 
 
 class InjectionTrigger(NamedTuple):
@@ -187,18 +192,26 @@ class UnknownMutation(NamedTuple):
     trigger: InjectionTrigger
     unrestricted: bool = False
     """Whether it may change any field, rather than only add containers."""
+    on_template: bool = False
+    """Whether it may change the controller's pod template."""
 
 
 class AppliedInjector(NamedTuple):
-    """An injector that applies to a pod, with its effect and trigger.
+    """An injector or policy rule that applies to a pod, with its effect and trigger.
 
     `size_annotations` are the keys of the size annotations that the pod sets or inherits.
     """
 
-    injector: Injector
+    injector: Injector | None
+    """None for a policy."""
     injection: Injection
     trigger: InjectionTrigger
-    size_annotations: frozenset[str]
+    size_annotations: frozenset[str] = frozenset()
+
+    @property
+    def name(self) -> str:
+        """The name of the injector or policy."""
+        return self.injection.injector
 
 
 class InjectionPlan(NamedTuple):
@@ -211,6 +224,13 @@ class InjectionPlan(NamedTuple):
     def injections(self) -> tuple[Injection, ...]:
         """The injections to pass to admission."""
         return tuple(applied.injection for applied in self.applied)
+
+    @property
+    def changes_template(self) -> bool:
+        """Whether a policy may change the pod template before the controller is validated."""
+        return any(mutation.on_template for mutation in self.unknown) or any(
+            injection.template_assignments for injection in self.injections
+        )
 
 
 NO_INJECTION = InjectionPlan()
@@ -228,6 +248,7 @@ class Webhooks:
     """The objects that match each size source."""
     policies: tuple[MutatingPolicy, ...]
     complete: bool
+    autopilot: bool = False
 
     def plan_injection(self, workload: Workload, namespace: str) -> InjectionPlan:
         """Return the mutations that apply to the workload's pods in `namespace`."""
@@ -236,6 +257,7 @@ class Webhooks:
         may_mutate = (
             self.injectors
             or self.policies
+            or self.autopilot
             or _has_injection_hint(labels, annotations, namespace_object)
         )
         if not may_mutate or "static" in workload.tags:
@@ -243,22 +265,26 @@ class Webhooks:
         pod = _TargetPod(workload.pod_spec, labels, annotations, namespace, namespace_object)
         plans = [self._plan_injector(injector, pod) for injector in self.injectors]
         declared = {injector.product for injector in self.injectors}
-        return InjectionPlan(
-            tuple(entry for plan in plans for entry in plan.applied),
-            (
-                *(entry for plan in plans for entry in plan.unknown),
-                *_find_undeclared_injectors(pod, declared),
-                *self._match_policies(
-                    AdmissionRequest(workload.object.kind, labels, namespace, namespace_object)
-                ),
-            ),
-        )
-
-    def _match_policies(self, request: AdmissionRequest) -> Iterator[UnknownMutation]:
-        for policy in self.policies:
-            if policy.selects(request):
-                trigger = InjectionTrigger(cause=policy.ref)
-                yield UnknownMutation(policy.name, policy.description, trigger, policy.unrestricted)
+        plans.append(InjectionPlan(unknown=tuple(_find_undeclared_injectors(pod, declared))))
+        requests = tuple(iter_requests(workload, namespace, namespace_object))
+        plans += [_plan_policy(policy, requests) for policy in self.policies]
+        if self.autopilot:
+            is_mutated = any(plan.applied for plan in plans)
+            policy = build_autopilot_policy(workload)
+            plans.append(
+                _plan_policy(policy._replace(assignments=()) if is_mutated else policy, requests)
+            )
+        applied = tuple(entry for plan in plans for entry in plan.applied)
+        unknown = (entry for plan in plans for entry in plan.unknown)
+        changes = [entry.injection for entry in applied]
+        if (
+            sum(len(item.assignments or item.template_assignments) for item in changes)
+            > _MAX_ASSIGNMENTS
+        ):
+            last, reason = applied[-1], f"policies assign more than {_MAX_ASSIGNMENTS} values"
+            mutation = UnknownMutation(last.name, reason, last.trigger, True, on_template=True)
+            return InjectionPlan(unknown=(mutation,))
+        return InjectionPlan(applied, (*dict.fromkeys(unknown), *_find_conflict(applied)))
 
     @property
     def namespace_dependent_mutators(self) -> tuple[str, ...]:
@@ -304,6 +330,67 @@ class Webhooks:
         size_keys = (key for entry in injector.containers for key, _ in entry.annotations)
         size_annotations = frozenset(key for key in size_keys if key in pod.annotations)
         return InjectionPlan((AppliedInjector(injector, injection, trigger, size_annotations),))
+
+
+def _plan_policy(policy: MutatingPolicy, requests: tuple[AdmissionRequest, ...]) -> InjectionPlan:
+    """Match a policy against the requests for a pod's controllers and, last, the pod."""
+
+    def match(request: AdmissionRequest) -> Match:
+        if policy.assignments and request.spec_path not in ((), policy.spec_path):
+            return Match.NO  # the API server drops unknown fields
+        return min(policy.match(request), Match.unsure_if(request.is_custom))
+
+    *controllers, pod = requests
+    on_pod = match(pod)
+    generated = (
+        min(on_pod, Match.unsure_if(r.is_custom))
+        for r in controllers
+        if r.kind in policy.autogen_kinds
+    )
+    on_template = max((Match.NO, *map(match, controllers), *generated))
+    if not (on_pod or on_template):
+        return NO_INJECTION
+    trigger = InjectionTrigger(cause=policy.ref)
+    is_assumed = policy.uses_namespace_labels and pod.namespace_object is None
+    if not policy.assignments or is_assumed or Match.MAYBE in (on_pod, on_template):
+        mutation = UnknownMutation(
+            policy.name, policy.description, trigger, policy.unrestricted, bool(on_template)
+        )
+        return InjectionPlan(unknown=(mutation,))
+    injection = Injection(
+        policy.name,
+        assignments=policy.assignments if on_pod else (),
+        template_assignments=policy.assignments if on_template else (),
+    )
+    return InjectionPlan((AppliedInjector(None, injection, trigger),))
+
+
+@lru_cache(maxsize=64)  # most pods of a cluster match the same policies
+def _find_conflict(applied: tuple[AppliedInjector, ...]) -> tuple[UnknownMutation, ...]:
+    """Return an unknown mutation if the result depends on the order of policies and webhooks."""
+    for first, second in product(applied, repeat=2):
+        ours, theirs = first.injection, second.injection
+        if (
+            first.trigger.cause
+            and second.trigger.cause
+            and first.trigger.cause.object == second.trigger.cause.object
+        ):
+            continue  # the rules of one policy run in order
+        pairs = (
+            *product(ours.assignments, theirs.assignments),
+            *product(ours.template_assignments, theirs.template_assignments),
+        )
+        if any(is_order_dependent(*pair) for pair in pairs) or any(
+            isinstance(item, ResourceAssignment) and item.apply(added.container) != added.container
+            for item, added in product(ours.assignments, theirs.containers)
+        ):
+            reason = f"the result depends on whether it runs before or after {second.name}"
+            return (
+                UnknownMutation(
+                    first.name, reason, first.trigger, True, bool(ours.template_assignments)
+                ),
+            )
+    return ()
 
 
 def _has_injection_hint(

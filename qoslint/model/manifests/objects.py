@@ -5,6 +5,8 @@ Documents are untrusted, so no field is assumed to have the right type.
 
 from __future__ import annotations
 
+import json
+import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import TypeAlias
@@ -24,6 +26,10 @@ _MAX_LABEL_LENGTH = 600
 """Enough for any valid kind, namespace and name together."""
 
 _TEMPLATE_GROUPS = ("template.openshift.io", "")
+_PARAMETER = re.compile(r"\$\{(\w+)\}")
+_JSON_PARAMETER = re.compile(r"\$\{\{(\w+)\}\}")
+_JSON_SCALAR = re.compile(r'true|false|null|-?(0|[1-9][0-9]*)(\.[0-9]+)?|"[\w.-]*"')
+_MAX_PARAMETER_LENGTH = 253
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -149,7 +155,10 @@ def _flatten_objects(
         item_type = (
             ("", "") if kind in ("List", "Template") else (api_version, kind[: -len("List")])
         )
-        for index, item in enumerate(data[field]):
+        items = (
+            _substitute_parameters(data) if field == "objects" and not in_template else data[field]
+        )
+        for index, item in enumerate(items):
             yield from _flatten_objects(
                 document,
                 item,
@@ -169,6 +178,36 @@ def _flatten_objects(
         data=data,
         in_template=in_template,
     )
+
+
+def _substitute_parameters(template: Fields) -> list[object]:
+    """Return a Template's objects with the default parameter values, as `oc process` does.
+
+    Parameters without a default, and JSON parameters other than scalars, remain placeholders.
+    """
+    defaults = {
+        as_str(parameter.get("name")): value
+        for parameter in map(as_mapping, as_list(template.get("parameters")))
+        if 0 < len(value := as_str(parameter.get("value"))) <= _MAX_PARAMETER_LENGTH
+    }
+    done: dict[int, object] = {}  # values shared through YAML aliases are visited once
+
+    def substitute(value: object) -> object:
+        if id(value) in done:
+            return done[id(value)]
+        result = value
+        if isinstance(value, dict):
+            result = dict(zip(value, map(substitute, value.values()), strict=True))
+        elif isinstance(value, list):
+            result = list(map(substitute, value))
+        elif isinstance(value, str):
+            result = _PARAMETER.sub(lambda found: defaults.get(found[1], found[0]), value)
+            whole = _JSON_PARAMETER.fullmatch(value)
+            if whole and (text := defaults.get(whole[1])) and text.lstrip()[:1] not in "{[":
+                result = json.loads(text) if _JSON_SCALAR.fullmatch(text) else text
+        return done.setdefault(id(value), result)
+
+    return as_list(substitute(template["objects"]))
 
 
 def _get_render_namespace(document: Document) -> str | None:

@@ -58,6 +58,7 @@ clusters: # deploy/.qoslint.yaml:4
   - name: prod # deploy/.qoslint.yaml:5
     paths: [deploy/apps] # deploy/.qoslint.yaml:6
     context: [deploy/exported] # deploy/.qoslint.yaml:7
+    autopilot: false # default
     complete: true # default
     namespace: default # default
     kubernetes: "1.34" # deploy/.qoslint.yaml:8
@@ -67,6 +68,7 @@ kubeletConfig: deploy/k.yaml}] # deploy/.qoslint.yaml:3
     injectors: [istio] # deploy/.qoslint.yaml:9
   - name: east # deploy/.qoslint.yaml:10
     paths: [deploy/clusters/east] # deploy/.qoslint.yaml:10
+    autopilot: false # default
     complete: false # deploy/.qoslint.yaml:11
     namespace: default # default
     kubernetes: "1.35" # deploy/.qoslint.yaml:1

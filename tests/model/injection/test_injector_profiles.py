@@ -39,6 +39,7 @@ class TestProfiles:
         assert set(INJECTORS) == {
             *TRIGGERS,
             "datadog",
+            "gcsfuse",
             "opentelemetry",
         }
 

@@ -201,3 +201,21 @@ class TestOpenTelemetry:
         write_pod(annotations=f"sidecar.opentelemetry.io/inject: {value}")
         write_namespace()
         assert list_classes(evaluate("opentelemetry")) == ["Guaranteed"]
+
+
+@pytest.mark.parametrize(
+    ("sizes", "expected"),
+    [
+        ({}, ["250m", None]),
+        ({"request": "1"}, ["1", "1"]),
+        ({"limit": "2"}, ["2", "2"]),
+        ({"limit": "0"}, ["250m", None]),
+        ({"request": "1", "limit": "0"}, ["1", None]),
+        ({"request": "0"}, [None, None]),
+    ],
+)
+def test_gcsfuse_pairs_requests_and_limits(sizes, expected, write_pod, evaluate):
+    annotations = "".join(f", gke-gcsfuse/cpu-{key}: '{value}'" for key, value in sizes.items())
+    write_pod(annotations=f"gke-gcsfuse/volumes: 'true'{annotations}")
+    (sidecar,) = evaluate("gcsfuse").effective.pod.init_containers
+    assert [str(r["cpu"]) if "cpu" in r else None for r in sidecar.resources[:2]] == expected

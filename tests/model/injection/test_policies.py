@@ -50,7 +50,7 @@ def list_classes(evaluated):
 
 
 def is_mutated(evaluated):
-    return bool(evaluated.effective.injection.unknown)
+    return any(evaluated.effective.injection)
 
 
 def make_kyverno_policy(match, mutate, kind="ClusterPolicy", namespace=""):
@@ -63,7 +63,8 @@ def make_kyverno_policy(match, mutate, kind="ClusterPolicy", namespace=""):
 
 MATCH_PODS = "{any: [{resources: {kinds: [Pod]}}]}"
 SET_RESOURCES = (
-    "{patchStrategicMerge: {spec: {containers: [{(name): '*', resources: {limits: {cpu: 1}}}]}}}"
+    "{patchStrategicMerge: {spec: {containers: "
+    "[{(name): '*', resources: {limits: {cpu: '{{ cpu }}'}}}]}}}"
 )
 
 
@@ -279,6 +280,11 @@ def test_admission_policy_applies_to_matching_pods(evaluate_with_policy):
         "apiVersion: admissionregistration.k8s.io/v1\nkind: MutatingAdmissionPolicy\n"
         "metadata: {name: p}\nspec:\n  matchConstraints:\n    resourceRules:\n"
         "    - {apiGroups: [''], apiVersions: [v1], resources: [pods], operations: [CREATE]}\n"
+    )
+    assert not is_mutated(evaluate_with_policy(text))
+    text += (
+        "---\napiVersion: admissionregistration.k8s.io/v1\nkind: MutatingAdmissionPolicyBinding\n"
+        "metadata: {name: b}\nspec: {policyName: p}\n"
     )
     assert list_classes(evaluate_with_policy(text)) == ALL_CLASSES
     assert not is_mutated(evaluate_with_policy(text.replace("[pods]", "[services]")))

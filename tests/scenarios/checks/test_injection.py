@@ -118,7 +118,7 @@ def test_reports_mutating_policy_at_its_definition(repository):
     policy = (
         "apiVersion: kyverno.io/v1\nkind: ClusterPolicy\nmetadata: {name: add}\nspec:\n  rules:\n"
         "  - name: r\n    match: {any: [{resources: {kinds: [Pod]}}]}\n"
-        "    mutate: {patchStrategicMerge: {spec: {priorityClassName: high}}}\n"
+        "    mutate: {patchStrategicMerge: {spec: {priorityClassName: '{{ tier }}'}}}\n"
     )
     pod = POD.replace('  labels: {sidecar.istio.io/inject: "true"}\n', "")
     repository.write({"p.yaml": policy, "a.yaml": pod})

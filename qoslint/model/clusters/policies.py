@@ -1,0 +1,89 @@
+"""The effect of a cluster's policies: mutations, and generated LimitRanges and quotas."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import NamedTuple
+
+from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.text import join_truncated
+from qoslint.k8s.api.features import resolve_features
+from qoslint.model.clusters.members import ClusterMembers, build_object_notice
+from qoslint.model.clusters.scopes import ScopeLoader, is_scope_object
+from qoslint.model.clusters.spec import ClusterSpec
+from qoslint.model.injection.generation import find_generators
+from qoslint.model.injection.kyverno import FILTERED_NAMESPACES
+from qoslint.model.injection.mutations import PolicyContext
+from qoslint.model.injection.policies import POLICY_KINDS, find_mutating_policies, limit_policies
+from qoslint.model.injection.webhooks import Webhooks
+from qoslint.model.manifests.objects import KubeObject
+
+
+class ClusterPolicies(NamedTuple):
+    """The mutators of a cluster, its generated scope objects, and notices on unchecked ones."""
+
+    webhooks: Webhooks
+    generated: tuple[KubeObject, ...]
+    notices: tuple[Notice, ...]
+
+
+def load_policies(
+    spec: ClusterSpec,
+    members: ClusterMembers,
+    find_objects: Callable[[tuple[str, str]], tuple[KubeObject, ...]],
+    loader: ScopeLoader,
+) -> ClusterPolicies:
+    """Read the policies of a cluster. `find_objects` returns its objects of a group and kind."""
+    supporting = [item.object for item in (*members.supporting, *members.context)]
+    namespaces = {obj.name: obj for obj in supporting if obj.kind == "Namespace"}
+    used = {item.object.namespace or spec.namespace for item in members.workloads}
+    targets = {name: namespaces.get(name) for name in sorted({*used, *namespaces})}
+    declared = list(filter(is_scope_object, supporting))
+    context = PolicyContext({kind: find_objects(kind) for kind in POLICY_KINDS}, spec.complete)
+    policies = find_mutating_policies(context)
+    if not members.is_environment:  # a policy need not be installed with unrelated examples
+        policies = [policy._replace(assignments=()) for policy in policies]
+    generators = list(find_generators(context, targets, declared))
+    definitions: dict[object, list[KubeObject]] = {}
+    for obj in (*declared, *(obj for generator in generators for obj in generator.objects)):
+        definitions.setdefault((obj.kind, obj.namespace, obj.name), []).append(obj)
+    features = resolve_features(spec.kubernetes, spec.feature_gates)
+    generated, notices = [], []
+    for generator in generators:
+        unknown = set(generator.unknown_namespaces)
+        for obj in generator.objects:
+            same = definitions[obj.kind, obj.namespace, obj.name]
+            if not members.is_environment or any(
+                other.data.get("spec") != obj.data["spec"] for other in same
+            ):
+                unknown.add(obj.namespace or "")
+            elif obj is same[0]:
+                generated.append(obj)
+        problems = [
+            f"generates an invalid {generator.kind}: {invalid.errors[0].message.rstrip('.')}"
+            for invalid in loader.load(features, generator.objects[:1], complete=False).invalid
+            if not invalid.unresolved
+        ]
+        if unknown and generator.kind == "LimitRange":
+            policies.append(generator._replace(unknown_namespaces=unknown).to_unknown_policy())
+        elif names := sorted((unknown & used).difference(FILTERED_NAMESPACES)):
+            listed = join_truncated(names, len(names))
+            problems.append(f"may generate a ResourceQuota in {listed}, which was not checked")
+        source = generator.source
+        for problem in problems:
+            notice = build_object_notice(source, f"{source.kind} {source.name} {problem}.")
+            notices.append(notice._replace(kind=NoticeKind.UNCHECKED))
+    size_objects = {
+        size: tuple(filter(size.matches, find_objects((size.group, size.kind))))
+        for injector in spec.injectors
+        for size in injector.size_sources
+    }
+    webhooks = Webhooks(
+        spec.injectors,
+        namespaces,
+        size_objects,
+        limit_policies(policies),
+        spec.complete,
+        spec.autopilot,
+    )
+    return ClusterPolicies(webhooks, tuple(generated), tuple(notices))

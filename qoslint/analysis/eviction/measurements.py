@@ -120,6 +120,10 @@ _INFIX_PATTERNS = [
 ]
 _ENDS_RANDOM = re.compile(f"(.+)({_RANDOM})")
 _ENDS_ORDINAL = re.compile(f"(.+)-{_NUMBER}")
+# An ordinal with an optional shard, or a generated suffix with an optional daemon id (Rook).
+_OPERATOR_SUFFIX = re.compile(
+    f"|(?:-shard-{_NUMBER})?-{_NUMBER}|(?:(?:-[a-z]|-{_NUMBER})?-{_HASH})?-{_RANDOM}"
+)
 _INDEXED = re.compile(f"(.+)-{_NUMBER}-")
 # The remainder of an infix, after its dash, in a truncated name.
 _TRUNCATED_INFIXES = {
@@ -146,6 +150,8 @@ class PodOwner(NamedTuple):
     """The names of the containers and sidecars."""
     completed: frozenset[str]
     """The names of the init containers that end before the others start."""
+    pod_name: str = ""
+    """The name that an operator gives the pods, without generated suffixes."""
 
     @property
     def label(self) -> str:
@@ -162,6 +168,8 @@ def build_pod_owner(evaluated: EvaluatedWorkload) -> PodOwner:
     """Build a workload's owner record with the containers of its effective pod, if known."""
     obj = evaluated.workload.object
     owner = PodOwner(evaluated.namespace, obj.group, obj.kind, obj.name, frozenset(), frozenset())
+    if built := evaluated.workload.built:
+        owner = owner._replace(name=evaluated.workload.name, pod_name=built.pod_name)
     if evaluated.effective is not None:
         pod = evaluated.effective.pod
         sidecars = {
@@ -185,6 +193,7 @@ class PodOwnerIndex:
         self._by_name: defaultdict[str, list[PodOwner]] = defaultdict(list)
         for owner in self.all:
             self._by_name[owner.name].append(owner)
+        self._operated = [owner for owner in self.all if owner.pod_name]
         self._long_named = [
             owner
             for owner in self.all
@@ -219,6 +228,11 @@ class PodOwnerIndex:
             return
         for owner in self._by_name.get(pod, ()):
             if owner.group_kind == ("", POD_KIND):
+                yield owner
+        for owner in self._operated:
+            if pod.startswith(owner.pod_name) and _OPERATOR_SUFFIX.fullmatch(
+                pod, len(owner.pod_name)
+            ):
                 yield owner
         if match := _ENDS_ORDINAL.fullmatch(pod):
             for owner in self._by_name.get(match[1], ()):

@@ -10,6 +10,7 @@ kinds:
       store: =lookup('ObjectStore.barmancloud.cnpg.io', barman.parameters.barmanObjectName)
     roles:
       - replicas: =0 if metadata.annotations['cnpg.io/hibernation'] == 'on' else first(spec.instances, 1)
+        podName: =metadata.name
         metadata:
           $merge:
             - =spec.inheritedMetadata
@@ -43,6 +44,7 @@ kinds:
       pod: =spec.template.spec
     roles:
       - replicas: =first(spec.instances, 1)
+        podName: =metadata.name
         metadata:
           $merge: [=spec.template.metadata, {labels: {cnpg.io/poolerName: =metadata.name}}]
         spec:

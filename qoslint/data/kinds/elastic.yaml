@@ -21,6 +21,7 @@ kinds:
       labels: null
     roles:
       - name: =required(item.name)
+        podName: =f'{metadata.name}-es-{item.name}'
         for: =[nodeSet for nodeSet in required(spec.nodeSets)]
         let:
           container: elasticsearch
@@ -58,6 +59,7 @@ kinds:
       init: [=keystore, {name: elastic-internal-init, resources: =small}]
     roles:
       - <<: *role
+        podName: =f'{metadata.name}-kb'
         partial:
           - {$if: =spec.monitoring, unknown: sidecars, reason: ECK adds sidecars for stack monitoring}
           - $if: =not declared

@@ -22,6 +22,7 @@ kinds:
       - replicas: >-
           =0 if spec.running == False or spec.runStrategy == 'Halted'
           else None if spec.runStrategy == 'Manual' else first(spec.replicas, 1)
+        podName: =f'virt-launcher-{metadata.name}'
         metadata:
           $merge: [=spec.template.metadata, {labels: {kubevirt.io: virt-launcher}}]
         spec:

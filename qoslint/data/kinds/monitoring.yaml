@@ -17,6 +17,7 @@ kinds:
     # internal/manifests/{collector,targetallocator} in open-telemetry/opentelemetry-operator (v1beta1).
     roles:
       - if: =spec.mode != 'sidecar'
+        podName: =f'{metadata.name}-collector'
         replicas: =None if spec.mode == 'daemonset' else first(spec.autoscaler.minReplicas, spec.replicas, 1)
         metadata: {labels: =metadata.labels, annotations: "=merge(metadata.annotations, spec.podAnnotations)"}
         spec:

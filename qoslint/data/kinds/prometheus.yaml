@@ -8,7 +8,7 @@ kinds:
     let:
       apps:
         Prometheus: {name: prometheus, container: prometheus}
-        PrometheusAgent: {name: prometheus-agent, container: prometheus}
+        PrometheusAgent: {name: prometheus-agent, prefix: prom-agent, container: prometheus}
         Alertmanager: {name: alertmanager, container: alertmanager, resources: {requests: {memory: 200Mi}}}
         ThanosRuler: {name: thanos-ruler, container: thanos-ruler, resources: {requests: {memory: 200Mi}}}
       operator: =search('Deployment.apps', '--prometheus-config-reloader')
@@ -29,6 +29,7 @@ kinds:
       assumed: =[name for name in reloaders if not operator and not name in overridden]
     roles:
       - replicas: =None if spec.mode == 'DaemonSet' else max(first(spec.replicas, 1), 0) * max(spec.shards or 1, 1)
+        podName: =f'{apps[kind].prefix or apps[kind].name}-{metadata.name}'
         metadata:
           $merge:
             - =spec.podMetadata

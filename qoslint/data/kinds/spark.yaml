@@ -20,6 +20,7 @@ kinds:
       pod: =item.template.spec
     roles:
       - name: driver
+        podName: =f'{metadata.name}-driver'
         for: =first(app.driver, defaults)
         let: {defaults: {}, role: driver, extra: 0}
         replicas: 1

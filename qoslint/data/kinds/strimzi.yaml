@@ -17,6 +17,7 @@ kinds:
     roles:
       - &role
         name: kafka
+        podName: =f'{cluster}-kafka'
         for: =spec.kafka
         if: >-
           =has(item.replicas) and metadata.annotations['strimzi.io/node-pools'] != 'enabled' and not cluster
@@ -33,11 +34,13 @@ kinds:
           containers: =containers
       - <<: *role
         name: zookeeper
+        podName: =f'{cluster}-zookeeper'
         for: =spec.zookeeper
         if: =metadata.annotations['strimzi.io/kraft'] != 'enabled'
         let: {container: zookeeper}
       - <<: *role
         name: entity-operator
+        podName: =f'{cluster}-entity-operator'
         for: =spec.entityOperator
         if: =containers
         let:
@@ -46,6 +49,7 @@ kinds:
             - {$if: =has(item.userOperator), name: user-operator, resources: =item.userOperator.resources}
       - &single
         name: cruise-control
+        podName: =f'{cluster}-cruise-control'
         for: =spec.cruiseControl
         let: {container: cruise-control}
         replicas: 1
@@ -53,6 +57,7 @@ kinds:
         spec: *spec
       - <<: *single
         name: kafka-exporter
+        podName: =f'{cluster}-kafka-exporter'
         for: =spec.kafkaExporter
         let: {container: "=f'{cluster}-kafka-exporter'"}
   - groups: [kafka.strimzi.io]
@@ -67,6 +72,7 @@ kinds:
       init: ='broker' in spec.roles and needsInit
     roles:
       - replicas: =required(spec.replicas)
+        podName: =f'{cluster}-{metadata.name}'
         metadata:
           $merge: [*metadata, {labels: {strimzi.io/pool-name: =metadata.name}}]
         spec: *spec
@@ -83,6 +89,7 @@ kinds:
       init: =spec.rack.topologyKey
     roles:
       - replicas: =first(spec.replicas, 1 if kind == 'KafkaBridge' else 3)
+        podName: =container
         metadata: *metadata
         spec: *spec
       - name: build

@@ -35,6 +35,8 @@ class BuiltPod(NamedTuple):
     """The field that declares the role."""
     replicas: int | None
     gaps: tuple[ModelGap, ...]
+    pod_name: str
+    """The pods' name without generated suffixes, or empty if it is unknown."""
 
     def find_origin(self, path: FieldPath) -> FieldPath | None:
         """Return the field that sets or would set `path`, or None if only the operator does."""
@@ -79,6 +81,7 @@ def _build_pod(interpreter: Interpreter, role: Json, scope: Scope) -> BuiltPod:
         role=interpreter.render(role.get("name"), scope).to_text(),
         template=interpreter.to_json(template, (), origins),
         origins=origins,
+        pod_name=interpreter.render(role.get("podName"), scope).to_text(),
         anchor=scope["item"]().path or ("spec",),
         replicas=_count_replicas(interpreter, role.get("replicas"), scope),
         gaps=parse_gaps(

@@ -37,6 +37,7 @@ from qoslint.source.document import Document, RemoteDependency
 from qoslint.source.locations import locate_field
 from qoslint.source.paths import join_path
 from qoslint.source.remote import MOUNT_ROOT, redact_url
+from qoslint.source.worktree import MANIFEST_SUFFIXES
 
 TextReader: TypeAlias = Callable[[str], str | None]
 """A function from a root-relative path to its text, or to None if it is missing."""
@@ -58,13 +59,15 @@ _Locator: TypeAlias = Callable[[FieldPath], tuple[str, int]]
 
 
 class Omission(NamedTuple):
-    """A list entry that a build leaves out: a remote base or chart, or a secret generator."""
+    """A list entry that a build leaves out: an unavailable resource or a secret generator."""
 
     message: str
     file: str
     line: int
     field: FieldPath
-    remote: RemoteDependency | None
+    remote: RemoteDependency | None = None
+    is_secret: bool = False
+    """Whether it only creates Secrets, so that the output is complete without it."""
 
     def to_error(self) -> RenderError:
         """Return the error that marks the output as partial."""
@@ -256,10 +259,24 @@ class _InputCollector:
                 self._visit_url(directory, reference, locate, can_omit)
             else:
                 self._visit_reference(directory, reference, locate)
+                if can_omit and self._is_missing_manifest(directory, reference):
+                    message = f"resource {reference.value} does not exist or cannot be read"
+                    self.omissions.append(
+                        Omission(message, *locate(reference.field), reference.field)
+                    )
         for chart in parsed.charts:
             self._visit_chart(directory, chart, locate, can_omit)
         for field, text in parsed.inline_configs:
             self._visit_plugin_config(directory, text, locate, field)
+
+    def _is_missing_manifest(self, directory: str, reference: PathReference) -> bool:
+        path = join_path(directory, reference.value)
+        return (
+            reference.role is InputRole.BASE
+            and path in self.files
+            and path.endswith(MANIFEST_SUFFIXES)
+            and self._read(path) is None
+        )
 
     def _visit_url(
         self, directory: str, reference: PathReference, locate: _Locator, can_edit: bool
@@ -340,7 +357,9 @@ class _InputCollector:
                 continue
             # Here a remote base holds plugin configurations, which can change the local objects.
             for omission in [
-                item for item in self.omissions if item.remote and item.file == document.source.path
+                item
+                for item in self.omissions
+                if not item.is_secret and item.file == document.source.path
             ]:
                 self.omissions.remove(omission)
                 self.errors.append(omission.to_error())
@@ -392,7 +411,11 @@ class _InputCollector:
                 field = ("generators", index)
                 self.omissions.append(
                     Omission(
-                        message, document.source.path, find_value_line(document, field), field, None
+                        message,
+                        document.source.path,
+                        find_value_line(document, field),
+                        field,
+                        is_secret=True,
                     )
                 )
 

@@ -1,4 +1,4 @@
-"""Partial builds, without the entries that need the network or would run a program."""
+"""Partial builds, without the entries that are missing, need the network or would run a program."""
 
 from __future__ import annotations
 
@@ -58,11 +58,11 @@ def build_placeholders(inputs: BuildInputs, read: TextReader) -> list[object]:
                     modified.append({"apiVersion": "v1", "kind": kind, "metadata": generator})
                 else:
                     known.add((kind, get_str(generator, "name")))
-    has_remote = any(omission.remote for omission in inputs.omissions)
+    is_partial = any(not omission.is_secret for omission in inputs.omissions)
     placeholders: list[object] = []
     for obj in modified:
         _, kind, namespace, name = get_resource_id(obj)
-        if name and (has_remote or kind == "Secret") and (kind, name) not in known:
+        if name and (is_partial or kind == "Secret") and (kind, name) not in known:
             known.add((kind, name))
             metadata = {"name": name, "namespace": namespace, "annotations": _LOCAL_CONFIG}
             placeholders.append(

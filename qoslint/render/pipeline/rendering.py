@@ -50,9 +50,9 @@ class _PreparedOverlay(NamedTuple):
     omissions: tuple[Omission, ...]
 
     @property
-    def remote_errors(self) -> tuple[RenderError, ...]:
-        """An error for each remote entry that the build leaves out."""
-        return tuple(item.to_error() for item in self.omissions if item.remote)
+    def omission_errors(self) -> tuple[RenderError, ...]:
+        """An error for each remote or missing entry that the build leaves out."""
+        return tuple(item.to_error() for item in self.omissions if not item.is_secret)
 
 
 def _build_overlays(
@@ -72,7 +72,7 @@ def _build_overlays(
         for job, output in zip(prepared, outputs, strict=True):
             if isinstance(output, RenderError):
                 # The failure may be due to the omitted objects, so it proves nothing.
-                errors = job.remote_errors or (output,)
+                errors = job.omission_errors or (output,)
                 for error in errors:
                     error.cacheable = output.cacheable
                 yield context.fail(job.target, *errors)
@@ -142,10 +142,10 @@ def _parse_overlay_output(
     skipped = tuple(
         Notice(item.message, item.file, item.line, kind=NoticeKind.ASSUMPTION)
         for item in prepared.omissions
-        if not item.remote
+        if item.is_secret
     )
     output = RenderOutput(
-        prepared.inputs, (RenderedText("", built.text),), skipped, prepared.remote_errors
+        prepared.inputs, (RenderedText("", built.text),), skipped, prepared.omission_errors
     )
     if prepared.absent is not None:
         kustomization = find_kustomization_file(
@@ -282,9 +282,9 @@ def render_overlay_targets(
     for target in targets:
         assert isinstance(target.spec, Overlay)
         inputs = context.checkout.find_inputs(target.spec)
-        remote_errors = [item.to_error() for item in inputs.omissions if item.remote]
+        omission_errors = [item.to_error() for item in inputs.omissions if not item.is_secret]
         if inputs.errors:
-            yield context.fail(target, *inputs.errors, *remote_errors)
+            yield context.fail(target, *inputs.errors, *omission_errors)
         else:
             buildable.append(target)
     if buildable:

@@ -68,7 +68,7 @@ def test_each_object_records_its_source_document(repository, kubectl):
 def test_build_error_is_reported_at_offending_entry(repository, kubectl):
     repository.write(
         {
-            "base/kustomization.yaml": "resources:\n- there.yaml\n- gone.yaml\n",
+            "base/kustomization.yaml": "resources:\n- there.yaml\n- gone\n",
             "base/there.yaml": LIST,
             "prod/kustomization.yaml": "resources: [../base]",
         }
@@ -76,7 +76,7 @@ def test_build_error_is_reported_at_offending_entry(repository, kubectl):
     with pytest.raises(RenderError) as caught:
         build_overlay(repository.root, Overlay("prod"), kubectl)
     assert (caught.value.file, caught.value.line) == ("base/kustomization.yaml", 3)
-    assert "gone.yaml" in caught.value.message
+    assert "gone" in caught.value.message
     assert str(repository.root) not in caught.value.message
 
 

@@ -243,7 +243,7 @@ def test_misspelled_cluster_is_reported(repository):
     "files",
     [
         {
-            "x/kustomization.yaml": "resources: [pod.yaml, missing.yaml]",
+            "x/kustomization.yaml": "resources: [pod.yaml, missing]",
             "x/pod.yaml": pod("x", "SIZE"),
         },
         {

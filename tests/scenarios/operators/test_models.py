@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from qoslint.analysis.eviction.measurements import PodOwnerIndex, build_pod_owner
 from tests.scenarios.operators.helpers import evaluate, get_sizes, make, make_prometheus_operator
 
 COMPLETE = "clusters: [{name: prod, paths: [.], nodes: [{name: w, capacity: {memory: 16Gi}}]}]\n"
@@ -290,3 +291,30 @@ def test_commands_name_each_role(run_text, command):
     output = run_text(command, {"a.yaml": kafka, ".qoslint.yaml": COMPLETE})
     assert "a:kafka" in output
     assert "a:cruise-control" in output
+
+
+@pytest.mark.parametrize(
+    ("pod", "owners"),
+    [
+        ("prometheus-a-0", ["Prometheus shop/a"]),
+        ("prometheus-a-shard-1-0", ["Prometheus shop/a"]),
+        ("prometheus-ab-0", []),
+        ("rook-ceph-mon-b-7d9f8b6c5d-x2x4z", ["CephCluster shop/a:mon"]),
+    ],
+)
+def test_measured_pod_is_matched_by_name(repository, pod, owners):
+    pods = evaluate(repository, PROMETHEUS, make("CephCluster", "{}"))
+    index = PodOwnerIndex(map(build_pod_owner, pods.values()))
+    assert [owner.label for owner in index.find_by_pod("shop", pod)] == owners
+
+
+@pytest.mark.slow
+def test_kustomization_with_missing_file_keeps_its_other_pods(repository):
+    kustomization = "resources:\n- a.yaml\n- b.yaml\n"
+    report = repository.write({"kustomization.yaml": kustomization, "a.yaml": VM}).check()
+    (finding,) = report.findings
+    assert (finding.rule, finding.location.span.start.line) == ("QOS901", 3)
+    assert "only partly rendered" in finding.message
+    assert report.coverage.pods == {"Burstable": 1}
+    report = repository.write({"b.yaml": OPERATOR}).check()
+    assert (report.findings, report.coverage.pods) == ((), {"Burstable": 1, "Guaranteed": 1})

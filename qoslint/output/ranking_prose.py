@@ -31,9 +31,20 @@ def format_rank_range(first: int | None, last: int | None) -> str:
     return str(first) if first == last else f"{first}..{last}"
 
 
+_BUILTIN_KINDS = frozenset(
+    {"Pod", "Job", "CronJob", "Deployment", "StatefulSet", "DaemonSet", "ReplicaSet"}
+)
+
+
 def shorten_pod_names(names: Sequence[str]) -> list[str]:
-    """Drop the kind from each `namespace/Kind/name` that is unique without it."""
-    short = ["/".join(name.split("/", 2)[::2]) for name in names]
+    """Drop the kind from each `namespace/Kind/name` that is unique without it.
+
+    Custom kinds stay, because names such as `main` say little without them.
+    """
+    parts = [name.split("/", 2) for name in names]
+    short = [
+        "/".join(part[::2] if _BUILTIN_KINDS.issuperset(part[1:2]) else part) for part in parts
+    ]
     counts = Counter(short)
     return [new if counts[new] == 1 else old for old, new in zip(names, short, strict=True)]
 

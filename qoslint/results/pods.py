@@ -132,5 +132,6 @@ def _explain_class(evaluation: PodEvaluation) -> str:
 def _explain_unknown(evaluated: EvaluatedWorkload) -> str:
     effective, reason = evaluated.effective, explain_status(evaluated)
     if effective and effective.gaps and 1 < len(effective.possible_classes) < len(QOSClass):
-        return f"{' or '.join(effective.possible_classes)}: {reason}"
-    return reason
+        return f"{' or '.join(effective.possible_classes)}: {evaluated.workload.operator_changes}"
+    unknown = evaluated.workload.unknown_pods
+    return unknown.reason if unknown and not evaluated.rejections else reason

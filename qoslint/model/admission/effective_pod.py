@@ -168,7 +168,7 @@ class EvaluatedWorkload:
                 for unknown in self.effective.primary_outcome.unknowns
                 if unknown != OPERATOR_CHANGES
             ),
-            *(gap.reason for gap in self.effective.gaps),
+            *([f"the operator ({self.workload.operator_changes})"] if self.workload.gaps else []),
             *dict.fromkeys(mutations),
         )
 

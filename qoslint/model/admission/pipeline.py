@@ -330,6 +330,6 @@ def _find_unresolved_inputs(workload: Workload, namespace_scope: NamespaceScope)
     if PATCHED in workload.tags:
         yield "resources changed by a Kustomize patch"
     if workload.unknown_pods:
-        yield workload.unknown_pods.reason
+        yield f"the operator ({workload.unknown_pods.reason})"
     elif workload.is_custom and not workload.pod_spec.get("containers"):
         yield "containers added by the controller"

@@ -16,7 +16,7 @@ from qoslint.model.manifests.expressions import (
     validate_template,
 )
 from qoslint.model.manifests.kinds import KindTable, ModelGap, WorkloadKind, parse_gaps
-from qoslint.model.manifests.objects import Fields, KubeObject
+from qoslint.model.manifests.objects import Fields, KubeObject, as_mapping, iter_authored_containers
 from qoslint.model.manifests.placeholders import has_placeholder
 
 _OBJECT_FIELDS = ("kind", "metadata", "spec")
@@ -77,9 +77,14 @@ def build_pods(obj: KubeObject, kind: WorkloadKind, find_objects: ObjectFinder) 
 def _build_pod(interpreter: Interpreter, role: Json, scope: Scope) -> BuiltPod:
     origins: dict[FieldPath, FieldPath] = {}
     template = interpreter.render({key: role.get(key) for key in ("metadata", "spec")}, scope)
+    fields = interpreter.to_json(template, (), origins)
+    # Claims refer to the pod's resourceClaims, which models omit because they affect no result.
+    for _, container in iter_authored_containers(as_mapping(fields.get("spec"))):
+        if isinstance(resources := container.get("resources"), dict):
+            resources.pop("claims", None)
     return BuiltPod(
         role=interpreter.render(role.get("name"), scope).to_text(),
-        template=interpreter.to_json(template, (), origins),
+        template=fields,
         origins=origins,
         pod_name=interpreter.render(role.get("podName"), scope).to_text(),
         anchor=scope["item"]().path or ("spec",),

@@ -64,7 +64,17 @@ def render_explanation(document: ExplainDocument, style: Style) -> str:
 def _format_headline(pod: PodExplanation, clusters: str) -> Block:
     results = [pod["result"], *([pod["whatIf"]["result"]] if pod["whatIf"] else [])]
     statuses = [
-        " or ".join([*result["qosClasses"], *(["rejected"] if result["rejections"] else [])])
+        " or ".join(
+            [
+                *result["qosClasses"],
+                *(
+                    ["rejected"]
+                    if result["rejections"]
+                    and (result["qosClasses"] or result["admitted"] is False)
+                    else []
+                ),
+            ]
+        )
         or "unknown"
         for result in results
     ]
@@ -89,7 +99,7 @@ def _describe_pod(pod: PodExplanation, verbose: bool) -> Iterator[Block]:
     evaluation = pod["result"]["evaluation"]
     if not pod["builtIn"]:
         yield f"Template: {pod['kind']} {pod['field']}"
-    if pod["partial"]:
+    if pod["partial"] and pod["whatIf"]:
         yield f"note: the real pods may differ: {pod['partial']}"
     if pod["whatIf"]:
         yield from describe_what_if(pod, pod["whatIf"], verbose)

@@ -96,6 +96,7 @@ def test_each_remote_reference_is_reported_at_its_line(repository):
         {
             "prod/kustomization.yaml": "resources:\n- ../base\n- https://example.com/a.yaml\n",
             "base/kustomization.yaml": "resources:\n- pod.yaml\n- https://example.com/b.yaml\n",
+            "base/pod.yaml": "",
         }
     )
     build_inputs = collect_build_inputs("prod", KustomizationLoader(make_reader(repository.root)))

@@ -170,6 +170,14 @@ ERRORS = {
         make("Task", "{steps: [{computeResources: {limits: {cpu: $(params.cpu)}}}]}"),
         [],
     ),
+    "references to fields outside the model": (
+        make(
+            "Prometheus",
+            "{resources: {claims: [{name: gpu}]}, "
+            "containers: [{name: b, volumeMounts: [{name: config, mountPath: /b}]}]}",
+        ),
+        [],
+    ),
     "assumed sidecar below minimum": (PROMETHEUS + MINIMUM, []),
     "known sidecar below minimum": (PROMETHEUS + MINIMUM + OPERATOR, [("QOS203", 5)]),
     "unsized main container": (make("Prometheus", "{}") + QUOTA, [("QOS802", 5)]),
@@ -289,7 +297,7 @@ def test_evaluation_is_bounded(repository, variables):
 def test_commands_name_each_role(run_text, command):
     kafka = make("Kafka", "{kafka: {replicas: 1}, cruiseControl: {}}")
     output = run_text(command, {"a.yaml": kafka, ".qoslint.yaml": COMPLETE})
-    assert "a:kafka" in output
+    assert "kafka/a:kafka" in output.lower()
     assert "a:cruise-control" in output
 
 

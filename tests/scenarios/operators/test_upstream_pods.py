@@ -114,7 +114,7 @@ def test_kubevirt(repository):
     spec = "{domain: {resources: {requests: {cpu: 1m, memory: 1G}, limits: {cpu: 2m, memory: 2G}}}}"
     pod = evaluate(repository, make("VirtualMachineInstance", spec))["a"]
     assert (get_sizes(pod), pod.qos) == ({"compute": "1m/2m 1G/2G"}, "Burstable")
-    assert pod.unknowns == ("KubeVirt adds an overhead to the VM's resources",)
+    assert pod.workload.operator_changes == "KubeVirt adds an overhead to the VM's resources"
 
 
 def test_tekton(repository):

@@ -30,6 +30,8 @@ class DirectorySpec(NamedTuple):
     recurse: bool = False
     include: str = "*"
     exclude: str = ""
+    skipped: frozenset[str] = frozenset()
+    """Subdirectories to leave out, relative to `directory`."""
 
 
 class InlineManifest(NamedTuple):

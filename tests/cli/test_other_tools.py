@@ -118,6 +118,18 @@ def test_fleet_overlay_of_chart_is_not_built_alone(check):
     assert (status, "Kustomize on top of a chart" in output) == (0, True), output
 
 
+def test_fleet_bundle_with_many_nested_bundles(pods):
+    names = [f"{'team' * 20}[{number}" for number in range(15)]
+    files = {f"{name}/fleet.yaml": "namespace: inner" for name in names}
+    files |= {"fleet.yaml": "namespace: outer", f"{names[0]}/pod.yaml": POD % ("a", "100Mi")}
+    assert pods(files) == ["default inner/a 100Mi"]
+
+
+def test_chart_url_is_reported_without_credentials(check):
+    _, output = check({"fleet.yaml": "helm: {chart: 'https://u:hunter@a.example/x.tgz?t=hunter'}"})
+    assert ("x.tgz" in output, "hunter" in output) == (True, False)
+
+
 def test_manifest_named_fleet_is_not_a_bundle(pods):
     assert pods({"fleet.yaml": POD % ("one", "100Mi")}) == ["default default/one 100Mi"]
 

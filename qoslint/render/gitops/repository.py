@@ -379,7 +379,7 @@ def format_vendoring_advice(chart: RemoteChart) -> str:
 def _is_matching_chart(
     path: str, name: str, exact: re.Match[str] | None, repository: LocalRepository
 ) -> bool:
-    if join_under_root(path) != path:
+    if not name or join_under_root(path) != path:
         return False
     actual_name, version = _read_name_and_version(path, repository)
     return actual_name == name and (exact is None or version.removeprefix("v") == exact[1])

@@ -60,6 +60,7 @@ from qoslint.render.remote.references import build_argocd_source, build_file_sou
 from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values
 from qoslint.render.target import DirectorySpec, UnresolvedTarget
 from qoslint.source.document import RemoteDependency
+from qoslint.source.paths import iter_parents
 from qoslint.source.remote import RemoteSource, is_mounted, redact_url
 
 _SCHEME = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*):")
@@ -299,6 +300,8 @@ def _iter_matching_files(spec: DirectorySpec, repository: LocalRepository) -> It
         if not relative_path.endswith((*_MANIFEST_SUFFIXES, ".jsonnet")):
             continue
         if posixpath.dirname(relative_path) and not spec.recurse:
+            continue
+        if spec.skipped and not spec.skipped.isdisjoint(iter_parents(relative_path)):
             continue
         if not (spec.exclude and excluded(relative_path)) and included(relative_path):
             yield path

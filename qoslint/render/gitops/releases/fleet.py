@@ -138,14 +138,14 @@ def _has_custom_sources(bundle: GitOpsObject) -> bool:
 def _select_manifests(owner: GitOpsObject, repository: LocalRepository) -> DirectorySpec:
     """Select the bundle's files, except overlays and directories that are rendered separately."""
     directory = posixpath.dirname(owner.file)
-    excluded = {"overlays/*"}
+    excluded = {"overlays"}
     for file in repository.list_files(directory):
         parent, name = posixpath.split(file.removeprefix(posixpath.join(directory, "")))
         if name == ".fleetignore":
             reject_object(owner, f".fleetignore is not supported; {COMMAND_ADVICE}")
         if parent and name in (*FLEET_FILES, "Chart.yaml", "kustomization.yaml"):
-            excluded.add(f"{parent}/*")
-    return DirectorySpec(directory, recurse=True, exclude="{" + ",".join(sorted(excluded)) + "}")
+            excluded.add(parent)
+    return DirectorySpec(directory, recurse=True, skipped=frozenset(excluded))
 
 
 def _iter_layers(

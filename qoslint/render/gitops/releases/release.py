@@ -80,7 +80,7 @@ def parse_remote_chart(url: str, chart: str, version: object) -> RemoteChart:
     is_named = bool(url and chart) and "://" not in chart
     if not is_named:
         is_named = (chart or url).startswith("oci://")
-        url, _, chart = (chart or url).rstrip("/").rpartition("/")
+        url, _, chart = (chart or url).partition("?")[0].rstrip("/").rpartition("/")
         chart, _, tag = chart.replace("@", ":").partition(":")
         version = tag or version
     # Archive and Git URLs do not name a chart in a repository.

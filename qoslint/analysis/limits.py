@@ -202,7 +202,7 @@ class UnreachableLimit(NamedTuple):
 def find_unreachable_limits(cluster: EvaluatedCluster) -> Iterator[UnreachableLimit]:
     """Yield the workloads whose memory limits no eligible node can provide."""
     usable_by_node = {
-        id(kubelet): usable
+        kubelet.node.name: usable
         for kubelet in cluster.kubelets
         if (usable := kubelet.max_memory_before_pressure) is not None
     }
@@ -218,7 +218,7 @@ def find_unreachable_limits(cluster: EvaluatedCluster) -> Iterator[UnreachableLi
             hosts = [host for host in cluster.kubelets if not explain_cannot_host(host, member)]
             if hosts and not explain_unknown_rank(evaluated):
                 yield from _check_against_hosts(
-                    member, hosts, [usable_by_node[id(host)] for host in hosts]
+                    member, hosts, [usable_by_node[host.node.name] for host in hosts]
                 )
 
 

@@ -201,12 +201,12 @@ def find_priority_inversions(cluster: EvaluatedCluster) -> Iterator[PriorityInve
     This needs node profiles. It skips critical pods, pods without a memory request, and pods that
     request their full limits but whose sidecar requests a kubelet before v1.34 ignores.
     """
-    eligible_ids = {
-        id(evaluated)
+    eligible_workloads = {
+        evaluated
         for evaluated in cluster.workloads
         if cluster.kubelets and _is_inversion_eligible(evaluated)
     }
-    if not eligible_ids:
+    if not eligible_workloads:
         return
     context = build_placement_context(cluster)
 
@@ -215,7 +215,7 @@ def find_priority_inversions(cluster: EvaluatedCluster) -> Iterator[PriorityInve
         return _list_capped_pods(context, index)
 
     for key, member in context.known.items():
-        if key in eligible_ids:
+        if key in eligible_workloads:
             indexes = (
                 index for index in range(len(cluster.kubelets)) if key in context.pods_on(index)
             )

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import chain
 from typing import NamedTuple
 
 from qoslint.analysis.availability import needs_surge_pod
 from qoslint.analysis.eviction.population import filter_uniquely_defined
 from qoslint.core.span import get_at_path
 from qoslint.k8s.admission.resource_quotas import (
+    QuotaGroup,
     ResourceQuota,
     compute_quota_usage,
     quota_matches_pod,
@@ -20,6 +22,7 @@ from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import EvaluatedWorkload, explain_unknown_rank
 from qoslint.model.admission.partial_pods import remove_assumed_containers
 from qoslint.model.admission.pod_evaluation import PodEvaluation
+from qoslint.model.clusters.scopes import NamespaceScope
 from qoslint.model.manifests.autoscalers import (
     VPA_GROUP,
     VPA_KIND,
@@ -154,7 +157,7 @@ class QuotaLoad:
 
 
 def compute_quota_loads(cluster: EvaluatedCluster) -> Iterator[QuotaLoad]:
-    """Yield the load of each quota that applies to a long-running workload or a Job.
+    """Yield the load of each quota that may be too small for its long-running workloads and Jobs.
 
     Uncertain usage is ignored: CronJobs, hooks, bare pods that terminate, objects that a
     kustomization may still change, and targets of a VerticalPodAutoscaler.
@@ -163,9 +166,9 @@ def compute_quota_loads(cluster: EvaluatedCluster) -> Iterator[QuotaLoad]:
         return
     # Fast path: most clusters have no quota.
     with_quotas = [
-        (evaluation, workloads, quotas)
+        (evaluation, workloads, groups)
         for evaluation, workloads in cluster.evaluations
-        if (quotas := list(_iter_matching_quotas(evaluation, cluster)))
+        if (groups := list(_iter_matching_groups(evaluation)))
     ]
     if not with_quotas:
         return
@@ -174,36 +177,38 @@ def compute_quota_loads(cluster: EvaluatedCluster) -> Iterator[QuotaLoad]:
         for workload in cluster.workloads
         if _is_long_running(workload, cluster) or _is_active_job(workload, cluster)
     ]
-    counted = {id(workload) for workload in filter_uniquely_defined(long_running)}
+    counted = set(filter_uniquely_defined(long_running))
     scaling = index_horizontal_autoscalers(
         cluster.cluster.scalers, cluster.cluster.default_namespace
     )
     resized = frozenset(_iter_vpa_targets(cluster))
-    loads: dict[KubeObject, tuple[ResourceQuota, list[QuotaShare]]] = {}
-    for evaluation, workloads, quotas in with_quotas:
+    loads: dict[tuple[str, KubeObject], tuple[NamespaceScope, QuotaGroup, list[QuotaShare]]] = {}
+    for evaluation, workloads, groups in with_quotas:
+        scope = evaluation.effective.namespace_scope
         pod = remove_assumed_containers(evaluation.effective.pod, evaluation.effective.gaps)
         usage = compute_quota_usage(pod, evaluation.features)
         for evaluated in workloads:
             name = _get_workload_key(evaluated)
-            if id(evaluated) in counted and name not in resized:
+            if evaluated in counted and name not in resized:
                 pods = _count_pods(evaluated, evaluation.effective.pod, cluster)
                 share = _build_share(evaluated, usage, pods, scaling.get(name, ()))
-                for obj, quota in quotas:
-                    loads.setdefault(obj, (quota, []))[1].append(share)
-    for obj, (quota, shares) in loads.items():
-        yield QuotaLoad(obj, quota, tuple(shares))
-
-
-def _iter_matching_quotas(
-    evaluation: PodEvaluation, cluster: EvaluatedCluster
-) -> Iterator[tuple[KubeObject, ResourceQuota]]:
-    """Yield the quotas that match the pod and whose namespace is certain."""
-    namespace_scope = evaluation.effective.namespace_scope
-    for obj, quota in zip(namespace_scope.quotas, namespace_scope.scope.quotas, strict=True):
-        if _has_known_namespace(obj, cluster) and quota_matches_pod(
-            quota, evaluation.effective.pod, evaluation.qos
+                for group in groups:
+                    key = evaluated.namespace, scope.quotas[group.indexes[0]]
+                    loads.setdefault(key, (scope, group, []))[2].append(share)
+    for (_, first), (scope, group, shares) in loads.items():
+        load = QuotaLoad(first, group.strictest, tuple(shares))
+        if any(
+            chain(load.find_shortfalls(), load.find_blocked_scaling(), load.find_blocked_rollouts())
         ):
-            yield obj, quota
+            for index in group.indexes:
+                if _has_known_namespace(scope.quotas[index], cluster):
+                    yield QuotaLoad(scope.quotas[index], scope.scope.quotas[index], load.shares)
+
+
+def _iter_matching_groups(evaluation: PodEvaluation) -> Iterator[QuotaGroup]:
+    for group in evaluation.effective.namespace_scope.scope.quota_groups:
+        if quota_matches_pod(group.strictest, evaluation.effective.pod, evaluation.qos):
+            yield group
 
 
 def _has_known_namespace(obj: KubeObject, cluster: EvaluatedCluster) -> bool:

@@ -166,13 +166,13 @@ def _iter_node_loads(cluster: EvaluatedCluster) -> Iterator[_NodeLoad]:
         daemon for daemon in deployed if daemon.workload.object.kind == DAEMON_SET
     )
     certain = {
-        id(daemon) for daemon in daemon_sets if daemon.admitted and not explain_unknown_rank(daemon)
+        daemon for daemon in daemon_sets if daemon.admitted and not explain_unknown_rank(daemon)
     }
     daemons = [
         NodePod(evaluated, evaluation)
         for evaluation, workloads in (cluster.evaluations if certain else ())
         for evaluated in workloads
-        if id(evaluated) in certain
+        if evaluated in certain
     ]
     daemons.sort(
         key=lambda daemon: (

@@ -28,7 +28,7 @@ from qoslint.analysis.expectations.evaluation import (
 from qoslint.k8s.api.pod import Pod, is_critical_pod
 from qoslint.k8s.kubelet.thresholds import Signal
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.admission.effective_pod import explain_unknown_rank
+from qoslint.model.admission.effective_pod import EvaluatedWorkload, explain_unknown_rank
 from qoslint.model.clusters.expectations import ExpectedCondition
 from qoslint.model.manifests.selectors import PodSelector
 from qoslint.model.nodes.fit import (
@@ -73,9 +73,9 @@ class SelectedPods(NamedTuple):
 class PlacementContext(NamedTuple):
     """The known pods of a cluster, with lookups by index into `cluster.kubelets`."""
 
-    known: Mapping[int, NodePod]
-    """Pods by the `id()` of their evaluated workload, in workload order."""
-    pods_on: Callable[[int], Mapping[int, NodePod]]
+    known: Mapping[EvaluatedWorkload, NodePod]
+    """Pods by workload, in workload order."""
+    pods_on: Callable[[int], Mapping[EvaluatedWorkload, NodePod]]
     """The subset of `known` that can be scheduled on a profile."""
     pressure_on: Callable[[int, Signal], NodePressure]
     population_on: Callable[[int], Population]
@@ -88,18 +88,18 @@ class PlacementContext(NamedTuple):
 def build_placement_context(cluster: EvaluatedCluster) -> PlacementContext:
     """Build the placement lookups of a cluster; each is computed on first use."""
     evaluations = {
-        id(evaluated): evaluation
+        evaluated: evaluation
         for evaluation, workloads in cluster.evaluations
         for evaluated in workloads
     }
     known = {
-        id(evaluated): NodePod(evaluated, evaluations[id(evaluated)])
+        evaluated: NodePod(evaluated, evaluations[evaluated])
         for evaluated in cluster.workloads
-        if id(evaluated) in evaluations and not explain_unknown_rank(evaluated)
+        if evaluated in evaluations and not explain_unknown_rank(evaluated)
     }
 
     @cache
-    def pods_on(index: int) -> Mapping[int, NodePod]:
+    def pods_on(index: int) -> Mapping[EvaluatedWorkload, NodePod]:
         kubelet = cluster.kubelets[index]
         return {
             key: entry for key, entry in known.items() if not explain_cannot_host(kubelet, entry)
@@ -111,7 +111,7 @@ def build_placement_context(cluster: EvaluatedCluster) -> PlacementContext:
         return NodePressure(kubelet, signal, compute_pressure(kubelet, signal))
 
     @cache
-    def requests(key: int) -> Requests:
+    def requests(key: EvaluatedWorkload) -> Requests:
         return known[key].requests
 
     @cache
@@ -119,7 +119,7 @@ def build_placement_context(cluster: EvaluatedCluster) -> PlacementContext:
         return build_population(cluster, cluster.kubelets[index])
 
     def can_share(index: int, member: NodePod, other: NodePod) -> bool:
-        first, second = requests(id(member.evaluated)), requests(id(other.evaluated))
+        first, second = requests(member.evaluated), requests(other.evaluated)
         return not any(find_excesses(first, get_allocatable(cluster.kubelets[index]), second))
 
     @cache
@@ -136,11 +136,11 @@ def build_placement_context(cluster: EvaluatedCluster) -> PlacementContext:
             )
         ]
         return SelectedPods(
-            tuple(known[id(entry)] for entry in chosen if id(entry) in known),
+            tuple(known[entry] for entry in chosen if entry in known),
             tuple(
                 f"{entry.label}: {explain_unknown_rank(entry)}"
                 for entry in chosen
-                if id(entry) not in known
+                if entry not in known
             ),
         )
 
@@ -160,7 +160,7 @@ def evaluate_expectations(
     for evaluated in cluster.workloads:
         for expectation in evaluated.expectations if evaluated.admitted is not False else ():
             if isinstance(expectation.condition, kind):
-                member = context.known.get(id(evaluated))
+                member = context.known.get(evaluated)
                 undetermined = Undetermined(explain_unknown_rank(evaluated))
                 yield ExpectationResult(
                     evaluated,

@@ -77,7 +77,7 @@ def evaluate_killed_after(cluster: EvaluatedCluster) -> Iterator[ExpectationResu
         schedulable, matches = context.pods_on(index), []
         for member in context.select(condition.pods).members:
             scores = _compute_score_range(member, cluster.kubelets[index], memory)
-            if scores and id(member.evaluated) in schedulable:
+            if scores and member.evaluated in schedulable:
                 matches.append(OOMRival(scores, member))
         return sorted(matches, key=lambda rival: rival.scores)
 
@@ -106,7 +106,7 @@ def evaluate_killed_after(cluster: EvaluatedCluster) -> Iterator[ExpectationResu
         undecided = None
         pod, names = member.evaluation.effective.pod, []
         for index, kubelet in enumerate(cluster.kubelets):
-            if id(member.evaluated) not in context.pods_on(index) or not kubelet.has_cgroups(pod):
+            if member.evaluated not in context.pods_on(index) or not kubelet.has_cgroups(pod):
                 continue
             names.append(kubelet.node.name)
             for comparison in iter_comparisons(member, condition, index):

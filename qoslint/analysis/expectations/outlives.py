@@ -96,7 +96,7 @@ def evaluate_outlives(cluster: EvaluatedCluster) -> Iterator[ExpectationResult]:
         node_pressure, schedulable = context.pressure_on(index, signal), context.pods_on(index)
         result = []
         for member in context.select(condition.pods).members:
-            if id(member.evaluated) in schedulable:
+            if member.evaluated in schedulable:
                 candidate = node_pressure.to_candidate(member.evaluation.effective.pod)
                 result.append(
                     (
@@ -150,7 +150,7 @@ def evaluate_outlives(cluster: EvaluatedCluster) -> Iterator[ExpectationResult]:
         if not cluster.kubelets:
             return NO_NODES
         schedulable = [
-            i for i in range(len(cluster.kubelets)) if id(member.evaluated) in context.pods_on(i)
+            i for i in range(len(cluster.kubelets)) if member.evaluated in context.pods_on(i)
         ]
         node_signals = [
             (index, signal)

@@ -156,7 +156,7 @@ def evaluate_protected(cluster: EvaluatedCluster) -> Iterator[ExpectationResult]
         return [
             f"{entry.label}: {explain_unknown_rank(entry)}"
             for entry in cluster.workloads
-            if entry.admitted is not False and id(entry) not in context.known
+            if entry.admitted is not False and entry not in context.known
         ]
 
     def find_violation(member: NodePod, index: int) -> Violated | None:
@@ -180,7 +180,7 @@ def evaluate_protected(cluster: EvaluatedCluster) -> Iterator[ExpectationResult]
         proven_nodes: list[int] = []
         for index in range(len(cluster.kubelets)):
             evicts = context.pressure_on(index, _SIGNAL).pressure.thresholds
-            if evicts and id(member.evaluated) in context.pods_on(index):
+            if evicts and member.evaluated in context.pods_on(index):
                 if violation := find_violation(member, index):
                     return violation
                 proven_nodes.append(index)

@@ -29,14 +29,14 @@ def check_cluster(cluster: EvaluatedCluster, options: RuleOptions) -> Iterator[P
     allowed_graces = [_get_max_eviction_grace(kubelet) for kubelet in cluster.kubelets]
     for evaluated in candidates:
         significance, requested = infer_importance(evaluated), _get_requested_grace(evaluated)
-        if id(evaluated) not in placement.known or not (significance or options["pods"] == "all"):
+        if evaluated not in placement.known or not (significance or options["pods"] == "all"):
             continue
         nodes_by_reason: dict[str, list[str]] = {}
         for index, (seconds, reason) in enumerate(allowed_graces):
             if (
                 seconds is not None
                 and seconds < requested
-                and id(evaluated) in placement.pods_on(index)
+                and evaluated in placement.pods_on(index)
             ):
                 nodes_by_reason.setdefault(reason, []).append(cluster.kubelets[index].node.name)
         if nodes_by_reason:

@@ -299,6 +299,14 @@ def _to_rejection(error: FieldError) -> AdmissionRejection:
     return AdmissionRejection(AdmissionStage.VALIDATION, str(error), error.field.path)
 
 
+def _run_quota_plugin(
+    pod: Pod, qos: QOSClass, scope: AdmissionScope
+) -> Iterator[AdmissionRejection]:
+    strictest = [group.strictest for group in scope.quota_groups]
+    if any(enforce_quotas(pod, qos, strictest, scope.features)):
+        yield from enforce_quotas(pod, qos, scope.quotas, scope.features)
+
+
 def _run_validating_plugins(
     checked: AdmissionOutcome, qos: QOSClass, scope: AdmissionScope
 ) -> AdmissionOutcome:
@@ -307,7 +315,7 @@ def _run_validating_plugins(
     plugins = (
         enforce_limit_ranges(pod, scope.limit_ranges, features),
         validate_pod_overhead(pod, scope.runtime_classes),
-        enforce_quotas(pod, qos, scope.quotas, features),
+        _run_quota_plugin(pod, qos, scope),
     )
     for rejections in plugins:
         checked = checked.with_rejections(islice(rejections, MAX_ERRORS))

@@ -9,7 +9,8 @@ Mirrors `pkg/apis/core/validation/validation.go ValidateResourceQuota`,
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from typing import NamedTuple
 
 from qoslint.k8s.api.admission_outcome import AdmissionCause, AdmissionRejection, AdmissionStage
 from qoslint.k8s.api.decoding import (
@@ -238,6 +239,25 @@ _REQUIRED_KEYS = {
 """The keys that every container must have where a quota tracks them (`validationSet`)."""
 
 _COMPUTE_RESOURCES = (CPU, MEMORY, EPHEMERAL_STORAGE)
+
+
+class QuotaGroup(NamedTuple):
+    """Quotas with the same scopes. Pods that satisfy `strictest` satisfy all of them."""
+
+    strictest: ResourceQuota
+    """A quota with the group's lowest hard limit for each key."""
+    indexes: tuple[int, ...]
+
+
+def group_quotas(quotas: Sequence[ResourceQuota]) -> Iterator[QuotaGroup]:
+    """Group quotas by their scopes, so that a pod need not be compared with each one."""
+    by_scopes: dict[frozenset[ScopeRequirement], list[int]] = {}
+    for index, quota in enumerate(quotas):
+        by_scopes.setdefault(frozenset(quota.iter_requirements()), []).append(index)
+    for indexes in by_scopes.values():
+        limits = [item for index in indexes for item in quotas[index].hard.items()]
+        lowest = dict(sorted(limits, key=lambda item: -item[1].nanos))
+        yield QuotaGroup(replace(quotas[indexes[0]], hard=ResourceList(lowest)), tuple(indexes))
 
 
 def enforce_quotas(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from itertools import islice
 from typing import NamedTuple, TypeVar
 
@@ -12,8 +13,10 @@ from qoslint.k8s.admission import resource_quotas
 from qoslint.k8s.admission import runtime_classes as admission_runtime_classes
 from qoslint.k8s.admission.limit_ranges import LimitRange, decode_limit_range, validate_limit_range
 from qoslint.k8s.admission.resource_quotas import (
+    QuotaGroup,
     ResourceQuota,
     decode_resource_quota,
+    group_quotas,
     validate_resource_quota,
 )
 from qoslint.k8s.admission.runtime_classes import (
@@ -32,7 +35,7 @@ from qoslint.k8s.api.validation.field import MAX_ERRORS, FieldError
 _T = TypeVar("_T")
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@dataclass(frozen=True, eq=False)
 class AdmissionScope:
     """A cluster's PriorityClasses and RuntimeClasses and a namespace's LimitRanges and quotas.
 
@@ -47,6 +50,11 @@ class AdmissionScope:
     runtime_classes: tuple[RuntimeClass, ...] = ()
     quotas: tuple[ResourceQuota, ...] = ()
     complete: bool = True
+
+    @cached_property
+    def quota_groups(self) -> tuple[QuotaGroup, ...]:
+        """The quotas, grouped by their scopes."""
+        return tuple(group_quotas(self.quotas))
 
 
 @dataclass(frozen=True, slots=True)

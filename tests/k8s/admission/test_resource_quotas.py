@@ -180,3 +180,9 @@ def test_volume_scope_applies_only_to_claims_since_1_33(version, key, expected):
     quota = make_quota({key: "1"}, scopes=["VolumeAttributesClass"])
     errors = load_scope(resolve_features(version), quotas=[quota]).errors
     assert [error.message.rpartition(": ")[2] for error in errors] == expected
+
+
+def test_only_the_exceeded_quota_of_several_rejects():
+    quotas = [make_quota({"cpu": "9"}), make_quota({"cpu": "500m"}), make_quota({"cpu": "2"})]
+    (rejection,) = get_rejections(make_pod_spec({"requests": {"cpu": "1"}}), *quotas)
+    assert rejection.message.endswith("limited: cpu=500m")

@@ -44,6 +44,7 @@ exclude: [/old]
 revisions: [main]
 fetch: {timeout: 5}
 commands: [{run: [cat, k.yaml], file: k.yaml}]
+kinds: [{groups: [example.com], kinds: [Cache]}]
 """
 EXPECTED_OUTPUT = """\
 # Effective configuration. Paths are relative to ROOT. File: deploy/.qoslint.yaml.
@@ -92,6 +93,7 @@ rules: # deploy/.qoslint.yaml:19
   exceptions: [{rule: QOS103, object: "a/Deployment/*", reason: "known: \\u001b[2J", \
 expires: "2027-06-30"}] # deploy/.qoslint.yaml:25
 expect: [{pods: {namespace: payments}, qos: Guaranteed}] # deploy/.qoslint.yaml:26
+kinds: [{groups: [example.com], kinds: [Cache]}] # deploy/.qoslint.yaml:33
 """
 OPTIONS = ["--renderer", "none", "--preset", "strict", "--extend", "QOS411", "--ignore", "QOS106"]
 CHART = "apiVersion: v2\nname: x\nversion: 1.0.0\n"

@@ -30,7 +30,10 @@ def test_rejects_second_document(repository):
 
 
 def test_kind_is_an_unknown_key(repository):
-    assert repository.load_error("kind: ConfigMap\n") == ".qoslint.yaml:1: unknown key 'kind'"
+    assert (
+        repository.load_error("kind: ConfigMap\n")
+        == ".qoslint.yaml:1: unknown key 'kind', did you mean 'kinds'?"
+    )
 
 
 def test_rejects_top_level_list(repository):

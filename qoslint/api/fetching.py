@@ -11,10 +11,11 @@ from qoslint.api.cache import prune_cache, read_size_limit
 from qoslint.core.errors import UsageError
 from qoslint.core.findings import Notice
 from qoslint.core.scratch import remove_abandoned_directories
-from qoslint.core.text import join_truncated
+from qoslint.core.text import format_count, join_truncated
 from qoslint.render.discovery.result import Discovery
 from qoslint.render.errors import FileLine
 from qoslint.render.packages import RendererPackage
+from qoslint.render.parsing import UnreadReason
 from qoslint.render.remote.lock import LOCK_FILE, ResolvedSource, format_lock, read_lock
 from qoslint.render.remote.options import FetchOptions
 from qoslint.render.remote.store import Mounts, SourceStore, StoredSource
@@ -75,6 +76,7 @@ class Fetcher:
         self._statuses: dict[str, SourceStatus] = {}
         self._errors: dict[str, str] = {}
         self._notices: list[Notice] = []
+        self._unrendered: list[UnreadReason] = []
         self._installations: dict[RendererPackage, str] = {}
         """The error message, or "", of each attempt to install a renderer."""
         self._cache, self._size_limit = options.directory.parent, read_size_limit()
@@ -101,6 +103,7 @@ class Fetcher:
                 )
             self._fetch(new[:limit])
             discovery = discover(self.mounts)
+        self._unrendered = [target.reason for target in discovery.unrendered]
         if self._is_complete:
             unused = [item.url for item in self._lock.values() if item.id not in self._stored]
             self._require_locked(unused, "has unused entries for")
@@ -121,13 +124,21 @@ class Fetcher:
             for package, error in self._installations.items()
         ]
         document = FetchDocument(schemaVersion=1, sources=rows, renderers=renderers)
-        return FetchResult(document, format_lock(entries.values()), tuple(self._notices))
+        notices = list(self._notices)
+        if count := len(self._unrendered) - self._unrendered.count(UnreadReason.FETCH_FAILED):
+            targets = format_count(count, "target")
+            notices.append(Notice(f"{targets} still cannot be rendered; see `qoslint check -v`."))
+        return FetchResult(document, format_lock(entries.values()), tuple(notices))
 
     @property
     def _is_complete(self) -> bool:
-        # A target without a renderer may refer to more sources.
-        is_partial = self._is_partial or any(self._installations.values())
-        return not is_partial and len(self._stored) == len(self._references)
+        """Whether every reference was seen. A source or target that failed can hide others."""
+        return (
+            not self._is_partial
+            and len(self._stored) == len(self._references)
+            and not any(self._installations.values())
+            and {UnreadReason.RENDER_FAILED, UnreadReason.NO_RENDERER}.isdisjoint(self._unrendered)
+        )
 
     def _require_locked(self, urls: Sequence[str], problem: str) -> None:
         if urls and self._options.locked:

@@ -43,6 +43,7 @@ class UnreadReason(StrEnum):
     REMOTE = "because of a remote source"
     UNSUPPORTED = "because of an unsupported feature or missing input"
     OTHER_REVISION = "because another Git revision is deployed"
+    FETCH_FAILED = "because a download failed"
 
 
 _HARMLESS_REASONS = frozenset(

@@ -16,6 +16,7 @@ from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.source.document import (
     Document,
     InvalidDocument,
+    LocationQuery,
     RemoteDependency,
     Route,
     Source,
@@ -111,8 +112,8 @@ class RenderTarget(NamedTuple):
     """Whether it is a chart environment or command that the user defined."""
     declaration: FileLine | None = None
     """The source line of the GitOps object, which is not in `file` if the object was rendered."""
-    version_line: FileLine | None = None
-    """The line that selects the version of a remote source."""
+    version_field: LocationQuery | None = None
+    """The field that selects the version of a remote source."""
     application: str = ""
     """The title of the Argo CD Application, if the target is one of its several sources."""
     source_number: int = 0

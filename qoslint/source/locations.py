@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from typing import NamedTuple, TypeAlias
 
-from qoslint.core.findings import FieldPart, FieldRef, Location
+from qoslint.core.findings import FieldPart, FieldRef, Location, ObjectId
 from qoslint.core.progress import stage
 from qoslint.core.span import FieldPath, LineIndex, Position, Span
 from qoslint.source.document import Document, InvalidDocument, LocationQuery, SourceMap
@@ -174,6 +174,13 @@ def locate_refs(refs: Iterable[FieldRef], documents: DocumentIndex) -> dict[Fiel
     for source_map, queries in by_source_map.items():
         locations.update(zip(queries, source_map.locate(tuple(queries.values())), strict=True))
     return locations
+
+
+def locate_query(query: LocationQuery) -> Location:
+    """Return the location to edit for one field. This may render its document again."""
+    document, path, part = query
+    ref = FieldRef(ObjectId(document.source.id, document.number, ()), path, part)
+    return locate_refs([ref], {(document.source.id, document.number): document})[ref]
 
 
 def _get_document_path(ref: FieldRef) -> FieldPath:

@@ -14,6 +14,7 @@ from typing import Literal, NamedTuple
 MOUNT_ROOT = ".qoslint-remote"
 FILE_NAME = "file.yaml"
 """The name of the only file in a source of kind `file`."""
+_MAX_SHOWN_LENGTH = 1000
 _MOUNT = re.compile(rf"{re.escape(MOUNT_ROOT)}/([0-9a-f]{{32}})(?:/|\b)")
 _USER_INFO = re.compile(r"(?<=://)[^/]*@")
 _QUERY = re.compile(r"\?(?!(?:ref|version)=[^&]*$).*", re.DOTALL)
@@ -70,4 +71,4 @@ def strip_credentials(url: str) -> str:
 
 def redact_url(url: str) -> str:
     """Remove the parts of a URL that can hold credentials, including most query strings."""
-    return _QUERY.sub("", strip_credentials(url))
+    return _QUERY.sub("", strip_credentials(url)[:_MAX_SHOWN_LENGTH])

@@ -62,6 +62,7 @@ def test_each_failure_is_one_finding_and_other_sources_continue(project, web, mo
         assert line == f"chart: c{index}"
         assert expected in message
     assert project.classes() == {"a-web": "BestEffort"}
+    assert "6 targets (fetch failed)" in project.run("check", "--fetch").stdout
     assert project.run("fetch").returncode == 1
     assert len(list(project.cache.glob("sources/trees/*"))) == 1
     assert not list(project.cache.glob("sources/new-*"))

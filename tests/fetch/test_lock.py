@@ -105,3 +105,11 @@ def test_a_range_is_resolved_again_unless_the_server_is_unreachable(project, ser
     assert "Using a cached copy" in project.run("fetch").stderr
     shutil.rmtree(project.cache)
     assert project.fetch() == ["cannot connect to 127.0.0.1"]
+
+
+def test_a_failed_build_does_not_remove_entries(project, lock):
+    original = lock.read_text()
+    project.write({"a.yaml": pod("a"), "kustomization.yaml": "resources: [absent.yaml]"})
+
+    assert "1 target still cannot be rendered" in project.run("fetch", "--lock").stderr
+    assert lock.read_text() == original

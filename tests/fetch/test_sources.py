@@ -272,3 +272,45 @@ def test_an_upgrade_is_reported_on_the_version_line(project, server, request, st
     assert "2.0.0" in line
     assert "from Guaranteed to Burstable: web version 1.0.0 → 2.0.0" in message
     assert "web version: 1.0.0 → 2.0.0" in project.run("diff", "HEAD", "-o", "markdown").stdout
+
+
+def test_values_and_versions_are_located_in_patches_generators_and_parameters(project, server):
+    server.add_chart("web", "1.0.0", chart(resources=GUARANTEED))
+    server.add_chart("web", "2.0.0", chart("2.0.0", BURSTABLE))
+    values = "app: {{resources: {{limits: {{memory: {}}}}}}}".format
+    patch = release("chart: {spec: {version: 1.0.0}}", f"values: {{{values('100m')}}}")
+    parameter = "helm: {parameters: [{name: app.resources.limits.memory, value: 300m}]}"
+    project.write(
+        {
+            "flux/base.yaml": flux_source("HelmRepository", server.url)
+            + release(*chart_spec("0.1.0"), f"values: {{{values('1Gi')}}}")
+            + release(*chart_spec("1.0.0"), "valuesFrom: [{kind: ConfigMap, name: v}]", name="b"),
+            "flux/patch.yaml": patch,
+            "flux/values.yaml": f"other: 1\n{values('200m')}\n",
+            "flux/kustomization.yaml": """
+            resources: [base.yaml]
+            patches: [path: patch.yaml]
+            configMapGenerator: [{name: v, namespace: shop, files: [values.yaml]}]
+            generatorOptions: {disableNameSuffixHash: true}
+        """,
+            "z.yaml": application(server.url, "1.0.0", "chart: web", parameter, name="z"),
+        }
+    ).commit()
+
+    assert [line for line, _ in project.findings("tiny-memory", "--fetch")] == [
+        f"values: {{{values('100m')}}}",
+        values("200m"),
+        parameter,
+    ]
+    project.write({"flux/patch.yaml": patch.replace("1.0.0", "2.0.0")})
+    [(line, _)] = project.findings("QOS001", "--fetch", "--since=HEAD")
+    assert line == "chart: {spec: {version: 2.0.0}}"
+
+
+def test_missing_resources_name_their_key_and_no_output_shows_a_mount(project, server):
+    server.add_chart("web", "1.0.0", chart())
+    project.write({"a.yaml": application(server.url, "1.0.0", "chart: web")})
+
+    assert "The Helm value to set is `app.resources`." in project.run("check", "--fetch").stdout
+    for command in ("check", "facts", "clusters", "explain a-web"):
+        assert "a.yaml" in str(project.run_json(*command.split()))

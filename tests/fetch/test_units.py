@@ -140,3 +140,12 @@ def test_a_repository_cannot_supply_the_files_of_a_mount(repository):
 
     assert report.pods == ()
     assert "QOS902" in {finding.rule for finding in report.findings}
+
+
+def test_the_total_size_of_new_entries_is_limited(tmp_path, monkeypatch):
+    monkeypatch.setattr("qoslint.render.remote.store.MAX_NEW_BYTES", 50_000)
+    store = SourceStore(tmp_path, {})
+    store.add_tree("large", lambda to: (to / "a").write_bytes(bytes(50_001)))
+
+    with pytest.raises(OSError, match="already fetched"):
+        store.add_tree("next", lambda _: None)

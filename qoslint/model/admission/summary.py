@@ -84,9 +84,14 @@ def compute_coverage(
 
 _PIPE_REMEDY = "Render it yourself and pipe the result to `qoslint check -`."
 _TARGET_CAUSES = {
+    UnreadReason.FETCH_FAILED: (
+        "fetch failed",
+        "Run `qoslint fetch` to list the errors.",
+        "QOS902",
+    ),
     UnreadReason.REMOTE: (
         "remote source",
-        "Run `qoslint fetch`, or add --fetch.",
+        "Run `qoslint fetch`, or map the source to a local copy with `remotes:`.",
         "QOS902",
     ),
     UnreadReason.NO_RENDERER: (

@@ -15,11 +15,13 @@ def render_fetch(document: FetchDocument, style: Style) -> str:
     sources = document["sources"]
     listed = ("fetched", "cached")[: style.verbosity + 1]
     rows = [
-        [row["url"], row["version"] or "-", row["status"]]
+        [row["url"], row["requested"] or "-", row["version"] or "-", row["status"]]
         for row in sources
         if row["status"] in listed
     ]
-    blocks: list[Block] = [Table(["SOURCE", "VERSION", "STATUS"], rows), ""] if rows else []
+    blocks: list[Block] = (
+        [Table(["SOURCE", "REQUESTED", "VERSION", "STATUS"], rows), ""] if rows else []
+    )
     for row in sources:
         if row["error"]:
             name = f"{row['url']} {row['requested']}".rstrip()

@@ -89,6 +89,7 @@ def _detect_tool(file: str) -> str | None:
 
 
 _NO_REFERENCES = ReferencedFiles()
+_REMOTE_REASONS = frozenset({UnreadReason.REMOTE, UnreadReason.FETCH_FAILED})
 
 
 # Charts and kustomizations have their own notices, and a parse error is a finding.
@@ -301,7 +302,10 @@ def build_discovery(
                 UnrenderedTarget(item.target.name, (item.target.file,), _classify_failure(item))
                 for item in failed
             ),
-            *(UnrenderedTarget(item.name, item.files, item.reason) for item in batch.unresolved),
+            *(
+                UnrenderedTarget(item.name, item.files, UnreadReason(failure.reason or item.reason))
+                for item, failure in zip(batch.unresolved, batch.failures, strict=True)
+            ),
         ),
         assumptions=(*batch.notices, *_iter_encryption_notices(batch.results)),
         values=batch.values,
@@ -331,11 +335,13 @@ def _index_detected_variants(results: Iterable[RenderResult]) -> Mapping[str, fr
 
 
 def _classify_failure(result: RenderResult) -> UnreadReason:
-    """Return REMOTE only if remote dependencies are the sole cause of failure."""
+    """Return a remote reason only if remote dependencies are the sole cause of failure."""
     reasons = {failure.reason for failure in result.failures}
     if UnreadReason.NO_RENDERER in reasons:
         return UnreadReason.NO_RENDERER
-    return UnreadReason.REMOTE if reasons == {UnreadReason.REMOTE} else UnreadReason.RENDER_FAILED
+    if not reasons <= _REMOTE_REASONS:
+        return UnreadReason.RENDER_FAILED
+    return UnreadReason.REMOTE if UnreadReason.REMOTE in reasons else UnreadReason.FETCH_FAILED
 
 
 def _iter_encryption_notices(results: Iterable[RenderResult]) -> Iterator[Notice]:
@@ -368,7 +374,7 @@ def _iter_coverage_notices(discovery: Discovery) -> Iterator[Notice]:
     for target_reason in dict.fromkeys(target.reason for target in discovery.unrendered):
         targets = [target for target in discovery.unrendered if target.reason is target_reason]
         names = list(dict.fromkeys(target.name for target in targets))
-        code = "QOS902" if target_reason is UnreadReason.REMOTE else "QOS901"
+        code = "QOS902" if target_reason in _REMOTE_REASONS else "QOS901"
         yield Notice(
             f"{len(targets)} of {format_count(discovery.target_count, 'target')} not checked "
             f"{target_reason} ({code}): {join_truncated(names, len(names))}.",

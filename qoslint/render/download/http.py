@@ -15,7 +15,6 @@ import urllib3
 from requests.adapters import HTTPAdapter
 from urllib3.connection import HTTPSConnection
 
-from qoslint import __version__
 from qoslint.core.fields import Fields, get_str
 from qoslint.core.process import MIB
 from qoslint.render.download.errors import FetchError, NotFoundError, UnreachableError
@@ -70,7 +69,7 @@ class GuardedAdapter(HTTPAdapter):
         session.adapters.clear()
         session.mount("", self)
         session.max_redirects = 10
-        session.headers["User-Agent"] = f"qoslint/{__version__}"
+        session.headers["User-Agent"] = "qoslint"
         session.cookies.set_policy(DefaultCookiePolicy(allowed_domains=[]))
         # Helm ignores ~/.netrc, and its `default` entry would be sent to any host.
         session.trust_env = False

@@ -100,6 +100,10 @@ class GitOpsObject(NamedTuple):
         location = rendered.source_map.guess_location(query)
         return FileLine(location.file, location.span.start.line)
 
+    def build_query(self, *path: str | int) -> LocationQuery:
+        """Refer to a field, to locate it later. Unlike `locate`, that follows patches."""
+        return LocationQuery(self.document, (*self.root, *path), FieldPart.ENTRY)
+
     def build_target(self, spec: TargetSpec, *path: str | int) -> RenderTarget:
         """Return a target that the field `path` declares."""
         file, line = declaration = self.locate(*path)

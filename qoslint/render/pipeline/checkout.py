@@ -25,7 +25,7 @@ from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
 from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.target import RenderTarget
 from qoslint.source.encoding import NotTextError, decode_text
-from qoslint.source.locations import find_field_line
+from qoslint.source.locations import find_field_line, locate_query
 from qoslint.source.remote import is_mounted, split_mount
 from qoslint.source.worktree import SkippedFile, SkipReason, UnreadableFileError, WorkTree
 
@@ -194,8 +194,10 @@ class Checkout:
             pairs = [*self._iter_references(target)][::-1]
             self._references[target.id] = target, {split_mount(path)[0]: at for path, at in pairs}
         references = dict(self._references[target.id][1])
-        declaration = target.declaration or FileLine(target.file, target.line)
-        default = (target.version_line if at_version else None) or declaration
+        default = target.declaration or FileLine(target.file, target.line)
+        if at_version and target.version_field:
+            version = locate_query(target.version_field)
+            default = FileLine(version.file, version.span.start.line)
         while location != default and (source_id := split_mount(location.file)[0]):
             location = references.pop(source_id, default)
         return location

@@ -76,7 +76,11 @@ class RenderContext(NamedTuple):
             message += ". Only the quantities and PriorityClass names in its values are checked"
         location = FileLine(unresolved.file, unresolved.line)
         invalid = self._build_invalid_document(
-            unresolved, message, location, unresolved.reason, unresolved.files
+            unresolved,
+            message,
+            location,
+            self._classify(remote) if remote else unresolved.reason,
+            unresolved.files,
         )
         return invalid._replace(remote=remote)
 
@@ -85,7 +89,7 @@ class RenderContext(NamedTuple):
     ) -> Iterable[InvalidDocument]:
         for error in errors:
             local_reason = UnreadReason.UNSUPPORTED if target.caveat else UnreadReason.RENDER_FAILED
-            reason = UnreadReason.REMOTE if error.remote else local_reason
+            reason = self._classify(error.remote) if error.remote else local_reason
             message, remote = self._describe(error.message, error.remote)
             source_id, inner = split_mount(error.file)
             if source_id:
@@ -96,6 +100,10 @@ class RenderContext(NamedTuple):
                 target, message, location, reason, (location.file,)
             )
             yield invalid._replace(remote=remote)
+
+    def _classify(self, remote: RemoteDependency) -> UnreadReason:
+        has_failed = remote.source is not None and remote.source.id in self.fetch_errors
+        return UnreadReason.FETCH_FAILED if has_failed else UnreadReason.REMOTE
 
     def _describe(
         self, message: str, remote: RemoteDependency | None

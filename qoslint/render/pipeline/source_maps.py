@@ -11,6 +11,7 @@ from qoslint.core.findings import FieldPart, Location
 from qoslint.core.span import FILE_START, FieldPath, format_field_path, get_at_path, get_line_span
 from qoslint.render.helm.sourcemap import locations as helm_locations
 from qoslint.render.helm.sourcemap.template_lines import guess_template_span
+from qoslint.render.helm.sourcemap.value_keys import locate_key_in_layers
 from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
 from qoslint.render.kustomize.renderers import KustomizeRenderer
 from qoslint.render.kustomize.sourcemap import locations as kustomize_locations
@@ -22,9 +23,10 @@ from qoslint.render.records import (
     Overlay,
     RenderedChart,
     RenderedTemplate,
+    ValuesLayer,
 )
 from qoslint.source.document import Document, InvalidDocument, LocationQuery
-from qoslint.source.locations import locate_field
+from qoslint.source.locations import locate_field, locate_query
 from qoslint.source.remote import is_mounted
 
 
@@ -150,13 +152,20 @@ class ChartSourceMap:
                 span = get_line_span(self.checkout.read_text(layer.file) or "", layer.line)
                 return Location(layer.file, span, exact=False)
             if layer.document is not None and layer.file == origin.location.file:
-                rendered = layer.document.source.rendered
-                assert rendered is not None, "a layer has a document only if it was rendered"
-                field = LocationQuery(
-                    layer.document, (*layer.path, *(origin.key or ())), FieldPart.ENTRY
-                )
-                return rendered.source_map.guess_location(field)
+                return self._locate_in_rendered_values(layer.document, layer.path, origin.key or ())
         return origin.location
+
+    def _locate_in_rendered_values(
+        self, document: Document, path: FieldPath, key: FieldPath
+    ) -> Location:
+        rendered = document.source.rendered
+        assert rendered is not None, "a layer has a document only if it was rendered"
+        values = get_at_path(document.data, path)
+        # A ConfigMap generator copies a values file verbatim.
+        for file in rendered.inputs if isinstance(values, str) else ():
+            if (text := self.checkout.read_text(file)) and text == values:
+                return locate_key_in_layers([ValuesLayer(file, text)], key, FieldPart.ENTRY)[1]
+        return locate_query(LocationQuery(document, (*path, *key), FieldPart.ENTRY))
 
 
 @dataclass(frozen=True, slots=True, eq=False)

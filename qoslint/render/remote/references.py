@@ -15,9 +15,9 @@ _GIT_HOST = re.compile(
 )
 _GIT_HOST_PART = re.compile(r"[a-z]+://[^/]*/|[^/:]*[:/]|")
 _GIT_PATH_PATTERNS = (
-    re.compile(r"(.*?_git/[^/]*)(.*)"),
-    re.compile(r"(.*?)//(.*)"),
-    re.compile(r"(.*?\.git)(/.*|)"),
+    re.compile(r"(.*?_git/[^/]*)(.*)", re.DOTALL),
+    re.compile(r"(.*?)//(.*)", re.DOTALL),
+    re.compile(r"(.*?\.git)(/.*|)", re.DOTALL),
     re.compile(r"([^/]*/?[^/]*)(.*)", re.DOTALL),
 )
 """The ways to split off a directory (api/internal/git/repospec.go parsePathParts)."""

@@ -6,6 +6,7 @@ renaming a complete temporary copy, so readers never see a partial entry.
 
 from __future__ import annotations
 
+import errno
 import hashlib
 import json
 from collections.abc import Callable, Iterator, Mapping
@@ -19,6 +20,9 @@ from qoslint.core.scratch import ScratchDirectory
 from qoslint.render.packages import RendererPackage
 from qoslint.render.remote.lock import ResolvedSource
 from qoslint.source.worktree import WorkTree
+
+MAX_NEW_BYTES = 4 << 30
+"""The most that fetching one revision may add to the cache."""
 
 
 class StoredSource(NamedTuple):
@@ -41,6 +45,7 @@ class SourceStore:
         """
         self._directory = directory
         self._refs = Cache(directory / "refs")
+        self._new_sizes: list[int] = []
         self._mirrors = sorted(mirrors.items())
 
     def find(self, source_id: str, locked: ResolvedSource | None = None) -> StoredSource | None:
@@ -63,12 +68,21 @@ class SourceStore:
             self._refs.put(self._build_key(resolved.id, locked), data)
 
     def add_tree(self, key: str, write: Callable[[Path], object]) -> Path:
-        """Return the directory for the content that `key` identifies, calling `write` if new."""
+        """Return the directory for the content that `key` identifies, calling `write` if new.
+
+        Raises:
+            OSError: The cache is not writable, or `MAX_NEW_BYTES` is exceeded.
+        """
         directory = self._directory / "trees" / hashlib.sha256(key.encode()).hexdigest()
         if not directory.is_dir():
+            if sum(self._new_sizes) > MAX_NEW_BYTES:
+                raise OSError(errno.EDQUOT, "this run has already fetched more than 4 GiB")
             with self.create_scratch() as scratch:
                 (scratch / "tree").mkdir()
                 write(scratch / "tree")
+                self._new_sizes.append(
+                    sum(max(path.lstat().st_size, 4096) for path in scratch.rglob("*"))
+                )
                 directory.parent.mkdir(exist_ok=True)
                 try:
                     (scratch / "tree").rename(directory)

@@ -6,6 +6,7 @@ import contextlib
 import posixpath
 import re
 from collections.abc import Iterator, Mapping
+from itertools import islice
 
 from qoslint.core.fields import (
     Fields,
@@ -60,12 +61,14 @@ from qoslint.render.remote.references import build_argocd_source, build_file_sou
 from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values
 from qoslint.render.target import DirectorySpec, UnresolvedTarget
 from qoslint.source.document import RemoteDependency
+from qoslint.source.locations import locate_query
 from qoslint.source.paths import iter_parents
 from qoslint.source.remote import RemoteSource, is_mounted, redact_url
 
 _SCHEME = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*):")
 _HELM_SECRETS = re.compile(r"secrets(?:\+(?:age|gpg)-import(?:-kubernetes)?://[^?]*\?|://)(\??)")
 """The prefix of a file that the helm-secrets plugin decrypts. A final `?` makes it optional."""
+_MAX_LOCATED_PARAMETERS = 100
 _UNESCAPED_COMMA = re.compile(r"(?<!\\),")
 
 
@@ -92,6 +95,8 @@ def _build_chart_spec(
         source.reject(f"directory '{directory or '.'}' has no Chart.yaml", "path")
     layers = (*files.iter_layers(helm), *merged.iter_inline_layers(source))
     parameters = (*_iter_helm_parameters(helm, source), *files.iter_file_parameters(helm))
+    if is_mounted(directory):
+        parameters = tuple(_locate_parameter(item, source) for item in parameters)
     texts = (*(layer.text for layer in layers), *(item.value for item in parameters))
     return ChartSpec(
         directory=directory,
@@ -140,6 +145,21 @@ def _iter_helm_parameters(helm: Fields, source: ApplicationSource) -> Iterator[H
         values[is_true(entry, "forceString"), name] = _escape_commas(source.expand_variables(value))
     for (forced, name), value in sorted(values.items(), key=lambda item: item[0][0]):
         yield HelmParameter(name, value, forced)
+
+
+def _locate_parameter(parameter: HelmParameter, source: ApplicationSource) -> HelmParameter:
+    """Add the line of a parameter. A finding would otherwise blame the remote chart's default."""
+    entries = list_items(get_field(source.data, "helm", "parameters"))
+    names = [get_str(item, "name") for item in islice(entries, _MAX_LOCATED_PARAMETERS)]
+    if parameter.name not in names:
+        return parameter
+    index = len(names) - 1 - names[::-1].index(parameter.name)
+    query = source.application.object.build_query(
+        *source.path, "helm", "parameters", index, "value"
+    )
+    rendered = query.document.source.rendered
+    location = rendered.source_map.guess_location(query) if rendered else locate_query(query)
+    return parameter._replace(location=location)
 
 
 def _escape_commas(value: str) -> str:
@@ -468,8 +488,8 @@ def resolve_application(
         field = "chart" if get_str(source.data, "chart") else "path"
         target = application.object.build_target(spec, *source.path, field)
         if is_mounted(target.directory):
-            version_line = application.object.locate(*source.path, "targetRevision")
-            target = target._replace(version_line=version_line)
+            version_field = application.object.build_query(*source.path, "targetRevision")
+            target = target._replace(version_field=version_field)
         yield target._replace(
             name=source.title,
             namespace=namespace,

@@ -21,7 +21,6 @@ from qoslint.core.fields import (
 )
 from qoslint.core.findings import Notice
 from qoslint.core.span import FieldPath
-from qoslint.render.errors import FileLine
 from qoslint.render.gitops import repository
 from qoslint.render.gitops.flux import artifacts
 from qoslint.render.gitops.flux.ignore import find_ignore_rules
@@ -33,7 +32,7 @@ from qoslint.render.gitops.flux.references import (
     find_data_object,
     find_source,
     find_source_url,
-    locate_source_version,
+    find_version_field,
     parse_source_ref,
     reject_object,
 )
@@ -49,7 +48,7 @@ from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_
 from qoslint.render.remote.references import build_flux_source
 from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values
 from qoslint.render.target import PostRenderer, RenderTarget
-from qoslint.source.document import load_yaml
+from qoslint.source.document import LocationQuery, load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.remote import is_mounted
 
@@ -294,7 +293,7 @@ def _resolve_target(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
     field_path = chart_ref.field_path if chart_ref.owner is obj else ("spec",)
     yield obj.build_target(release, *field_path)._replace(
         namespace=release.namespace,
-        version_line=_locate_version(chart_ref, context) if is_mounted(directory) else None,
+        version_field=_find_version_field(chart_ref, context) if is_mounted(directory) else None,
         post_renderers=tuple(_iter_post_renderers(spec)),
         has_values_from=bool(spec.get("valuesFrom")),
     )
@@ -445,7 +444,7 @@ def _find_source_version(chart_ref: FluxChartRef, context: FluxContext) -> str:
     return get_str(ref, "tag") or get_str(ref, "semver")
 
 
-def _locate_version(chart_ref: FluxChartRef, context: FluxContext) -> FileLine | None:
+def _find_version_field(chart_ref: FluxChartRef, context: FluxContext) -> LocationQuery | None:
     if chart_ref.source.kind == "HelmRepository":
-        return chart_ref.owner.locate(*chart_ref.field_path[:-1], "version")
-    return locate_source_version(chart_ref.source, chart_ref.owner, context.objects)
+        return chart_ref.owner.build_query(*chart_ref.field_path[:-1], "version")
+    return find_version_field(chart_ref.source, chart_ref.owner, context.objects)

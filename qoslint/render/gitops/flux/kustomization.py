@@ -23,7 +23,7 @@ from qoslint.render.gitops.flux.references import (
     FluxContext,
     find_data_object,
     find_source,
-    locate_source_version,
+    find_version_field,
     parse_source_ref,
     reject_object,
 )
@@ -119,7 +119,7 @@ def resolve_kustomization(
     yield obj.build_target(overlay, "spec", "path")._replace(
         namespace=get_str(spec, "targetNamespace") or None,
         variables=variables.known,
-        version_line=locate_source_version(source_ref, obj, context.objects)
+        version_field=find_version_field(source_ref, obj, context.objects)
         if is_mounted(directory)
         else None,
         all_variables_known=not variables.missing,

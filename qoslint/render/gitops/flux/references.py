@@ -7,7 +7,6 @@ from typing import NamedTuple, NoReturn
 
 from qoslint.core.fields import Fields, as_string_map, get_field, get_str, iter_mappings, list_items
 from qoslint.core.span import FieldPath
-from qoslint.render.errors import FileLine
 from qoslint.render.gitops.objects import (
     GitOpsObject,
     GitOpsObjectIndex,
@@ -24,7 +23,7 @@ from qoslint.render.gitops.repository import (
 from qoslint.render.kustomize.inputs import KustomizationLoader
 from qoslint.render.remote.references import build_flux_source, find_flux_ref_field
 from qoslint.render.secrets import is_encrypted_value, read_data_entries
-from qoslint.source.document import RemoteDependency
+from qoslint.source.document import LocationQuery, RemoteDependency
 from qoslint.source.remote import RemoteSource, strip_credentials
 
 SOURCE_GROUP = "source.toolkit.fluxcd.io"
@@ -99,12 +98,12 @@ def find_remote_source(
     return build_flux_source(obj.data) if obj and obj.kind != "HelmRepository" else None
 
 
-def locate_source_version(
+def find_version_field(
     source_ref: FluxSourceRef, owner: GitOpsObject, objects: GitOpsObjectIndex
-) -> FileLine | None:
-    """Return the line that selects the revision of a source, if the object is found."""
+) -> LocationQuery | None:
+    """Return the field that selects the revision of a source, if the object is found."""
     obj = find_source(source_ref, owner, objects)
-    return obj.locate("spec", "ref", find_flux_ref_field(obj.data)) if obj else None
+    return obj.build_query("spec", "ref", find_flux_ref_field(obj.data)) if obj else None
 
 
 def reject_object(

@@ -121,7 +121,7 @@ def resolve_release(
     )
     yield owner.build_target(spec, *field)._replace(
         namespace=release.namespace,
-        version_line=owner.locate(*field[:-1], "version") if is_mounted(chart) else None,
+        version_field=owner.build_query(*field[:-1], "version") if is_mounted(chart) else None,
     )
 
 

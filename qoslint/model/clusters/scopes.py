@@ -7,7 +7,7 @@ and recorded with its errors, for a rule to report.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from qoslint.k8s.admission.limit_ranges import LimitRange
@@ -18,7 +18,7 @@ from qoslint.k8s.api.admission_outcome import AdmissionCause, AdmissionStage
 from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.priority import PriorityClass
 from qoslint.model.manifests.objects import KubeObject
-from qoslint.model.manifests.placeholders import find_placeholders
+from qoslint.model.manifests.placeholders import find_placeholders, has_placeholder
 
 
 class InvalidScopeObject(NamedTuple):
@@ -137,7 +137,13 @@ def _decode_records(obj: KubeObject, features: Features) -> _ScopeRecords | Inva
     unresolved = tuple(_find_placeholder_errors(obj))
     if unresolved:
         return InvalidScopeObject(obj, unresolved, unresolved=True)
-    loaded = _load_object(obj, features)
+    metadata = {
+        key: "unknown"
+        for key in ("name", "namespace")
+        if has_placeholder(str(obj.metadata.get(key)))
+    }
+    data = {**obj.data, "metadata": {**obj.metadata, **metadata}} if metadata else obj.data
+    loaded = _load_object(replace(obj, data=data), features)
     if loaded.errors:
         return InvalidScopeObject(obj, loaded.errors)
     scope = loaded.scope

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from qoslint.core.span import FieldPath
 from qoslint.model.manifests.objects import as_list, as_mapping, iter_authored_containers
 
-_BRACKETS = (("${", "}"), ("{{", "}}"), ("$(params", ")"))
+_BRACKETS = (("${", "}"), ("{{", "}}"), ("$(params", ")"), ("<path:", ">"))
 
 # Commands, arguments and environment variables often contain such syntax, so only the fields that
 # affect QoS class, admission, placement and rank are searched.
@@ -65,7 +65,7 @@ def _walk_placeholders(value: object, path: FieldPath, seen: set[int]) -> Iterat
 
 
 def has_placeholder(text: str) -> bool:
-    """Return whether the text contains `${...}`, `{{...}}` or Tekton's `$(params...)`."""
+    """Return whether the text contains `${...}`, `{{...}}`, `$(params...)` or `<path:...>`."""
     for opening, closing in _BRACKETS:
         start = text.find(opening)
         if start >= 0 and text.find(closing, start + len(opening)) >= 0:

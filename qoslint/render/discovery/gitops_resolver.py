@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from qoslint.core.fields import as_mapping
 from qoslint.render.gitops.argocd.clusters import read_cluster_secret
-from qoslint.render.gitops.argocd.plugins import find_kustomize_plugins
+from qoslint.render.gitops.argocd.plugins import find_plugin_commands
 from qoslint.render.gitops.argocd.resolver import resolve_argocd_targets
 from qoslint.render.gitops.argocd.sources import has_load_restrictor_none
 from qoslint.render.gitops.destinations import normalize_destination
@@ -156,7 +156,7 @@ class GitOpsResolver:
             revisions=(*self._options.revisions, *list_head_branches(git)),
             argo_clusters=self._options.argo_clusters,
             templates=GoTemplateEngine(lambda: self._renderers.helm),
-            find_kustomize_plugins=cache(lambda: find_kustomize_plugins(self.repository)),
+            find_plugin_commands=cache(lambda: find_plugin_commands(self.repository)),
             has_load_restrictor_none=cache(lambda: has_load_restrictor_none(self.repository)),
         )
 

@@ -25,7 +25,7 @@ _Target: TypeAlias = RenderTarget | UnresolvedTarget
 _ARGO_KINDS = frozenset({"Application", "ApplicationSet"})
 _BOOTSTRAP = "Kustomization flux-system/flux-system"
 _SAMPLE = re.compile(
-    r"(?:^|/)[._]?(?:archived?|deprecated|disabled|docs?|examples?|samples?|skeleton|templates?)/"
+    r"(?:^|/)[._]?(?:archived?|demos|deprecated|disabled|docs?|examples?|samples?|skeleton|templates?)/"
 )
 _CLUSTER_DIRECTORY = re.compile(r"(?:.*/)?clusters/(?:overlays/|envs/)?([^/]+)")
 SHARED_NAMES = frozenset({"all", "base", "bases", "_base", "common", "components", "shared"})

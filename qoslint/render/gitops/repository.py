@@ -90,8 +90,8 @@ class LocalRepository(NamedTuple):
     templates: GoTemplateEngine = GoTemplateEngine()
     has_load_restrictor_none: Callable[[], bool] = lambda: False
     """Whether Argo CD runs Kustomize with `--load-restrictor LoadRestrictionsNone`."""
-    find_kustomize_plugins: Callable[[], Mapping[str, bool]] = dict
-    """The Argo CD plugins that only run Kustomize, each with whether it passes that option."""
+    find_plugin_commands: Callable[[], Mapping[str, str]] = dict
+    """The commands of Argo CD's config management plugins, by name."""
     list_mount: Callable[[str], Sequence[str]] = lambda _: ()
     """A function from the id of a remote source to its sorted files, which `files` omits."""
 

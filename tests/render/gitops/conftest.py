@@ -11,7 +11,7 @@ import pytest
 
 from qoslint.core.findings import Notice
 from qoslint.render.gitops.argocd import resolver as argocd_resolver
-from qoslint.render.gitops.argocd.plugins import find_kustomize_plugins
+from qoslint.render.gitops.argocd.plugins import find_plugin_commands
 from qoslint.render.gitops.flux import resolver as flux_resolver
 from qoslint.render.gitops.go_templates import GoTemplateEngine
 from qoslint.render.gitops.objects import GITOPS_KINDS
@@ -41,7 +41,7 @@ def _build_inputs(
     fields = {"origins": (ORIGIN,), "templates": ENGINE, **overrides}
     repository = LocalRepository(sorted(texts), texts.get, "1.36", **fields)
     return parsed, repository._replace(
-        find_kustomize_plugins=lambda: find_kustomize_plugins(repository)
+        find_plugin_commands=lambda: find_plugin_commands(repository)
     )
 
 

@@ -404,11 +404,43 @@ def test_revision_mismatch_is_unchecked(argo, application, revision, count):
     [
         ("{generate: {command: [sh, -c], args: [kustomize build --enable-helm]}}", True),
         ("{generate: {command: [kustomize, build, .]}}", True),
+        ("{generate: {command: [argocd-vault-plugin, generate, .]}}", True),
         ("{generate: {command: [sh, -c, kustomize build | envsubst]}}", False),
         ("{init: {command: [make]}, generate: {command: [kustomize, build]}}", False),
     ],
 )
-def test_plugin_that_only_runs_kustomize(argo, application, definition, spec, is_built):
+def test_plugin_that_wraps_a_built_in_tool(argo, application, definition, spec, is_built):
     files = {"x/kustomization.yaml": "", "cmp.yaml": definition.replace("SPEC", spec)}
     (target,) = argo({**files, "app.yaml": application("path: x\nplugin: {name: build}\n")})
     assert hasattr(target, "spec") is is_built
+
+
+@pytest.mark.parametrize(
+    ("arguments", "files"),
+    [
+        ("", []),
+        ("-f b.yaml --values=a.yaml", ["x/b.yaml", "x/a.yaml"]),
+        ("--set a=b", None),
+        ("$EXTRA", None),
+        ("-f ../../a.yaml", None),
+    ],
+)
+def test_helm_plugin(argo, application, arguments, files):
+    definition = """
+        vault:
+          init: {command: [helm, dependency, build]}
+          generate:
+            command: [sh, -c]
+            args:
+              - |
+                helm template $ARGOCD_APP_NAME -n other ${ARGOCD_ENV_ARGS} . |
+                argocd-vault-plugin generate -s vault -
+    """
+    source = f"path: x\nplugin: {{name: vault, env: [{{name: ARGS, value: '{arguments}'}}]}}"
+    chart = {"x/Chart.yaml": "name: x", "x/a.yaml": "", "x/b.yaml": ""}
+    (target,) = argo({**chart, "cmp.yaml": definition, "app.yaml": application(source)})
+    if files is None:
+        assert not hasattr(target, "spec")
+    else:
+        assert (target.spec.release, target.spec.namespace) == ("web", "other")
+        assert [layer.file for layer in target.spec.layers] == files

@@ -543,3 +543,13 @@ def test_flux_entry_point_may_load_files_outside_its_directory(repository):
     repository.write({"sync/all.yaml": flux("flux-system", "clusters/east") + flux("a", "a")})
     assert list_pods(repository) == {"east": "a"}
     assert list_rules(repository, "a") == []
+
+
+def test_limit_range_with_a_placeholder_name_is_valid_and_applies(repository):
+    limits = LIMITS.replace("name: limits", 'name: "${PROJECT}-limits"')
+    assert list_rules(repository.write({"all.yaml": limits + pod("a")})) == ["QOS203"]
+
+
+def test_vault_placeholder_is_unknown(repository):
+    report = repository.write({"pod.yaml": pod("a", "<path:shop/sizes#memory>")}).check()
+    assert report.coverage.pods == {"unknown": 1}

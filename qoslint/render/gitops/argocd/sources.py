@@ -31,6 +31,7 @@ from qoslint.render.gitops.argocd.application import (
     iter_sources,
 )
 from qoslint.render.gitops.argocd.clusters import PLACEHOLDER_VALUE
+from qoslint.render.gitops.argocd.plugins import translate_plugin
 from qoslint.render.gitops.argocd.templates import format_go_value
 from qoslint.render.gitops.globs import (
     compile_doublestar_glob,
@@ -512,18 +513,20 @@ def _build_spec(
     root, directory = _locate_source(source, context)
     merged = apply_overrides(source, directory, context.repository)
     tool = _detect_tool(source, merged, directory, context)
+    if tool == "plugin":
+        translated = translate_plugin(merged.data["plugin"], source, context.repository)
+        if translated is None:
+            source.reject(
+                f"qoslint does not run config management plugins; {PIPE_ADVICE}", "plugin"
+            )
+        tool, options = translated
+        if tool == "kustomize":
+            return Overlay(directory, load_restrictor_none=is_true(options, "unrestricted"))
+        merged = MergedSource({tool: options}, ())
     if tool == "helm":
         return _build_chart_spec(source, merged, directory, root, ref_sources, context)
     if tool == "kustomize":
         return _build_kustomize_spec(source, merged.data, directory, context)
-    if tool == "plugin":
-        plugins = context.repository.find_kustomize_plugins()
-        if (name := get_str(merged.data, "plugin", "name")) in plugins:
-            return Overlay(directory, load_restrictor_none=plugins[name])
-        source.reject(
-            f"qoslint does not run config management plugins; {PIPE_ADVICE}",
-            "plugin",
-        )
     return _build_directory_spec(source, merged.data, directory, context)
 
 

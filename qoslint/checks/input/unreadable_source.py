@@ -22,7 +22,8 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
     """
     ref = FieldRef(ObjectId(document.source.id, document.number, ()), ())
     if document.reason in _SEVERITY:
-        yield Problem(ref, f"{document.message}.", severity=_SEVERITY[document.reason])
+        period = "" if document.message.endswith(("!", "?")) else "."
+        yield Problem(ref, document.message + period, severity=_SEVERITY[document.reason])
     elif document.reason is UnreadReason.NO_RENDERER:
         advice = "Run `qoslint doctor` to see the available renderers."
         yield Problem(ref, f"{document.message}.", help=advice, group_key=document.message)

@@ -249,7 +249,10 @@ def _name_flux_clusters(directories: Iterable[str]) -> dict[str, GraphCluster]:
     for directory in sorted(directories):
         segments = (directory or "default").split("/")
         parts = [part for part in segments if part not in _GENERIC_NAMES] or segments[-1:]
-        choices[directory] = (parts[-1], "/".join(parts))
+        choices[directory] = (
+            "/".join(parts[-2 if parts[-1].isdecimal() else -1 :]),
+            "/".join(parts),
+        )
     counts = Counter(name for names in choices.values() for name in set(names))
     return {
         directory: GraphCluster(

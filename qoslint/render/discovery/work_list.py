@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import posixpath
+from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from functools import partial
+from itertools import chain, dropwhile
 
 from qoslint.core.cache import Cache
 from qoslint.core.findings import Notice
@@ -229,6 +231,7 @@ class WorkList:
         roots = self._roots
         if not results:
             roots = tuple(root for root in roots if has_deployer_input(root, self._checkout))
+        history: list[list[RenderResult]] = []
         for remaining in reversed(range(_MAX_ROUNDS)):
             sources = _collect_gitops_sources(plain, results)
             declared = (
@@ -245,7 +248,8 @@ class WorkList:
                 roots = self._roots
                 current = self._render_round(resolutions, roots, plain)
             is_stable = _identify_outputs(current) == before
-            results = current
+            results = current if is_stable else _merge_cycle(current, history)
+            history.append(results)
             graph = partial(self._build_graph, results, resolutions, plain, ())
             if is_stable and not self._custom_apis.update(results, plain, graph):
                 break
@@ -437,6 +441,31 @@ def _deduplicate_targets(
         elif by_id[resolution.id] != resolution:
             message = "another target in the same cluster has this name"
             yield UnresolvedTarget(resolution.name, resolution.file, resolution.line, message)
+
+
+def _merge_cycle(
+    current: list[RenderResult], history: Sequence[list[RenderResult]]
+) -> list[RenderResult]:
+    """Return `current` or, if the rounds repeat, their results without redundant entry points.
+
+    If Applications deploy each other, each starts as an entry point, and they swap in every round.
+    """
+    outputs = _identify_outputs(current)
+    cycle = dropwhile(lambda results: _identify_outputs(results) != outputs, history)
+    entries: dict[str, dict[str, RenderResult]] = defaultdict(dict)
+    for result in chain.from_iterable(cycle):
+        entries[result.target.file][result.target.id] = result
+    merged: list[RenderResult] = []
+    reached: set[tuple[str, str, str]] = set()
+    for file in sorted(
+        entries, key=lambda file: (-len(entries[file]), "clusters/" not in file, file)
+    ):
+        targets = (result.target for result in entries[file].values())
+        keys = {(target.name, target.destination, target.directory) for target in targets}
+        if not keys <= reached:
+            reached |= keys
+            merged += entries[file].values()
+    return merged or current
 
 
 def _identify_outputs(results: Iterable[RenderResult]) -> set[tuple[str, object]]:

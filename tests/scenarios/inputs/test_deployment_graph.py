@@ -553,3 +553,19 @@ def test_limit_range_with_a_placeholder_name_is_valid_and_applies(repository):
 def test_vault_placeholder_is_unknown(repository):
     report = repository.write({"pod.yaml": pod("a", "<path:shop/sizes#memory>")}).check()
     assert report.coverage.pods == {"unknown": 1}
+
+
+@pytest.mark.parametrize("length", [1, 2, 3])
+def test_applications_that_deploy_each_other(repository, length):
+    files = {f"d{n}/app.yaml": app(f"n{n}", f"d{(n + 1) % length}") for n in range(length)}
+    repository.write({**PODS, **files, "d0/apps.yaml": FLEET["argo/apps.yaml"]})
+    report = repository.check()
+    assert not any("nested" in notice.message for notice in report.notices)
+    assert report.coverage.targets == length + 2
+    assert list_pods(repository) == {**SPLIT, "in-cluster": ""}
+
+
+@slow
+def test_numbered_cluster_is_named_with_its_parent(repository):
+    sync = flux("flux-system", "clusters/prod/01") + pod("a")
+    assert list_pods(repository.write({"clusters/prod/01/sync.yaml": sync})) == {"prod/01": "a"}

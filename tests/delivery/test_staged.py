@@ -255,9 +255,7 @@ def test_ignores_intent_to_add_files(clone, run_check):
     clone.write({"kustomization.yaml": "resources: [old.yaml, pod.yaml]\n", "pod.yaml": make_pod()})
     clone.git("add", "kustomization.yaml")
     clone.git("add", "--intent-to-add", "pod.yaml")
-    assert (
-        "the kustomization refers to 'pod.yaml', which does not exist" in run_check("--staged")[1]
-    )
+    assert "resource pod.yaml does not exist" in run_check("--staged")[1]
 
 
 @pytest.mark.parametrize("object_format", ["sha1", "sha256"])

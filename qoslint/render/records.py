@@ -97,6 +97,14 @@ class HelmRenderer(NamedTuple):
     command: tuple[str, ...]
 
 
+class HelmCommand(NamedTuple):
+    """The script that Kustomize runs as `helm`, with the renderer and default version behind it."""
+
+    script: Path
+    renderer: HelmRenderer
+    kubernetes: str
+
+
 class DocumentOrigin(NamedTuple):
     """The source of a built object: a checkout-relative file and a document in it.
 
@@ -119,8 +127,8 @@ class Overlay(NamedTuple):
     """The source of each addition. `root` is the path to its value."""
     load_restrictor_none: bool = False
     """Whether a kustomization may load files from elsewhere in the checkout."""
-    helm_command: Path | None = None
-    """A `helm`-compatible executable, or None to disable chart inflation."""
+    helm_command: HelmCommand | None = None
+    """The shim for `helmCharts`, or None to disable chart inflation."""
     empty_files: frozenset[str] = frozenset()
     """Missing files to treat as empty."""
 

@@ -50,8 +50,8 @@ def checkout(tmp_path):
 
 @pytest.fixture(scope="session")
 def embedded_helm():
-    """The renderer that uses the installed Helm SDK."""
-    renderer = find_helm_renderer("embedded", Path("/nowhere"))
+    """The renderer that uses the Helm SDK, unless QOSLINT_RENDERER_PATH has a helm."""
+    renderer = find_helm_renderer("auto", Path("/nowhere"))
     assert isinstance(renderer, HelmRenderer)
     return renderer
 

@@ -35,7 +35,7 @@ from qoslint.render.remote.lock import LOCK_FILE
 def command(
     paths: tuple[str, ...], lock: bool, update: bool, options: Options, output: Output
 ) -> int:
-    """Download remote charts, bases, repositories and missing renderers.
+    """Download remote sources and missing renderers.
 
     The other commands then read them from the cache, without using the network. Exits with status 1
     if a download fails.

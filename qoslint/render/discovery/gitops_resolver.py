@@ -8,6 +8,7 @@ from functools import cache, cached_property, lru_cache
 from itertools import chain
 from typing import NamedTuple
 
+from qoslint.core.cache import Cache
 from qoslint.core.fields import as_mapping
 from qoslint.render.gitops.argocd.clusters import read_cluster_secret
 from qoslint.render.gitops.argocd.plugins import find_plugin_commands
@@ -26,6 +27,7 @@ from qoslint.render.gitops.repository import LocalRepository, limit_targets, par
 from qoslint.render.options import RenderOptions
 from qoslint.render.parsing import ParsedFile, get_kind, has_any_kind
 from qoslint.render.pipeline.checkout import Checkout
+from qoslint.render.pipeline.render_cache import hash_own_code
 from qoslint.render.pipeline.renderers import Renderers
 from qoslint.render.records import ArgoCluster, ChartSpec
 from qoslint.render.target import RenderResult, RenderTarget
@@ -155,8 +157,12 @@ class GitOpsResolver:
             origins=parse_remote_urls(git["config"]),
             revisions=(*self._options.revisions, *list_head_branches(git)),
             argo_clusters=self._options.argo_clusters,
-            templates=GoTemplateEngine(lambda: self._renderers.helm),
             find_plugin_commands=cache(lambda: find_plugin_commands(self.repository)),
+            templates=GoTemplateEngine(
+                lambda: self._renderers.helm,
+                Cache(self._options.cache),
+                lambda: f"{hash_own_code()} {self._renderers.helm_fingerprint}",
+            ),
             has_load_restrictor_none=cache(lambda: has_load_restrictor_none(self.repository)),
         )
 

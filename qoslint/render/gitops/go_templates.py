@@ -10,10 +10,12 @@ import base64
 import contextlib
 import json
 import re
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple, TypeVar
 
+from qoslint.core.cache import NO_CACHE, Cache
 from qoslint.core.fields import Fields, get_field
 from qoslint.core.process import DEFAULT_LIMITS
 from qoslint.core.scratch import ScratchDirectory
@@ -28,6 +30,7 @@ _Result = TypeVar("_Result")
 MAX_OUTPUT_LENGTH = 1_000_000
 _MAX_TOTAL_LENGTH = 200_000_000
 _MAX_TOTAL_SECONDS = 60
+_BATCH_SIZE = 50
 
 
 class TemplateError(Exception):
@@ -46,6 +49,8 @@ class Dialect(NamedTuple):
     delimiters: tuple[str, str] = ("{{", "}}")
     functions: tuple[tuple[str, str], ...] = ()
     """The controller's own functions, each with its replacement."""
+    is_cacheable: bool = False
+    """Whether output may be written to disk, because the controller never templates Secrets."""
 
 
 class _Job(NamedTuple):
@@ -65,9 +70,19 @@ class GoTemplateEngine:
     `run` repeats the call after evaluating the queued templates.
     """
 
-    def __init__(self, find_helm: Callable[[], HelmRenderer] = _reject_helm) -> None:
-        """Store a function that returns Helm or raises RendererUnavailableError."""
+    def __init__(
+        self,
+        find_helm: Callable[[], HelmRenderer] = _reject_helm,
+        cache: Cache = NO_CACHE,
+        identify: Callable[[], str] = str,
+    ) -> None:
+        """Store a function that returns Helm or raises RendererUnavailableError.
+
+        `identify` returns the identity of Helm and of this code, for cache keys.
+        """
         self._find_helm = find_helm
+        self._cache = cache
+        self._identify = identify
         self._queue: dict[_Job, None] = {}
         self._outputs: dict[_Job, list[str] | str] = {}
         self._seconds = 0.0
@@ -92,7 +107,7 @@ class GoTemplateEngine:
         job = _Job(tuple(templates), dialect, json.dumps(data, default=dict))
         if job not in self._outputs:
             self._length += len(job.data)
-            if self._seconds > _MAX_TOTAL_SECONDS or self._length > _MAX_TOTAL_LENGTH:
+            if self._is_spent:
                 raise TemplateError("the Go templates of this repository exceed 60 s or 200 MB")
             self._queue[job] = None
             raise _PendingError
@@ -101,26 +116,68 @@ class GoTemplateEngine:
             raise TemplateError(output)
         return output
 
+    @property
+    def _is_spent(self) -> bool:
+        return self._seconds > _MAX_TOTAL_SECONDS or self._length > _MAX_TOTAL_LENGTH
+
     def _evaluate_queue(self) -> None:
-        jobs, self._queue = list(self._queue), {}
+        groups = defaultdict(list)
+        for job in self._queue:
+            if self._is_spent:
+                break
+            if (cached := self._cache.get(self._build_key(job))) is not None:
+                self._record(job, cached)
+            else:
+                groups[job[:2]].append(job)
+        self._queue = {}
+        batches = [
+            jobs[start : start + _BATCH_SIZE]
+            for jobs in groups.values()
+            for start in range(0, len(jobs), _BATCH_SIZE)
+        ]
         try:
-            helm = self._find_helm()
+            while batches and not self._is_spent:
+                batches = [[job] for job in self._evaluate_batches(batches, self._find_helm())]
         except RendererUnavailableError as error:
-            self._outputs.update(dict.fromkeys(jobs, str(error)))
-            return
-        with ScratchDirectory() as name:
+            self._outputs.update({job: str(error) for jobs in batches for job in jobs})
+
+    def _evaluate_batches(
+        self, batches: Sequence[Sequence[_Job]], helm: HelmRenderer
+    ) -> list[_Job]:
+        """Render each batch at once. Return the jobs that failed together, to be retried alone."""
+        failed: list[_Job] = []
+        with ScratchDirectory() as directory:
             charts = {
-                key: _write_chart(Path(name, str(number)), *key)
-                for number, key in enumerate({job[:2] for job in jobs})
+                key: _write_chart(directory / str(number), *key)
+                for number, key in enumerate({jobs[0][:2] for jobs in batches})
             }
-            requests = [_build_request(charts[job[:2]], job.data) for job in jobs]
-            responses = get_runner(helm)(helm.command, Path(name), requests, DEFAULT_LIMITS)
-            for job, response in zip(jobs, responses, strict=True):
-                self._outputs[job] = _parse_response(response, len(job.templates))
+            requests = [_build_request(charts[jobs[0][:2]], jobs) for jobs in batches]
+            responses = get_runner(helm)(helm.command, directory, requests, DEFAULT_LIMITS)
+            for jobs, response in zip(batches, responses, strict=True):
                 self._seconds += response.seconds
-                self._length += sum(map(len, response.templates.values()))
-                if self._seconds > _MAX_TOTAL_SECONDS or self._length > _MAX_TOTAL_LENGTH:
+                count = len(jobs[0].templates)
+                output = _parse_response(response, count * len(jobs))
+                if isinstance(output, list):
+                    for number, job in enumerate(jobs):
+                        self._record(job, output[number * count : (number + 1) * count])
+                        if job.dialect.is_cacheable:
+                            self._cache.put(self._build_key(job), self._outputs[job])
+                elif len(jobs) > 1:
+                    failed += jobs
+                else:
+                    self._outputs[jobs[0]] = output
+                    if response.cacheable and jobs[0].dialect.is_cacheable:
+                        self._cache.put(self._build_key(jobs[0]), output)
+                if self._is_spent:
                     break
+        return failed
+
+    def _record(self, job: _Job, output: list[str] | str) -> None:
+        self._outputs[job] = output
+        self._length += sum(map(len, output))
+
+    def _build_key(self, job: _Job) -> str:
+        return json.dumps([self._identify(), job])
 
 
 def gather(function: Callable[[_Item], _Result], items: Iterable[_Item]) -> list[_Result]:
@@ -233,7 +290,9 @@ def _write_chart(directory: Path, templates: Sequence[str], dialect: Dialect) ->
         f'{{{{ include "slug" (dict "text" . "length" {length} "smart" {smart}) }}}}{{{{ end }}}}'
         for name, length, smart in set(_SLUG_CALL.findall("".join(files.values())))
     )
-    files["output.yaml"] = "{{ $data := mustFromJson .Values.data }}output: x" + outputs
+    files["output.yaml"] = (
+        "output: x{{ range .Values.data }}{{ $data := mustFromJson . }}" + outputs + "{{ end }}"
+    )
     (directory / "templates").mkdir(parents=True)
     (directory / "Chart.yaml").write_text("apiVersion: v2\nname: t\nversion: 1.0.0\n", "utf-8")
     for name, text in files.items():
@@ -241,7 +300,8 @@ def _write_chart(directory: Path, templates: Sequence[str], dialect: Dialect) ->
     return str(directory)
 
 
-def _build_request(chart: str, data: str) -> HelmRequest:
+def _build_request(chart: str, jobs: Sequence[_Job]) -> HelmRequest:
+    data = [job.data for job in jobs]
     return HelmRequest(chart, json.dumps({"data": data}), "t", "default", "1.30.0", (), False)
 
 

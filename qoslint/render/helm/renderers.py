@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import re
 import sys
 from collections.abc import Callable, Iterator, Sequence
@@ -158,7 +157,7 @@ def run_executable(
     command: Sequence[str], checkout: Path, requests: Sequence[HelmRequest], limits: ProcessLimits
 ) -> Iterator[HelmResponse]:
     """Run one `helm template` per request, in parallel, and yield the responses in order."""
-    with ThreadPoolExecutor(os.cpu_count()) as pool:
+    with ThreadPoolExecutor(process.count_workers()) as pool:
         yield from pool.map(partial(_run_helm_template, command, checkout, limits), requests)
 
 
@@ -180,7 +179,11 @@ def _run_helm_template(
     if result.exceeded is not None:
         return HelmResponse({}, f"Helm {result.exceeded}", seconds=elapsed)
     if result.status != 0:
-        reason = stderr or f"Helm exited with status {result.status}"
+        # The warnings before the error contain temporary paths and values.
+        reason = (
+            stderr[max(f"\n{stderr}".find("\nError: "), 0) :]
+            or f"Helm exited with status {result.status}"
+        )
         return HelmResponse({}, reason, seconds=elapsed, cacheable=result.status > 0)
     output = result.stdout.decode(errors="replace")
     return HelmResponse(split_by_template(output), seconds=elapsed)

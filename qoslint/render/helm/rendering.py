@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from pathlib import Path
 
-from qoslint.core.process import DEFAULT_LIMITS, MIB, ProcessLimits
+from qoslint.core.process import DEFAULT_LIMITS, MIB, ProcessLimits, count_workers
 from qoslint.render.errors import FileLine, RenderError
 from qoslint.render.helm import renderers
 from qoslint.render.helm.capabilities import find_absent_apis, find_tested_groups
@@ -206,8 +206,9 @@ def _count_bytes(tree: ChartTree | RenderError) -> int:
 def _run_requests(
     checkout: Path, requests: Sequence[HelmRequest], renderer: HelmRenderer, limits: ProcessLimits
 ) -> Sequence[HelmResponse]:
-    """Run the requests, in two processes if there are enough of them."""
-    half = len(requests) // 2 if len(requests) >= _MIN_PARALLEL_REQUESTS else 0
+    """Run the requests. The SDK renders serially, so it gets two processes for a large batch."""
+    is_split = renderer.name == "embedded" and count_workers() > 1
+    half = len(requests) // 2 if is_split and len(requests) >= _MIN_PARALLEL_REQUESTS else 0
     halves = [part for part in (requests[:half], requests[half:]) if part]
     with ThreadPoolExecutor(2) as pool:
         responses = pool.map(

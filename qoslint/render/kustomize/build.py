@@ -11,15 +11,15 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
+from qoslint.core.errors import raise_if_disk_full
 from qoslint.core.process import DEFAULT_LIMITS, ProcessLimits, ProcessResult
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize import documents as kustomize_documents
 from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
 from qoslint.render.kustomize.helm_command import (
-    RECORD_DIR_VARIABLE,
+    ChartInflater,
     InflatedTemplate,
-    read_inflated_templates,
 )
 from qoslint.render.kustomize.inputs import (
     BuildInputs,
@@ -79,8 +79,7 @@ def parse_build_error(
     )
     missing = _MISSING_FILE.search(stderr)
     message = f"'{missing[1]}' does not exist" if missing else stderr
-    # An inflated chart may have hit a resource limit, which is not reproducible.
-    cacheable = result.status > 0 and overlay.helm_command is None
+    cacheable = result.status > 0 and "no space left" not in stderr.lower()
     return RenderError(
         " ".join(message.split())[:_MAX_MESSAGE_LENGTH], *position, cacheable=cacheable
     )
@@ -297,20 +296,22 @@ def run_build(
         overlay_path = os.path.relpath(checkout.resolve() / overlay.directory, wrapper)
         content = {"resources": [overlay_path], **_build_wrapper_fields(checkout, overlay)}
         (wrapper / "kustomization.yaml").write_text(json.dumps(content), "utf-8")
-        record_dir = wrapper / "helm"
-        record_dir.mkdir()
+        inflater = ChartInflater(wrapper, checkout)
         arguments = (*_build_flags(overlay), str(wrapper))
         try:
-            result = run_kustomize(
-                renderer, arguments, wrapper, limits, {RECORD_DIR_VARIABLE: str(record_dir)}
-            )
+            with inflater.serve(overlay.helm_command) as environment:
+                result = run_kustomize(renderer, arguments, wrapper, limits, environment)
         except OSError as error:
+            raise_if_disk_full(error)
             file = find_kustomization_file(checkout, overlay.directory)
             raise RenderError(f"cannot run {renderer.command[0]}: {error}", file) from error
         if result.status != 0:
-            raise parse_build_error(result, sandbox, overlay)
-        inflated = read_inflated_templates(record_dir)
-    return KustomizeOutput(result.stdout.decode("utf-8", "replace"), str(wrapper), inflated)
+            failure = parse_build_error(result, sandbox, overlay)
+            failure.cacheable &= inflater.is_reproducible
+            raise failure
+    return KustomizeOutput(
+        result.stdout.decode("utf-8", "replace"), str(wrapper), inflater.templates
+    )
 
 
 def _build_wrapper_fields(checkout: Path, overlay: Overlay) -> dict[str, object]:
@@ -328,5 +329,5 @@ def _build_flags(overlay: Overlay) -> tuple[str, ...]:
     if overlay.load_restrictor_none:
         options.append("--load-restrictor=LoadRestrictionsNone")
     if overlay.helm_command is not None:
-        options += ["--enable-helm", f"--helm-command={overlay.helm_command}"]
+        options += ["--enable-helm", f"--helm-command={overlay.helm_command.script}"]
     return tuple(options)

@@ -1,26 +1,40 @@
 """A `helm` shim that lets Kustomize inflate charts with qoslint's Helm renderer.
 
 Kustomize calls `version`, `template` and, for a chart that is not vendored, `pull`, which the shim
-rejects (api/internal/builtins HelmChartInflationGenerator.go).
+rejects (api/internal/builtins HelmChartInflationGenerator.go). The shim is a shell script that
+passes `template` to a thread of this process, which is much faster than starting Python.
 """
 
 from __future__ import annotations
 
-import json
-import shlex
-import sys
+import os
+from argparse import ArgumentParser, Namespace
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from pathlib import Path
-from typing import NamedTuple
+from typing import IO, NamedTuple, NoReturn
 
-from qoslint.render.records import HelmRenderer
-from qoslint.source.document import load_yaml
-from qoslint.source.loader import YamlError
+from qoslint.render.errors import RenderError
+from qoslint.render.helm.rendering import render_charts, strip_hooks
+from qoslint.render.records import ChartSpec, HelmCommand, HelmRenderer, ValuesLayer
 
-RECORD_DIR_VARIABLE = "QOSLINT_HELM_RECORD"
-"""The environment variable for the directory where the shim records template output."""
+_DEFAULT_RELEASE = "release-name"
+"""The default of `helm template`."""
 
-_IMPORT_ROOT = Path(__file__).resolve().parents[3]
-_BOOTSTRAP = "import sys; sys.path.insert(0, sys.argv[1]); from {} import main; main(sys.argv[2:])"
+_SCRIPT = r"""#!/bin/sh
+case "$1 $2" in
+  "version -c") echo v3.19.0 ;; # Kustomize before 5.8 passes -c and accepts only Helm 3.
+  "version "*) echo v{version} ;;
+  "template "*)
+    cd "$QOSLINT_HELM" && printf '%s\0' "$@" > arguments || exit 1
+    echo > request
+    read -r status < response
+    if [ "$status" = 0 ]; then command -p cat output; else command -p cat output >&2; exit 1; fi
+    ;;
+  *) echo "the chart is not vendored" >&2; exit 1 ;;
+esac
+"""
 
 
 class InflatedTemplate(NamedTuple):
@@ -31,42 +45,115 @@ class InflatedTemplate(NamedTuple):
     text: str
 
 
-def write_helm_command(
-    directory: Path, renderer: HelmRenderer, kubernetes: str, seconds: int = 20
-) -> Path:
-    """Write the shim to `directory` and return its path, for `Overlay.helm_command`.
-
-    `kubernetes` is the default version passed to charts. `seconds` must be below the build's time
-    limit, so that Helm never outlives the build.
-    """
-    config_file = directory / "helm.json"
-    config_file.write_text(
-        json.dumps({"renderer": renderer, "kubernetes": kubernetes, "seconds": seconds}), "utf-8"
-    )
-    module = f"{__package__}.helm_child"
-    command = [
-        sys.executable,
-        "-I",
-        "-c",
-        _BOOTSTRAP.format(module),
-        str(_IMPORT_ROOT),
-        str(config_file),
-    ]
+def write_helm_command(directory: Path, renderer: HelmRenderer, kubernetes: str) -> HelmCommand:
+    """Write the shim to `directory`. `kubernetes` is the default version passed to charts."""
     script = directory / "helm"
-    script.write_text(f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n', "utf-8")
+    script.write_text(_SCRIPT.format(version=renderer.version), "utf-8")
     script.chmod(0o700)
-    return script
+    return HelmCommand(script, renderer, kubernetes)
 
 
-def read_inflated_templates(directory: Path) -> list[InflatedTemplate]:
-    """Return the templates that the shim recorded during one build."""
-    templates: list[InflatedTemplate] = []
-    for path in sorted(directory.iterdir()):
+class ChartInflater:
+    """The server for the shim's requests during one build."""
+
+    def __init__(self, directory: Path, checkout: Path) -> None:
+        """Exchange files in `directory`. Only files in it and in `checkout` are read."""
+        self._directory = directory
+        self._checkout = checkout
+        self.templates: list[InflatedTemplate] = []
+        self.is_reproducible = True
+        """False after a chart fails in a way that may not recur, such as a timeout."""
+
+    @contextmanager
+    def serve(self, command: HelmCommand | None) -> Iterator[dict[str, str]]:
+        """Answer requests until the context exits. Yield the environment for Kustomize."""
+        if command is None:
+            yield {}
+            return
+        with (
+            self._open_pipe("request") as requests,
+            self._open_pipe("response") as responses,
+            ThreadPoolExecutor(1) as pool,
+        ):
+            server = pool.submit(self._answer_requests, command, requests, responses)
+            try:
+                yield dict.fromkeys(("QOSLINT_HELM", "TMPDIR"), str(self._directory))
+            finally:
+                requests.write(b"q")
+            server.result()
+
+    def _open_pipe(self, name: str) -> IO[bytes]:
+        os.mkfifo(self._directory / name)
+        return (self._directory / name).open("r+b", buffering=0)  # Neither side blocks on opening.
+
+    def _answer_requests(
+        self, command: HelmCommand, requests: IO[bytes], responses: IO[bytes]
+    ) -> None:
         try:
-            record = load_yaml(path.read_text("utf-8"))
-        except (OSError, YamlError):
-            continue
-        if isinstance(record, dict):
-            chart = Path(str(record.get("chart")))
-            templates += [InflatedTemplate(chart, *entry) for entry in record.get("templates", ())]
-    return templates
+            while requests.read(1) == b"\n":
+                options = os.fsdecode((self._directory / "arguments").read_bytes()).split("\0")
+                try:
+                    status, text = b"0\n", self._inflate(command, _parse_arguments(options[1:-1]))
+                except (ValueError, OSError) as error:
+                    status, text = b"1\n", f"{error}\n"
+                (self._directory / "output").write_text(text, "utf-8", "replace")
+                responses.write(status)
+        finally:
+            responses.write(b"1\n")  # After an exception, the shim is still waiting.
+
+    def _resolve(self, name: str) -> Path:
+        path = (self._directory / name).resolve()
+        if not any(map(path.is_relative_to, (self._checkout, self._directory))) or path.is_fifo():
+            raise ValueError("a chart or values file is outside the repository")
+        return path
+
+    def _inflate(self, command: HelmCommand, arguments: Namespace) -> str:
+        """Return the output of `helm template`, or raise ValueError."""
+        *release, directory = arguments.names
+        chart = self._resolve(directory)
+        if not (chart / "Chart.yaml").is_file():
+            raise ValueError(f"no chart found in {chart.name}")
+        spec = ChartSpec(
+            "",
+            release[0] if release else _DEFAULT_RELEASE,
+            arguments.namespace,
+            arguments.kube_version.removeprefix("v") or command.kubernetes,
+            tuple(
+                ValuesLayer(path.name, path.read_text("utf-8"))
+                for path in map(self._resolve, arguments.values)
+            ),
+            api_versions=tuple(arguments.api_versions),
+            skip_crds=not arguments.include_crds,
+            skip_tests=arguments.skip_tests,
+        )
+        (result,) = render_charts(chart, [spec], command.renderer)
+        if isinstance(result, RenderError) or result.omitted:
+            # Kustomize does not build dependencies.
+            error = result if isinstance(result, RenderError) else result.omitted[0]
+            self.is_reproducible = error.cacheable
+            raise ValueError(f"{chart.name}/{error.file}:{error.line}: {error.message}")
+        output = []
+        for name, file, _, original in result.templates:
+            text = strip_hooks(original, only_tests=False) if arguments.no_hooks else original
+            self.templates.append(InflatedTemplate(chart, file, text))
+            output.append(f"---\n# Source: {name}\n{text.removeprefix('---')}\n")
+        return "".join(output)
+
+
+class _Parser(ArgumentParser):
+    def error(self, message: str) -> NoReturn:
+        raise ValueError(f"helm template: {message}")
+
+
+def _parse_arguments(options: Sequence[str]) -> Namespace:
+    """Parse the options of `helm template` (api/types/helmchartargs.go AsHelmArgs)."""
+    parser = _Parser(prog="helm template", allow_abbrev=False, add_help=False)
+    parser.add_argument("names", nargs="+")
+    parser.add_argument("--namespace", default="default")
+    parser.add_argument("--name-template", default="")
+    parser.add_argument("--values", "-f", action="append", default=[])
+    parser.add_argument("--api-versions", "-a", action="append", default=[])
+    parser.add_argument("--kube-version", default="")
+    for flag in ("generate-name", "include-crds", "skip-tests", "no-hooks", "debug", "devel"):
+        parser.add_argument(f"--{flag}", action="store_true")
+    return parser.parse_intermixed_args(list(options))

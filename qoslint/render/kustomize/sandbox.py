@@ -46,6 +46,7 @@ class BuildSandbox:
         document = inputs.kustomizations.get(overlay.directory)
         default = posixpath.join(overlay.directory, "kustomization.yaml")
         self._kustomization = document.source.path if document is not None else default
+        self._directories: set[Path] = set()
         self._changed: set[str] = set()
         self._fetched = inputs.fetched
         self._omissions: defaultdict[str, list[Omission]] = defaultdict(list)
@@ -105,7 +106,9 @@ class BuildSandbox:
             with _ignore_invalid_path():
                 original, copy = self.root / item.path, self._prepare_path(item.build_path)
                 if original.is_dir():
-                    shutil.copytree(self.checkout / item.path, copy, dirs_exist_ok=True)
+                    source = self.checkout / item.path
+                    for file in filter(Path.is_file, source.rglob("*")):
+                        self._link(file, f"{item.build_path}/{file.relative_to(source)}")
                 else:
                     shutil.copyfile(original, copy)
         if item.reference:
@@ -126,13 +129,24 @@ class BuildSandbox:
 
     def _prepare_path(self, file: str) -> Path:
         target = self.root / file
-        target.parent.mkdir(parents=True, exist_ok=True)
+        if target.parent not in self._directories:
+            target.parent.mkdir(parents=True, exist_ok=True)
+            self._directories.add(target.parent)
+        if target.is_file():
+            target.unlink()  # Writing to a hard link would change the checkout.
         return target
+
+    def _link(self, source: Path, file: str) -> None:
+        target = self._prepare_path(file)
+        try:
+            target.hardlink_to(source)
+        except OSError:
+            shutil.copyfile(source, target)
 
     def _copy_file(self, file: str) -> None:
         source = self.checkout / file
         if source.is_file() and not source.is_symlink():
-            shutil.copyfile(source, self._prepare_path(file))
+            self._link(source, file)
         elif (self.root / file).is_file():
             (self.root / file).unlink()
 

@@ -101,7 +101,7 @@ def compute_cache_key(
     renderer = context.renderers.kustomize_fingerprint if target.post_renderers else ""
     variables = None if target.variables is None else dict(target.variables)
     key_parts = [
-        _hash_own_code(),
+        hash_own_code(),
         _hash_kind_filter(context.kind_filter),
         spec_parts,
         [post_renderers, renderer],
@@ -135,7 +135,7 @@ def _hash_kind_filter(kind_filter: KindFilter) -> str:
 
 
 @cache
-def _hash_own_code() -> str:
+def hash_own_code() -> str:
     """Hash the rendering code, since the version does not change during development."""
     digest = hashlib.sha256()
     package_files = (

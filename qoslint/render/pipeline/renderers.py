@@ -19,7 +19,7 @@ from qoslint.render.kustomize import renderers as kustomize_renderers
 from qoslint.render.kustomize.helm_command import write_helm_command
 from qoslint.render.options import RenderOptions
 from qoslint.render.packages import HELM, KUSTOMIZE, RendererPackage
-from qoslint.render.records import HelmRenderer
+from qoslint.render.records import HelmCommand, HelmRenderer
 
 
 class Renderers:
@@ -55,7 +55,7 @@ class Renderers:
         )
 
     @cached_property
-    def helm_command(self) -> Path:
+    def helm_command(self) -> HelmCommand:
         """The `--helm-command` for Kustomize. Raises RendererUnavailableError."""
         self._scratch = ScratchDirectory()
         return write_helm_command(self._scratch.path, self.helm, self.kubernetes)

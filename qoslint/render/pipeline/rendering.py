@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
 from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.process import count_workers
 from qoslint.render.errors import RenderError, RendererUnavailableError
 from qoslint.render.gitops.argocd.sources import iter_deployed_files
 from qoslint.render.gitops.repository import LocalRepository
@@ -20,7 +21,6 @@ from qoslint.render.pipeline.checkout import Checkout, CopyLimitError
 from qoslint.render.pipeline.context import RenderContext
 from qoslint.render.pipeline.post_rendering import post_render_and_parse
 from qoslint.render.pipeline.source_maps import (
-    MAX_PARALLEL_BUILDS,
     ChartSourceMap,
     FileSourceMap,
     InlineSourceMap,
@@ -67,7 +67,7 @@ def _build_overlays(
         else:
             prepared.append(candidate)
     source_map = OverlaySourceMap(context.checkout, renderer, {})
-    with ThreadPoolExecutor(MAX_PARALLEL_BUILDS) as pool:
+    with ThreadPoolExecutor(count_workers()) as pool:
         outputs = pool.map(lambda job: _try_build(job.overlay, renderer, context), prepared)
         for job, output in zip(prepared, outputs, strict=True):
             if isinstance(output, RenderError):

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from qoslint.core.findings import FieldPart, Location
+from qoslint.core.process import count_workers
 from qoslint.core.span import FILE_START, FieldPath, format_field_path, get_at_path, get_line_span
 from qoslint.render.helm.sourcemap import locations as helm_locations
 from qoslint.render.helm.sourcemap.template_lines import guess_template_span
@@ -75,9 +76,6 @@ class InlineSourceMap:
         return location._replace(exact=False)
 
 
-MAX_PARALLEL_BUILDS = 2
-
-
 class TemplateOutput(NamedTuple):
     """The output of one chart template, with the render that produced it."""
 
@@ -138,7 +136,7 @@ class ChartSourceMap:
             location = Location(location.remote_file, FILE_START, exact=False)
         if origin.key and (
             is_mounted(location.file)
-            or (is_mounted(origin.template.file) and not origin.location.exact)
+            or (is_mounted(origin.template_file) and not origin.location.exact)
         ):
             return location._replace(values_key=format_field_path(origin.key))
         return location
@@ -182,7 +180,7 @@ class OverlaySourceMap:
         by_source: dict[str, list[LocationQuery]] = {}
         for query in queries:
             by_source.setdefault(query.document.source.id, []).append(query)
-        with ThreadPoolExecutor(MAX_PARALLEL_BUILDS) as pool:
+        with ThreadPoolExecutor(count_workers()) as pool:
             located = pool.map(self._locate_in_build, by_source, by_source.values())
             iterators = {
                 key: iter(locations) for key, locations in zip(by_source, located, strict=True)

@@ -13,6 +13,7 @@ INHERITED_KEYS = ("kubernetes", "featureGates", "nodes", "injectors")
 ARGO_CD_FIELDS = {"destination": "prod", "labels": {"env": "prod"}, "annotations": {"a": "b"}}
 CONFIG = """\
 kubernetes: "1.35"
+helmVersion: 4.2.3
 featureGates: {PodLevelResources: false}
 nodes: [nodes/small.yaml, eks/m5.large, {name: big, capacity: {memory: 8Gi}, kubeletConfig: k.yaml}]
 clusters:

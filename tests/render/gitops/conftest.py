@@ -21,7 +21,7 @@ from qoslint.render.target import RenderTarget, UnresolvedTarget
 from qoslint.source.document import Document, Source, parse_documents
 
 ORIGIN = "https://github.com/acme/deploy"
-ENGINE = GoTemplateEngine(cache(lambda: find_helm_renderer("embedded", Path("/nowhere"))))
+ENGINE = GoTemplateEngine(cache(lambda: find_helm_renderer("auto", Path("/nowhere"))))
 
 Resolution = RenderTarget | UnresolvedTarget | Notice
 Resolve = Callable[..., list[Resolution]]

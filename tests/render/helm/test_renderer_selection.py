@@ -113,3 +113,11 @@ def test_output_is_split_by_source_comment(tmp_path):
         "web/templates/a.yaml": "a: 1\n---\na: 2\n",
         "web/templates/b.yaml": "# Source: other\nb: 1\n",
     }
+
+
+def test_warnings_are_not_part_of_the_error(tmp_path):
+    script = "echo 'level=WARN msg=deprecated' >&2; echo 'Error: broken' >&2; exit 1"
+    renderer = HelmRenderer("path", "4.0.0", ("/bin/sh", "-c", script))
+    write_files(tmp_path, {"web/Chart.yaml": "apiVersion: v2\nname: web\nversion: 0.1.0\n"})
+    [error] = render_charts(tmp_path, [ChartSpec("web", "web", "n", "1.36")], renderer)
+    assert error.message == "chart web: broken"

@@ -69,7 +69,7 @@ def read_kustomizations(root):
 
 @pytest.fixture(scope="module")
 def kubectl():
-    return find_kustomize_renderer("embedded", OVERLAYS)
+    return find_kustomize_renderer("auto", OVERLAYS)
 
 
 @pytest.fixture(scope="module")
@@ -97,7 +97,7 @@ def test_sample_overlays_match_binary(directory, program, kubectl):
 
 @pytest.mark.parametrize("program", PROGRAMS)
 def test_inflated_charts_match_binary(program, kubectl, tmp_path):
-    helm = find_helm_renderer("embedded", OVERLAYS)
+    helm = find_helm_renderer("auto", OVERLAYS)
     assert not isinstance(helm, str)
     overlay = Overlay("prod", helm_command=write_helm_command(tmp_path, helm, "1.36"))
     built = build_overlay(OVERLAYS / "charts", overlay, kubectl)

@@ -33,7 +33,7 @@ IDENTITY_PATHS = (("kind",), ("apiVersion",), ("metadata", "name"))
 
 @pytest.fixture(scope="module")
 def kubectl():
-    return find_kustomize_renderer("embedded", ROOT)
+    return find_kustomize_renderer("auto", ROOT)
 
 
 @pytest.fixture(scope="module")
@@ -311,7 +311,7 @@ def test_controller_additions_map_to_gitops_object(repository, kubectl):
 
 
 def test_inflated_chart_maps_to_values_templates_and_patches(kubectl, tmp_path):
-    helm = find_helm_renderer("embedded", CHARTS)
+    helm = find_helm_renderer("auto", CHARTS)
     assert not isinstance(helm, str)
     overlay = Overlay("prod", helm_command=write_helm_command(tmp_path, helm, "1.36"))
     built = build_overlay(CHARTS, overlay, kubectl)

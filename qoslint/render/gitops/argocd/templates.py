@@ -76,7 +76,7 @@ class TemplateEvaluator(NamedTuple):
         """Render every string in a value, including keys, or raise TemplateError."""
         templates = [text for text in dict.fromkeys(iter_scalars(value)) if "{{" in text]
         if self.go_template:
-            dialect = Dialect(self.strict, functions=_FUNCTIONS)
+            dialect = Dialect(self.strict, functions=_FUNCTIONS, is_cacheable=True)
             outputs = self.engine.render(templates, parameters, dialect)
         else:
             outputs = [_render_fast_template(text, parameters) for text in templates]

@@ -16,41 +16,51 @@ from qoslint.render.helm.sourcemap import sentinels
 from qoslint.render.helm.sourcemap.sentinels import CandidateKey, ValueSentinel
 from qoslint.render.helm.sourcemap.trials import (
     TrialBudget,
-    TrialOutput,
     TrialRender,
     TrialTask,
     render_trials,
 )
-from qoslint.render.parsing import get_resource_id
+from qoslint.render.parsing import ResourceId, get_resource_id
 from qoslint.source.document import LocationQuery, load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.stream import split_documents
+
+_Hit = tuple[CandidateKey, tuple[ValueSentinel, ...]]
+"""A candidate, with those of its sentinels that appeared in a field."""
 
 _NUMBER = re.compile(r"[0-9]+")
 
 
 class TrialDocuments:
-    """The output of a trial render. Only documents with a sentinel token are parsed."""
+    """The output of a trial render, parsed on demand."""
 
     def __init__(self, templates: Mapping[str, str], tokens: Collection[str]) -> None:
         """Store the rendered text by template name and the tokens to search for."""
         self.templates = templates
         self.tokens = tokens
-        self._cache: dict[str, list[object]] = {}
+        self.changed = {name for name, text in templates.items() if find_tokens(text, tokens)}
+        self._cache: dict[str, dict[ResourceId, object]] = {}
 
-    def get_documents(self, name: str) -> Sequence[object]:
-        """Return the data of each document of a template that contains a token."""
+    def find_object(self, field: LocationQuery) -> object:
+        """Return the trial's version of the object that has the field, or None."""
+        name = field.document.source.name
         if name not in self._cache:
-            self._cache[name] = list(self._parse_documents(self.templates.get(name, "")))
-        return self._cache[name]
-
-    def _parse_documents(self, text: str) -> Iterator[object]:
-        if not find_tokens(text, self.tokens):
-            return
-        for chunk in split_documents(text):
-            if find_tokens(chunk.text, self.tokens):
+            objects = self._cache[name] = {}
+            for chunk in split_documents(self.templates.get(name, "")):
                 with contextlib.suppress(YamlError):
-                    yield load_yaml(chunk.text)
+                    data = load_yaml(chunk.text)
+                    objects.setdefault(get_resource_id(data), data)
+        return self._cache[name].get(get_resource_id(field.data))
+
+    def is_unchanged(self, field: LocationQuery) -> bool:
+        """Return whether the field keeps its value, or is still absent from the same list item."""
+        data, path = self.find_object(field), field.path
+        item = path[
+            : max((end for end, step in enumerate(path, 1) if isinstance(step, int)), default=0)
+        ]
+        if _get_matching_value(field.data, data, item) is None:
+            return False
+        return _get_matching_value(field.data, data, path) == get_at_path(field.data, path)
 
 
 def find_tokens(value: object, tokens: Collection[str]) -> set[str]:
@@ -64,10 +74,11 @@ def find_tokens(value: object, tokens: Collection[str]) -> set[str]:
 
 def find_tokens_at_field(trial: TrialDocuments, field: LocationQuery) -> set[str]:
     """Return the tokens in the trial's version of a field."""
-    for data in trial.get_documents(field.document.source.name):
-        if get_resource_id(data) == get_resource_id(field.data):
-            return find_tokens(_get_matching_value(field.data, data, field.path), trial.tokens)
-    return set()
+    if field.document.source.name not in trial.changed:
+        return set()
+    return find_tokens(
+        _get_matching_value(field.data, trial.find_object(field), field.path), trial.tokens
+    )
 
 
 def _get_matching_value(original: object, data: object, path: FieldPath) -> object:
@@ -105,7 +116,7 @@ class KeySearchResult(NamedTuple):
 
 
 class KeySearch:
-    """The search for the fields of one render, run on a chart copy in `directory`."""
+    """The search for the fields of one render, run on the chart in `directory`."""
 
     def __init__(
         self,
@@ -125,46 +136,22 @@ class KeySearch:
             zip((field.path for field in fields), self._field_values, strict=True)
         )
         self._candidates = sentinels.find_candidate_keys(prepared, self._merged, paths_and_values)
-        self._unset_candidates = sentinels.find_unset_resource_keys(
-            prepared, self._merged, self._candidates
-        )
         # No single key controls a collection outside `resources`.
         self._traceable = [
-            "resources" in field.path or not isinstance(field_value, dict | list)
-            for field, field_value in zip(fields, self._field_values, strict=True)
+            index
+            for index, (path, value) in enumerate(paths_and_values)
+            if "resources" in path or not isinstance(value, dict | list)
         ]
-        self._hits: list[list[tuple[CandidateKey, tuple[ValueSentinel, ...]]]] = [
-            [] for _ in fields
-        ]
+        self._hits: list[list[_Hit]] = [[] for _ in fields]
 
-    def build_screening_trials(self) -> list[TrialRender]:
-        """Return trials that change all candidates at once, to narrow down the search."""
-        return [self._build_trial(self._candidates), self._build_trial(self._unset_candidates)]
-
-    def run(self, outputs: Sequence[TrialOutput]) -> TrialTask[KeySearchResult]:
-        """Try the candidates that pass screening, then the others if fields remain."""
-        field_tokens = self._find_field_tokens(
-            TrialDocuments(outputs[0], _collect_tokens(self._candidates))
-        )
-        likely = [
-            candidate for candidate in self._candidates if self._is_likely(candidate, field_tokens)
-        ]
-        unset_tokens = self._find_field_tokens(
-            TrialDocuments(outputs[1], _collect_tokens(self._unset_candidates))
-        )
-        likely += [
-            candidate
-            for candidate in self._unset_candidates
-            if _collect_tokens([candidate]) & unset_tokens
-        ]
-        yield from self._try_candidates(likely)
-        tried = {candidate.key for candidate in likely}
-        if any(self._iter_unresolved()):
-            yield from self._try_candidates(
-                [candidate for candidate in self._candidates if candidate.key not in tried]
+    def run(self) -> TrialTask[KeySearchResult]:
+        """Search the known keys, then the unset ones. One render is usually enough."""
+        yield from self._search(self._candidates, self._traceable, is_exhaustive=True)
+        if unresolved := self._filter_unresolved(self._traceable):
+            unset = sentinels.find_unset_resource_keys(
+                self._prepared, self._merged, self._candidates
             )
-        if any(self._iter_unresolved()) and not outputs[1]:
-            yield from self._try_candidates(self._unset_candidates)
+            yield from self._search(unset, unresolved, is_exhaustive=False)
         guessed = frozenset(self._guess_by_value() if self.budget.is_spent else ())
         ordered = (
             sorted(hits, key=partial(_rank_hit, field_value))
@@ -185,47 +172,49 @@ class KeySearch:
             sentinels.apply_sentinels(self._prepared.values, self._merged, values_tried),
         )
 
-    def _find_field_tokens(self, trial: TrialDocuments) -> set[str]:
-        tokens = (
-            find_tokens_at_field(trial, field)
-            for field, is_traceable in zip(self._fields, self._traceable, strict=True)
-            if is_traceable
+    def _search(
+        self, candidates: Sequence[CandidateKey], indexes: Sequence[int], *, is_exhaustive: bool
+    ) -> TrialTask[None]:
+        """Change all candidates at once, then separately for the fields that remain ambiguous."""
+        if not candidates or not indexes:
+            return
+        [output] = yield from render_trials(
+            self.budget, self._prepared, [self._build_trial(candidates)]
         )
-        return set().union(*tokens)
-
-    def _is_likely(self, candidate: CandidateKey, field_tokens: set[str]) -> bool:
-        """Return whether a field contains the candidate's sentinel or has its original value."""
-        scalar_values = [
-            value for value in self._field_values if not isinstance(value, dict | list)
-        ]
-        return any(
-            sentinel.token in field_tokens
-            or (sentinel.original is not None and sentinel.original in scalar_values)
-            for sentinel in candidate.sentinels
+        trial = TrialDocuments(output, _collect_tokens(candidates))
+        ambiguous, likely = [], set()
+        for index in indexes:
+            field, value = self._fields[index], self._field_values[index]
+            hits = _find_hits(candidates, trial, field)
+            is_scalar = value is not None and not isinstance(value, dict | list)
+            if len(hits) == 1 and (not is_scalar or _has_value(hits[0][1], value)):
+                self._hits[index] = hits
+            elif not trial.is_unchanged(field):
+                ambiguous.append(index)
+                likely |= {candidate.key for candidate, _ in hits}
+                likely |= {item.key for item in candidates if _has_value(item.sentinels, value)}
+        yield from self._try_candidates(
+            [item for item in candidates if item.key in likely], ambiguous
         )
+        if self._filter_unresolved(ambiguous) and (is_exhaustive or not output):
+            others = [item for item in candidates if item.key not in likely]
+            yield from self._try_candidates(others, ambiguous)
 
-    def _try_candidates(self, candidates: Sequence[CandidateKey]) -> TrialTask[None]:
+    def _try_candidates(
+        self, candidates: Sequence[CandidateKey], indexes: Sequence[int]
+    ) -> TrialTask[None]:
         """Render each candidate separately and record the fields that it changes."""
         trials = [self._build_trial([item]) for item in candidates]
         outputs = yield from render_trials(self.budget, self._prepared, trials)
         for candidate, output in zip(candidates, outputs, strict=True):
             trial = TrialDocuments(output, _collect_tokens([candidate]))
-            for hits, item, is_traceable in zip(
-                self._hits, self._fields, self._traceable, strict=True
-            ):
-                if not is_traceable:
-                    continue
-                tokens = find_tokens_at_field(trial, item)
-                matched = tuple(
-                    sentinel for sentinel in candidate.sentinels if sentinel.token in tokens
-                )
-                if matched:
-                    hits.append((candidate, matched))
+            for index in indexes:
+                self._hits[index] += _find_hits([candidate], trial, self._fields[index])
 
     def _guess_by_value(self) -> Iterator[int]:
         """Match unresolved fields to the only key with their value, and yield their indexes."""
         for index, field_value in enumerate(self._field_values):
-            matches: list[tuple[CandidateKey, tuple[ValueSentinel, ...]]] = [
+            matches: list[_Hit] = [
                 (candidate, (sentinel,))
                 for candidate in self._candidates
                 for sentinel in candidate.sentinels
@@ -235,24 +224,31 @@ class KeySearch:
                 self._hits[index] = matches
                 yield index
 
-    def _iter_unresolved(self) -> Iterator[LocationQuery]:
-        """Yield the resource fields for which no key has been found."""
-        for field, hits in zip(self._fields, self._hits, strict=True):
-            if "resources" in field.path and not hits:
-                yield field
+    def _filter_unresolved(self, indexes: Iterable[int]) -> list[int]:
+        """Keep the resource fields for which no key has been found."""
+        return [i for i in indexes if "resources" in self._fields[i].path and not self._hits[i]]
+
+
+def _find_hits(
+    candidates: Iterable[CandidateKey], trial: TrialDocuments, field: LocationQuery
+) -> list[_Hit]:
+    tokens = find_tokens_at_field(trial, field)
+    return [
+        (candidate, matched)
+        for candidate in (candidates if tokens else ())
+        if (matched := tuple(item for item in candidate.sentinels if item.token in tokens))
+    ]
+
+
+def _has_value(replaced: Iterable[ValueSentinel], value: object) -> bool:
+    return value is not None and any(sentinel.original == value for sentinel in replaced)
 
 
 def _collect_tokens(candidates: Iterable[CandidateKey]) -> set[str]:
     return {sentinel.token for candidate in candidates for sentinel in candidate.sentinels}
 
 
-def _rank_hit(
-    field_value: object, hit: tuple[CandidateKey, tuple[ValueSentinel, ...]]
-) -> tuple[bool, bool, int]:
+def _rank_hit(field_value: object, hit: _Hit) -> tuple[bool, bool, int]:
     """Prefer keys with the field's value, then existing keys, then shorter ones."""
     candidate, values_tried = hit
-    has_same_value = any(
-        sentinel.original is not None and sentinel.original == field_value
-        for sentinel in values_tried
-    )
-    return (not has_same_value, not candidate.exists, len(candidate.key))
+    return (not _has_value(values_tried, field_value), not candidate.exists, len(candidate.key))

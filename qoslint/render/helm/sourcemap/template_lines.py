@@ -222,18 +222,19 @@ class TemplateLineMap:
         self._line_origins: dict[str, Sequence[TemplateLine | None]] = {}
 
     def build(
-        self, prepared: PreparedChart, output: TrialOutput, budget: TrialBudget
+        self, prepared: PreparedChart, names: set[str], budget: TrialBudget
     ) -> TrialTask[None]:
-        """Fill the map from a marked render, retrying if the markers changed the output."""
-        self._read_markers(output)
-        if self._line_origins.keys() == self._templates.keys():
-            return
-        marked = mark_templates(self._sources, skip_trimmed=True)
-        with copy_chart(prepared, marked, keep_schema=False) as directory:
-            [output] = yield from render_trials(
-                budget, prepared, [TrialRender(directory, prepared.values)]
-            )
-        self._read_markers(output)
+        """Map the named templates with a marked render. Retry if the markers change the output."""
+        previous = None
+        for skip_trimmed in (False, True):
+            if names <= self._line_origins.keys() or budget.is_spent:
+                return
+            marked = mark_templates(self._sources, skip_trimmed=skip_trimmed)
+            if marked != previous:
+                with copy_chart(prepared, marked, keep_schema=False) as directory:
+                    trial = TrialRender(directory, prepared.values)
+                    self._read_markers(*(yield from render_trials(budget, prepared, [trial])))
+            previous = marked
 
     def _read_markers(self, output: TrialOutput) -> None:
         for template in self._templates.values():

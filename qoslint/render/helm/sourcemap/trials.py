@@ -17,8 +17,9 @@ from qoslint.render.helm.rendering import get_runner
 from qoslint.render.helm.values import HelmValues
 from qoslint.render.records import HelmRenderer
 
-MAX_RENDERS = 200
+MAX_RENDERS = 100
 MAX_SECONDS = 10
+_SLOW_STEP_SECONDS = 1
 _BATCH_SIZE = 50
 
 _Result = TypeVar("_Result")
@@ -27,7 +28,8 @@ _Result = TypeVar("_Result")
 class TrialBudget:
     """The remaining renders and seconds for one chart.
 
-    CPU time is counted where available, so that results do not depend on machine load.
+    Ordinary charts are limited by count alone, so their locations do not depend on the machine.
+    CPU time counts only for abnormally slow steps, to bound the cost of a hostile chart.
     """
 
     def __init__(self) -> None:
@@ -42,7 +44,7 @@ class TrialBudget:
 
     def spend(self, seconds: float, renders: int = 0) -> None:
         """Deduct time and renders."""
-        self._seconds -= seconds
+        self._seconds -= seconds if seconds > _SLOW_STEP_SECONDS else 0
         self._renders -= renders
 
 
@@ -82,7 +84,7 @@ def run_trial_tasks(
     waiting: dict[int, TrialRound] = {}
 
     def advance(index: int, outputs: Sequence[TrialOutput] | None) -> None:
-        start_time = time.process_time()
+        start_time = time.thread_time()
         task = tasks[index]
         try:
             trial_round = next(task) if outputs is None else task.send(outputs)
@@ -90,7 +92,7 @@ def run_trial_tasks(
             results[index] = stop.value
         else:
             waiting[index] = trial_round
-            trial_round.budget.spend(time.process_time() - start_time)
+            trial_round.budget.spend(time.thread_time() - start_time)
 
     for index in range(len(tasks)):
         advance(index, None)

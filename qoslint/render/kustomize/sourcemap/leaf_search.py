@@ -164,7 +164,7 @@ class _LeafQuery(NamedTuple):
 
 def _build_query(target: OutputLeaf, value: object) -> _LeafQuery:
     scalar = value if isinstance(value, str | int | float | bool) else str(value)
-    return _LeafQuery(get_last_key(target.path), scalar, _make_comparable(value))
+    return _LeafQuery(get_last_key(target.path), scalar, make_comparable(value))
 
 
 Rebuild: TypeAlias = Callable[[Mapping[InputLeaf, EditValue]], "Sequence[str] | None"]
@@ -184,7 +184,7 @@ class LeafSearch:
         self._by_value: defaultdict[Hashable, list[InputLeaf]] = defaultdict(list)
         self._by_key: defaultdict[str, list[InputLeaf]] = defaultdict(list)
         for leaf in leaves:
-            self._by_value[_make_comparable(leaf.value)].append(leaf)
+            self._by_value[make_comparable(leaf.value)].append(leaf)
             self._by_key[leaf.key].append(leaf)
         self._asserted_values = frozenset(_iter_asserted_values(leaves))
         self.matches: dict[OutputLeaf, InputLeaf] = {}
@@ -202,7 +202,7 @@ class LeafSearch:
                 for query in sorted(queries, key=repr)
                 if not isinstance(query.value, bool)
                 for leaf in tier(query)
-                if not (leaf.is_structural or _make_comparable(leaf.value) in self._asserted_values)
+                if not (leaf.is_structural or make_comparable(leaf.value) in self._asserted_values)
             }
             self._try_candidates(list(candidates), unresolved)
         self._try_individually(self._get_unresolved(targets))
@@ -244,7 +244,7 @@ class LeafSearch:
             if query not in queues:
                 queues[query] = self._rank_candidates(query)
             same_key = [leaf for leaf in queues[query] if leaf.key == query.key][:2]
-            if len(same_key) == 1 and _make_comparable(same_key[0].value) == query.comparable:
+            if len(same_key) == 1 and make_comparable(same_key[0].value) == query.comparable:
                 self.matches[target] = same_key[0]
         for rank in range(_MAX_ROUNDS):
             queries = dict.fromkeys(
@@ -327,7 +327,7 @@ def _iter_asserted_values(leaves: Iterable[InputLeaf]) -> Iterator[object]:
         if leaf.path[-1:] == ("value",):
             operation = get_at_path(leaf.source.document.data, leaf.path[:-1])
             if isinstance(operation, dict) and operation.get("op") == "test":
-                yield _make_comparable(leaf.value)
+                yield make_comparable(leaf.value)
 
 
 def _match_documents(before: Sequence[ResourceId], after: Sequence[ResourceId]) -> dict[int, int]:
@@ -351,7 +351,7 @@ def _match_by_position(before: Sequence[ResourceId], after: Sequence[ResourceId]
     }
 
 
-def _make_comparable(value: object) -> Hashable:
+def make_comparable(value: object) -> Hashable:
     """Return a hashable key that distinguishes 1 from true."""
     if isinstance(value, bool | dict | list):
         return type(value).__name__, bool(value)

@@ -8,7 +8,9 @@ patch that added it.
 from __future__ import annotations
 
 import json
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property, partial
 from pathlib import Path
 
 from qoslint.core.findings import EditValue, FieldPart, Location
@@ -19,14 +21,21 @@ from qoslint.render.kustomize import documents as kustomize_documents
 from qoslint.render.kustomize.build import collect_overlay_inputs, run_build
 from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
 from qoslint.render.kustomize.inputs import BuildInputs
+from qoslint.render.kustomize.kustomization import InputRole
 from qoslint.render.kustomize.renderers import KustomizeRenderer
 from qoslint.render.kustomize.sandbox import BuildSandbox
-from qoslint.render.kustomize.sourcemap.leaf_search import LeafSearch, OutputLeaf, insert_sentinels
+from qoslint.render.kustomize.sourcemap.leaf_search import (
+    LeafSearch,
+    OutputLeaf,
+    insert_sentinels,
+    make_comparable,
+)
 from qoslint.render.kustomize.sourcemap.leaves import (
     ADDITIONS_FILE,
     InputDocument,
     InputLeaf,
     collect_input_leaves,
+    get_last_key,
     iter_leaf_values,
     locate_input_field,
 )
@@ -95,20 +104,22 @@ def locate_overlay_fields(
 ) -> Sequence[Location]:
     """Return the location to edit for each field, relative to the checkout.
 
-    The fields are searched together, which usually takes one additional build.
+    Fields with several possible sources are searched together, usually in one additional build.
     """
     inputs = collect_overlay_inputs(checkout, overlay)
     documents = [item.text for item in kustomize_documents.split_build_output(built.text)]
     sources = _BuildSources(checkout, overlay, inputs, built, documents)
     targets = {target: value for item in fields for target, value in sources.iter_targets(item)}
-    with BuildSandbox(checkout, overlay, inputs) as sandbox:
-        search = LeafSearch(
-            sources.leaves,
-            documents,
-            lambda leaves: _rebuild_with_sentinels(sandbox, sources, leaves, renderer, limits),
-        )
-        search.run(targets)
-    return [sources.locate(item, search.matches) for item in fields]
+    matches = dict(sources.match_unambiguous(targets))
+    if ambiguous := {target: value for target, value in targets.items() if target not in matches}:
+        with BuildSandbox(checkout, overlay, inputs) as sandbox:
+            rebuild = partial(
+                _rebuild_with_sentinels, sandbox, sources, renderer=renderer, limits=limits
+            )
+            search = LeafSearch(sources.leaves, documents, rebuild)
+            search.run(ambiguous)
+        matches |= search.matches
+    return [sources.locate(item, matches) for item in fields]
 
 
 def _rebuild_with_sentinels(
@@ -140,18 +151,64 @@ class _BuildSources:
         documents: Sequence[str],
     ) -> None:
         self.overlay = overlay
-        self.leaves = collect_input_leaves(checkout, inputs, overlay.additions)
-        self.texts = {
-            leaf.source.file: leaf.source.document.source.text
-            for leaf in self.leaves
-            if leaf.source.parent is None
-        }
         self._checkout = checkout
         self._inputs = inputs
         self._built = built
         self._documents = documents
         self._values: dict[int, object] = {}
         self._parsed: dict[str, tuple[Document, ...]] = {}
+
+    @cached_property
+    def leaves(self) -> list[InputLeaf]:
+        """The leaves of all inputs."""
+        return collect_input_leaves(self._checkout, self._inputs, self.overlay.additions)
+
+    @cached_property
+    def texts(self) -> dict[str, str]:
+        """The text of each input that has leaves."""
+        sources = (leaf.source for leaf in self.leaves if leaf.source.parent is None)
+        return {source.file: source.document.source.text for source in sources}
+
+    def match_unambiguous(
+        self, targets: Mapping[OutputLeaf, object]
+    ) -> Iterator[tuple[OutputLeaf, InputLeaf]]:
+        """Match the values that occur only in the object's own manifest, or only in one patch.
+
+        Other manifests cannot be the source, unless something copies values between fields.
+        """
+        files = {
+            file: role for file, role in self._inputs.files.items() if role is not InputRole.BASE
+        }
+        if not targets or self._inputs.charts or InputRole.PLUGIN_CONFIG in files.values():
+            return
+        overrides, replaced_keys = defaultdict(list), set()
+        for leaf in collect_input_leaves(
+            self._checkout, self._inputs._replace(files=files), self.overlay.additions
+        ):
+            if leaf.key == "fieldPaths" and (key := str(leaf.value).split(".")[-1]).isidentifier():
+                replaced_keys.add(key)
+            elif leaf.key == "fieldPaths" or (leaf.key == "op" and leaf.value in ("copy", "move")):
+                return
+            overrides[make_comparable(leaf.value)].append(leaf)
+        for target, value in targets.items():
+            source = self._get_origin_document(target.document)
+            if source is None or not replaced_keys.isdisjoint(target.path):
+                continue
+            root = self._built.origins[target.document].root
+            authored = get_at_path(source.document.data, root)
+            path = translate_path(self.load_built(target.document), target.path, authored)
+            is_complete = len(path) == len(target.path)
+            original = get_at_path(authored, path) if is_complete else None
+            # A renamed list item or a variable can supply the value without containing it here.
+            if "$(" in str(original) or any(
+                isinstance(step, int) for step in target.path[len(path) :]
+            ):
+                continue
+            candidates = [*overrides[make_comparable(value)]]
+            if is_complete and make_comparable(original) == make_comparable(value):
+                candidates.append(InputLeaf(source, (*root, *path), value))
+            if len(candidates) == 1 and candidates[0].key == get_last_key(target.path):
+                yield target, candidates[0]
 
     def load_built(self, document: int) -> object:
         """Return the data of an output document, or None if it is invalid."""

@@ -20,6 +20,7 @@ from qoslint.k8s.api.quantity import ZERO
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, include_context
 from qoslint.model.admission.effective_pod import EvaluatedWorkload, explain_unknown_rank
 from qoslint.model.clusters.expectations import ExpectFits
+from qoslint.model.manifests.workloads import FINISHED, SUPERSEDED
 from qoslint.model.nodes.fit import (
     RequestExcess,
     Requests,
@@ -153,6 +154,7 @@ def _needs_node(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -> bool
         cluster.cluster.is_environment
         and evaluated.workload.object.kind != DAEMON_SET
         and evaluated.workload.replicas != 0
+        and {FINISHED, SUPERSEDED}.isdisjoint(evaluated.workload.tags)
         # A profile that lists its pods describes only part of the cluster.
         and not any(kubelet.node.pods for kubelet in cluster.kubelets)
     )

@@ -21,6 +21,8 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
     Files that are not meant to parse, such as templates, are only counted in the summary.
     """
     ref = FieldRef(ObjectId(document.source.id, document.number, ()), ())
+    is_template = document.source.rendered and "/templates/" in f"/{document.source.name}"
+    subject = "the output of this template" if is_template else "this document"
     if document.reason in _SEVERITY:
         period = "" if document.message.endswith(("!", "?")) else "."
         yield Problem(ref, document.message + period, severity=_SEVERITY[document.reason])
@@ -31,7 +33,7 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
         message = document.message.replace(" is not rendered: it", "", 1)
         yield Problem(ref, f"{message}.", severity=Severity.WARNING, help=REVISION_ADVICE)
     elif document.reason is UnreadReason.UNDEPLOYED:
-        message = f"Cannot parse this document, which is not deployed: {document.message}."
+        message = f"Cannot parse {subject}, which is not deployed: {document.message}."
         yield Problem(ref, message, severity=Severity.WARNING)
     elif document.reason is None:
-        yield Problem(ref, f"Cannot parse this document: {document.message}.")
+        yield Problem(ref, f"Cannot parse {subject}: {document.message}.")

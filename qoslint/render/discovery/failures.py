@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import posixpath
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -10,10 +11,11 @@ from typing import NamedTuple
 from qoslint.core.fields import get_field
 from qoslint.core.findings import OBJECT, Notice
 from qoslint.core.text import format_count, join_truncated
-from qoslint.render.discovery.graph import DeploymentGraph
+from qoslint.render.discovery.graph import DeploymentGraph, is_sample
 from qoslint.render.discovery.result import RenderBatch, TargetStatus
 from qoslint.render.errors import FileLine, RenderError
-from qoslint.render.parsing import UnreadReason
+from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
+from qoslint.render.parsing import ParsedFile, UnreadReason
 from qoslint.render.pipeline.checkout import Checkout
 from qoslint.render.pipeline.context import RenderContext
 from qoslint.render.records import ChartSpec, Overlay
@@ -21,7 +23,7 @@ from qoslint.render.remote.references import is_fetchable
 from qoslint.render.target import CommandSpec, RenderResult, RenderTarget, UnresolvedTarget
 from qoslint.source.remote import RemoteSource, strip_mounts
 
-DEPLOYER_PATTERN = re.compile(
+_DEPLOYER = re.compile(
     r"""kind"?: *["']?(?:Application|FluxInstance)|kustomize\.toolkit\.fluxcd\.io/v"""
 )
 """Matches text, even a template or invalid YAML, that may declare an entry point."""
@@ -99,7 +101,11 @@ def apply_failures(
     unresolved = tuple(item for item in batch.unresolved if not is_optional(item))
     return batch._replace(
         results=tuple(
-            result._replace(failures=()) if is_optional(result.target) else result
+            result._replace(
+                failures=(), parsed_files=tuple(map(mark_undeployed, result.parsed_files))
+            )
+            if is_optional(result.target)
+            else result
             for result in results
             if result.inputs or not is_optional(result.target)
         ),
@@ -145,6 +151,23 @@ def _is_possible_entry(target: RenderTarget, checkout: Checkout) -> bool:
     )
 
 
+def mark_undeployed(parsed: ParsedFile) -> ParsedFile:
+    """Make the parse errors of a text warnings, unless it may be an entry point.
+
+    A broken entry point deploys nothing, so it only looks unused.
+    """
+    if parsed.invalid:
+        source = parsed.invalid[0].source
+        is_kustomization = (
+            not source.rendered and posixpath.basename(source.path) in KUSTOMIZATION_FILE_NAMES
+        )
+        if not is_sample(source.path) and (is_kustomization or _DEPLOYER.search(source.text)):
+            return parsed
+    reason = UnreadReason.UNDEPLOYED
+    invalid = tuple(item._replace(reason=item.reason or reason) for item in parsed.invalid)
+    return parsed._replace(invalid=invalid, reason=parsed.reason and reason)
+
+
 def has_deployer_input(target: RenderTarget, checkout: Checkout) -> bool:
     """Return whether a chart or kustomization appears to contain objects that deploy others."""
     files = (
@@ -152,7 +175,7 @@ def has_deployer_input(target: RenderTarget, checkout: Checkout) -> bool:
         if isinstance(target.spec, Overlay)
         else checkout.list_chart_files(target.directory)
     )
-    return any(DEPLOYER_PATTERN.search(checkout.read_text(file) or "") for file in files)
+    return any(_DEPLOYER.search(checkout.read_text(file) or "") for file in files)
 
 
 def _withhold_dependents(

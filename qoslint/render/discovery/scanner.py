@@ -6,8 +6,7 @@ import posixpath
 from collections.abc import Container, Iterable, Iterator, Mapping
 
 from qoslint.core.progress import stage
-from qoslint.render.discovery.failures import DEPLOYER_PATTERN
-from qoslint.render.discovery.graph import is_sample
+from qoslint.render.discovery.failures import mark_undeployed
 from qoslint.render.discovery.layout import (
     CHART_FILE,
     RepositoryLayout,
@@ -34,7 +33,7 @@ from qoslint.render.parsing import (
     parse_file_bytes,
 )
 from qoslint.render.pipeline.runner import SharedRenders
-from qoslint.source.document import Route, Source
+from qoslint.source.document import Route
 from qoslint.source.exclusion import build_exclude_filter
 from qoslint.source.loader import AliasBudget
 from qoslint.source.paths import PathSet
@@ -162,24 +161,13 @@ def _iter_unused_files(
             *(layer.file for item in batch.unresolved for layer in item.layers),
         )
     )
-    reason = UnreadReason.UNDEPLOYED
     for file, parsed in plain.items():
         if (
             parsed.reason in _UNUSED_IF_UNDEPLOYED
             and batch.graph.is_undeployed(Route(file))
             and not needed.contains(file)
-            # A broken entry point deploys nothing, so it only looks unused.
-            and not (parsed.invalid and _is_possible_entry(parsed.invalid[0].source))
         ):
-            invalid = tuple(item._replace(reason=item.reason or reason) for item in parsed.invalid)
-            yield file, parsed._replace(invalid=invalid, reason=reason)
-
-
-def _is_possible_entry(source: Source) -> bool:
-    is_kustomization = posixpath.basename(source.path) in KUSTOMIZATION_FILE_NAMES
-    return not is_sample(source.path) and bool(
-        is_kustomization or DEPLOYER_PATTERN.search(source.text)
-    )
+            yield file, mark_undeployed(parsed)
 
 
 def _withhold_objects(parsed_file: ParsedFile, reason: UnreadReason) -> ParsedFile:

@@ -569,3 +569,12 @@ def test_applications_that_deploy_each_other(repository, length):
 def test_numbered_cluster_is_named_with_its_parent(repository):
     sync = flux("flux-system", "clusters/prod/01") + pod("a")
     assert list_pods(repository.write({"clusters/prod/01/sync.yaml": sync})) == {"prod/01": "a"}
+
+
+@slow
+def test_invalid_output_is_an_error_only_if_deployed(repository):
+    repository.write(FLEET | chart(pod("x", spec="hostname: a: b")))
+    (finding,) = (item for item in repository.check().findings if item.rule == "QOS901")
+    assert finding.severity is Severity.WARNING
+    assert "the output of this template" in finding.message
+    assert list_rules(repository.write({"argo/x.yaml": app("x", "chart")})) == ["QOS901"]

@@ -8,6 +8,7 @@ sources:
   - https://github.com/Azure/karpenter-provider-azure/blob/352646f5/pkg/consts/consts.go
   # Sizes
   - https://github.com/kubernetes/autoscaler/blob/55c37cd5/cluster-autoscaler/cloudprovider/azure/azure_instance_types.go
+  - https://learn.microsoft.com/azure/virtual-machines/sizes/overview
   # Measurements that memoryOverhead is fitted to
   - https://github.com/2i2c-org/infrastructure/blob/08d7ced1/deployer/src/deployer/dev/commands/generate/resource_allocation/instance_capacities.yaml
 reservation: aks
@@ -59,7 +60,7 @@ families:
   - names: [Standard_D*alds_v7, Standard_D*als_v7]
     sizes: {"2": [2, 4], "4": [4, 8], "8": [8, 16], "16": [16, 32], "32": [32, 64], "48": [48, 96], "64": [64, 128],
       "96": [96, 192], "128": [128, 256], "160": [160, 320]}
-  - names: [Standard_D*ds_v6, Standard_D*s_v6]
+  - names: [Standard_D*ds_v6, Standard_D*ds_v7, Standard_D*s_v6, Standard_D*s_v7]
     sizes: {"2": [2, 8], "4": [4, 16], "8": [8, 32], "16": [16, 64], "32": [32, 128], "48": [48, 192], "64": [64, 256],
       "96": [96, 384], "128": [128, 512], "192": [192, 768]}
   - names: [Standard_D*lds_v6, Standard_D*ls_v6]
@@ -98,6 +99,9 @@ families:
   - names: [Standard_E*ds_v6, Standard_E*s_v6]
     sizes: {"2": [2, 16], "4": [4, 32], "8": [8, 64], "16": [16, 128], "20": [20, 160], "32": [32, 256],
       "48": [48, 384], "64": [64, 512], "96": [96, 768], "128": [128, 1024]}
+  - names: [Standard_E*ds_v7, Standard_E*s_v7]
+    sizes: {"2": [2, 16], "4": [4, 32], "8": [8, 64], "16": [16, 128], "20": [20, 160], "32": [32, 256],
+      "48": [48, 384], "64": [64, 512], "96": [96, 768], "128": [128, 1024], "192": [192, 1536]}
   - names: [Standard_E*i_v5, Standard_E*id_v5, Standard_E*ids_v5, Standard_E*is_v5]
     sizes: {"104": [104, 672]}
   - names: [Standard_E*iads_v5, Standard_E*ias_v5, Standard_E*ibds_v5, Standard_E*ibs_v5]

@@ -150,7 +150,7 @@ spec:
     - name: train
       image: x
       resources:
-        limits: {nvidia.com/gpu: 1}  # ~ QOS104 18-35
+        limits: {nvidia.com/gpu: 1}  # ~ QOS104 18-35, QOS801 18-35
 """)
     assert pod["qosClass"] == "BestEffort"
     assert get_oom_scores(pod) == {"train": 1000}

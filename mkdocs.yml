@@ -38,6 +38,7 @@ nav:
       - guides/flux.md
       - guides/other-tools.md
       - guides/remote-sources.md
+      - guides/renderers.md
   - Clusters:
       - guides/clusters.md
       - guides/nodes.md

@@ -6,10 +6,11 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple, TypeAlias
 
+from qoslint.core.fields import as_mapping
 from qoslint.core.span import get_at_path
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
-from qoslint.model.manifests.objects import KubeObject, as_mapping
+from qoslint.model.manifests.objects import KubeObject
 from qoslint.model.manifests.selectors import (
     LabelOperator,
     LabelRequirements,
@@ -20,9 +21,7 @@ from qoslint.model.manifests.selectors import (
 _PERCENT = re.compile(r"(\d{1,6})%")
 
 
-def get_scaled_value_from_int_or_percent(
-    value: object, total: int, *, round_up: bool
-) -> int | None:
+def _scale_int_or_percent(value: object, total: int, *, round_up: bool) -> int | None:
     """Resolve an integer or a percentage of `total`; return None for anything else.
 
     `staging/src/k8s.io/apimachinery/pkg/util/intstr/intstr.go GetScaledValueFromIntOrPercent`.
@@ -96,14 +95,14 @@ def _narrow_candidates(
     """Return a superset of the selector's matches, using its rarest label."""
     keys = [("", "")]
     for requirement in selector:
-        if requirement.operator is LabelOperator.IN and len(requirement.values) == 1:
+        if requirement.operator == LabelOperator.IN and len(requirement.values) == 1:
             keys.append((requirement.key, requirement.values[0]))
     return min((index.get((namespace, *key), []) for key in keys), key=len)
 
 
 def _is_blocking(field: str, value: object, total: int) -> bool:
     """Apply `pkg/controller/disruption/disruption.go getExpectedPodCount`, which rounds up."""
-    count = get_scaled_value_from_int_or_percent(value, total, round_up=True)
+    count = _scale_int_or_percent(value, total, round_up=True)
     if count is None:
         return False
     return count <= 0 if field == "maxUnavailable" else count >= total
@@ -123,10 +122,10 @@ def needs_surge_pod(deployment: KubeObject, replicas: int) -> bool:
     if strategy.get("type", "RollingUpdate") != "RollingUpdate":
         return False
     rolling = as_mapping(get_at_path(deployment.data, _ROLLING_UPDATE_PATH))
-    surge = get_scaled_value_from_int_or_percent(
+    surge = _scale_int_or_percent(
         rolling.get("maxSurge", _DEFAULT_FENCEPOST), replicas, round_up=True
     )
-    unavailable = get_scaled_value_from_int_or_percent(
+    unavailable = _scale_int_or_percent(
         rolling.get("maxUnavailable", _DEFAULT_FENCEPOST), replicas, round_up=False
     )
     # If both resolve to zero, Kubernetes allows one unavailable pod.

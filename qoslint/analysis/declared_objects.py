@@ -14,7 +14,7 @@ from qoslint.k8s.api.quantity import QuantityError, quantity_from_json
 from qoslint.model.clusters.cluster import Cluster, list_priority_class_names
 from qoslint.model.clusters.spec import ClusterSpec
 from qoslint.model.manifests.kinds import WorkloadKind
-from qoslint.model.manifests.objects import KubeObject
+from qoslint.model.manifests.objects import RESOURCE_LISTS, KubeObject
 from qoslint.model.manifests.placeholders import find_placeholders
 from qoslint.model.manifests.quantities import (
     AuthoredQuantity,
@@ -78,7 +78,7 @@ def build_declared_object(
     return DeclaredObject(obj, *_classify_quantities(quantities), errors, sizes)
 
 
-def build_declared_values(
+def _build_declared_values(
     obj: KubeObject,
     quantities: Sequence[AuthoredQuantity],
     unknown_classes: tuple[PriorityClassReference, ...] = (),
@@ -110,7 +110,6 @@ def _is_invalid_quantity(authored: AuthoredQuantity) -> bool:
     return False
 
 
-_BLOCKS = ("requests", "limits")
 _MAX_VALUES_ENTRIES = 10_000
 
 
@@ -130,9 +129,9 @@ def iter_declared_values(
         for spec in declared:
             if known[spec.name].contains(document.source.route):
                 unknown = tuple(_find_unknown_classes(document.data, known[spec.name]))
-                yield build_declared_values(obj, quantities, unknown), spec.name
+                yield _build_declared_values(obj, quantities, unknown), spec.name
         if not any(known[spec.name].contains(document.source.route) for spec in declared):
-            yield build_declared_values(obj, quantities), ""
+            yield _build_declared_values(obj, quantities), ""
 
 
 def _build_values_object(document: Document) -> KubeObject:
@@ -151,7 +150,7 @@ def _find_quantities(value: object, path: FieldPath) -> Iterator[AuthoredQuantit
     for key, child in _list_children(value):
         child_path = (*path, key)
         if isinstance(child, dict) and str(key).lower().endswith("resources"):
-            for block in _BLOCKS:
+            for block in RESOURCE_LISTS:
                 for resource, amount in _list_children(child.get(block)):
                     # Most charts omit empty values.
                     if not isinstance(amount, dict | list) and amount not in (None, ""):

@@ -11,8 +11,8 @@ import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from qoslint.core.fields import Fields, as_list, as_mapping, as_str
 from qoslint.core.span import FieldPath
-from qoslint.model.manifests.objects import Fields, as_list, as_mapping, as_str
 
 _MAX_TEXT_LENGTH = 20_000
 """Longer arguments and variables are scripts with embedded data, and are skipped."""

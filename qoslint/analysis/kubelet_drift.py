@@ -11,10 +11,9 @@ from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
 from qoslint.k8s.gocompat.duration import parse_duration
 from qoslint.model.nodes.configuration import RESERVATION_FIELDS, NodeConfiguration
-from qoslint.model.nodes.kubelet import Kubelet
+from qoslint.model.nodes.kubelet import EVICTION_HARD, Kubelet
 from qoslint.model.nodes.profile import KubeletField
 
-_HARD = "evictionHard"
 _EVICTION_MAPS = ("evictionSoft", "evictionSoftGracePeriod", "evictionMinimumReclaim")
 _SCALARS = {
     "maxPods": "max_pods",
@@ -67,14 +66,18 @@ def find_kubelet_drift(node: NodeConfiguration, kubelet: Kubelet) -> Iterator[Ku
 
 def _compare_hard_thresholds(node: NodeConfiguration, kubelet: Kubelet) -> Iterator[KubeletDrift]:
     declared = node.configuration.eviction_hard if node.configuration else None
-    if _HARD not in node.fields or node.resources is None or declared is None:
+    if EVICTION_HARD not in node.fields or node.resources is None or declared is None:
         return
     in_file, in_profile = node.resources.eviction_hard, kubelet.resources.eviction_hard
     for signal in sorted({*in_file, *in_profile} if node.is_complete else declared):
         texts = _drop_if_disabled(in_file.get(signal)), _drop_if_disabled(in_profile.get(signal))
         if not _is_equivalent(*texts):
-            ref = node.field_ref(_HARD, signal) if signal in declared else node.field_ref(_HARD)
-            yield KubeletDrift(ref, f"{_HARD} {signal}", *texts)
+            ref = (
+                node.field_ref(EVICTION_HARD, signal)
+                if signal in declared
+                else node.field_ref(EVICTION_HARD)
+            )
+            yield KubeletDrift(ref, f"{EVICTION_HARD} {signal}", *texts)
 
 
 def _drop_if_disabled(text: str | None) -> str:

@@ -12,12 +12,12 @@ from qoslint.k8s.api.workloads import decode_pod_spec
 from qoslint.model.admission.steps import AdmissionStep, build_admission_step
 from qoslint.model.clusters.cluster import Cluster
 from qoslint.model.clusters.scopes import NamespaceScope
+from qoslint.model.manifests.objects import RESOURCE_LISTS
 
 DefaultSlot: TypeAlias = tuple[str, str]
 """A defaulted field: `requests` or `limits`, and a resource name."""
 
-_BOTH = ("requests", "limits")
-_COMPARED = {"min": ("requests",), "max": ("limits",), "maxLimitRequestRatio": _BOTH}
+_COMPARED = {"min": ("requests",), "max": ("limits",), "maxLimitRequestRatio": RESOURCE_LISTS}
 """The container fields that each LimitRange constraint is compared with."""
 
 _BARE_POD = decode_pod_spec({"containers": [{"name": "bare", "image": "bare"}]})

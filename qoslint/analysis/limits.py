@@ -16,10 +16,11 @@ from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.pod import MEMORY, Container, ContainerType, FieldPath, Resources
 from qoslint.k8s.api.pod_resources import pod_limits
 from qoslint.k8s.api.quantity import (
+    NANOS_PER_UNIT,
     ZERO,
     Quantity,
     QuantityFormat,
-    new_quantity,
+    format_bytes,
     quantity_from_nanos,
 )
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
@@ -108,7 +109,7 @@ class Overcommit(NamedTuple):
 
     def exceeds(self, ratio: Quantity) -> bool:
         """Return whether the limits exceed `ratio` times allocatable."""
-        return self.limits.nanos * 10**9 > self.allocatable.nanos * ratio.nanos
+        return self.limits.nanos * NANOS_PER_UNIT > self.allocatable.nanos * ratio.nanos
 
     @property
     def widest_gap(self) -> tuple[NodePod, ResourceBounds] | None:
@@ -167,7 +168,11 @@ def _pack_node(
 
 def _compute_limit_ratio(member: NodePod, features: Features) -> int:
     """Return the ratio of memory limit to request, in billionths."""
-    return _get_memory_limit(member, features) * 10**9 // max(member.requests.get(MEMORY, 0), 1)
+    return (
+        _get_memory_limit(member, features)
+        * NANOS_PER_UNIT
+        // max(member.requests.get(MEMORY, 0), 1)
+    )
 
 
 def _get_memory_limit(member: NodePod, features: Features) -> int:
@@ -196,7 +201,7 @@ class UnreachableLimit(NamedTuple):
     @property
     def usable_text(self) -> str:
         """The usable memory as a canonical quantity."""
-        return new_quantity(self.usable, QuantityFormat.BINARY_SI).canonical()
+        return format_bytes(self.usable)
 
 
 def find_unreachable_limits(cluster: EvaluatedCluster) -> Iterator[UnreachableLimit]:

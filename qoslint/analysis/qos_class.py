@@ -135,7 +135,7 @@ def find_non_qos_resources(evaluation: PodEvaluation) -> Iterator[IgnoredAmount]
             )
 
 
-def find_zero_amounts(evaluation: PodEvaluation) -> Iterator[IgnoredAmount]:
+def _find_zero_amounts(evaluation: PodEvaluation) -> Iterator[IgnoredAmount]:
     """Yield the zero CPU and memory amounts in the blocks that determine the QoS class."""
     for path, container, block in _iter_authored_blocks(evaluation):
         for field, amounts in (("requests", block.requests), ("limits", block.limits)):
@@ -153,7 +153,7 @@ def find_significant_zeros(
     The class is None if removing them changes nothing. The zeros are then returned only if zero
     limits are all that keeps a Burstable pod from being Guaranteed.
     """
-    zeros = tuple(find_zero_amounts(evaluation))
+    zeros = tuple(_find_zero_amounts(evaluation))
     if not zeros or evaluation.is_demoted_by_init:
         return (), None
     scope = replace(evaluation.effective.namespace_scope.scope, quotas=())

@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from qoslint.analysis.availability import needs_surge_pod
 from qoslint.analysis.eviction.population import filter_uniquely_defined
+from qoslint.core.fields import as_mapping
 from qoslint.core.span import get_at_path
 from qoslint.k8s.admission.resource_quotas import (
     QuotaGroup,
@@ -32,7 +33,7 @@ from qoslint.model.manifests.autoscalers import (
     parse_vertical_autoscaler,
 )
 from qoslint.model.manifests.kinds import GapExtent
-from qoslint.model.manifests.objects import KubeObject, as_mapping
+from qoslint.model.manifests.objects import KubeObject
 from qoslint.model.manifests.workloads import FINISHED, KUSTOMIZED, REMOVED_API, SUPERSEDED
 from qoslint.model.nodes.fit import format_resource_nanos
 from qoslint.model.nodes.placement import DAEMON_SET, explain_node_mismatch, is_match_assumed

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
+from qoslint.core.fields import as_list, as_mapping, as_str
 from qoslint.core.span import FieldPath
 from qoslint.k8s.api.pod import Volume
 from qoslint.k8s.eviction.pod_stats import is_local_volume
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
-from qoslint.model.manifests.objects import as_list, as_mapping, as_str, iter_authored_containers
+from qoslint.model.manifests.objects import iter_authored_containers
 from qoslint.model.manifests.workloads import Workload
 
 _SOCKET_WORDS = frozenset(("sock", "socket", "sockets"))

@@ -9,7 +9,7 @@ from pathlib import Path
 from qoslint.core.cache import ENTRY_NAME, iter_entries, prune_entries
 from qoslint.core.errors import UsageError
 from qoslint.core.scratch import remove_abandoned_directories
-from qoslint.k8s.api.quantity import parse_quantity
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, parse_quantity
 from qoslint.results.cache import CacheDocument, CacheSection
 
 _LIMIT_VARIABLE = "QOSLINT_CACHE_MAX_SIZE"
@@ -26,7 +26,7 @@ def parse_size(name: str, text: str) -> int:
     """Convert a quantity to bytes, or raise UsageError about the option `name`."""
     with suppress(ValueError):
         if (nanos := parse_quantity(text).nanos) >= 0 and not text.endswith("m"):
-            return nanos // 10**9
+            return nanos // NANOS_PER_UNIT
     raise UsageError(f"{name} must be a size such as 500Mi or 2Gi, not {text!r}")
 
 

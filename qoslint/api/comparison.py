@@ -28,6 +28,7 @@ from qoslint.api.suppression_audit import (
 )
 from qoslint.api.upgrades import attribute_upgrades
 from qoslint.config.loader import Config
+from qoslint.core.fields import Fields, as_mapping, as_str
 from qoslint.core.findings import Coverage, FieldRef, Finding, Location, Notice, Report
 from qoslint.core.span import Span
 from qoslint.core.text import format_count
@@ -42,7 +43,6 @@ from qoslint.engine.registry import Rule, select_rules
 from qoslint.engine.runner import ChangeSubjects
 from qoslint.engine.suppression.changes import RenameMap
 from qoslint.engine.suppression.filtering import filter_suppression_rules
-from qoslint.model.manifests.objects import Fields, as_mapping, as_str
 from qoslint.render.pipeline.runner import SharedRenders
 from qoslint.results.diff import ComparedRevision, DiffDocument, build_diff_document
 from qoslint.source.document import load_yaml
@@ -94,7 +94,7 @@ class DiffResult(NamedTuple):
 
 def diff_revisions(base: RevisionInput, head: RevisionInput) -> DiffResult:
     """Report how each workload's pods differ between two revisions, and why."""
-    compared = compare_revisions(base, head)
+    compared = _compare_revisions(base, head)
     document = build_diff_document(
         base.revision, head.revision, compared.comparison, compared.locations
     )
@@ -102,7 +102,7 @@ def diff_revisions(base: RevisionInput, head: RevisionInput) -> DiffResult:
     return DiffResult(document, tuple(_merge_notices(compared)), *coverages)
 
 
-def compare_revisions(base: RevisionInput, head: RevisionInput) -> ComparedRevisions:
+def _compare_revisions(base: RevisionInput, head: RevisionInput) -> ComparedRevisions:
     """Load and compare both revisions, and map the differences to source locations."""
     shared_renders = SharedRenders()
     before = _load_revision(base, shared_renders)
@@ -133,7 +133,7 @@ def check_since(base: RevisionInput, head: RevisionInput) -> ChangeCheckResult:
     Also runs the rules that compare revisions. The rule selection of `head` applies to both
     revisions, but each uses its own exceptions.
     """
-    compared = compare_revisions(base, head)
+    compared = _compare_revisions(base, head)
     # The change may have deleted every requested path.
     head_state = compared.head or load_state((), head.config)
     changes = _build_subjects(compared, base)

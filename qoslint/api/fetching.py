@@ -143,7 +143,7 @@ class Fetcher:
     def _require_locked(self, urls: Sequence[str], problem: str) -> None:
         if urls and self._options.locked:
             raise UsageError(
-                f"{LOCK_FILE} is stale: it {problem} {join_truncated(urls, len(urls))}; "
+                f"{LOCK_FILE} is stale: it {problem} {join_truncated(urls)}; "
                 "run `qoslint fetch --lock`"
             )
 

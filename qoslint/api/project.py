@@ -308,7 +308,7 @@ class Project:
 
 def _require_known(noun: str, name: str | None, known: Collection[str]) -> None:
     if name is not None and name not in known:
-        choices = f"; choose from {join_truncated(sorted(known), len(known))}" if known else ""
+        choices = f"; choose from {join_truncated(sorted(known))}" if known else ""
         raise UsageError(f"unknown {noun} {name!r}{format_suggestion(name, known) or choices}")
 
 

@@ -279,7 +279,7 @@ def _report_checkout_gaps(checkouts: RevisionSnapshots) -> Iterator[Notice]:
     for commit, pointers in checkouts.lfs_pointers.items():
         yield Notice(
             f"Git LFS files at {commit.name} were not compared: "
-            f"{join_truncated(pointers, len(pointers))}. Keep manifests and charts out of LFS."
+            f"{join_truncated(pointers)}. Keep manifests and charts out of LFS."
         )
 
 

@@ -228,7 +228,7 @@ def _describe_relaxations(
         by_relaxation.setdefault(relaxations[finding.rule], []).append(finding)
     for relaxation, findings in by_relaxation.items():
         rules = sorted({finding.rule for finding in findings})
-        names = join_truncated(rules, len(rules))
+        names = join_truncated(rules)
         description = f"{relaxation.clause} {names} {relaxation.effect}"
         location = config.file.locate(relaxation.path) if config.file else findings[0].location
         suppression = NewSuppression(description, _sort_by_severity(findings), base.name)

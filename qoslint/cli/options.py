@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import wraps
-from typing import TYPE_CHECKING
 
 import click
+from click.shell_completion import CompletionItem
 
 from qoslint.api.plugin_loader import load_plugins
 from qoslint.api.project import SIGNALS, load
@@ -18,9 +18,6 @@ from qoslint.config.overrides import PRESETS, Options
 from qoslint.core.errors import UsageError
 from qoslint.engine.registry import load_pages
 from qoslint.model.nodes.presets import Presets
-
-if TYPE_CHECKING:
-    from click.shell_completion import CompletionItem
 
 COMPLETION_ENV_VAR = "_QOSLINT_COMPLETE"
 """The variable through which a shell requests completions; see `click.shell_completion`."""
@@ -42,8 +39,6 @@ def complete_rule_codes(
     _: click.Context, __: click.Parameter, incomplete: str
 ) -> list[CompletionItem]:
     """Complete the last rule code of a comma-separated list."""
-    from click.shell_completion import CompletionItem
-
     before, comma, prefix = incomplete.rpartition(",")
     return [
         CompletionItem(f"{before}{comma}{page.code}", help=page.summary)
@@ -53,8 +48,6 @@ def complete_rule_codes(
 
 
 def _delegate_to_shell(incomplete: str, kind: str) -> list[CompletionItem]:
-    from click.shell_completion import CompletionItem
-
     return [CompletionItem(incomplete, type=kind)]
 
 

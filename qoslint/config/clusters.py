@@ -21,14 +21,9 @@ from qoslint.k8s.api.features import (
     resolve_features,
 )
 from qoslint.model.clusters.spec import ClusterSpec
-from qoslint.model.injection.injectors import (
-    Injector,
-    InjectorError,
-    load_injectors,
-    parse_injector,
-)
+from qoslint.model.injection.injectors import Injector, load_injectors, parse_injector
 from qoslint.model.nodes.presets import Presets
-from qoslint.model.nodes.profile import parse_supported_version
+from qoslint.model.nodes.profile import ProfileError, parse_supported_version
 
 _InjectorReader = Callable[[FieldPath], tuple[Injector, ...]]
 """A function that parses the `injectors` list at a field path."""
@@ -59,7 +54,7 @@ def _build_injector_reader(
 def _parse_inline_injector(file: ConfigFile, field: FieldPath) -> Injector:
     try:
         return parse_injector(file.get_value(field))
-    except InjectorError as error:
+    except ProfileError as error:
         raise file.field_error((*field, *error.path), error.message) from error
 
 

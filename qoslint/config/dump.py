@@ -9,10 +9,10 @@ from typing import NamedTuple
 
 from qoslint.config.annotated_yaml import AnnotatedLine, format_file_line, format_flow_value
 from qoslint.config.loader import Config
+from qoslint.core.fields import as_mapping
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.model.clusters.spec import ClusterSpec
-from qoslint.model.manifests.objects import as_mapping
 from qoslint.output.escaping import sanitize_text
 from qoslint.render.helm.strvals import typed_val
 from qoslint.render.options import ChartEnvironment

@@ -16,7 +16,7 @@ from qoslint.config.paths import (
 )
 from qoslint.core import schema
 from qoslint.core.errors import ConfigError
-from qoslint.core.findings import FieldPart, FieldRef, Location
+from qoslint.core.findings import FieldPart, FieldRef, Location, ObjectId
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, Position, Span, format_field_path
 from qoslint.source.document import (
@@ -64,6 +64,10 @@ class ConfigFile(NamedTuple):
     def at_origin(self) -> ConfigFile:
         """Return the file with paths that resolve in its own revision."""
         return self._replace(root=self.origin or self.root, origin=None)
+
+    def field_ref(self, path: FieldPath) -> FieldRef:
+        """Return a reference to a field of this file."""
+        return FieldRef(ObjectId(self.name, 0, ()), path)
 
     def get_value(self, path: FieldPath) -> Json:
         """Return the value of an existing field."""

@@ -15,8 +15,9 @@ from qoslint.config.clusters import ClusterEntry, parse_clusters
 from qoslint.config.file import ConfigFile, locate_config_refs
 from qoslint.config.lookup import ProjectInputs
 from qoslint.core.errors import format_suggestion
+from qoslint.core.fields import as_list, as_mapping
 from qoslint.core.findings import FieldRef, Location, Notice, NoticeKind, Severity
-from qoslint.core.schema import Json
+from qoslint.core.schema import Json, freeze_json
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.engine.plugins.registry import PluginRegistry
 from qoslint.engine.registry import RuleException, RuleSelection, load_pages, validate_rule_options
@@ -36,10 +37,8 @@ from qoslint.model.clusters.expectations import (
 )
 from qoslint.model.clusters.spec import ClusterSpec
 from qoslint.model.manifests.kinds import KindRegistry, build_kind_registry
-from qoslint.model.manifests.objects import as_list, as_mapping
 from qoslint.model.manifests.operators import validate_kind_table
 from qoslint.model.manifests.selectors import build_pod_selector
-from qoslint.model.nodes.profile import freeze_json
 from qoslint.render.gitops.destinations import normalize_destination
 from qoslint.render.options import DEFAULT_RENDER_OPTIONS, RenderOptions
 from qoslint.render.records import ArgoCluster
@@ -49,52 +48,6 @@ from qoslint.source.document import Document
 from qoslint.source.exclusion import rebase_pattern
 from qoslint.source.locations import locate_refs
 from qoslint.source.paths import is_under_any
-
-
-def _parse_expect_section(
-    file: ConfigFile, clusters: Iterable[ClusterSpec]
-) -> tuple[ConfiguredExpectations, ...]:
-    nodes = {node.name for spec in clusters for node in spec.nodes}
-    return tuple(
-        ConfiguredExpectations(
-            build_pod_selector(entry["pods"]),
-            tuple(
-                Expectation(expectation, None, f"{format_field_path(field)} of {file.name}")
-                for expectation in _parse_expect_entry(file, field, nodes)
-            ),
-        )
-        for index, entry in enumerate(file.data.get("expect", ()))
-        for field in [("expect", index)]
-    )
-
-
-def _parse_expect_entry(
-    file: ConfigFile, field: FieldPath, nodes: set[str]
-) -> Iterator[ExpectedCondition]:
-    entry = file.get_value(field)
-    if "signals" in entry and "outlives" not in entry:
-        raise file.field_error((*field, "signals"), "requires outlives")
-    if "qos" in entry:
-        yield ExpectQos(entry["qos"])
-    if "priority" in entry:
-        try:
-            yield parse_priority_comparison(entry["priority"])
-        except ValueError as error:
-            raise file.field_error((*field, "priority"), str(error)) from error
-    for index, name in enumerate(entry.get("fits", ())):
-        if name not in nodes:
-            hint = format_suggestion(name, nodes) or "; add it to nodes"
-            path = (*field, "fits", index)
-            raise file.field_error(path, f"refers to unknown node profile {name!r}{hint}")
-    if "fits" in entry:
-        yield ExpectFits(tuple(entry["fits"]))
-    if "outlives" in entry:
-        resources = tuple(entry.get("signals", ExpectOutlives._field_defaults["resources"]))
-        yield ExpectOutlives(build_pod_selector(entry["outlives"]), resources)
-    if "killedAfter" in entry:
-        yield ExpectKilledAfter(build_pod_selector(entry["killedAfter"]))
-    if entry.get("protected"):
-        yield ExpectProtected()
 
 
 class Config(NamedTuple):
@@ -190,6 +143,52 @@ def load_config(project: ProjectInputs, plugins: PluginRegistry) -> Config:
     config = Config(project.root, file, clusters, selection, plugins, notices, rendering)
     with_entries = config._replace(cluster_entries=entries, chart_entries=charts.entries)
     return _add_stdin_and_context(with_entries, project)
+
+
+def _parse_expect_section(
+    file: ConfigFile, clusters: Iterable[ClusterSpec]
+) -> tuple[ConfiguredExpectations, ...]:
+    nodes = {node.name for spec in clusters for node in spec.nodes}
+    return tuple(
+        ConfiguredExpectations(
+            build_pod_selector(entry["pods"]),
+            tuple(
+                Expectation(expectation, None, f"{format_field_path(field)} of {file.name}")
+                for expectation in _parse_expect_entry(file, field, nodes)
+            ),
+        )
+        for index, entry in enumerate(file.data.get("expect", ()))
+        for field in [("expect", index)]
+    )
+
+
+def _parse_expect_entry(
+    file: ConfigFile, field: FieldPath, nodes: set[str]
+) -> Iterator[ExpectedCondition]:
+    entry = file.get_value(field)
+    if "signals" in entry and "outlives" not in entry:
+        raise file.field_error((*field, "signals"), "requires outlives")
+    if "qos" in entry:
+        yield ExpectQos(entry["qos"])
+    if "priority" in entry:
+        try:
+            yield parse_priority_comparison(entry["priority"])
+        except ValueError as error:
+            raise file.field_error((*field, "priority"), str(error)) from error
+    for index, name in enumerate(entry.get("fits", ())):
+        if name not in nodes:
+            hint = format_suggestion(name, nodes) or "; add it to nodes"
+            path = (*field, "fits", index)
+            raise file.field_error(path, f"refers to unknown node profile {name!r}{hint}")
+    if "fits" in entry:
+        yield ExpectFits(tuple(entry["fits"]))
+    if "outlives" in entry:
+        resources = tuple(entry.get("signals", ExpectOutlives._field_defaults["resources"]))
+        yield ExpectOutlives(build_pod_selector(entry["outlives"]), resources)
+    if "killedAfter" in entry:
+        yield ExpectKilledAfter(build_pod_selector(entry["killedAfter"]))
+    if entry.get("protected"):
+        yield ExpectProtected()
 
 
 def _parse_fetch(section: Mapping[str, Json]) -> FetchOptions:

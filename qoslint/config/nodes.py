@@ -17,12 +17,12 @@ from qoslint.config.file import (
 from qoslint.config.lookup import read_stdin
 from qoslint.config.paths import format_relative_path
 from qoslint.core.errors import ConfigError, UsageError, format_suggestion
-from qoslint.core.findings import FieldPart, FieldRef, ObjectId
+from qoslint.core.fields import as_mapping, as_str
+from qoslint.core.findings import FieldPart, FieldRef
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
 from qoslint.k8s.api.features import KubernetesVersion, resolve_features
 from qoslint.model.clusters.spec import ClusterSpec
-from qoslint.model.manifests.objects import as_mapping, as_str
 from qoslint.model.nodes.kubelet import build_kubelet
 from qoslint.model.nodes.kubelet_sources import (
     DefaultsProvider,
@@ -173,7 +173,7 @@ def _parse_profile(
 
 
 def _build_ref(file: ConfigFile, field: FieldPath) -> FieldRef:
-    return FieldRef(ObjectId(file.name, 0, ()), field)
+    return file.field_ref(field)
 
 
 def _require_unique_nodes(

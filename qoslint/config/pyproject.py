@@ -11,13 +11,13 @@ from collections.abc import Mapping
 from qoslint.core.errors import ConfigError
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
+from qoslint.k8s.gocompat.integers import MAX_INT64, MIN_INT64
 
 _MAX_LENGTH = 1_000_000
 _MAX_DEPTH = 100
 # tomllib takes quadratic time in the number of parts of a dotted key.
 _MAX_SQUARED_DOTS = 10_000_000
 # The integer range that TOML guarantees. Python cannot even print much larger numbers.
-_MIN_INT64, _MAX_INT64 = -(2**63), 2**63 - 1
 _TABLE = re.compile(r"\s*(?P<open>\[\[?)(?P<name>[^\[\]]+)\]\]?\s*(?:#.*)?")
 _ERROR_LINE = re.compile(
     r"(?P<message>.*) \(at (?:line (?P<line>\d+), column \d+|end of document)\)"
@@ -72,7 +72,7 @@ def _convert_to_json(value: Json, depth: int) -> Json:
         return {key: _convert_to_json(item, depth - 1) for key, item in value.items()}
     if isinstance(value, list):
         return [_convert_to_json(item, depth - 1) for item in value]
-    if isinstance(value, int) and not _MIN_INT64 <= value <= _MAX_INT64:
+    if isinstance(value, int) and not MIN_INT64 <= value <= MAX_INT64:
         raise OverflowError
     if isinstance(value, datetime.date | datetime.time):
         return value.isoformat()

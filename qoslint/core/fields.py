@@ -2,17 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
-from types import MappingProxyType
+from collections.abc import Iterator, Mapping
 
 Fields = Mapping[str, object]
-
-_EMPTY: Fields = MappingProxyType({})
 
 
 def as_mapping(value: object) -> Fields:
     """Return the value if it is a mapping, else an empty mapping."""
-    return value if isinstance(value, Mapping) else _EMPTY
+    # Test dict first: the abstract class check is slow.
+    return value if isinstance(value, (dict, Mapping)) else {}
+
+
+def as_list(value: object) -> list[object]:
+    """Return the value if it is a list, otherwise an empty one."""
+    return value if isinstance(value, list) else []
+
+
+def as_str(value: object) -> str:
+    """Return the value if it is a string, otherwise an empty one."""
+    return value if isinstance(value, str) else ""
 
 
 def get_field(value: object, *path: str) -> object:
@@ -24,18 +32,17 @@ def get_field(value: object, *path: str) -> object:
 
 def get_str(value: object, *path: str) -> str:
     """Return the string at `path`, or "" if there is none."""
-    field = get_field(value, *path)
-    return field if isinstance(field, str) else ""
+    return as_str(get_field(value, *path))
 
 
 def iter_strings(value: object) -> Iterator[str]:
     """Yield the non-empty strings in a list."""
-    return (item for item in list_items(value) if isinstance(item, str) and item)
+    return (item for item in as_list(value) if isinstance(item, str) and item)
 
 
 def iter_mappings(value: object) -> Iterator[Fields]:
     """Yield the mappings in a list."""
-    return (item for item in list_items(value) if isinstance(item, Mapping))
+    return (item for item in as_list(value) if isinstance(item, Mapping))
 
 
 def as_string_map(value: object) -> dict[str, str]:
@@ -46,32 +53,3 @@ def as_string_map(value: object) -> dict[str, str]:
 def is_true(value: object, *path: str) -> bool:
     """Return whether the value at `path` is the boolean true."""
     return get_field(value, *path) is True
-
-
-def join_under_root(*parts: str) -> str | None:
-    """Join and normalize a root-relative path: "" for the root, None if it escapes."""
-    segments: list[str] = []
-    for segment in "/".join(parts).split("/"):
-        if segment == "..":
-            if not segments:
-                return None
-            segments.pop()
-        elif segment not in ("", "."):
-            segments.append(segment)
-    return "/".join(segments)
-
-
-def secure_join(*parts: str) -> str:
-    """Join and normalize a path, ignoring `..` at the root (securejoin.SecureJoin)."""
-    segments: list[str] = []
-    for segment in "/".join(parts).split("/"):
-        if segment == "..":
-            del segments[-1:]
-        elif segment not in ("", "."):
-            segments.append(segment)
-    return "/".join(segments)
-
-
-def list_items(value: object) -> Iterable[object]:
-    """Return `value` if it is a list, or else an empty tuple."""
-    return value if isinstance(value, list) else ()

@@ -7,6 +7,7 @@ import heapq
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping
+from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 from qoslint.core.errors import format_suggestion
@@ -242,3 +243,19 @@ def _inline_refs(schema: Json, current_file: str, schemas: Mapping[str, Json]) -
     for step in pointer.split("/")[1:]:
         target = target[step]
     return {**_inline_refs(target, file or current_file, schemas), **inlined}
+
+
+def freeze_json(value: Json) -> Json:
+    """Convert lists to tuples and dicts to read-only mappings, recursively."""
+    if isinstance(value, dict):
+        return MappingProxyType({key: freeze_json(item) for key, item in value.items()})
+    if isinstance(value, list):
+        return tuple(freeze_json(item) for item in value)
+    return value
+
+
+def thaw_json(value: object) -> Json:
+    """Convert the result of `freeze_json` back to lists and dicts."""
+    if isinstance(value, Mapping):
+        return {key: thaw_json(item) for key, item in value.items()}
+    return [thaw_json(item) for item in value] if isinstance(value, tuple) else value

@@ -10,10 +10,9 @@ import itertools
 import re
 from array import array
 from collections.abc import Iterable, Mapping
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
-FieldPath: TypeAlias = tuple[str | int, ...]
-"""A sequence of mapping keys and list indexes."""
+from qoslint.k8s.api.pod import FieldPath as FieldPath
 
 
 def get_at_path(value: object, path: Iterable[str | int]) -> object:
@@ -30,7 +29,7 @@ def get_at_path(value: object, path: Iterable[str | int]) -> object:
 
 _PLAIN_KEY = re.compile(r"[A-Za-z0-9_-]+")
 # Editors and GitHub end lines at LF, CRLF and a lone CR; YAML 1.1's other breaks are text to them.
-_LINE_END = re.compile(r"\r\n|\n|\r")
+LINE_END = re.compile(r"\r\n|\n|\r")
 
 
 class Position(NamedTuple):
@@ -64,7 +63,7 @@ def format_field_path(path: FieldPath) -> str:
 
 def split_lines(text: str) -> list[str]:
     """Split text at LF, CRLF and CR; a final line break adds no empty line."""
-    lines = _LINE_END.split(text)
+    lines = LINE_END.split(text)
     return lines if lines[-1] else lines[:-1]
 
 
@@ -77,7 +76,7 @@ class LineIndex:
         # An array keeps memory low for millions of lines.
         self._starts = array("L", [0])
         if "\r" in text:
-            self._starts.extend(match.end() for match in _LINE_END.finditer(text))
+            self._starts.extend(match.end() for match in LINE_END.finditer(text))
         else:
             lengths = map(len, text.split("\n")[:-1])
             self._starts.extend(itertools.accumulate(map((1).__add__, lengths)))

@@ -1,4 +1,4 @@
-"""Lists and counts in messages."""
+"""Lists, counts and names in messages."""
 
 from collections.abc import Iterable
 from itertools import islice
@@ -12,12 +12,12 @@ def join_with_and(parts: Iterable[str]) -> str:
     return f"{', '.join(rest)} and {last}" if rest else last
 
 
-def join_truncated(names: Iterable[str], count: int | None = None) -> str:
-    """Join the first few names: `a, b, c, d and 3 more`. `count` is the total, if known."""
+def join_truncated(names: Iterable[str], count: int | None = None, limit: int = _MAX_LISTED) -> str:
+    """Join the first `limit` names: `a, b, c, d and 3 more`. `count` is the total, if known."""
     if count is None:
         names = list(names)
         count = len(names)
-    shown = list(islice(names, _MAX_LISTED))
+    shown = list(islice(names, limit))
     omitted = count - len(shown)
     return join_with_and((*shown, f"{omitted} more")) if omitted > 0 else join_with_and(shown)
 
@@ -25,3 +25,13 @@ def join_truncated(names: Iterable[str], count: int | None = None) -> str:
 def format_count(number: int, noun: str) -> str:
     """Format a count with its noun: `1 Job`, `3 Jobs`."""
     return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
+
+
+def format_remainder(count: int) -> str:
+    """Return ` (and 2 more)` to follow the first of `count` items, or "" if there is only one."""
+    return f" (and {count - 1} more)" if count > 1 else ""
+
+
+def truncate(text: str, length: int) -> str:
+    """Shorten text to at most `length` characters, including the ellipsis."""
+    return text if len(text) <= length else f"{text[: length - 1]}…"

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 
+from qoslint.core.fields import as_str
 from qoslint.core.findings import Edit, Finding, Replacement, SetField
 from qoslint.core.span import FieldPath, LineIndex, get_at_path
 from qoslint.engine.runner import Violation
-from qoslint.model.manifests.objects import as_str
 from qoslint.model.manifests.placeholders import has_placeholder
 from qoslint.source.document import Document
 from qoslint.source.edit.changes import DELETE, NewValue

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import datetime
 import importlib
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property, partial
 from types import MappingProxyType
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from qoslint.analysis.declared_objects import DeclaredObject, RuleOptions
 from qoslint.analysis.diff.impact import ChangeSet
@@ -24,9 +25,6 @@ from qoslint.model.admission.pod_evaluation import PodEvaluation
 from qoslint.model.manifests.suppressions import EvaluatedSuppression, NewSuppression
 from qoslint.model.nodes.configuration import NodeConfiguration
 from qoslint.source.document import InvalidDocument
-
-if TYPE_CHECKING:
-    import datetime
 
 
 class RuleException(NamedTuple):

@@ -8,9 +8,10 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 from functools import cache, lru_cache
+from importlib.resources.abc import Traversable
 from pathlib import Path
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from qoslint import checks
 from qoslint.analysis.declared_objects import RuleOptions
@@ -132,9 +133,6 @@ def _extract_diff_side(prefix: str, lines: list[str]) -> str:
     """Return the old (`-`) or new (`+`) text of a hunk; empty lines count as context."""
     return "".join(line[1:] or line for line in lines if line[0] in f"{prefix} \n")
 
-
-if TYPE_CHECKING:
-    from importlib.resources.abc import Traversable
 
 BUILT_IN_CHECKS = "qoslint.checks"
 """The package of the built-in checks, which pages of any rule pack may use."""

@@ -13,6 +13,7 @@ from qoslint.core.errors import UsageError
 from qoslint.git.process import Git, GitError, run_git
 from qoslint.git.revisions import INDEX, Commit, WorktreeFiles, iter_staged_changes, resolve_head
 from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
+from qoslint.source.paths import iter_parents
 from qoslint.source.worktree import (
     MAX_DIRECTORY_DEPTH,
     MAX_FILE_BYTES,
@@ -81,19 +82,13 @@ def select_relevant_files(names: Iterable[str], all_files: Iterable[str]) -> tup
         name
         for name in names
         if name.lower().endswith(_RELEVANT_SUFFIXES)
-        or not target_directories.isdisjoint(_iter_parents(name))
+        or not target_directories.isdisjoint(iter_parents(name))
     )
 
 
 def select_needed_files(paths: Collection[str]) -> Collection[str]:
     """Return the files that a run may read: all, if there is a chart or kustomization."""
     return paths if _find_target_directories(paths) else select_relevant_files(paths, ())
-
-
-def _iter_parents(name: str) -> Iterator[str]:
-    while name:
-        name = name.rpartition("/")[0]
-        yield name
 
 
 _MAX_FILES = 200_000

@@ -52,7 +52,7 @@ def find_merge_base(git: Git, base: Commit, head: Commit, unrelated_advice: str)
         return Commit(base.name, commit_ids[0])
     if result.status != 1:
         run_git(git, "merge-base", base.id, head.id)
-    if is_shallow(git):
+    if _is_shallow(git):
         raise UsageError(
             f"the merge base of {head.name} and {base.name} is not in this shallow clone; "
             f"{_UNSHALLOW_ADVICE}"
@@ -60,7 +60,7 @@ def find_merge_base(git: Git, base: Commit, head: Commit, unrelated_advice: str)
     raise UsageError(f"{base.name} and {head.name} have no commit in common: {unrelated_advice}")
 
 
-def is_shallow(git: Git) -> bool:
+def _is_shallow(git: Git) -> bool:
     """Return whether the repository is a shallow clone."""
     return run_git(git, "rev-parse", "--is-shallow-repository").strip() == b"true"
 
@@ -83,7 +83,7 @@ def find_commit(git: Git, name: str) -> str | None:
 def _suggest_remedy(git: Git, name: str) -> str:
     if find_commit(git, f"refs/remotes/origin/{name}"):
         return f"; did you mean 'origin/{name}'?"
-    if is_shallow(git):
+    if _is_shallow(git):
         return f": this clone is shallow; {_UNSHALLOW_ADVICE}"
     if name == "HEAD":
         return ": the repository has no commit yet"

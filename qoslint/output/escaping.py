@@ -11,6 +11,8 @@ import unicodedata
 from collections.abc import Iterable, Iterator
 from xml.etree import ElementTree as ET
 
+from qoslint.core.text import truncate
+
 MAX_MARKDOWN_ROWS = 100
 
 MAX_MARKDOWN_LENGTH = 60_000
@@ -65,7 +67,7 @@ def escape_hidden_multiline(text: str) -> str:
 def sanitize_text(text: str) -> str:
     """Escape hidden characters and truncate to 2,000 characters."""
     escaped = escape_hidden(text[: _MAX_TEXT_LENGTH + 1])
-    return escaped if len(escaped) <= _MAX_TEXT_LENGTH else f"{escaped[: _MAX_TEXT_LENGTH - 1]}…"
+    return truncate(escaped, _MAX_TEXT_LENGTH)
 
 
 def escape_ci_commands(text: str) -> str:

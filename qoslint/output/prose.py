@@ -5,13 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from qoslint.core.text import format_count, join_with_and
-from qoslint.k8s.api.quantity import QuantityError, parse_quantity
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, QuantityError, parse_quantity
 from qoslint.results.common import LocationJson
 
 BYTE_RESOURCES = ("memory", "ephemeral-storage")
 
 _MIB = 2**20
-_NANOS = 10**9
 
 
 def format_amount(field: str, text: str) -> str:
@@ -49,7 +48,7 @@ def _format_fractional_bytes(field: str, text: str) -> str:
     if field.rpartition(".")[2] not in BYTE_RESOURCES:
         return ""
     try:
-        whole, billionths = divmod(parse_quantity(text).nanos, 10**9)
+        whole, billionths = divmod(parse_quantity(text).nanos, NANOS_PER_UNIT)
     except QuantityError:
         return ""
     if whole < 0 or not billionths:
@@ -66,9 +65,9 @@ def format_mebibytes(text: str) -> str:
     """Format a quantity in Mi, truncated to one decimal. Values below 1Mi are unchanged."""
     nanos = parse_quantity(text).nanos
     size, sign = abs(nanos), "-" if nanos < 0 else ""
-    if size < _MIB * _NANOS:
+    if size < _MIB * NANOS_PER_UNIT:
         return text
-    tenths, rest = divmod(size * 10, _MIB * _NANOS)
+    tenths, rest = divmod(size * 10, _MIB * NANOS_PER_UNIT)
     whole = format_decimal(tenths // 10, tenths % 10, 1)
     return f"{sign}{f'{tenths // 10}.{tenths % 10}' if rest else whole}Mi"
 

@@ -13,6 +13,7 @@ from qoslint.core.errors import find_closest_match
 from qoslint.core.findings import FieldPart
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.k8s.admission.chain import get_admission_warnings
+from qoslint.k8s.admission.resource_quotas import RESOURCE_QUOTA_KIND
 from qoslint.k8s.api.admission_outcome import AdmissionCause, AdmissionOutcome, AdmissionStage
 from qoslint.k8s.api.pod import CPU, MEMORY, Container, Pod, Resources, is_node_critical_pod
 from qoslint.k8s.api.pod_resources import compute_eviction_requests, pod_requests
@@ -38,6 +39,7 @@ from qoslint.model.admission.what_if import (
     resolve_what_if_edits,
 )
 from qoslint.model.clusters.cluster import list_priority_class_names
+from qoslint.model.manifests.objects import RESOURCE_LISTS
 from qoslint.model.manifests.workloads import Workload
 from qoslint.model.nodes.kubelet import Kubelet
 from qoslint.results.common import (
@@ -70,11 +72,8 @@ NODE_CRITICAL = "node-critical"
 SCHEMA_VERSION = 1
 """Incremented on incompatible changes."""
 
-_RESOURCE_LISTS = ("requests", "limits")
 
 _LIMIT_RANGE = "LimitRange"
-
-_QUOTA = "ResourceQuota"
 
 
 class FieldJson(TypedDict):
@@ -450,10 +449,10 @@ def _iter_rejected_defaults(
 ) -> Iterator[AdmissionStep]:
     """Yield the steps in which other objects defaulted the rejected amounts."""
     effective, path = evaluated.effective, rejection.path
-    if effective is None or len(path) < 2 or path[-2] not in _RESOURCE_LISTS:
+    if effective is None or len(path) < 2 or path[-2] not in RESOURCE_LISTS:
         return
     # Validation compares a request with its limit; other stages look at one amount.
-    keys = _RESOURCE_LISTS if rejection.stage is AdmissionStage.VALIDATION else (path[-2],)
+    keys = RESOURCE_LISTS if rejection.stage is AdmissionStage.VALIDATION else (path[-2],)
     relevant_paths = {(*path[:-2], key, path[-1]) for key in keys}
     for outcome in _find_rejecting_outcome(rejection, effective):
         last = {
@@ -546,7 +545,7 @@ def _serialize_limit_ranges(effective: EffectivePod) -> Iterator[LimitRangeJson]
 
 def _serialize_quotas(effective: EffectivePod) -> Iterator[PolicyJson]:
     for index in range(len(effective.namespace_scope.quotas)):
-        cause = AdmissionCause(index, _QUOTA, ("metadata", "name"))
+        cause = AdmissionCause(index, RESOURCE_QUOTA_KIND, ("metadata", "name"))
         yield {
             "name": format_cause(cause, effective.namespace_scope, effective.namespace),
             "at": defer_location(locate_cause(cause, effective.namespace_scope)),

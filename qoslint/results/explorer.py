@@ -17,8 +17,7 @@ from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.pod import CPU, MEMORY, NO_RESOURCES, FieldPath, Pod, Resources
 from qoslint.k8s.api.pod_resources import pod_limits, pod_requests
 from qoslint.k8s.api.qos import iter_qos_blocks, uses_pod_level_qos
-from qoslint.k8s.api.quantity import ZERO
-from qoslint.k8s.eviction.ranking import NANOS_PER_UNIT
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, ZERO
 from qoslint.k8s.kubelet.thresholds import Signal, get_threshold_quantity
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import (

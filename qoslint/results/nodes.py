@@ -148,7 +148,7 @@ class NodesDocument(TypedDict):
     presets: list[PresetJson]
 
 
-def serialize_node_profile(kubelet: Kubelet, serialize_ref: RefSerializer) -> NodeProfileJson:
+def _serialize_node_profile(kubelet: Kubelet, serialize_ref: RefSerializer) -> NodeProfileJson:
     """Serialize a profile's capacity, reservations, allocatable and eviction thresholds."""
     node, resources = kubelet.node, kubelet.resources
     allocatable, approximation = resources.allocatable, node.approximate
@@ -179,7 +179,7 @@ def serialize_node_profile(kubelet: Kubelet, serialize_ref: RefSerializer) -> No
     }
 
 
-def serialize_version_skew(
+def _serialize_version_skew(
     kubelet: KubernetesVersion, cluster: KubernetesVersion
 ) -> VersionSkewJson:
     """Serialize how far a kubelet trails the API server, and whether that is supported."""
@@ -222,8 +222,8 @@ def _find_capacity_source(name: str, kubelet: Kubelet) -> tuple[str, FieldRef | 
     cores = node.capacity.get(CPU, ZERO).value()
     by_cores = config.pods_per_core * cores
     if config.pods_per_core > 0 and by_cores < config.max_pods:
-        return "podsPerCore", find_kubelet_field_ref(kubelet, "podsPerCore")
-    if ref := find_kubelet_field_ref(kubelet, "maxPods"):
+        return "podsPerCore", _find_kubelet_field_ref(kubelet, "podsPerCore")
+    if ref := _find_kubelet_field_ref(kubelet, "maxPods"):
         return "maxPods", ref
     if PODS in node.capacity:
         return "capacity", _extend_ref(node.ref, "capacity", PODS)
@@ -254,7 +254,7 @@ def _iter_reservations(
 
 def _find_reservation_ref(kubelet: Kubelet, by: str, path: tuple[str, ...]) -> FieldRef | None:
     if by != EVICTION_HARD:
-        return find_kubelet_field_ref(kubelet, by, *path)
+        return _find_kubelet_field_ref(kubelet, by, *path)
     for threshold in kubelet.resources.thresholds or ():
         if threshold.is_hard and threshold.signal in path:
             return _find_threshold_ref(threshold, kubelet)
@@ -287,13 +287,13 @@ def _find_threshold_ref(threshold: Threshold, kubelet: Kubelet) -> FieldRef | No
     configured = find_configured_threshold(threshold, kubelet)
     match get_threshold_origin(configured, kubelet):
         case ThresholdOrigin.SET:
-            return find_kubelet_field_ref(kubelet, configured.field, configured.signal)
+            return _find_kubelet_field_ref(kubelet, configured.field, configured.signal)
         case ThresholdOrigin.MERGED:
-            return find_kubelet_field_ref(kubelet, _MERGE)
+            return _find_kubelet_field_ref(kubelet, _MERGE)
     return None
 
 
-def find_kubelet_field_ref(kubelet: Kubelet, field: str, *path: str) -> FieldRef | None:
+def _find_kubelet_field_ref(kubelet: Kubelet, field: str, *path: str) -> FieldRef | None:
     """Return the reference to a kubelet configuration field, or None if it is unset."""
     setting = kubelet.node.kubelet.get(field)
     return _extend_ref(setting.ref, *path) if setting else None
@@ -334,8 +334,8 @@ def build_nodes_document(clusters: Iterable[ClusterSpec]) -> NodesDocument:
         "nodes": [
             {
                 "clusters": names,
-                "skew": serialize_version_skew(kubelet.node.version, version),
-                **serialize_node_profile(kubelet, defer_location),
+                "skew": _serialize_version_skew(kubelet.node.version, version),
+                **_serialize_node_profile(kubelet, defer_location),
             }
             for version, kubelet, names in profiles
         ],
@@ -380,7 +380,7 @@ def _serialize_preset(data: Mapping[str, Json], provider: str | None) -> PresetJ
         "size": {name: quantity_from_json(value).canonical() for name, value in size.items()},
         "formula": list(origin["formula"]) if origin else [],
         "sources": list(origin["sources"]) if origin else [],
-        **serialize_node_profile(
+        **_serialize_node_profile(
             build_kubelet(node, resolve_features(node.version)), lambda _: None
         ),
     }

@@ -12,7 +12,14 @@ from qoslint.analysis.eviction.simulation import Simulation, sum_pod_memory
 from qoslint.core.text import format_count, join_truncated
 from qoslint.k8s.api.pod import MEMORY, is_critical_pod
 from qoslint.k8s.api.qos import QOSClass
-from qoslint.k8s.api.quantity import Quantity, QuantityFormat, new_quantity, quantity_from_nanos
+from qoslint.k8s.api.quantity import (
+    NANOS_PER_UNIT,
+    Quantity,
+    QuantityFormat,
+    format_bytes,
+    new_quantity,
+    quantity_from_nanos,
+)
 from qoslint.k8s.api.scheduling import (
     DAEMON_SET_TOLERATIONS,
     MEMORY_PRESSURE_TAINT,
@@ -23,12 +30,7 @@ from qoslint.k8s.api.scheduling import (
 from qoslint.k8s.eviction.manager import EvictionVictim, ReclaimAction, thresholds_met
 from qoslint.k8s.eviction.messages import format_eviction_message
 from qoslint.k8s.eviction.pod_stats import compute_signal_usage
-from qoslint.k8s.eviction.ranking import (
-    NANOS_PER_UNIT,
-    exceeds_request,
-    get_signal_request,
-    usage_to_quantity,
-)
+from qoslint.k8s.eviction.ranking import exceeds_request, get_signal_request
 from qoslint.k8s.eviction.simulation import (
     KubeletPass,
     OOMCandidate,
@@ -249,7 +251,7 @@ def _describe_unmeasured(simulation: Simulation) -> Iterator[str]:
         if index not in simulation.measured and simulation.growths[index] is None
     ]
     if simulation.scenario not in ("peak", "requests") and simulation.measured and missing:
-        yield (f"Unmeasured pods use their requests: {join_truncated(missing, len(missing))}.")
+        yield (f"Unmeasured pods use their requests: {join_truncated(missing)}.")
 
 
 def _describe_capped_growth(simulation: Simulation) -> Iterator[str]:
@@ -274,7 +276,7 @@ def _describe_container_split(simulation: Simulation) -> Iterator[str]:
     if multi_container:
         yield (
             "Pod usage is split among containers by measured usage, or else by request: "
-            f"{join_truncated(multi_container, len(multi_container))}."
+            f"{join_truncated(multi_container)}."
         )
 
 
@@ -318,7 +320,7 @@ def _describe_replacements(simulation: Simulation) -> Iterator[str]:
             (returning if comes_back else blocked).append(simulation.names[index])
     if returning:
         yield (
-            f"Replacement pods are not simulated for {join_truncated(returning, len(returning))}. "
+            f"Replacement pods are not simulated for {join_truncated(returning)}. "
             "They can return within seconds because the memory-pressure taint does not block "
             "them."
         )
@@ -330,7 +332,7 @@ def _describe_replacements(simulation: Simulation) -> Iterator[str]:
         )
         duration = format_duration(simulation.config.pressure_transition_period)
         yield (
-            f"Replacement pods are not simulated for {join_truncated(blocked, len(blocked))}. The "
+            f"Replacement pods are not simulated for {join_truncated(blocked)}. The "
             f"memory-pressure taint blocks them until {duration} after the pressure "
             f"ends.{_describe_toleration_plugin(burstable)}"
         )
@@ -379,10 +381,6 @@ def _serialize_steps(simulation: Simulation) -> Iterator[KubeletPassJson | OOMKi
         )
 
 
-def _format_bytes(count: int) -> str:
-    return usage_to_quantity(Signal.MEMORY, count).canonical()
-
-
 def _iter_notable_steps(simulation: Simulation) -> Iterator[KubeletPass | OOMKill]:
     """Yield the first step and each step that differs from the previous one."""
     yield from simulation.steps[:1]
@@ -413,8 +411,8 @@ def _serialize_pass(step: KubeletPass, simulation: Simulation) -> KubeletPassJso
     return {
         "second": second,
         "by": "kubelet",
-        "daemons": _format_bytes(daemons),
-        "available": _format_bytes(step.observations[Signal.MEMORY].available),
+        "daemons": format_bytes(daemons),
+        "available": format_bytes(step.observations[Signal.MEMORY].available),
         "signals": list(_serialize_signals(step, simulation)),
         "conditions": [str(condition) for condition in step.result.conditions],
         "reclaims": str(step.result.reclaims[0].threshold.signal) if step.result.reclaims else None,
@@ -438,7 +436,7 @@ def _serialize_signals(step: KubeletPass, simulation: Simulation) -> Iterator[Ob
         since = step.result.state.first_observed.get(threshold)
         yield {
             "signal": str(threshold.signal),
-            "available": _format_bytes(observation.available),
+            "available": format_bytes(observation.available),
             "threshold": threshold.resolve(observation.capacity).canonical(),
             "gracePeriodSeconds": threshold.grace_period // NANOS_PER_UNIT,
             "met": threshold in met,
@@ -466,7 +464,7 @@ def _serialize_ranking(step: KubeletPass, simulation: Simulation) -> Iterator[Pa
                     ),
                     "priority": pod.priority or 0,
                     "overage": overage.canonical(),
-                    "usage": _format_bytes(usage),
+                    "usage": format_bytes(usage),
                     "request": request.canonical(),
                     "critical": is_critical_pod(pod),
                 }
@@ -531,16 +529,16 @@ def _serialize_oom_kill(kill: OOMKill, simulation: Simulation) -> OOMKillJson:
     return {
         "second": kill.second,
         "by": "kernel",
-        "daemons": _format_bytes(simulation.node.daemons[0].memory.at(kill.second)),
+        "daemons": format_bytes(simulation.node.daemons[0].memory.at(kill.second)),
         "scope": str(kill.scope),
-        "used": _format_bytes(kill.used),
-        "limit": _format_bytes(kill.limit),
+        "used": format_bytes(kill.used),
+        "limit": format_bytes(kill.limit),
         "oomCandidates": [
             _serialize_oom_candidate(candidate, kill.second, simulation)
             for candidate in kill.candidates
         ],
         "killed": len(kill.killed),
-        "available": _format_bytes(kill.free_after),
+        "available": format_bytes(kill.free_after),
     }
 
 
@@ -556,7 +554,7 @@ def _serialize_oom_candidate(
         "pod": candidate.pod,
         "process": candidate.name,
         "oomScoreAdj": dict(processes)[candidate.name],
-        "memory": _format_bytes(candidate.memory),
+        "memory": format_bytes(candidate.memory),
         "badness": candidate.badness,
         **_serialize_pod_request(candidate, second, simulation),
     }
@@ -587,7 +585,7 @@ def build_simulation_document(simulation: Simulation) -> SimulationDocument:
         "scenario": simulation.scenario,
         "assumptions": list(describe_assumptions(simulation)),
         "daemons": _serialize_ramp(simulation.node.daemons[0].memory),
-        "daemonHeadroom": _format_bytes(
+        "daemonHeadroom": format_bytes(
             max(0, simulation.node.memory - _sum_initial_memory(simulation))
         ),
         "pods": list(_serialize_pods(simulation)),
@@ -604,18 +602,18 @@ def _serialize_node(simulation: Simulation) -> SimulatedNodeJson:
     return {
         "name": node.name,
         "version": str(node.version),
-        "memory": _format_bytes(simulation.node.memory),
+        "memory": format_bytes(simulation.node.memory),
         "allocatable": (allocatable.allocatable if allocatable else node.capacity)[
             MEMORY
         ].canonical(),
-        "kubepodsLimit": None if limit is None else _format_bytes(limit),
+        "kubepodsLimit": None if limit is None else format_bytes(limit),
         "approximate": node.approximate.source if node.approximate else None,
         "thresholds": [
             {
                 "signal": str(threshold.signal),
                 "value": threshold.resolve(resources.capacities[threshold.signal]).canonical(),
                 "gracePeriodSeconds": threshold.grace_period // NANOS_PER_UNIT,
-                "maxSafeGrowth": _format_bytes(
+                "maxSafeGrowth": format_bytes(
                     compute_max_safe_growth(
                         threshold, resources.capacities[threshold.signal], grace
                     )
@@ -680,14 +678,14 @@ def _serialize_outcome(simulation: Simulation) -> OutcomeJson:
         "by": "kernel" if kills else "kubelet" if evicted else None,
         "evicted": [{"pod": pod, "second": second} for pod, second in evicted],
         "notEvicted": survivors,
-        "available": None if kills else _format_bytes(max(0, simulation.node.memory - used)),
+        "available": None if kills else format_bytes(max(0, simulation.node.memory - used)),
     }
 
 
 def _serialize_ramp(ramp: UsageRamp) -> RampJson:
     return {
-        "from": _format_bytes(ramp.start),
-        "to": _format_bytes(ramp.target),
-        "perSecond": _format_bytes(ramp.per_second),
+        "from": format_bytes(ramp.start),
+        "to": format_bytes(ramp.target),
+        "perSecond": format_bytes(ramp.per_second),
         "startSecond": ramp.start_second,
     }

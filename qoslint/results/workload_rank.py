@@ -22,10 +22,10 @@ from qoslint.analysis.eviction.workload_rank import (
 from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, MEMORY, Pod
 from qoslint.k8s.api.pod_resources import pod_limits
-from qoslint.k8s.api.quantity import QuantityFormat, new_quantity
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, format_bytes
 from qoslint.k8s.eviction.messages import format_eviction_message
 from qoslint.k8s.eviction.pod_stats import PodStats
-from qoslint.k8s.eviction.ranking import NANOS_PER_UNIT, usage_to_quantity
+from qoslint.k8s.eviction.ranking import usage_to_quantity
 from qoslint.k8s.eviction.simulation import sample_pod_stats
 from qoslint.k8s.kubelet.cgroups import get_container_limit
 from qoslint.k8s.kubelet.thresholds import StarvedResource, signal_to_resource
@@ -179,8 +179,8 @@ def _serialize_improvements(workload_rank: WorkloadRank) -> ImprovementsJson | N
         else [
             _serialize_request_improvement(improvement, workload_rank) for improvement in by_request
         ],
-        "maxRequestWithOthers": None if with_others is None else _format_bytes(max(0, with_others)),
-        "maxRequestAlone": None if alone is None else _format_bytes(alone),
+        "maxRequestWithOthers": None if with_others is None else format_bytes(max(0, with_others)),
+        "maxRequestAlone": None if alone is None else format_bytes(alone),
         "priority": None
         if by_priority is None
         else [
@@ -221,10 +221,6 @@ def _serialize_request_improvement(
         "tie": improvement.tie,
         "aboveLimit": limit is not None and improvement.value > limit,
     }
-
-
-def _format_bytes(count: int) -> str:
-    return new_quantity(count, QuantityFormat.BINARY_SI).canonical()
 
 
 def _get_memory_limit(pod: Pod, features: Features) -> int | None:

@@ -7,7 +7,8 @@ import math
 import re
 from typing import NamedTuple
 
-_MIN_INT64 = -(2**63)
+from qoslint.k8s.gocompat.integers import MIN_INT64
+
 _MAX_UINT64 = 2**64 - 1
 _SURROGATE = re.compile(r"\\[uU][dD][89a-fA-F]")
 # Match every escape, so that an escaped backslash never starts another one.
@@ -97,7 +98,7 @@ def _is_in_range(value: object) -> bool:
     if isinstance(value, float):
         return math.isfinite(value)
     if isinstance(value, int):
-        return _MIN_INT64 <= value <= _MAX_UINT64
+        return MIN_INT64 <= value <= _MAX_UINT64
     return True
 
 

@@ -67,7 +67,7 @@ class AliasBudget:
         self._left -= nodes
 
 
-def allowed_alias_ratio(nodes: int) -> float:
+def _allowed_alias_ratio(nodes: int) -> float:
     """Return the maximum fraction of aliased nodes (goyaml.v2/decode.go: allowedAliasRatio)."""
     if nodes <= 1000:
         return 1.0
@@ -453,7 +453,7 @@ class _YamlDecoder:
             raise _build_decode_error(
                 f"more than {MAX_NODES:,} values after expanding aliases", event
             )
-        if self._aliased > 100 and self._aliased > self._nodes * allowed_alias_ratio(self._nodes):
+        if self._aliased > 100 and self._aliased > self._nodes * _allowed_alias_ratio(self._nodes):
             raise _build_decode_error("document contains excessive aliasing", event)
         if self._aliased > self._max_aliased:
             raise _build_decode_error(

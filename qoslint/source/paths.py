@@ -48,3 +48,27 @@ def iter_parents(file: str) -> Iterator[str]:
     while directory:
         directory = directory.rpartition("/")[0]
         yield directory
+
+
+def join_under_root(*parts: str) -> str | None:
+    """Join and normalize a root-relative path: "" for the root, None if it escapes."""
+    segments: list[str] = []
+    for segment in "/".join(parts).split("/"):
+        if segment == "..":
+            if not segments:
+                return None
+            segments.pop()
+        elif segment not in ("", "."):
+            segments.append(segment)
+    return "/".join(segments)
+
+
+def secure_join(*parts: str) -> str:
+    """Join and normalize a path, ignoring `..` at the root (securejoin.SecureJoin)."""
+    segments: list[str] = []
+    for segment in "/".join(parts).split("/"):
+        if segment == "..":
+            del segments[-1:]
+        elif segment not in ("", "."):
+            segments.append(segment)
+    return "/".join(segments)

@@ -17,11 +17,11 @@ from decimal import Decimal
 from functools import lru_cache
 from typing import TypeAlias
 
+from qoslint.k8s.gocompat.integers import MAX_INT64, MIN_INT64
+
 YamlScalar: TypeAlias = str | int | float | bool | None
 
 _TAG_PREFIX = "tag:yaml.org,2002:"
-_MIN_INT64 = -(2**63)
-_MAX_INT64 = 2**63 - 1
 _MAX_UINT64 = 2**64 - 1
 
 _KEYWORDS: dict[str, YamlScalar] = {
@@ -97,8 +97,8 @@ def _parse_integer(match: re.Match[str]) -> int | None:
         return None
     value = int(digits, base)
     if sign == "-":
-        return -value if -value >= _MIN_INT64 else None
-    return value if value <= (_MAX_INT64 if sign else _MAX_UINT64) else None
+        return -value if -value >= MIN_INT64 else None
+    return value if value <= (MAX_INT64 if sign else _MAX_UINT64) else None
 
 
 def _parse_float(text: str) -> float | str:
@@ -118,7 +118,7 @@ def resolve_tagged_scalar(tag: str, text: str) -> YamlScalar:
         return _decode_binary(text)
     value = resolve_plain_scalar(text)
     actual_type = _get_type_name(value)
-    if name == "float" and actual_type == "int" and isinstance(value, int) and value <= _MAX_INT64:
+    if name == "float" and actual_type == "int" and isinstance(value, int) and value <= MAX_INT64:
         return float(value)
     if name == "timestamp" and _is_timestamp(text):
         return text
@@ -168,7 +168,7 @@ def format_json_key(key: object) -> str:
         return "true" if key else "false"
     if isinstance(key, str):
         return key
-    if isinstance(key, int) and key <= _MAX_INT64:
+    if isinstance(key, int) and key <= MAX_INT64:
         return str(key)
     if isinstance(key, float):
         return _format_float_key(key)

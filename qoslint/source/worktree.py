@@ -44,7 +44,7 @@ class DirectoryHandle:
         os.close(self.descriptor)
 
 
-def open_directory_under(root: Path, path: str) -> int:
+def _open_directory_under(root: Path, path: str) -> int:
     """Return a descriptor for `path` ("" is `root`), without following symlinks.
 
     Raises:
@@ -74,7 +74,7 @@ def walk_files(root: Path, top: str) -> Iterator[tuple[str, int | Symlink | None
     return _DirectoryWalker(root, top).iter_files()
 
 
-def walk_known_files(
+def _walk_known_files(
     files: Mapping[str, int | Symlink], top: str
 ) -> Iterator[tuple[str, int | Symlink]]:
     """Yield the same as `walk_files`, from a mapping of paths to sizes."""
@@ -133,7 +133,7 @@ class _DirectoryWalker:
             if self._levels and self._descriptor is not None:
                 child_fd = os.open(name, _DIRECTORY_FLAGS, dir_fd=self._descriptor)
             else:
-                child_fd = open_directory_under(self._root, path)
+                child_fd = _open_directory_under(self._root, path)
         except OSError:
             yield f"{path}/", None
             return
@@ -157,7 +157,7 @@ class _DirectoryWalker:
         self._close()
         if parent_fd is None:
             with contextlib.suppress(OSError):
-                parent_fd = open_directory_under(self._root, parent.path)
+                parent_fd = _open_directory_under(self._root, parent.path)
         self._descriptor = parent_fd
 
     def _close(self) -> None:
@@ -377,7 +377,7 @@ class WorkTree:
         for path, size in (
             walk_files(self.root, directory)
             if sizes is None
-            else walk_known_files(sizes, directory)
+            else _walk_known_files(sizes, directory)
         ):
             if size is None:
                 entries[path] = SkippedFile(path, SkipReason.UNREADABLE_DIRECTORY)
@@ -574,8 +574,8 @@ class WorkTree:
         return True
 
     def open_directory(self, path: str) -> int:
-        """Return a descriptor that the caller must close. See `open_directory_under`."""
-        return open_directory_under(self.root, path)
+        """Return a descriptor that the caller must close. See `_open_directory_under`."""
+        return _open_directory_under(self.root, path)
 
 
 def _classify_file(path: str, size: int) -> ManifestFile | SkippedFile:

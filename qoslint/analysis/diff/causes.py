@@ -67,13 +67,13 @@ class PossibleCause(NamedTuple):
     reverted: PodInputs
 
 
-def get_pod_inputs(effective: EffectivePod, cluster: EvaluatedCluster) -> PodInputs:
+def _get_pod_inputs(effective: EffectivePod, cluster: EvaluatedCluster) -> PodInputs:
     """Return the inputs that produced an effective pod."""
     scope, injections = effective.namespace_scope.scope, effective.injection.injections
     return PodInputs(effective.authored, scope, injections, cluster.kubelets)
 
 
-def evaluate_inputs(effective: EffectivePod, inputs: PodInputs) -> PodProperties:
+def _evaluate_inputs(effective: EffectivePod, inputs: PodInputs) -> PodProperties:
     """Run admission with `inputs` and return the resulting pod properties."""
     outcomes = admit_pod(inputs.authored, inputs.scope, (), inputs.injections)
     representative = next(
@@ -93,13 +93,13 @@ def create_scope_differ() -> ScopeDiffer:
     return cache(lambda kind, before, after: diff_scopes(kind, before.scope, after.scope))
 
 
-def iter_possible_causes(
+def _iter_possible_causes(
     pair: MatchedWorkload, before: EffectivePod, after: EffectivePod, scope_differ: ScopeDiffer
 ) -> Iterator[PossibleCause]:
     """Yield each changed input that can affect the pod."""
-    old, new = get_pod_inputs(before, pair.base_cluster), get_pod_inputs(after, pair.head_cluster)
+    old, new = _get_pod_inputs(before, pair.base_cluster), _get_pod_inputs(after, pair.head_cluster)
     if old.authored != new.authored:
-        for cause in iter_template_causes(pair):
+        for cause in _iter_template_causes(pair):
             yield PossibleCause(cause, new._replace(authored=old.authored))
     moved = pair.before.namespace != pair.after.namespace
     if moved:
@@ -119,7 +119,7 @@ def iter_possible_causes(
     yield from _iter_node_causes(pair, new)
 
 
-def iter_template_causes(pair: MatchedWorkload) -> Iterator[ChangeCause]:
+def _iter_template_causes(pair: MatchedWorkload) -> Iterator[ChangeCause]:
     """Yield a cause for the pod template if it changed."""
     edits = diff_templates(pair.before, pair.after)
     if edits:
@@ -148,7 +148,7 @@ def _iter_scope_causes(
     for change in filter_relevant_changes(scope_diff, new.authored, new.injections, after.outcomes):
         objects = [getattr(scope, SCOPE_ATTRIBUTES[kind]) for scope in (older, newer)]
         prefix = f"{pair.after.namespace}/" if kind in _NAMESPACED else ""
-        cause = build_object_cause(
+        cause = _build_object_cause(
             kind,
             f"{kind} {prefix}{change.name}",
             None if change.base_index is None else objects[0][change.base_index],
@@ -157,7 +157,7 @@ def _iter_scope_causes(
         yield PossibleCause(cause, new._replace(scope=scope_diff.revert(change)))
 
 
-def build_object_cause(
+def _build_object_cause(
     kind: CauseKind, label: str, before: KubeObject | None, after: KubeObject | None
 ) -> ChangeCause:
     """Build the cause for an added, deleted or changed object, ignoring its metadata."""
@@ -302,14 +302,14 @@ def find_change_causes(
     before, after = pair.before.effective, pair.after.effective
     changed_keys = {entry.key for entry in changes}
     if before is None or after is None:
-        return tuple(iter_template_causes(pair)) or (_build_unknown_cause(pair),)
-    possible = list(iter_possible_causes(pair, before, after, scope_differ))
+        return tuple(_iter_template_causes(pair)) or (_build_unknown_cause(pair),)
+    possible = list(_iter_possible_causes(pair, before, after, scope_differ))
     if len(possible) > 1:
-        actual = evaluate_inputs(after, get_pod_inputs(after, pair.head_cluster))
+        actual = _evaluate_inputs(after, _get_pod_inputs(after, pair.head_cluster))
         necessary = [
             entry
             for entry in possible
-            if _has_effect(actual, evaluate_inputs(after, entry.reverted), changed_keys)
+            if _has_effect(actual, _evaluate_inputs(after, entry.reverted), changed_keys)
         ]
         possible = necessary or possible
     return tuple(entry.cause for entry in possible) or (_build_unknown_cause(pair),)

@@ -37,6 +37,7 @@ from qoslint.analysis.expectations.killed_after import evaluate_killed_after
 from qoslint.analysis.expectations.outlives import evaluate_outlives
 from qoslint.analysis.expectations.protected import evaluate_protected
 from qoslint.analysis.expectations.qos_and_priority import evaluate_priority, find_qos_mismatch
+from qoslint.core.fields import Fields, as_list, as_mapping
 from qoslint.core.text import join_with_and
 from qoslint.k8s.admission.resize import (
     find_lowered_memory_limits,
@@ -57,13 +58,13 @@ from qoslint.model.clusters.expectations import (
     ExpectQos,
     InvalidExpectation,
 )
-from qoslint.model.manifests.objects import CONTAINER_LISTS, Fields, as_list, as_mapping
+from qoslint.model.manifests.objects import CONTAINER_LISTS
 
 _RESIZABLE_FIELDS = ("resources",)
 ROLLING_KINDS = ("Deployment", "StatefulSet", "DaemonSet")
 
 
-def assess_resize(matched: MatchedWorkload) -> ResizeAssessment | None:
+def _assess_resize(matched: MatchedWorkload) -> ResizeAssessment | None:
     """Assess an in-place resize; return None if no admitted pod's resources changed."""
     before, after = matched.before.effective, matched.after.effective
     if before is None or after is None or False in (before.admitted, after.admitted):
@@ -153,7 +154,7 @@ class ExpectationStatus(NamedTuple):
 ExpectationStatuses = Mapping[tuple[EvaluatedWorkload, ExpectedCondition], ExpectationStatus]
 
 
-def compute_statuses(cluster: EvaluatedCluster | None) -> ExpectationStatuses:
+def _compute_statuses(cluster: EvaluatedCluster | None) -> ExpectationStatuses:
     """Return the status of every well-formed expectation in a cluster."""
     if cluster is None:
         return {}
@@ -209,7 +210,7 @@ def _compute_qos_status(evaluated: EvaluatedWorkload, condition: ExpectQos) -> E
     )
 
 
-def diff_expectations(
+def _diff_expectations(
     before: EvaluatedWorkload | None,
     after: EvaluatedWorkload,
     old: ExpectationStatuses,
@@ -258,13 +259,13 @@ def _compare_pairs(
     clusters: ClusterPair, workload_pairs: Iterable[WorkloadPair]
 ) -> Iterator[WorkloadChange | None]:
     """Yield the change of each pair, or None if it is unchanged."""
-    old, new = compute_statuses(clusters.before), compute_statuses(clusters.after)
+    old, new = _compute_statuses(clusters.before), _compute_statuses(clusters.after)
     cluster = clusters.latest
     difference_cache = _DifferenceCache()
     scope_differ = create_scope_differ()
     for pair in workload_pairs:
         before, after = pair.before, pair.after
-        expectation_changes = tuple(diff_expectations(before, after, old, new)) if after else ()
+        expectation_changes = tuple(_diff_expectations(before, after, old, new)) if after else ()
         if before is None or after is None:
             yield WorkloadChange(
                 pair.change_type, before, after, cluster, expectations=expectation_changes
@@ -289,7 +290,7 @@ def _compare_pairs(
             differences,
             find_change_causes(matched, differences, scope_differ) if differences else (),
             expectation_changes,
-            assess_resize(matched) if pair.change_type is WorkloadChangeType.RETAINED else None,
+            _assess_resize(matched) if pair.change_type is WorkloadChangeType.RETAINED else None,
         )
 
 

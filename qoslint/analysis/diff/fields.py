@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from qoslint.analysis.diff.records import FieldChange, RevisionRef, RevisionSide
 from qoslint.core.span import format_field_path, get_at_path
+from qoslint.core.text import truncate
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.pod import Container, FieldPath, Pod, Resources
 from qoslint.k8s.api.workloads import decode_pod_spec
@@ -56,7 +57,7 @@ def format_field_value(value: object) -> str | None:
     if value is None:
         return None
     text = value if isinstance(value, str) else json.dumps(value, default=_to_serializable)
-    return text if len(text) <= _MAX_VALUE_LENGTH else f"{text[: _MAX_VALUE_LENGTH - 1]}…"
+    return truncate(text, _MAX_VALUE_LENGTH)
 
 
 def _to_serializable(value: object) -> object:

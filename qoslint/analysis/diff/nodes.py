@@ -28,12 +28,13 @@ from qoslint.analysis.eviction.node_ranking import build_candidate_set
 from qoslint.analysis.eviction.population import build_population, get_exclusion_reason
 from qoslint.analysis.eviction.usage import EvictionCandidate
 from qoslint.core.findings import FieldRef
+from qoslint.core.schema import thaw_json
 from qoslint.core.span import format_field_path
 from qoslint.k8s.eviction.ranking import RankKey
 from qoslint.k8s.kubelet.thresholds import Signal
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
-from qoslint.model.nodes.kubelet import Kubelet, find_configured_threshold, thaw_json
+from qoslint.model.nodes.kubelet import Kubelet, find_configured_threshold
 
 
 def diff_nodes(clusters: ClusterPair) -> Iterator[NodeChange]:

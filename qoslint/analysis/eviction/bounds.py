@@ -44,7 +44,8 @@ from qoslint.analysis.eviction.usage import (
     UsageScenario,
     build_scenario,
 )
-from qoslint.k8s.eviction.ranking import NANOS_PER_UNIT, RankKey
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT
+from qoslint.k8s.eviction.ranking import RankKey
 from qoslint.k8s.kubelet.thresholds import Signal, StarvedResource, signal_to_resource
 
 PrefixPredicate: TypeAlias = Callable[[int, int, int], bool]
@@ -187,7 +188,7 @@ def is_feasible(curves: Sequence[KeyCurve], pressure_range: PressureRange) -> bo
     )
 
 
-def compute_min_feasible_usage(curve: KeyCurve, total_hi: int, minimum: int) -> int:
+def _compute_min_feasible_usage(curve: KeyCurve, total_hi: int, minimum: int) -> int:
     """Return the smallest usage of a pod with which the total can reach `minimum`.
 
     `total_hi` is the sum of the maximum usages of all pods.
@@ -229,7 +230,7 @@ def count_max_preceding(
         usage = (
             curve.lo
             if pressure_range.minimum is None
-            else compute_min_feasible_usage(curve, total_hi, pressure_range.minimum)
+            else _compute_min_feasible_usage(curve, total_hi, pressure_range.minimum)
         )
         if usage > curve.lo or budget is None:
             result[index] = bisect_right(keys_at_max, curve.key_at(usage)) - 1
@@ -371,7 +372,7 @@ def build_latest_rule(
     """Build the rule that gives pod `index` its latest rank, `rank`."""
     curve, minimum = curve_set.curves[index], pressure_range.minimum
     usage = (
-        curve.lo if minimum is None else compute_min_feasible_usage(curve, curve_set.hi, minimum)
+        curve.lo if minimum is None else _compute_min_feasible_usage(curve, curve_set.hi, minimum)
     )
     if usage > curve.lo:
         return UsageRule(usage, DefaultUsage.MAX, 0, None)

@@ -11,9 +11,9 @@ from typing import NamedTuple
 
 from qoslint.core.errors import format_suggestion_sentence
 from qoslint.core.findings import FieldRef
-from qoslint.core.text import join_with_and
+from qoslint.core.text import join_truncated, join_with_and
 from qoslint.k8s.api.pod import ContainerType
-from qoslint.k8s.api.quantity import Quantity, QuantityFormat, new_quantity
+from qoslint.k8s.api.quantity import Quantity, format_bytes
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.nodes.profile import NodeProfile
 
@@ -22,9 +22,6 @@ POD_KIND = "Pod"
 
 SANDBOX_CONTAINER = "POD"
 """cAdvisor's name for the pause container; it is not a valid container name."""
-
-MAX_USAGE = 2**63 - 1
-"""The kubelet counts in an int64."""
 
 
 class UsageResource(StrEnum):
@@ -47,7 +44,7 @@ class UsageResource(StrEnum):
             return f"{amount}m"
         if self in (UsageResource.INODES, UsageResource.PROCESSES):
             return str(amount)
-        return new_quantity(amount, QuantityFormat.BINARY_SI).canonical()
+        return format_bytes(amount)
 
 
 class MeasuredUsage(NamedTuple):
@@ -402,8 +399,7 @@ def _report_ambiguous(usage: MeasuredUsage, candidates: list[PodOwner]) -> Measu
             "API groups.",
             usage.ref,
         )
-    more = [f"{len(labels) - _MAX_LISTED} more"] if len(labels) > _MAX_LISTED else []
-    named = join_with_and([*labels[:_MAX_LISTED], *more])
+    named = join_truncated(labels, limit=_MAX_LISTED)
     return MeasurementNotice(
         f"Ignored the usage of {usage.label}: it matches {named}. List it by workload kind and "
         "name in a usage file.",

@@ -28,12 +28,8 @@ from qoslint.analysis.eviction.usage import (
     PressureRange,
     UsageScenario,
 )
-from qoslint.k8s.eviction.ranking import (
-    NANOS_PER_UNIT,
-    exceeds_request,
-    get_rank_key_function,
-    rank_for_eviction,
-)
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT
+from qoslint.k8s.eviction.ranking import exceeds_request, get_rank_key_function, rank_for_eviction
 from qoslint.k8s.kubelet.thresholds import Signal
 
 

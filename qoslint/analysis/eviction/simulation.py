@@ -22,7 +22,7 @@ from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.progress import stage
 from qoslint.core.text import join_truncated
 from qoslint.k8s.api.pod import MEMORY
-from qoslint.k8s.api.quantity import ZERO, QuantityError, parse_quantity
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, ZERO, QuantityError, parse_quantity
 from qoslint.k8s.eviction.manager import EvictionConfig
 from qoslint.k8s.eviction.simulation import (
     KubeletPass,
@@ -35,6 +35,7 @@ from qoslint.k8s.eviction.simulation import (
     constant_usage,
     simulate_node,
 )
+from qoslint.k8s.gocompat.duration import SECOND
 from qoslint.k8s.gocompat.integers import MAX_INT64
 from qoslint.k8s.kubelet.cgroups import get_container_limit
 from qoslint.k8s.kubelet.config import KubeletConfiguration
@@ -109,7 +110,7 @@ def _parse_bytes(text: str, argument: str) -> int:
         raise UsageError(
             f"invalid quantity {_quote(text)} in {_quote(argument)}: {error}"
         ) from error
-    amount = -(-nanos // 10**9)
+    amount = -(-nanos // NANOS_PER_UNIT)
     if not 0 <= amount <= MAX_INT64:
         raise UsageError(f"quantity {_quote(text)} in {_quote(argument)} is out of range")
     return amount
@@ -248,7 +249,6 @@ def _distribute_memory(total: int, parts: Sequence[_ContainerShare]) -> list[int
 
 _MAX_DEFAULT_SECONDS = 3600
 _TRAILING_SECONDS = 60
-_NANOS = 10**9
 _LEAK_PREFIX = "leak:"
 
 
@@ -297,7 +297,7 @@ def select_node(clusters: Sequence[EvaluatedCluster]) -> tuple[EvaluatedCluster,
         option = (
             "--node" if len({kubelet.node.name for _, kubelet in profiles}) > 1 else "--cluster"
         )
-        listed = join_truncated(labels, len(labels))
+        listed = join_truncated(labels)
         raise UsageError(f"choose one of {len(profiles)} nodes with {option} NAME: {listed}")
     return profiles[0]
 
@@ -333,7 +333,7 @@ def run_simulation(
             strict=True,
         )
     )
-    config = build_eviction_config(kubelet)
+    config = _build_eviction_config(kubelet)
     daemons = plan.daemons or constant_usage(node.daemons.get(MEMORY, ZERO).value())
     kubepods = kubelet.resources.kubepods
     machine = SimulatedNode(
@@ -362,7 +362,7 @@ def run_simulation(
     )
 
 
-def build_eviction_config(kubelet: Kubelet) -> EvictionConfig:
+def _build_eviction_config(kubelet: Kubelet) -> EvictionConfig:
     """Build the eviction manager's configuration for a kubelet."""
     config: KubeletConfiguration = kubelet.configuration
     thresholds = kubelet.resources.thresholds
@@ -378,7 +378,7 @@ def build_eviction_config(kubelet: Kubelet) -> EvictionConfig:
 
 
 def _compute_default_duration(ramps: Iterable[UsageRamp], config: EvictionConfig) -> int:
-    grace = max((threshold.grace_period for threshold in config.thresholds), default=0) // _NANOS
+    grace = max((threshold.grace_period for threshold in config.thresholds), default=0) // SECOND
     after = grace + config.max_pod_grace_period_seconds + _TRAILING_SECONDS
     return min(max(map(compute_ramp_end, ramps)) + after, _MAX_DEFAULT_SECONDS)
 

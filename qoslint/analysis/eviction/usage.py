@@ -16,9 +16,9 @@ from qoslint.k8s.api.pod import (
     is_critical_pod,
 )
 from qoslint.k8s.api.pod_resources import pod_limits
-from qoslint.k8s.api.quantity import ZERO, Quantity
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, ZERO, Quantity
 from qoslint.k8s.eviction.pod_stats import get_measured_fs_parts
-from qoslint.k8s.eviction.ranking import NANOS_PER_UNIT, RankInput, get_signal_request
+from qoslint.k8s.eviction.ranking import RankInput, get_signal_request
 from qoslint.k8s.gocompat.integers import MAX_INT64
 from qoslint.k8s.kubelet.cgroups import get_container_limit
 from qoslint.k8s.kubelet.thresholds import (
@@ -71,7 +71,7 @@ def compute_usage_range(
             if not get_measured_fs_parts(signal, caps.filesystems):
                 maximum = 0
             elif resource is StarvedResource.EPHEMERAL_STORAGE and caps.local_storage_isolation:
-                maximum = compute_max_local_storage(pod, features)
+                maximum = _compute_max_local_storage(pod, features)
     hi = caps.maximum if maximum is None else min(maximum, caps.maximum)
     return UsageRange(min(minimum, hi), hi)
 
@@ -99,7 +99,7 @@ def compute_max_memory(pod: Pod, features: Features) -> int | None:
     return min(caps) + overhead if caps else None
 
 
-def compute_max_local_storage(pod: Pod, features: Features) -> int | None:
+def _compute_max_local_storage(pod: Pod, features: Features) -> int | None:
     """Return the most local storage in bytes that a ranked pod can use, or None if unlimited.
 
     A non-critical pod above the sum of its limits is evicted before any ranking takes place
@@ -110,7 +110,7 @@ def compute_max_local_storage(pod: Pod, features: Features) -> int | None:
     if limit is None or is_critical_pod(pod):
         return None
     # Round down: a fractional limit does not allow another byte.
-    return limit.nanos // 10**9
+    return limit.nanos // NANOS_PER_UNIT
 
 
 class EvictionCandidate(NamedTuple):
@@ -326,7 +326,7 @@ def _get_thresholds(kubelet: Kubelet, signal: Signal) -> tuple[Threshold, ...]:
 
 def _resolve_highest_threshold(thresholds: tuple[Threshold, ...], capacity: int) -> int:
     """Return the highest threshold, rounded up because available amounts are integers."""
-    return max(-(-threshold.resolve(capacity).nanos // 10**9) for threshold in thresholds)
+    return max(-(-threshold.resolve(capacity).nanos // NANOS_PER_UNIT) for threshold in thresholds)
 
 
 def _cap_by_kubepods(kubelet: Kubelet, signal: Signal, capacity: int) -> int:

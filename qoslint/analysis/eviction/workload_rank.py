@@ -17,8 +17,8 @@ from qoslint.analysis.eviction.population import build_population
 from qoslint.analysis.eviction.ranking import Ranking, RankingRow
 from qoslint.core.errors import UsageError
 from qoslint.k8s.api.priority import HIGHEST_USER_DEFINABLE_PRIORITY
-from qoslint.k8s.api.quantity import QuantityFormat, new_quantity
-from qoslint.k8s.eviction.ranking import NANOS_PER_UNIT, RankInput, RankKey, get_rank_key_function
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, QuantityFormat, new_quantity
+from qoslint.k8s.eviction.ranking import RankInput, RankKey, get_rank_key_function
 from qoslint.k8s.kubelet.thresholds import Signal, StarvedResource, signal_to_resource
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import EvaluatedWorkload

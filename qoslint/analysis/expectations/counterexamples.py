@@ -27,13 +27,9 @@ from qoslint.analysis.eviction.usage import (
     get_usages_at_requests,
 )
 from qoslint.analysis.expectations.context import NodePressure
-from qoslint.core.text import join_with_and
-from qoslint.k8s.eviction.ranking import (
-    NANOS_PER_UNIT,
-    RankKey,
-    exceeds_request,
-    get_rank_key_function,
-)
+from qoslint.core.text import format_count, join_with_and
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT
+from qoslint.k8s.eviction.ranking import RankKey, exceeds_request, get_rank_key_function
 from qoslint.k8s.kubelet.thresholds import Signal, StarvedResource, signal_to_resource
 from qoslint.model.admission.wording import format_exact_bytes
 
@@ -161,7 +157,7 @@ def format_signal_usage(usage: int, signal: Signal) -> str:
         case StarvedResource.PIDS:
             return f"{usage} process" if usage == 1 else f"{usage} processes"
         case StarvedResource.INODES:
-            return f"{usage} inode" if usage == 1 else f"{usage} inodes"
+            return format_count(usage, "inode")
         case _:
             return format_exact_bytes(usage)
 

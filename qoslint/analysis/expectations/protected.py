@@ -45,8 +45,7 @@ from qoslint.analysis.expectations.evaluation import (
 from qoslint.core.findings import OBJECT
 from qoslint.core.text import join_truncated
 from qoslint.k8s.api.pod import MEMORY, is_critical_pod
-from qoslint.k8s.api.quantity import ZERO, QuantityFormat, new_quantity
-from qoslint.k8s.eviction.ranking import NANOS_PER_UNIT
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, ZERO, QuantityFormat, new_quantity
 from qoslint.k8s.kubelet.thresholds import MEMORY_SIGNALS, Signal, get_threshold_quantity
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import explain_unknown_rank
@@ -85,7 +84,7 @@ def find_excessive_reclaim(kubelet: Kubelet) -> Violated | None:
     return None
 
 
-def describe_memory_headroom(population: Population, kubelet: Kubelet) -> str:
+def _describe_memory_headroom(population: Population, kubelet: Kubelet) -> str:
     """Describe the memory that remains when all pods stay within their requests."""
     budget = next(entry for entry in _iter_memory_budgets(kubelet) if entry.signal is Signal.MEMORY)
     pods, requests = budget.pods, f"at most {_format_nanos(budget.pods)}"
@@ -204,7 +203,7 @@ def evaluate_protected(cluster: EvaluatedCluster) -> Iterator[ExpectationResult]
             for entry in context.pods_on(first).values()
         ):
             yield "No critical pod can exceed its request either."
-        yield describe_memory_headroom(context.population_on(first), kubelet)
+        yield _describe_memory_headroom(context.population_on(first), kubelet)
         if others:
             names = [cluster.kubelets[index].node.name for index in others]
             yield f"(also verified on {join_truncated(names)})"

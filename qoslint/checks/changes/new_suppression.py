@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from qoslint.core.findings import HERE, FieldRef, Finding, Problem
-from qoslint.core.text import format_count, join_truncated, join_with_and
+from qoslint.core.text import format_count, join_truncated, join_with_and, truncate
 from qoslint.model.manifests.suppressions import NewSuppression, Suppression
 
 _MAX_TEXT_LENGTH = 200
@@ -16,9 +16,9 @@ def check_new_suppression(new: NewSuppression) -> Iterator[Problem]:
     """Report a new suppression once, with the findings that it hides."""
     findings = new.findings
     distinct = dict.fromkeys(map(_describe_finding, findings))
-    names = join_truncated(distinct, len(distinct))
+    names = join_truncated(distinct)
     if len(findings) == 1:
-        names = f"{names} ({_truncate(findings[0].message.rstrip('.'))})"
+        names = f"{names} ({truncate(findings[0].message.rstrip('.'), _MAX_TEXT_LENGTH)})"
     summary = f"Since {new.base}, {new.description} {_format_severity_counts(findings)}: {names}."
     justification = _describe_justification(new.suppression) if new.suppression else ""
     yield Problem(FieldRef(HERE, ()), f"{summary}{justification}")
@@ -39,9 +39,9 @@ def _describe_finding(finding: Finding) -> str:
 
 def _describe_justification(suppression: Suppression) -> str:
     expiry = f"Expires {suppression.until}" if suppression.until else "No expiry"
-    reason = f"reason: {_truncate(suppression.reason)!r}" if suppression.reason else "no reason"
+    reason = (
+        f"reason: {truncate(suppression.reason, _MAX_TEXT_LENGTH)!r}"
+        if suppression.reason
+        else "no reason"
+    )
     return f" {expiry}, {reason}."
-
-
-def _truncate(text: str) -> str:
-    return text if len(text) <= _MAX_TEXT_LENGTH else f"{text[: _MAX_TEXT_LENGTH - 1]}…"

@@ -10,7 +10,8 @@ from qoslint.analysis.limits import find_loosest_bounds
 from qoslint.core.findings import HERE, OBJECT, FieldRef, Problem
 from qoslint.k8s.api.pod import MEMORY, is_critical_pod
 from qoslint.k8s.api.pod_resources import compute_eviction_requests
-from qoslint.k8s.eviction.ranking import NANOS_PER_UNIT, usage_to_quantity
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT
+from qoslint.k8s.eviction.ranking import usage_to_quantity
 from qoslint.k8s.kubelet.thresholds import Signal
 from qoslint.model.admission.pod_evaluation import PodEvaluation
 from qoslint.model.admission.wording import format_decimal

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.core.fields import as_mapping
 from qoslint.core.findings import OBJECT, Problem
 from qoslint.core.text import join_with_and
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
-from qoslint.model.manifests.objects import as_mapping, iter_authored_containers
-
-_BLOCKS = ("requests", "limits")
+from qoslint.model.manifests.objects import RESOURCE_LISTS, iter_authored_containers
 
 
 def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
@@ -18,7 +17,7 @@ def check_workload(evaluated: EvaluatedWorkload) -> Iterator[Problem]:
     for path, container in iter_authored_containers(workload.pod_spec):
         if "requests" not in container and "limits" not in container:
             continue
-        misplaced = [block for block in _BLOCKS if as_mapping(container.get(block))]
+        misplaced = [block for block in RESOURCE_LISTS if as_mapping(container.get(block))]
         if misplaced:
             first = next(iter(as_mapping(container.get(misplaced[0]))))
             yield Problem(

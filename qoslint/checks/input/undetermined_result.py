@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.core.fields import as_str
 from qoslint.core.findings import OBJECT, Problem, Severity
 from qoslint.core.span import get_at_path
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.manifests.expressions import JVM_SIZE_PROBLEM
-from qoslint.model.manifests.objects import as_str
 from qoslint.model.manifests.quantities import BINARY_QUANTITY
 from qoslint.model.manifests.workloads import UnknownPods, Workload
 

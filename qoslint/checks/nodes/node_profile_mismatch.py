@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.analysis.kubelet_drift import KubeletDrift, find_kubelet_drift
 from qoslint.core.findings import OBJECT, Problem, RelatedField
+from qoslint.core.text import format_remainder
 from qoslint.model.nodes.configuration import NodeConfiguration
 
 
@@ -18,7 +19,7 @@ def check_node(node: NodeConfiguration) -> Iterator[Problem]:
     nearest, differing = min(comparisons, key=lambda item: len(item[1]))
     if differing:
         closest = "" if len(comparisons) == 1 else "the closest "
-        more = f" (and {len(differing) - 1} more)" if differing[1:] else ""
+        more = format_remainder(len(differing))
         yield Problem(
             differing[0].ref,
             f"{OBJECT} differs from {closest}node profile {nearest}: "

@@ -8,7 +8,7 @@ from qoslint.analysis.limits import ResourceBounds, UnreachableLimit, find_unrea
 from qoslint.core.findings import OBJECT, Problem
 from qoslint.core.text import join_truncated
 from qoslint.k8s.api.pod import MEMORY
-from qoslint.k8s.api.quantity import QuantityFormat, new_quantity
+from qoslint.k8s.api.quantity import format_bytes
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.pod_evaluation import find_default_sources
 
@@ -49,7 +49,7 @@ def _describe_single_limit(excess: UnreachableLimit, bound: ResourceBounds) -> s
 
 def _describe_limit_sum(excess: UnreachableLimit, total: int) -> str:
     parts = [f"{bound.owner} {bound.limit}" for bound in excess.bounds]
-    total_text = new_quantity(total, QuantityFormat.BINARY_SI).canonical()
+    total_text = format_bytes(total)
     return (
         f"The memory limits of {OBJECT} total {total_text} ({join_truncated(parts)}), more than "
         f"{_describe_node_memory(excess)}."

@@ -8,7 +8,7 @@ from qoslint.analysis.declared_objects import DeclaredObject
 from qoslint.core.findings import OBJECT, FieldPart, Problem
 from qoslint.core.span import format_field_path
 from qoslint.k8s.api.pod import is_hugepage
-from qoslint.k8s.api.quantity import Quantity
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, Quantity
 from qoslint.model.manifests.quantities import KIB
 
 _UNITS = (("Gi", 2**30), ("Mi", 2**20), ("Ki", 2**10), ("", 1))
@@ -21,7 +21,7 @@ def check_object(declared: DeclaredObject) -> Iterator[Problem]:
         if is_hugepage(authored.resource):
             continue
         quantity = authored.quantity
-        if quantity is not None and quantity.nanos > KIB.nanos and quantity.nanos % 10**9:
+        if quantity is not None and quantity.nanos > KIB.nanos and quantity.nanos % NANOS_PER_UNIT:
             yield Problem(
                 declared.object.field_ref(authored.path, FieldPart.VALUE),
                 f"{format_field_path(authored.path[-2:])} of {OBJECT} is {authored.value}, which "

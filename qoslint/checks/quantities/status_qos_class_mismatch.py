@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.core.fields import as_str
 from qoslint.core.findings import OBJECT, FieldPart, Problem
 from qoslint.core.span import get_at_path
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
-from qoslint.model.manifests.objects import as_str
 
 _PATH = ("status", "qosClass")
 

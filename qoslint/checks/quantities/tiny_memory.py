@@ -9,7 +9,7 @@ from qoslint.analysis.declared_objects import DeclaredObject, RuleOptions
 from qoslint.core.findings import OBJECT, Edit, FieldPart, FieldRef, Problem, SetField
 from qoslint.core.span import format_field_path
 from qoslint.core.text import format_count
-from qoslint.k8s.api.quantity import Quantity, quantity_from_json
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, Quantity, quantity_from_json
 
 # Longer numbers may be real byte counts that a program printed in millibytes.
 _MILLIBYTES = re.compile(r"[1-9][0-9]{0,4}m")
@@ -47,7 +47,7 @@ def _build_edits(ref: FieldRef, value: object, floor: Quantity) -> Iterator[Edit
 
 def _describe_bytes(quantity: Quantity) -> str:
     rounded = quantity.value()
-    verb = "is" if quantity.nanos == rounded * 10**9 else "rounds up to"
+    verb = "is" if quantity.nanos == rounded * NANOS_PER_UNIT else "rounds up to"
     return f"{verb} {format_count(rounded, 'byte')}"
 
 

@@ -8,7 +8,7 @@ from qoslint.analysis.declared_objects import RuleOptions
 from qoslint.analysis.limits import ResourceBounds, iter_resource_bounds
 from qoslint.core.findings import HERE, OBJECT, FieldRef, Problem
 from qoslint.k8s.api.pod import MEMORY
-from qoslint.k8s.api.quantity import ZERO, Quantity
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, ZERO, Quantity
 from qoslint.model.admission.pod_evaluation import PodEvaluation, find_default_sources
 from qoslint.model.admission.wording import format_decimal
 
@@ -34,7 +34,7 @@ def _describe_violation(bound: ResourceBounds, policy: str, max_ratio: Quantity)
     if policy == "equal" and limit.nanos != request.nanos:
         return f"a memory limit of {limit} for a request of {request}"
     # limit / request > max_ratio, in exact integer arithmetic.
-    if policy == "ratio" and limit.nanos * 10**9 > request.nanos * max_ratio.nanos:
+    if policy == "ratio" and limit.nanos * NANOS_PER_UNIT > request.nanos * max_ratio.nanos:
         times = format_decimal(max_ratio)
         return f"a memory limit of {limit}, more than {times} times its request of {request}"
     return ""

@@ -380,9 +380,7 @@ def _describe_unmet_requirements(report: Report, options: CheckOptions) -> Itera
     if report.config_error:
         yield sanitize_text(f"the configuration is invalid {report.config_error}")
     if options.require_complete and (gaps := report.new_gaps):
-        yield sanitize_text(
-            f"--require-complete: newly unchecked: {join_truncated(gaps, len(gaps))}."
-        )
+        yield sanitize_text(f"--require-complete: newly unchecked: {join_truncated(gaps)}.")
     elif options.require_complete and report.new_gaps is None:
         if report.coverage.gaps:
             yield f"--require-complete: not checked: {describe_coverage_gaps(report.coverage)}."

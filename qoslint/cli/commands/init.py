@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import click
 
@@ -16,9 +16,6 @@ from qoslint.config.init.generator import generate_config
 from qoslint.config.lookup import CONFIG_FILE_NAME, find_project
 from qoslint.config.overrides import Options, configure
 from qoslint.core.errors import UsageError
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 
 @click.command("init", cls=GroupedCommand)

@@ -9,12 +9,13 @@ from itertools import groupby
 from types import MappingProxyType
 from typing import Literal, NamedTuple
 
+from qoslint.core.fields import as_mapping, as_str
 from qoslint.core.schema import validate_json
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.model.clusters.cluster import Cluster
 from qoslint.model.clusters.inventory import Inventory, InventoryItem
 from qoslint.model.injection.injectors import load_injectors
-from qoslint.model.manifests.objects import as_mapping, as_str, iter_objects
+from qoslint.model.manifests.objects import iter_objects
 from qoslint.model.nodes.kubelet_sources import KUBELET_SOURCE_READERS, read_kubelet_sources
 from qoslint.model.nodes.presets import find_instance_preset
 from qoslint.render.discovery.result import Discovery

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import re
 
-from qoslint.analysis.eviction.measurements import MAX_USAGE, UsageResource
+from qoslint.analysis.eviction.measurements import UsageResource
 from qoslint.core.schema import Json
 from qoslint.k8s.api.quantity import Quantity, QuantityError, parse_quantity, quantity_from_json
+from qoslint.k8s.gocompat.integers import MAX_INT64
 
 # The output of Go's strconv.FormatFloat, with or without an exponent.
 _FLOAT = re.compile(r"[+-]?[0-9]+(?:\.[0-9]*)?(?:[eE][+-]?[0-9]+)?")
@@ -45,7 +46,7 @@ def _round_up_to_units(quantity: Quantity, value: Json, resource: UsageResource)
     if quantity.nanos < 0:
         raise AmountError(f"must not be negative, not {_format_value(value)}")
     units = -(-quantity.nanos // resource.unit_nanos)
-    if units > MAX_USAGE:
+    if units > MAX_INT64:
         raise AmountError(f"is {_format_value(value)}, which is out of range")
     return units
 

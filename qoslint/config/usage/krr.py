@@ -16,7 +16,6 @@ from qoslint.analysis.eviction.measurements import (
 )
 from qoslint.config.file import ConfigFile
 from qoslint.config.usage.amounts import AmountError, parse_amount
-from qoslint.core.findings import FieldRef, ObjectId
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
 
@@ -47,7 +46,7 @@ def parse_scans(file: ConfigFile) -> Iterator[MeasuredUsage | MeasurementNotice]
                 "cluster at a time",
             )
         field, value = _get_recommended_memory(file, path)
-        ref = FieldRef(ObjectId(file.name, 0, ()), field)
+        ref = file.field_ref(field)
         if kind == _GROUPED_JOB_KIND:
             message = f"Ignoring the KRR scan of {kind} {namespace[:253]}/{name[:253]}: it covers "
             yield MeasurementNotice(f"{message}several Jobs together.", ref)
@@ -73,7 +72,7 @@ def parse_scans(file: ConfigFile) -> Iterator[MeasuredUsage | MeasurementNotice]
         yield MeasurementNotice(
             f"KRR has no memory data for {len(unmeasured)} of its scans; those containers are "
             "bounded by their limits only.",
-            FieldRef(ObjectId(file.name, 0, ()), unmeasured[0]),
+            file.field_ref(unmeasured[0]),
         )
 
 

@@ -7,7 +7,6 @@ from collections.abc import Iterator
 from qoslint.analysis.eviction.measurements import MeasuredUsage, UsageResource
 from qoslint.config.file import ConfigFile, check_size_limit, check_value_limit
 from qoslint.config.usage.amounts import AmountError, parse_amount
-from qoslint.core.findings import FieldRef, ObjectId
 from qoslint.core.span import FieldPath
 
 
@@ -41,7 +40,7 @@ def _parse_resources(
         if hi is not None and lo > hi:
             message = f"has a min of {value['min']!r}, which is above its max of {value['max']!r}"
             raise file.field_error(field, message)
-        ref = FieldRef(ObjectId(file.name, 0, ()), field)
+        ref = file.field_ref(field)
         yield MeasuredUsage(namespace, kind, name, container, resource, lo, hi, ref)
 
 

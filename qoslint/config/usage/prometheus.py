@@ -14,7 +14,6 @@ from qoslint.analysis.eviction.measurements import (
 from qoslint.config.file import ConfigFile
 from qoslint.config.usage.amounts import AmountError, parse_sample
 from qoslint.core.errors import format_suggestion
-from qoslint.core.findings import FieldRef, ObjectId
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
 
@@ -61,19 +60,19 @@ def parse_response(
             continue
         resource = _identify_resource(file, path, labels, default_resource)
         lo, hi = _compute_range(file, path, resource)
-        ref = FieldRef(ObjectId(file.name, 0, ()), path)
+        ref = file.field_ref(path)
         namespace = labels.get("namespace") or None
         container = _identify_container(labels)
         yield MeasuredUsage(namespace, POD_KIND, labels["pod"], container, resource, lo, hi, ref)
     if without_pod:
         yield MeasurementNotice(
             f"Ignoring {len(without_pod)} of {len(series)} series without a `pod` label.",
-            FieldRef(ObjectId(file.name, 0, ()), without_pod[0]),
+            file.field_ref(without_pod[0]),
         )
     if not series:
         yield MeasurementNotice(
             "The Prometheus response has no series, so usage is unknown.",
-            FieldRef(ObjectId(file.name, 0, ()), ("data", "result")),
+            file.field_ref(("data", "result")),
         )
 
 

@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.analysis.eviction.measurements import MAX_USAGE, POD_KIND, MeasuredUsage, UsageResource
+from qoslint.analysis.eviction.measurements import POD_KIND, MeasuredUsage, UsageResource
 from qoslint.config.file import ConfigFile, check_value_limit
-from qoslint.core.findings import FieldRef, ObjectId
 from qoslint.core.span import FieldPath, get_at_path
+from qoslint.k8s.gocompat.integers import MAX_INT64
 
 _FIELDS = {
     UsageResource.MEMORY: ("memory", "workingSetBytes"),
@@ -28,7 +28,7 @@ def parse_summary(file: ConfigFile) -> Iterator[MeasuredUsage]:
         namespace, name = (_get_name(file, (*pod, "podRef", key)) for key in ("namespace", "name"))
         for path in (pod, *_list_paths(file, (*pod, "containers"))):
             container = None if path == pod else _get_name(file, (*path, "name"))
-            ref = FieldRef(ObjectId(file.name, 0, ()), path)
+            ref = file.field_ref(path)
             for resource, amount in _iter_amounts(file, path):
                 yield MeasuredUsage(
                     namespace, POD_KIND, name, container, resource, amount, amount, ref
@@ -40,7 +40,7 @@ def _iter_amounts(file: ConfigFile, path: FieldPath) -> Iterator[tuple[UsageReso
         value = get_at_path(file.data, (*path, *field))
         if value is None:
             continue
-        if type(value) is not int or not 0 <= value <= MAX_USAGE:
+        if type(value) is not int or not 0 <= value <= MAX_INT64:
             raise file.field_error((*path, *field), "must be a non-negative 64-bit integer")
         yield resource, -(-value // resource.unit_nanos) if resource is UsageResource.CPU else value
 

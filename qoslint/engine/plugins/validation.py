@@ -26,7 +26,7 @@ from qoslint.engine.rule_pages import (
     validate_options,
 )
 from qoslint.k8s.api.features import DEFAULT_VERSION
-from qoslint.model.injection.injectors import InjectorError, parse_injector
+from qoslint.model.injection.injectors import parse_injector
 from qoslint.model.manifests.operators import validate_kind_table
 from qoslint.model.nodes.profile import ProfileError, parse_node_profile
 from qoslint.source.document import Document, Source, load_yaml
@@ -182,7 +182,7 @@ def _validate_injectors(items: Iterable[object]) -> Iterator[Json]:
     for label, profile in _validate_items("qoslint_injectors", "injector", items):
         try:
             parse_injector(profile)
-        except InjectorError as error:
+        except ProfileError as error:
             raise PluginError(
                 f"{label}: {format_field_path(error.path)} {error.message}"
             ) from error

@@ -7,6 +7,7 @@ import re
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from qoslint.core.fields import as_string_map
 from qoslint.core.findings import FieldPart, FieldRef, Location, ObjectId
 from qoslint.core.span import FILE_START, FieldPath, get_at_path
 from qoslint.engine.registry import RuleException
@@ -18,7 +19,7 @@ from qoslint.engine.suppression.matching import (
     ScopedSuppression,
 )
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.manifests.objects import KubeObject, as_str_map, truncate_label
+from qoslint.model.manifests.objects import KubeObject, truncate_label
 from qoslint.model.manifests.suppressions import (
     COMMENT_MARKER,
     IGNORE_ANNOTATION,
@@ -140,7 +141,7 @@ def collect_annotation_suppressions(
 def _read_annotations(
     obj: KubeObject, metadata: FieldPath, name: str, covers_object: Callable[[KubeObject], bool]
 ) -> Iterator[ScopedSuppression]:
-    for key, value in as_str_map(get_at_path(obj.data, (*metadata, "annotations"))).items():
+    for key, value in as_string_map(get_at_path(obj.data, (*metadata, "annotations"))).items():
         if is_ignore_annotation(key):
             container = key[len(IGNORE_ANNOTATION) + 1 :] or None
             scope = ObjectScope(obj.id, container)

@@ -107,10 +107,10 @@ def admit_pod(
     for injection in injections:
         template = apply_assignments(template, injection.template_assignments, injection.injector)
     defaulted = apply_pod_defaults(template.pod, scope.features)
-    drafts = run_mutating_plugins(template.with_changes(defaulted.pod, defaulted.changes), scope)
+    drafts = _run_mutating_plugins(template.with_changes(defaulted.pod, defaulted.changes), scope)
     if injections:
         drafts = _run_injectors(drafts, scope, injections)
-    return tuple(finish_admission(draft, scope, metadata_rejections) for draft in drafts)
+    return tuple(_finish_admission(draft, scope, metadata_rejections) for draft in drafts)
 
 
 def _read_stored_pod(pod: Pod, scope: AdmissionScope) -> AdmissionOutcome:
@@ -171,7 +171,7 @@ def compute_authored_qos(pod: Pod, features: Features) -> QOSClass:
     )
 
 
-def run_mutating_plugins(
+def _run_mutating_plugins(
     draft: AdmissionOutcome, scope: AdmissionScope
 ) -> Iterator[AdmissionOutcome]:
     """Run LimitRanger, Priority and RuntimeClass, yielding a draft per ambiguous choice."""
@@ -224,7 +224,7 @@ def _inject_and_reinvoke(
         injected = apply_assignments(injected, item.assignments, item.injector, scope.limit_ranges)
     injected = injected._replace(pod=drop_disabled_fields(injected.pod, features))
     decoded = injected.with_changes(*set_defaults_pod(injected.pod, features))
-    for outcome in run_mutating_plugins(decoded, scope):
+    for outcome in _run_mutating_plugins(decoded, scope):
         yield outcome._replace(
             limit_range_order=draft.limit_range_order,
             reinvocation_order=()
@@ -245,7 +245,7 @@ def _choose_default_class(
         yield set_default_priority_class(draft, scope.priority_classes, index)
 
 
-def finish_admission(
+def _finish_admission(
     draft: AdmissionOutcome,
     scope: AdmissionScope,
     metadata_rejections: Sequence[AdmissionRejection] = (),

@@ -40,7 +40,7 @@ from qoslint.k8s.api.pod import (
     Resources,
 )
 from qoslint.k8s.api.pod_resources import aggregate_container_limits, aggregate_container_requests
-from qoslint.k8s.api.quantity import MAX_MILLI_VALUE, ZERO, Quantity
+from qoslint.k8s.api.quantity import MAX_MILLI_VALUE, NANOS_PER_UNIT, ZERO, Quantity
 from qoslint.k8s.api.validation.field import (
     ROOT_FIELD,
     APIField,
@@ -60,8 +60,6 @@ from qoslint.k8s.api.validation.resources import (
 LIMIT_TYPE_CONTAINER = "Container"
 LIMIT_TYPE_POD = "Pod"
 LIMIT_TYPE_PVC = "PersistentVolumeClaim"
-
-_NANOS_PER_UNIT = 10**9
 
 
 @dataclass(frozen=True, slots=True)
@@ -236,7 +234,7 @@ def _validate_ratio(item: LimitRangeItem, name: str, field: APIField) -> Iterato
     if ratio is None:
         return
     subfield = field.child("maxLimitRequestRatio").key(name)
-    if ratio.nanos < _NANOS_PER_UNIT:
+    if ratio.nanos < NANOS_PER_UNIT:
         yield invalid(subfield, str(ratio), f"ratio {ratio} is less than 1")
     minimum, maximum = item.min.get(name), item.max.get(name)
     if minimum is None or maximum is None:
@@ -252,11 +250,11 @@ def _compute_ratio_and_bound(
 ) -> tuple[float, float]:
     """Return the ratio and max/min in floating point, as Kubernetes compares them."""
     if all(quantity.value() < MAX_MILLI_VALUE for quantity in (ratio, minimum, maximum)):
-        return ratio.milli_value() / 1000, go_divide(maximum.milli_value(), minimum.milli_value())
-    return float(ratio.value()), go_divide(maximum.value(), minimum.value())
+        return ratio.milli_value() / 1000, _go_divide(maximum.milli_value(), minimum.milli_value())
+    return float(ratio.value()), _go_divide(maximum.value(), minimum.value())
 
 
-def go_divide(dividend: int, divisor: int) -> float:
+def _go_divide(dividend: int, divisor: int) -> float:
     """Divide as float64 like Go, giving infinity or NaN for a zero divisor."""
     if divisor:
         return float(dividend) / float(divisor)
@@ -394,7 +392,7 @@ class LimitRangeDefaults(NamedTuple):
 
 
 @lru_cache(maxsize=256)  # shared by the pods of a namespace
-def merge_limit_range_defaults(
+def _merge_limit_range_defaults(
     limit_ranges: tuple[LimitRange, ...], order: tuple[int, ...]
 ) -> LimitRangeDefaults:
     """Merge the defaults of the LimitRanges in `order`; the first to name a resource wins."""
@@ -429,7 +427,7 @@ def apply_limit_range_defaults(
 
     An explicit zero is not replaced.
     """
-    defaults = merge_limit_range_defaults(limit_ranges, order)
+    defaults = _merge_limit_range_defaults(limit_ranges, order)
     changes: list[AdmissionChange] = []
     defaulted = [
         _default_container(container, defaults, path, changes)
@@ -573,7 +571,7 @@ class _ConstraintCheck(NamedTuple):
             return "requests", ", but no request is specified or request is 0"
         if limit is None or limit_value == 0:
             return "limits", ", but no limit is specified or limit is 0"
-        ratio = go_divide(limit_value, request_value)
+        ratio = _go_divide(limit_value, request_value)
         observed, maximum = ratio, float(bound.value())
         if bound.value() <= MAX_MILLI_VALUE:
             observed, maximum = ratio * 1000, float(bound.milli_value())

@@ -11,8 +11,8 @@ from collections.abc import Iterator
 from qoslint.k8s.api.features import Features, KubernetesVersion
 from qoslint.k8s.api.pod import CPU, MEMORY, Container, ContainerType, Pod, Resources
 from qoslint.k8s.api.qos import compute_pod_qos
+from qoslint.k8s.api.validation.pod import RESTART_CONTAINER
 
-_RESTART_CONTAINER = "RestartContainer"
 _RESIZABLE = (CPU, MEMORY)
 _MEMORY_DECREASE_SINCE = KubernetesVersion(1, 34)
 
@@ -56,7 +56,7 @@ def _validate_container_resize(old: Pod, new: Pod, features: Features) -> Iterat
         ):
             yield f"Kubernetes {features.version} does not resize init containers"
         yield from _validate_resource_resize(before.resources, after.resources)
-        restarts = _get_resize_policy(before, MEMORY) == _RESTART_CONTAINER
+        restarts = _get_resize_policy(before, MEMORY) == RESTART_CONTAINER
         forbids_decrease = features.version < _MEMORY_DECREASE_SINCE and not restarts
         if forbids_decrease and _is_memory_limit_lowered(before, after):
             yield "memory limits cannot be decreased unless resizePolicy is RestartContainer"
@@ -83,7 +83,7 @@ def find_restarted_containers(old: Pod, new: Pod) -> Iterator[Container]:
     containers = zip(old.containers_with_paths(), new.containers_with_paths(), strict=True)
     for (_, before), (_, after) in containers:
         if any(
-            _get_resize_policy(before, name) == _RESTART_CONTAINER
+            _get_resize_policy(before, name) == RESTART_CONTAINER
             for name in _find_resized_resources(before.resources, after.resources)
         ):
             yield after

@@ -24,7 +24,6 @@ from qoslint.k8s.api.features import Features, KubernetesVersion
 from qoslint.k8s.api.metadata import ObjectMeta, decode_object_meta, validate_object_meta
 from qoslint.k8s.api.pod import (
     CPU,
-    EPHEMERAL_STORAGE,
     MEMORY,
     NO_RESOURCES,
     Container,
@@ -39,6 +38,7 @@ from qoslint.k8s.api.quantity import Quantity, QuantityFormat, new_quantity
 from qoslint.k8s.api.validation.field import ROOT_FIELD, APIField, FieldError, invalid, required
 from qoslint.k8s.api.validation.names import is_dns1123_subdomain
 from qoslint.k8s.api.validation.resources import (
+    COMPUTE_RESOURCES,
     is_extended_resource_name,
     is_standard_quota_resource_name,
     validate_resource_name,
@@ -238,8 +238,6 @@ _REQUIRED_KEYS = {
 }
 """The keys that every container must have where a quota tracks them (`validationSet`)."""
 
-_COMPUTE_RESOURCES = (CPU, MEMORY, EPHEMERAL_STORAGE)
-
 
 class QuotaGroup(NamedTuple):
     """Quotas with the same scopes. Pods that satisfy `strictest` satisfy all of them."""
@@ -358,12 +356,12 @@ def compute_quota_usage(pod: Pod, features: Features) -> ResourceList:
     pod_count = new_quantity(1, QuantityFormat.DECIMAL_SI)
     usage: dict[str, Quantity] = {"pods": pod_count, "count/pods": pod_count}
     for name, quantity in pod_requests(pod, features).items():
-        if name in _COMPUTE_RESOURCES or is_hugepage(name):
+        if name in COMPUTE_RESOURCES or is_hugepage(name):
             usage[name] = quantity
-        if name in _COMPUTE_RESOURCES or is_hugepage(name) or is_extended_resource_name(name):
+        if name in COMPUTE_RESOURCES or is_hugepage(name) or is_extended_resource_name(name):
             usage[f"requests.{name}"] = quantity
     for name, quantity in pod_limits(pod, features).items():
-        if name in _COMPUTE_RESOURCES:
+        if name in COMPUTE_RESOURCES:
             usage[f"limits.{name}"] = quantity
     return ResourceList(usage)
 

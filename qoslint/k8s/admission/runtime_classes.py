@@ -94,7 +94,7 @@ def validate_runtime_class(runtime_class: RuntimeClass) -> Iterator[FieldError]:
     )
 
 
-def find_runtime_class(
+def _find_runtime_class(
     pod: Pod, classes: Sequence[RuntimeClass]
 ) -> tuple[int, RuntimeClass] | None:
     """Return `(index, class)` for the pod's RuntimeClass, or None if unset or not found."""
@@ -115,7 +115,7 @@ def admit_runtime_class(
     name = outcome.pod.runtime_class_name
     if name is None:
         return outcome
-    entry = find_runtime_class(outcome.pod, classes)
+    entry = _find_runtime_class(outcome.pod, classes)
     if entry is not None:
         return _set_scheduling(_set_overhead(outcome, *entry), *entry)
     if not complete:
@@ -197,7 +197,7 @@ def validate_pod_overhead(
     pod: Pod, classes: Sequence[RuntimeClass]
 ) -> Iterator[AdmissionRejection]:
     """Reject overhead that no RuntimeClass defines (`admission.go validateOverhead`)."""
-    entry = find_runtime_class(pod, classes)
+    entry = _find_runtime_class(pod, classes)
     # A missing class was already rejected or recorded as unknown.
     if pod.overhead is None or (entry is None and pod.runtime_class_name is not None):
         return

@@ -34,7 +34,23 @@ class LabelSelectorRequirement(NamedTuple):
 
     key: str
     operator: str
-    values: tuple[str, ...]
+    values: tuple[str, ...] = ()
+
+    def matches(self, labels: Mapping[str, str]) -> bool:
+        """Return whether the labels meet the requirement. An unknown operator never matches.
+
+        Mirrors `staging/src/k8s.io/apimachinery/pkg/labels/selector.go Requirement.Matches`.
+        """
+        match self.operator:
+            case "In":
+                return labels.get(self.key) in self.values
+            case "NotIn":
+                return labels.get(self.key) not in self.values
+            case "Exists":
+                return self.key in labels
+            case "DoesNotExist":
+                return self.key not in labels
+        return False
 
 
 class LabelSelector(NamedTuple):
@@ -46,7 +62,7 @@ class LabelSelector(NamedTuple):
     def matches(self, labels: Mapping[str, str]) -> bool:
         """Return whether the labels satisfy every requirement."""
         return all(labels.get(key) == value for key, value in self.match_labels) and all(
-            _matches_requirement(requirement, labels) for requirement in self.match_expressions
+            requirement.matches(labels) for requirement in self.match_expressions
         )
 
     def to_json(self) -> dict[str, object]:
@@ -76,19 +92,6 @@ def _decode_requirement(value: object, path: FieldPath) -> LabelSelectorRequirem
         decode_string(data, "operator", path),
         decode_strings(data, "values", path),
     )
-
-
-def _matches_requirement(requirement: LabelSelectorRequirement, labels: Mapping[str, str]) -> bool:
-    match requirement.operator:
-        case "In":
-            return labels.get(requirement.key) in requirement.values
-        case "NotIn":
-            return labels.get(requirement.key) not in requirement.values
-        case "Exists":
-            return requirement.key in labels
-        case "DoesNotExist":
-            return requirement.key not in labels
-    return False
 
 
 def validate_labels(labels: Iterable[tuple[str, str]], field: APIField) -> Iterator[FieldError]:

@@ -140,7 +140,7 @@ def find_default_priority_classes(classes: Sequence[PriorityClass]) -> tuple[int
     return tuple(index for index in defaults if classes[index].value == lowest)
 
 
-def find_priority_class(
+def _find_priority_class(
     name: str, classes: Sequence[PriorityClass]
 ) -> tuple[int | None, PriorityClass | None]:
     """Return `(index, class)`; the index is None for a built-in class, both if not found."""
@@ -172,7 +172,7 @@ def admit_priority(
     name = outcome.pod.priority_class_name
     if not name:
         return _set_priority(outcome, _NO_CLASS, None)
-    index, priority_class = find_priority_class(name, classes)
+    index, priority_class = _find_priority_class(name, classes)
     if priority_class is not None:
         return _set_priority(outcome, priority_class, index)
     path: FieldPath = ("priorityClassName",)

@@ -32,6 +32,7 @@ MAX_EXPONENT = 1000
 MAX_MILLI_VALUE = MAX_INT64 // 1000
 """The largest value that Kubernetes compares in thousandths (`math.go MaxMilliValue`)."""
 
+NANOS_PER_UNIT = 10**9
 _NANO = -9
 _MILLI = -3
 _MAX_SAFE_NANOS = MAX_INT64 * 10**6
@@ -210,6 +211,11 @@ ZERO = Quantity(0, QuantityFormat.UNSET)
 def new_quantity(value: int, format: QuantityFormat) -> Quantity:
     """Create a quantity from an integer (`quantity.go NewQuantity`)."""
     return Quantity(value * 10**-_NANO, format)
+
+
+def format_bytes(count: int) -> str:
+    """Format bytes as an exact, canonical quantity such as `1536Mi`."""
+    return new_quantity(count, QuantityFormat.BINARY_SI).canonical()
 
 
 def quantity_from_nanos(nanos: int, format: QuantityFormat) -> Quantity:

@@ -7,17 +7,15 @@ and `nodeaffinity/nodeaffinity.go` GetRequiredNodeAffinity and RequiredNodeAffin
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
+from qoslint.k8s.api.metadata import LabelSelectorRequirement
 from qoslint.k8s.api.pod import NodeSelectorRequirement, NodeSelectorTerm, Pod, Toleration
+from qoslint.k8s.gocompat.strconv import atoi
 
 NODE_NAME_FIELD = "metadata.name"
 """The only field that `matchFields` can name."""
-
-# The base-10 syntax of Go's strconv.ParseInt.
-_INTEGER = re.compile(r"[+-]?[0-9]{1,30}")
 
 
 def find_unmatched_node_selector(pod: Pod, labels: Mapping[str, str]) -> tuple[str, str] | None:
@@ -48,36 +46,13 @@ def _matches_term(term: NodeSelectorTerm, labels: Mapping[str, str], node_name: 
 
 
 def _matches_requirement(requirement: NodeSelectorRequirement, labels: Mapping[str, str]) -> bool:
-    """Mirror `staging/src/k8s.io/apimachinery/pkg/labels/selector.go Requirement.Matches`."""
-    value = labels.get(requirement.key)
-    match requirement.operator:
-        case "In":
-            return value in requirement.values
-        case "NotIn":
-            return value not in requirement.values
-        case "Exists":
-            return value is not None
-        case "DoesNotExist":
-            return value is None
-        case "Gt" | "Lt":
-            return _matches_comparison(requirement, value)
-    return False
-
-
-def _matches_comparison(requirement: NodeSelectorRequirement, value: str | None) -> bool:
-    """Evaluate `Gt` or `Lt`; false unless both operands are 64-bit integers."""
-    numbers = [_parse_int64(value), *map(_parse_int64, requirement.values)]
-    if len(numbers) != 2 or None in numbers:
+    if requirement.operator not in ("Gt", "Lt"):
+        return LabelSelectorRequirement(*requirement).matches(labels)
+    try:
+        actual, bound = map(atoi, (labels.get(requirement.key, ""), *requirement.values))
+    except ValueError:  # not exactly two 64-bit integers
         return False
-    actual, bound = (number or 0 for number in numbers)
     return actual > bound if requirement.operator == "Gt" else actual < bound
-
-
-def _parse_int64(text: str | None) -> int | None:
-    if text is None or not _INTEGER.fullmatch(text):
-        return None
-    number = int(text)
-    return number if -(2**63) <= number < 2**63 else None
 
 
 NO_SCHEDULE = "NoSchedule"

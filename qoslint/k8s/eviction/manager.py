@@ -7,7 +7,6 @@ Times are nanoseconds, as Go counts them.
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from enum import StrEnum
 from types import MappingProxyType
@@ -16,9 +15,11 @@ from typing import NamedTuple, TypeAlias
 from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, Pod, is_critical_pod
 from qoslint.k8s.api.pod_resources import pod_limits
-from qoslint.k8s.api.quantity import ZERO, Quantity, QuantityFormat, new_quantity
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, ZERO, Quantity, QuantityFormat, new_quantity
 from qoslint.k8s.eviction.pod_stats import PodStats
 from qoslint.k8s.eviction.ranking import build_rank_input, rank_for_eviction, select_victims
+from qoslint.k8s.gocompat.duration import SECOND
+from qoslint.k8s.gocompat.strconv import go_quote
 from qoslint.k8s.kubelet.thresholds import (
     MEMORY_SIGNALS,
     FilesystemLayout,
@@ -30,7 +31,7 @@ from qoslint.k8s.kubelet.thresholds import (
 )
 
 
-def check_local_storage_limits(
+def _check_local_storage_limits(
     pod: Pod, stats: PodStats | None, filesystems: FilesystemLayout, features: Features
 ) -> str | None:
     """Return the eviction message if the pod exceeds a local storage limit, else None.
@@ -70,7 +71,7 @@ def _check_empty_dir_limits(pod: Pod, stats: PodStats) -> Iterator[str]:
         if limit is None or limit.sign <= 0 or volume.name not in used:
             continue
         if used[volume.name].nanos > limit.nanos:
-            name, quoted_limit = _quote(volume.name), _quote(limit)
+            name, quoted_limit = go_quote(volume.name), go_quote(str(limit))
             yield f"Usage of EmptyDir volume {name} exceeds the limit {quoted_limit}. "
 
 
@@ -90,7 +91,7 @@ def _check_container_limits(
             limit = limits[container_stats.name]
             yield (
                 f"Container {container_stats.name} exceeded its local ephemeral storage limit "
-                f"{_quote(limit)}. "
+                f"{go_quote(str(limit))}. "
             )
 
 
@@ -98,14 +99,8 @@ def _to_byte_quantity(used: int | None) -> Quantity:
     return new_quantity(used or 0, QuantityFormat.BINARY_SI)
 
 
-def _quote(value: object) -> str:
-    return json.dumps(str(value))
-
-
 IMMEDIATE_EVICTION_GRACE_PERIOD_SECONDS = 1
 """The grace period for hard thresholds and local storage limits."""
-
-_NANOS = 10**9
 
 
 class SignalObservation(NamedTuple):
@@ -137,7 +132,7 @@ class EvictionConfig(NamedTuple):
     features: Features
     filesystems: FilesystemLayout = FilesystemLayout.NODEFS
     max_pod_grace_period_seconds: int = 0
-    pressure_transition_period: int = 5 * 60 * _NANOS
+    pressure_transition_period: int = 5 * 60 * SECOND
     local_storage_capacity_isolation: bool = True
 
 
@@ -216,7 +211,7 @@ def synchronize(
     if not config.thresholds and not config.local_storage_capacity_isolation:
         return SyncResult((), (), (), state)
     met = thresholds_met(config.thresholds, observations)
-    unresolved = find_unresolved_thresholds(state.met, observations)
+    unresolved = _find_unresolved_thresholds(state.met, observations)
     first_observed = {
         item: state.first_observed.get(item, now) for item in _merge_thresholds(met, unresolved)
     }
@@ -256,11 +251,11 @@ def thresholds_met(
         for threshold in thresholds
         if (observation := observations.get(threshold.signal)) is not None
         and get_threshold_quantity(threshold.value, observation.capacity).nanos
-        > observation.available * _NANOS
+        > observation.available * NANOS_PER_UNIT
     )
 
 
-def find_unresolved_thresholds(
+def _find_unresolved_thresholds(
     thresholds: Iterable[Threshold], observations: SignalObservations
 ) -> tuple[Threshold, ...]:
     """Return the thresholds that are still met when their minimum reclaim is added.
@@ -272,7 +267,7 @@ def find_unresolved_thresholds(
         for threshold in thresholds
         if (observation := observations.get(threshold.signal)) is not None
         and _compute_reclaim_target(threshold, observation.capacity).nanos
-        > observation.available * _NANOS
+        > observation.available * NANOS_PER_UNIT
     )
 
 
@@ -298,7 +293,7 @@ def get_reclaimable_garbage(
     return GarbageKind.DEAD_CONTAINERS, GarbageKind.UNUSED_IMAGES
 
 
-def compute_grace_period_override(config: EvictionConfig, threshold: Threshold, pod: Pod) -> int:
+def _compute_grace_period_override(config: EvictionConfig, threshold: Threshold, pod: Pod) -> int:
     """Return the grace period in seconds; the pod worker raises values below 1 to 1.
 
     Until v1.31 a soft eviction may give a pod more than its own terminationGracePeriodSeconds.
@@ -354,7 +349,7 @@ def _find_local_storage_evictions(
     if not config.local_storage_capacity_isolation:
         return
     for index, (pod, stats) in enumerate(pods):
-        message = check_local_storage_limits(pod, stats, config.filesystems, config.features)
+        message = _check_local_storage_limits(pod, stats, config.filesystems, config.features)
         if message is not None:
             victim = EvictionVictim(index, IMMEDIATE_EVICTION_GRACE_PERIOD_SECONDS)
             yield LocalStorageEviction(victim, message)
@@ -367,7 +362,7 @@ def _plan_reclaim(
     observe_after_gc: Callable[[tuple[GarbageKind, ...]], SignalObservations],
 ) -> ReclaimAction:
     garbage = get_reclaimable_garbage(threshold.signal, config.filesystems)
-    if garbage and not find_unresolved_thresholds(config.thresholds, observe_after_gc(garbage)):
+    if garbage and not _find_unresolved_thresholds(config.thresholds, observe_after_gc(garbage)):
         return ReclaimAction(threshold, garbage, (), (), ())
     candidates = [
         build_rank_input(pod, stats, threshold.signal, config.filesystems, config.features)
@@ -382,7 +377,7 @@ def _plan_reclaim(
         ranking,
         tuple(_find_skipped_critical(ranking, victims, critical)),
         tuple(
-            EvictionVictim(i, compute_grace_period_override(config, threshold, pods[i].pod))
+            EvictionVictim(i, _compute_grace_period_override(config, threshold, pods[i].pod))
             for i in victims
         ),
     )

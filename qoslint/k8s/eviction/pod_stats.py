@@ -67,7 +67,7 @@ class FsPart(Enum):
 
 _ALL_PARTS = frozenset(FsPart)
 _NODEFS_PARTS = frozenset({FsPart.LOGS, FsPart.LOCAL_VOLUMES})
-_IMAGEFS_SIGNALS = frozenset({Signal.IMAGEFS, Signal.IMAGEFS_INODES})
+IMAGEFS_SIGNALS = frozenset({Signal.IMAGEFS, Signal.IMAGEFS_INODES})
 _NODEFS_SIGNALS = frozenset({Signal.NODEFS, Signal.NODEFS_INODES})
 _LOCAL_SOURCES = frozenset({"hostPath", "configMap", "gitRepo"})
 
@@ -102,7 +102,7 @@ def get_measured_fs_parts(signal: Signal, filesystems: FilesystemLayout) -> froz
         case FilesystemLayout.IMAGEFS:
             return _NODEFS_PARTS if signal in _NODEFS_SIGNALS else frozenset({FsPart.ROOTFS})
         case FilesystemLayout.SPLIT:
-            return frozenset() if signal in _IMAGEFS_SIGNALS else _ALL_PARTS
+            return frozenset() if signal in IMAGEFS_SIGNALS else _ALL_PARTS
 
 
 def has_partial_disk_usage(signal: Signal, filesystems: FilesystemLayout) -> bool:

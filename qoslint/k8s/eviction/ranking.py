@@ -16,7 +16,7 @@ from typing import NamedTuple, TypeAlias
 from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, MEMORY, Pod, is_critical_pod
 from qoslint.k8s.api.pod_resources import compute_eviction_requests
-from qoslint.k8s.api.quantity import ZERO, Quantity, QuantityFormat, new_quantity
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, ZERO, Quantity, QuantityFormat, new_quantity
 from qoslint.k8s.eviction.pod_stats import PodStats, compute_signal_usage
 from qoslint.k8s.kubelet.thresholds import (
     FilesystemLayout,
@@ -31,13 +31,11 @@ RankKey: TypeAlias = tuple[int, int, int]
 RankKeyFunction: TypeAlias = Callable[[int | None, int, int], RankKey]
 """A function of usage (None without stats), request in billionths, and priority."""
 
-NANOS_PER_UNIT = 10**9
-"""Requests may have fractions of a byte, so they are compared in billionths."""
 
 _NO_STATS, _EXCEEDS, _WITHIN = range(3)
 
 
-def request_rank_key(usage: int | None, request_nanos: int, priority: int) -> RankKey:
+def _request_rank_key(usage: int | None, request_nanos: int, priority: int) -> RankKey:
     """Return the sort key for memory and disk space pressure.
 
     Pods without stats come first, then pods strictly above their request. Within each group, lower
@@ -50,7 +48,7 @@ def request_rank_key(usage: int | None, request_nanos: int, priority: int) -> Ra
     return _EXCEEDS if overage > 0 else _WITHIN, priority, -overage
 
 
-def inodes_rank_key(usage: int | None, request_nanos: int, priority: int) -> RankKey:
+def _inodes_rank_key(usage: int | None, request_nanos: int, priority: int) -> RankKey:
     """Return the sort key for inode pressure, where any usage exceeds the request.
 
     `disk` still subtracts the ephemeral-storage request, bytes from inodes, so that a pod with
@@ -76,9 +74,9 @@ def get_rank_key_function(signal: Signal) -> RankKeyFunction:
     """Return the sort key function for a signal (`helpers.go buildSignalToRankFunc`)."""
     match signal_to_resource(signal):
         case StarvedResource.MEMORY | StarvedResource.EPHEMERAL_STORAGE:
-            return request_rank_key
+            return _request_rank_key
         case StarvedResource.INODES:
-            return inodes_rank_key
+            return _inodes_rank_key
         case StarvedResource.PIDS:
             return process_rank_key
 
@@ -86,7 +84,7 @@ def get_rank_key_function(signal: Signal) -> RankKeyFunction:
 def get_signal_request(pod: Pod, signal: Signal, features: Features) -> Quantity:
     """Return the request that usage is compared with: memory, storage, or zero for PIDs.
 
-    `features` are the kubelet's. For inodes the request is in bytes; see `inodes_rank_key`.
+    `features` are the kubelet's. For inodes the request is in bytes; see `_inodes_rank_key`.
     """
     match signal_to_resource(signal):
         case StarvedResource.MEMORY:

@@ -18,6 +18,7 @@ from itertools import accumulate, chain
 from typing import NamedTuple, TypeAlias
 
 from qoslint.k8s.api.pod import Pod
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT
 from qoslint.k8s.eviction.manager import (
     IMMEDIATE_EVICTION_GRACE_PERIOD_SECONDS,
     ActivePod,
@@ -38,6 +39,7 @@ from qoslint.k8s.eviction.pod_stats import (
     compute_signal_usage,
     is_local_volume,
 )
+from qoslint.k8s.gocompat.duration import SECOND
 from qoslint.k8s.kubelet.oom import OOMTask, rank_by_badness
 from qoslint.k8s.kubelet.thresholds import MEMORY_SIGNALS, FilesystemLayout, Signal, Threshold
 
@@ -89,7 +91,7 @@ class SimulatedPod(NamedTuple):
     volumes: tuple[tuple[str, UsageRamp], ...] = ()
 
 
-def has_changing_usage(pod: SimulatedPod) -> bool:
+def _has_changing_usage(pod: SimulatedPod) -> bool:
     """Return whether any of the pod's usage changes over time."""
     containers = (
         (container.memory, container.rootfs, container.logs) for container in pod.containers
@@ -143,7 +145,7 @@ class MemoryLoad(NamedTuple):
         return self.constant + sum(ramp.at(second) for ramp in self.changing)
 
 
-def sum_memory_load(running: RunningPods) -> MemoryLoad:
+def _sum_memory_load(running: RunningPods) -> MemoryLoad:
     """Sum the pods' constant memory usage once, so that each second is cheap to evaluate."""
     ramps = [item.memory for pod in running.values() for item in pod.containers]
     constant = sum(item.start for item in ramps if not item.is_changing)
@@ -195,7 +197,7 @@ def sample_pod_stats(running: SimulatedPod, second: int) -> PodStats:
     return stats._replace(ephemeral_storage=total)
 
 
-def observe_signals(snapshot: NodeSnapshot) -> Mapping[Signal, SignalObservation]:
+def _observe_signals(snapshot: NodeSnapshot) -> Mapping[Signal, SignalObservation]:
     """Observe memory and disk space (`pkg/kubelet/eviction/helpers.go makeSignalObservations`).
 
     Inodes and PIDs are not simulated. Memory is the working set; availability is at least 0.
@@ -237,8 +239,6 @@ def _build_observation(capacity: int, used: int) -> SignalObservation:
 
 
 MONITORING_PERIOD_SECONDS = 10
-
-_NANOS = 10**9
 
 
 class OOMScope(StrEnum):
@@ -315,7 +315,7 @@ def compute_max_eviction_delay(threshold: Threshold) -> int:
     late, and evicts in the first pass after the grace period. The duration of a pass is not
     included.
     """
-    passes = 1 + -(-threshold.grace_period // (MONITORING_PERIOD_SECONDS * _NANOS))
+    passes = 1 + -(-threshold.grace_period // (MONITORING_PERIOD_SECONDS * SECOND))
     return MONITORING_PERIOD_SECONDS * passes
 
 
@@ -335,7 +335,7 @@ def compute_max_safe_growth(threshold: Threshold, capacity: int, grace: int) -> 
     At this rate the threshold's headroom lasts for the maximum eviction delay plus `grace` seconds.
     At a higher rate the result depends on the timing of the kubelet's passes.
     """
-    headroom = -(-threshold.resolve(capacity).nanos // _NANOS)
+    headroom = -(-threshold.resolve(capacity).nanos // NANOS_PER_UNIT)
     return max(0, headroom) // (compute_max_eviction_delay(threshold) + grace)
 
 
@@ -351,11 +351,11 @@ def simulate_node(
     termination_times: dict[int, int] = {}
     deleted: frozenset[GarbageKind] = frozenset()
     running = dict(enumerate(pods))
-    load = sum_memory_load(running)
+    load = _sum_memory_load(running)
     constant_stats = {
         index: sample_pod_stats(pod, 0)
         for index, pod in running.items()
-        if not has_changing_usage(pod)
+        if not _has_changing_usage(pod)
     }
     for second in range(seconds + 1):
         snapshot = NodeSnapshot(node, config.filesystems, running, load, deleted, second)
@@ -369,7 +369,7 @@ def simulate_node(
                 for i, pod in running.items()
                 if i not in termination_times or second < termination_times[i]
             }
-            load = sum_memory_load(running)
+            load = _sum_memory_load(running)
             snapshot = snapshot._replace(running=running, load=load)
         if second < next_pass:
             continue
@@ -398,10 +398,10 @@ def _run_kubelet_pass(
     ]
 
     def observe_after_gc(garbage: tuple[GarbageKind, ...]) -> Mapping[Signal, SignalObservation]:
-        return observe_signals(snapshot._replace(deleted=snapshot.deleted | set(garbage)))
+        return _observe_signals(snapshot._replace(deleted=snapshot.deleted | set(garbage)))
 
-    observations = observe_signals(snapshot)
-    result = synchronize(config, state, second * _NANOS, active, observations, observe_after_gc)
+    observations = _observe_signals(snapshot)
+    result = synchronize(config, state, second * SECOND, active, observations, observe_after_gc)
     result = _restore_pod_indexes(result, tuple(running))
     evicted = [item.victim for item in result.local_storage]
     evicted += [victim for reclaim in result.reclaims[:1] for victim in reclaim.victims[:1]]

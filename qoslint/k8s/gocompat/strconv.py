@@ -1,4 +1,4 @@
-"""String quoting and float32 parsing compatible with Go's `strconv`.
+"""String quoting and number parsing compatible with Go's `strconv`.
 
 A float32 is stored in a Python float, which represents it exactly.
 """
@@ -11,11 +11,7 @@ import re
 import struct
 from decimal import Decimal
 
-
-def go_quote(text: str) -> str:
-    """Quote a string like Go's `%q`, except for unprintable non-ASCII characters."""
-    return json.dumps(text, ensure_ascii=False)
-
+from qoslint.k8s.gocompat.integers import MAX_INT64
 
 _DIGITS = "[0-9]+(?:_[0-9]+)*"
 _HEX_DIGITS = "[0-9a-fA-F]+(?:_[0-9a-fA-F]+)*"
@@ -30,6 +26,22 @@ _INFINITY = re.compile(r"[+-]?inf(?:inity)?", re.IGNORECASE)
 _DOUBLE_BITS = 53
 _MAX_EXPONENT = 10**6
 """A binary exponent large enough to force underflow or overflow."""
+
+
+def go_quote(text: str) -> str:
+    """Quote a string like Go's `%q`, except for unprintable non-ASCII characters."""
+    return json.dumps(text, ensure_ascii=False)
+
+
+def atoi(text: str) -> int:
+    """Parse an integer like Go's `strconv.Atoi`, or raise ValueError with its message."""
+    if not re.fullmatch(r"[+-]?[0-9]+", text):
+        raise ValueError(f"strconv.Atoi: parsing {go_quote(text)}: invalid syntax")
+    digits = text.lstrip("+-").lstrip("0") or "0"
+    # Check the length first: int() raises an error on very long numbers.
+    if len(digits) > 19 or int(digits) > MAX_INT64 + text.startswith("-"):
+        raise ValueError(f"strconv.Atoi: parsing {go_quote(text)}: value out of range")
+    return -int(digits) if text.startswith("-") else int(digits)
 
 
 class Float32Error(ValueError):
@@ -51,13 +63,13 @@ def parse_float32(text: str) -> float:
     else:
         raise Float32Error(f"strconv.ParseFloat: parsing {go_quote(text)}: invalid syntax")
     try:
-        return to_float32(intermediate)
+        return _to_float32(intermediate)
     except OverflowError:
         message = f"strconv.ParseFloat: parsing {go_quote(text)}: value out of range"
         raise Float32Error(message) from None
 
 
-def to_float32(value: float) -> float:
+def _to_float32(value: float) -> float:
     """Round to the nearest float32, raising OverflowError if the value is too large."""
     if math.isinf(value):
         raise OverflowError
@@ -71,7 +83,7 @@ def divide_float32(dividend: float, divisor: float) -> float:
     Double rounding is harmless here: a float64 has more than twice the precision of a float32.
     """
     quotient = dividend / divisor
-    return to_float32(quotient) if math.isfinite(quotient) else quotient
+    return _to_float32(quotient) if math.isfinite(quotient) else quotient
 
 
 def _round_decimal_to_odd(text: str) -> float:

@@ -106,7 +106,7 @@ class NodeAllocatable:
         )
 
 
-def parse_resource_list(statements: Mapping[str, str]) -> ResourceList:
+def _parse_resource_list(statements: Mapping[str, str]) -> ResourceList:
     """Parse kubeReserved or systemReserved, raising KubeletStartError if it is invalid."""
     amounts, messages = {}, []
     for name, text in statements.items():
@@ -133,7 +133,7 @@ def _parse_reservation(name: str, text: str) -> Quantity:
     return amount
 
 
-def reserve_system_cpus(
+def _reserve_system_cpus(
     kube_reserved: Mapping[str, str], system_reserved: Mapping[str, str], cpus: int
 ) -> tuple[Mapping[str, str], Mapping[str, str]]:
     """Return kubeReserved and systemReserved after applying reservedSystemCPUs.
@@ -146,7 +146,7 @@ def reserve_system_cpus(
     return kube, {**system_reserved, CPU: str(cpus)}
 
 
-def hard_eviction_reservation(
+def _hard_eviction_reservation(
     thresholds: Iterable[Threshold], capacity: ResourceList
 ) -> ResourceList:
     """Return the resources reserved by the hard memory and nodefs thresholds."""
@@ -157,12 +157,12 @@ def hard_eviction_reservation(
     )
 
 
-def compute_pods_capacity(cores: int, max_pods: int, pods_per_core: int) -> int:
+def _compute_pods_capacity(cores: int, max_pods: int, pods_per_core: int) -> int:
     """Return the maximum number of pods on the node (`setters.go MachineInfo`)."""
     return min(cores * pods_per_core, max_pods) if pods_per_core > 0 else max_pods
 
 
-def compute_node_allocatable(
+def _compute_node_allocatable(
     capacity: ResourceList,
     kube_reserved: ResourceList = NO_RESOURCES,
     system_reserved: ResourceList = NO_RESOURCES,
@@ -318,16 +318,16 @@ def compute_node_resources(
             failures.append(KubeletStartFailure(step, error.messages))
             return None
 
-    reservations = reserve_system_cpus(
+    reservations = _reserve_system_cpus(
         config.kube_reserved,
         config.system_reserved,
         _count_reserved_cpus(config.reserved_system_cpus),
     )
     kube_reserved = run_step(
-        KubeletStartStep.KUBE_RESERVED, lambda: parse_resource_list(reservations[0])
+        KubeletStartStep.KUBE_RESERVED, lambda: _parse_resource_list(reservations[0])
     )
     system_reserved = run_step(
-        KubeletStartStep.SYSTEM_RESERVED, lambda: parse_resource_list(reservations[1])
+        KubeletStartStep.SYSTEM_RESERVED, lambda: _parse_resource_list(reservations[1])
     )
     eviction_hard = resolve_eviction_hard(
         config.eviction_hard, config.merge_default_eviction_settings, os, features
@@ -349,8 +349,8 @@ def compute_node_resources(
     allocatable = None
     if kube_reserved is not None and system_reserved is not None and hard is not None:
         resources = _compute_status_capacity(capacity.resources, config)
-        allocatable = compute_node_allocatable(
-            resources, kube_reserved, system_reserved, hard_eviction_reservation(hard, resources)
+        allocatable = _compute_node_allocatable(
+            resources, kube_reserved, system_reserved, _hard_eviction_reservation(hard, resources)
         )
         if os == LINUX:  # Windows skips this check
             run_step(
@@ -391,7 +391,7 @@ def _compute_status_capacity(resources: ResourceList, config: KubeletConfigurati
     `pkg/kubelet/cadvisor/util.go CapacityFromMachineInfo`, `setters.go MachineInfo`.
     """
     cores = resources.get(CPU, ZERO).value()
-    pods = compute_pods_capacity(cores, config.max_pods, config.pods_per_core)
+    pods = _compute_pods_capacity(cores, config.max_pods, config.pods_per_core)
     reported = {**resources, PODS: new_quantity(pods, QuantityFormat.DECIMAL_SI)}
     if MEMORY in resources:
         reported[MEMORY] = new_quantity(resources[MEMORY].value(), QuantityFormat.BINARY_SI)

@@ -60,7 +60,7 @@ class ShutdownGracePeriodByPodPriority(NamedTuple):
 class KubeletConfiguration:
     """A kubelet's configuration. Durations are in nanoseconds; reservations are unparsed.
 
-    A field that is None has no default, or gets one from `set_kubelet_defaults`.
+    A field that is None has no default, or gets one from `_set_kubelet_defaults`.
     """
 
     # Eviction. None selects the default hard thresholds; an empty map disables them.
@@ -151,7 +151,7 @@ def resolve_kubelet_features(config: KubeletConfiguration, features: Features) -
     return apply_gate_overrides(features, config.feature_gates)
 
 
-def set_kubelet_defaults(config: KubeletConfiguration, features: Features) -> KubeletConfiguration:
+def _set_kubelet_defaults(config: KubeletConfiguration, features: Features) -> KubeletConfiguration:
     """Apply the defaults that depend on the version, feature gates or other fields."""
     factor = config.memory_throttling_factor
     if factor is None and not features.since(37):
@@ -222,7 +222,7 @@ def decode_kubelet_configuration(value: object, features: Features) -> KubeletCo
         ]
         if gate_errors:
             raise KubeletConfigurationError("decode-panic", gate_errors)
-    return set_kubelet_defaults(decoded, features)
+    return _set_kubelet_defaults(decoded, features)
 
 
 def _check_type_meta(value: object) -> Mapping[str, object]:

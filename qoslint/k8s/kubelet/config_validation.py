@@ -33,7 +33,7 @@ _KUBE_RESERVED = "kube-reserved"
 _COMPRESSIBLE = "-compressible"
 
 
-def validate_enforce_node_allocatable(
+def _validate_enforce_node_allocatable(
     config: KubeletConfiguration, gates: Features
 ) -> Iterator[str]:
     """Validate `enforceNodeAllocatable`; `-compressible` values exist since v1.32."""
@@ -98,7 +98,7 @@ def _format_cgroup_required(option: str, reserved: str, *, compressible: bool) -
     return f"{option} must be specified when {values} in {_ENFORCE_FLAG}"
 
 
-def validate_reserved_system_cpus(config: KubeletConfiguration) -> Iterator[str]:
+def _validate_reserved_system_cpus(config: KubeletConfiguration) -> Iterator[str]:
     """Validate `reservedSystemCPUs`."""
     if not config.reserved_system_cpus:
         return
@@ -114,7 +114,7 @@ def validate_reserved_system_cpus(config: KubeletConfiguration) -> Iterator[str]
         yield f"unable to parse reservedSystemCPUs (--reserved-cpus) {cpus}, error: {error}"
 
 
-def validate_reserved_memory(config: KubeletConfiguration) -> Iterator[str]:
+def _validate_reserved_memory(config: KubeletConfiguration) -> Iterator[str]:
     """Validate the `reservedMemory` of each NUMA node (`validateReservedMemoryConfiguration`)."""
     seen = set()
     for node, limits in config.reserved_memory:
@@ -176,10 +176,10 @@ def _iter_errors(config: KubeletConfiguration, gates: Features) -> Iterator[str]
     yield from _validate_shutdown(config, gates)
     yield from _validate_swap(config, gates)
     yield from _validate_crash_loop(config, gates)
-    yield from validate_enforce_node_allocatable(config, gates)
+    yield from _validate_enforce_node_allocatable(config, gates)
     yield from _validate_hairpin_mode(config)
-    yield from validate_reserved_system_cpus(config)
-    yield from validate_reserved_memory(config)
+    yield from _validate_reserved_system_cpus(config)
+    yield from _validate_reserved_memory(config)
     yield from _validate_user_namespaces(config)
     yield from _validate_memory_qos(config, gates)
     yield from _validate_logs(config, gates)

@@ -5,12 +5,9 @@ Mirrors `k8s.io/utils/cpuset/cpuset.go` Parse.
 
 from __future__ import annotations
 
-import re
 from typing import NamedTuple
 
-from qoslint.k8s.gocompat.integers import MAX_INT64
-
-_INTEGER = re.compile(r"[+-]?[0-9]+")
+from qoslint.k8s.gocompat.strconv import atoi
 
 
 class CPUSetError(ValueError):
@@ -41,20 +38,11 @@ def parse_cpu_set(text: str) -> CPUSet:
 
 def _parse_range(text: str) -> tuple[int, int]:
     first, dash, last = text.partition("-")
-    start = _atoi(first)
-    end = _atoi(last) if dash else start
+    try:
+        start = atoi(first)
+        end = atoi(last) if dash else start
+    except ValueError as error:
+        raise CPUSetError(str(error)) from None
     if start > end:
         raise CPUSetError(f'invalid range "{text}" ({start} > {end})')
     return start, end
-
-
-def _atoi(text: str) -> int:
-    """Parse an integer like Go's `strconv.Atoi`."""
-    quoted = '"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"'
-    if not _INTEGER.fullmatch(text):
-        raise CPUSetError(f"strconv.Atoi: parsing {quoted}: invalid syntax")
-    digits = text.lstrip("+-").lstrip("0") or "0"
-    # Check the length first: int() raises an error on very long numbers.
-    if len(digits) > 19 or int(digits) > MAX_INT64 + text.startswith("-"):
-        raise CPUSetError(f"strconv.Atoi: parsing {quoted}: value out of range")
-    return -int(digits) if text.startswith("-") else int(digits)

@@ -209,7 +209,7 @@ def parse_threshold_config(
         *(Threshold(s, value, periods[s], reclaims.get(s)) for s, value in soft.items() if value),
     )
     if PODS_ENFORCEMENT in enforce_node_allocatable:
-        return add_allocatable_thresholds(thresholds)
+        return _add_allocatable_thresholds(thresholds)
     return thresholds
 
 
@@ -279,7 +279,7 @@ def _parse_minimum_reclaim(signal: Signal, text: str) -> ThresholdValue:
     return ThresholdValue(quantity)
 
 
-def add_allocatable_thresholds(thresholds: tuple[Threshold, ...]) -> tuple[Threshold, ...]:
+def _add_allocatable_thresholds(thresholds: tuple[Threshold, ...]) -> tuple[Threshold, ...]:
     """Add an `allocatableMemory.available` copy of each hard memory threshold.
 
     A copied percentage is relative to the kubepods cgroup limit, not to the node's memory.

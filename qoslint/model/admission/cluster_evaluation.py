@@ -151,7 +151,7 @@ def find_workload(
     matches = [
         (workload, cluster) for workload, cluster in workloads if _matches_name(name, workload)
     ]
-    full_names = list(dict.fromkeys(format_workload_name(workload) for workload, _ in matches))
+    full_names = list(dict.fromkeys(_format_workload_name(workload) for workload, _ in matches))
     if len(full_names) > 1:
         raise UsageError(f"{name!r} means {len(full_names)} workloads: {_format_names(full_names)}")
     if not matches:
@@ -162,7 +162,7 @@ def find_workload(
     return tuple(matches)
 
 
-def format_workload_name(evaluated: EvaluatedWorkload) -> str:
+def _format_workload_name(evaluated: EvaluatedWorkload) -> str:
     """Return the unambiguous name of a workload, such as `Deployment/shop/api`."""
     obj = evaluated.workload.object
     return truncate_label(f"{obj.kind}/{evaluated.namespace}/{obj.name}")
@@ -195,7 +195,7 @@ def _suggest_workload(name: str, workloads: Iterable[EvaluatedWorkload]) -> str:
     names: dict[str, str] = {}
     for evaluated in workloads:
         for alias in _iter_aliases(evaluated):
-            names.setdefault(alias, format_workload_name(evaluated))
+            names.setdefault(alias, _format_workload_name(evaluated))
     suggestion = find_closest_match(name, names) or find_closest_match(
         name.rpartition("/")[2], names
     )

@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from qoslint.core.findings import FieldRef, ObjectId
+from qoslint.core.schema import thaw_json
 from qoslint.k8s.api.features import Features, resolve_features
 from qoslint.k8s.api.pod import NO_RESOURCES
 from qoslint.k8s.kubelet.allocatable import NodeCapacity, compute_node_resources
@@ -23,7 +24,7 @@ from qoslint.model.nodes.configuration import (
     KubeletRejection,
     NodeConfiguration,
 )
-from qoslint.model.nodes.kubelet import Kubelet, thaw_json
+from qoslint.model.nodes.kubelet import TYPE_META, Kubelet
 from qoslint.model.nodes.kubelet_sources import (
     KUBELET_SOURCE_READERS,
     DefaultsProvider,
@@ -33,7 +34,6 @@ from qoslint.model.nodes.kubelet_sources import (
 from qoslint.model.nodes.profile import INSTANCE_TYPE_LABEL, KubeletField, NodeProfile
 from qoslint.source.paths import is_under_any
 
-_TYPE_META = {"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration"}
 # Startup steps that can be validated even if flags or tools supply the other fields.
 _SELF_CONTAINED_STEPS = ("evictionHard", "evictionThresholds", *RESERVATION_FIELDS)
 
@@ -144,7 +144,7 @@ def _validate_source(
     configuration = resources = None
     messages: list[tuple[str, str]] = []
     try:
-        configuration = decode_kubelet_configuration({**_TYPE_META, **values}, gates)
+        configuration = decode_kubelet_configuration({**TYPE_META, **values}, gates)
     except KubeletConfigurationError as error:
         messages = [("", message) for message in error.messages if not source.from_flags]
     else:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 
+from qoslint.core.fields import as_str
 from qoslint.core.span import get_at_path
 from qoslint.k8s.admission.scope import AdmissionScope
 from qoslint.k8s.api.admission_outcome import (
@@ -20,7 +21,7 @@ from qoslint.model.admission.rejections import RejectionReason, WorkloadRejectio
 from qoslint.model.clusters.cluster import list_priority_class_names
 from qoslint.model.clusters.scopes import NamespaceScope
 from qoslint.model.manifests.kinds import GapExtent, ModelGap
-from qoslint.model.manifests.objects import as_str, iter_authored_containers
+from qoslint.model.manifests.objects import iter_authored_containers
 from qoslint.model.manifests.placeholders import has_placeholder
 from qoslint.model.manifests.quantities import find_block_quantities, find_requests_above_limits
 from qoslint.model.manifests.workloads import PATCHED, UNKNOWN_KIND, Workload

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from functools import cache
 
+from qoslint.core.fields import as_str
 from qoslint.core.findings import Severity
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.k8s.admission.chain import admit_pod, validate_workload
@@ -40,7 +41,6 @@ from qoslint.model.clusters.expectations import (
 from qoslint.model.clusters.scopes import NamespaceScope
 from qoslint.model.injection.webhooks import NO_INJECTION, InjectionPlan
 from qoslint.model.manifests.kinds import ModelGap
-from qoslint.model.manifests.objects import as_str
 from qoslint.model.manifests.placeholders import find_placeholders, has_placeholder
 from qoslint.model.manifests.workloads import (
     EXPORTED,
@@ -53,7 +53,7 @@ from qoslint.model.manifests.workloads import (
 )
 
 
-def decode_authored_pod(
+def _decode_authored_pod(
     workload: Workload, features: Features, injection: InjectionPlan
 ) -> tuple[Pod | None, tuple[AdmissionRejection, ...]]:
     """Decode the pod template, returning the pod and the API server's rejections.
@@ -154,7 +154,7 @@ def _replace_placeholder_names(pod: Pod) -> Pod:
     )
 
 
-def collect_object_rejections(
+def _collect_object_rejections(
     workload: Workload, rejections: tuple[AdmissionRejection, ...]
 ) -> Iterator[WorkloadRejection]:
     """Classify the rejections of the workload object itself."""
@@ -163,7 +163,7 @@ def collect_object_rejections(
         yield WorkloadRejection(rejection.stage, rejection.message, rejection.path, reason)
 
 
-def collect_pod_rejections(
+def _collect_pod_rejections(
     workload: Workload,
     effective: EffectivePod,
     metadata_rejections: tuple[AdmissionRejection, ...],
@@ -282,9 +282,9 @@ def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
                 workload, cluster.name, namespace, reported, unresolved_inputs=unresolved
             )
         injection = cluster.webhooks.plan_injection(workload, namespace)
-        pod, rejections = decode_authored_pod(workload, cluster.features, injection)
+        pod, rejections = _decode_authored_pod(workload, cluster.features, injection)
         if pod is None:
-            reported = tuple(collect_object_rejections(workload, rejections))
+            reported = tuple(_collect_object_rejections(workload, rejections))
             return EvaluatedWorkload(workload, cluster.name, namespace, reported)
         pod = _replace_placeholder_names(pod)
         injection = NO_INJECTION if pod.stored else injection
@@ -299,7 +299,7 @@ def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
             return EvaluatedWorkload(
                 workload, cluster.name, namespace, unresolved_inputs=(_AMBIGUOUS_NAMESPACE,)
             )
-        reported = tuple(collect_pod_rejections(workload, effective, rejections, namespace))
+        reported = tuple(_collect_pod_rejections(workload, effective, rejections, namespace))
         # A missing PriorityClass ends admission before the resources are validated.
         if workload.built and reported and effective.primary_outcome.validated is None:
             reported += tuple(check_operator_fields(workload, namespace_scope))

@@ -6,13 +6,13 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 
+from qoslint.core.fields import as_mapping
 from qoslint.core.findings import FieldRef, Severity
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.k8s.admission.scope import ScopeObjectError
 from qoslint.k8s.api.admission_outcome import AdmissionRejection, AdmissionStage
 from qoslint.k8s.api.pod import is_hugepage
 from qoslint.k8s.api.priority import PRIORITY_CLASS_KIND
-from qoslint.model.manifests.objects import as_mapping
 from qoslint.model.manifests.quantities import is_numeric
 from qoslint.model.manifests.workloads import Workload
 

@@ -7,17 +7,14 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from qoslint.core.errors import UsageError, format_suggestion
+from qoslint.core.fields import as_mapping, as_str
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, MEMORY, is_hugepage
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.admission.pipeline import admit_workloads
 from qoslint.model.clusters.cluster import Cluster
-from qoslint.model.manifests.objects import (
-    as_mapping,
-    as_str,
-    iter_authored_containers,
-)
+from qoslint.model.manifests.objects import RESOURCE_LISTS, iter_authored_containers
 from qoslint.model.manifests.workloads import EXPORTED, Workload
 
 
@@ -39,12 +36,12 @@ def admit_with_edits(
     if workload.object.kind == "Pod":  # an edited pod has to be created again
         workload = replace(workload, tags=tuple(tag for tag in workload.tags if tag != EXPORTED))
     (evaluated,) = admit_workloads(
-        replace(cluster, workloads=(apply_template_edits(workload, edits),))
+        replace(cluster, workloads=(_apply_template_edits(workload, edits),))
     )
     return evaluated
 
 
-def apply_template_edits(workload: Workload, edits: Iterable[TemplateEdit]) -> Workload:
+def _apply_template_edits(workload: Workload, edits: Iterable[TemplateEdit]) -> Workload:
     """Return a copy of the workload with `edits` applied to its pod template."""
     data: object = workload.data
     for edit in edits:
@@ -81,7 +78,6 @@ def _copy_with_value(data: object, path: FieldPath, depth: int, value: str | Non
 ALL_CONTAINERS = "*"
 """The wildcard for all containers and init containers of a pod."""
 
-_RESOURCE_LISTS = ("requests", "limits")
 _RESOURCES_KEY = "resources"
 _RESOURCES = (CPU, MEMORY, EPHEMERAL_STORAGE)
 _POD_FIELDS = ("priorityClassName", "preemptionPolicy", "restartPolicy", "runtimeClassName")
@@ -117,7 +113,7 @@ def parse_what_if(argument: str) -> WhatIfAssignment:
             f"--what-if {argument[:_MAX_QUOTED_LENGTH]!r} is not [CONTAINER:]FIELD=VALUE, "
             "such as 'limits.cpu=2' or 'app:requests.memory=1Gi'"
         )
-    if not colon and name.partition(".")[0] in _RESOURCE_LISTS:
+    if not colon and name.partition(".")[0] in RESOURCE_LISTS:
         container = ALL_CONTAINERS
     path = _parse_field_path(name, _CONTAINER_FIELDS if container else _POD_FIELDS)
     if path == (_RESOURCES_KEY,) and value:
@@ -156,11 +152,11 @@ def resolve_what_if_edits(
 def _parse_field_path(name: str, other_fields: tuple[str, ...]) -> FieldPath:
     """Return the field's path relative to its container or the PodSpec."""
     head, _, rest = name.removeprefix(f"{_RESOURCES_KEY}.").partition(".")
-    if head in _RESOURCE_LISTS and _is_resource(rest):
+    if head in RESOURCE_LISTS and _is_resource(rest):
         return (_RESOURCES_KEY, head, rest)
     if name in (*other_fields, _RESOURCES_KEY):
         return (name,)
-    known = [f"{key}.{resource}" for key in _RESOURCE_LISTS for resource in _RESOURCES]
+    known = [f"{key}.{resource}" for key in RESOURCE_LISTS for resource in _RESOURCES]
     hint = format_suggestion(name, [*known, *other_fields])
     raise UsageError(f"unknown --what-if field {name[:_MAX_QUOTED_LENGTH]!r}{hint}")
 

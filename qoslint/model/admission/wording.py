@@ -17,7 +17,12 @@ from qoslint.k8s.api.pod import (
     is_node_critical_pod,
 )
 from qoslint.k8s.api.qos import GuaranteedObstacle
-from qoslint.k8s.api.quantity import Quantity, QuantityFormat, new_quantity, parse_quantity
+from qoslint.k8s.api.quantity import (
+    NANOS_PER_UNIT,
+    Quantity,
+    format_bytes,
+    parse_quantity,
+)
 from qoslint.model.admission.steps import AdmissionStep
 from qoslint.model.manifests.objects import CONTAINER_LISTS
 from qoslint.model.manifests.workloads import Workload
@@ -53,13 +58,13 @@ def format_exact_bytes(count: int) -> str:
     rest = count % _KIB
     if count and count < _MIB and (rest or count < _KIB):
         return format_count(count, "byte")
-    whole = new_quantity(count - rest, QuantityFormat.BINARY_SI).canonical()
+    whole = format_bytes(count - rest)
     return f"{whole} + {format_count(rest, 'byte')}" if rest else whole
 
 
 def format_decimal(quantity: Quantity) -> str:
     """Format a quantity without a suffix: `1.5` for `1500m`."""
-    whole, part = divmod(abs(quantity.nanos), 10**9)
+    whole, part = divmod(abs(quantity.nanos), NANOS_PER_UNIT)
     fraction = f"{part:09}".rstrip("0")
     sign = "-" if quantity.nanos < 0 else ""
     return f"{sign}{whole}.{fraction}" if fraction else f"{sign}{whole}"

@@ -102,7 +102,7 @@ def _collect_by_paths(
     ]
     members = collect_members(spec, items)._replace(
         contains=contains,
-        evidence=f"configured paths {join_truncated(spec.paths, len(spec.paths))}",
+        evidence=f"configured paths {join_truncated(spec.paths)}",
     )
     return add_context(members, spec, inventory)
 

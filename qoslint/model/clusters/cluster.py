@@ -10,6 +10,7 @@ from itertools import groupby
 from operator import attrgetter, itemgetter
 from typing import NamedTuple
 
+from qoslint.core.fields import Fields
 from qoslint.core.findings import FieldRef, Notice, NoticeKind
 from qoslint.core.text import join_truncated
 from qoslint.k8s.api.features import Features, resolve_features
@@ -35,7 +36,7 @@ from qoslint.model.clusters.spec import ClusterSpec
 from qoslint.model.injection.webhooks import Webhooks
 from qoslint.model.manifests.autoscalers import SCALER_KINDS
 from qoslint.model.manifests.kinds import WorkloadKind
-from qoslint.model.manifests.objects import Fields, KubeObject
+from qoslint.model.manifests.objects import KubeObject
 from qoslint.model.manifests.workloads import Workload, build_operator_workloads
 from qoslint.model.nodes.profile import NodeProfile
 from qoslint.source.document import Route
@@ -403,10 +404,10 @@ def _report_missing_namespaces(clusters: Sequence[Cluster]) -> Iterator[Notice]:
             )
         )
         yield Notice(
-            f"Namespace {join_truncated(namespaces, len(namespaces))} is not defined in "
-            f"{'clusters' if len(names) > 1 else 'cluster'} {join_truncated(names, len(names))}. "
+            f"Namespace {join_truncated(namespaces)} is not defined in "
+            f"{'clusters' if len(names) > 1 else 'cluster'} {join_truncated(names)}. "
             "Assuming that it has no labels or annotations that enable "
-            f"{join_truncated(mutators, len(mutators))}.",
+            f"{join_truncated(mutators)}.",
             kind=NoticeKind.ASSUMPTION,
         )
 

@@ -8,10 +8,10 @@ from operator import eq, ge, gt, le, lt
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.errors import find_closest_match
+from qoslint.core.fields import as_string_map
 from qoslint.core.findings import FieldRef
 from qoslint.core.span import get_at_path
 from qoslint.core.text import join_with_and
-from qoslint.model.manifests.objects import as_str_map
 from qoslint.model.manifests.placeholders import has_placeholder
 from qoslint.model.manifests.selectors import PodSelector
 from qoslint.model.manifests.suppressions import IGNORE_ANNOTATION, is_ignore_annotation
@@ -124,7 +124,7 @@ def read_annotated_expectations(workload: Workload) -> Iterator[Expectation]:
     for path in (workload.metadata_path, ("metadata",)):
         if path is None:
             continue
-        for key, value in as_str_map(get_at_path(workload.data, (*path, "annotations"))).items():
+        for key, value in as_string_map(get_at_path(workload.data, (*path, "annotations"))).items():
             if (
                 key.startswith(ANNOTATION_PREFIX)
                 and not is_ignore_annotation(key)

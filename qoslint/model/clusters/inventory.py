@@ -8,9 +8,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import TypeAlias
 
+from qoslint.core.fields import as_str
 from qoslint.model.clusters.scopes import is_namespaced, is_scope_object
 from qoslint.model.manifests.kinds import KindRegistry, WorkloadKind
-from qoslint.model.manifests.objects import KubeObject, as_str, iter_objects
+from qoslint.model.manifests.objects import KubeObject, iter_objects
 from qoslint.model.manifests.workloads import KUSTOMIZED, PATCHED, Workload, extract_workloads
 from qoslint.render.discovery.patches import PatchedObject
 from qoslint.render.discovery.result import Discovery

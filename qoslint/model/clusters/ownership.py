@@ -6,8 +6,9 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from qoslint.core.fields import as_list, as_mapping, as_str
 from qoslint.model.clusters.inventory import InventoryItem, InventoryKey
-from qoslint.model.manifests.objects import KubeObject, as_list, as_mapping, as_str
+from qoslint.model.manifests.objects import KubeObject
 from qoslint.model.manifests.workloads import FINISHED, Workload
 
 _MAX_DEPTH = 8

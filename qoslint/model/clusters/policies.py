@@ -67,7 +67,7 @@ def load_policies(
         if unknown and generator.kind == "LimitRange":
             policies.append(generator._replace(unknown_namespaces=unknown).to_unknown_policy())
         elif names := sorted((unknown & used).difference(FILTERED_NAMESPACES)):
-            listed = join_truncated(names, len(names))
+            listed = join_truncated(names)
             problems.append(f"may generate a ResourceQuota in {listed}, which was not checked")
         source = generator.source
         for problem in problems:

@@ -14,7 +14,7 @@ from itertools import pairwise
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.findings import Notice
-from qoslint.core.text import join_truncated
+from qoslint.core.text import format_remainder, join_truncated
 from qoslint.model.clusters.inventory import InventoryItem, InventoryKey
 from qoslint.model.clusters.members import (
     ClusterMembers,
@@ -284,7 +284,7 @@ def _report_split(
     names = [members.name for members in variants]
     yield build_object_notice(
         items[0].object,
-        f"Assuming {len(names)} clusters ({join_truncated(names, len(names))}), because "
+        f"Assuming {len(names)} clusters ({join_truncated(names)}), because "
         f"{format_object_key(key)} differs between {format_item_files(items)}. "
         "Set `clusters` in the configuration to override this.",
     )
@@ -302,7 +302,7 @@ def _report_duplicate_workloads(
     }
     if duplicates:
         key, items = next(iter(duplicates.items()))
-        suffix = f" (and {len(duplicates) - 1} more)" if len(duplicates) > 1 else ""
+        suffix = format_remainder(len(duplicates))
         yield build_object_notice(
             items[0].object,
             f"{format_object_key(key)}{suffix} has conflicting definitions in "
@@ -320,7 +320,7 @@ def _report_unassigned(
     )
     if unassigned:
         first = next(iter(unassigned)).object
-        suffix = f" (and {len(unassigned) - 1} more)" if len(unassigned) > 1 else ""
+        suffix = format_remainder(len(unassigned))
         yield build_object_notice(
             first,
             f"{first.kind} {first.name} in {first.file}{suffix} is ignored, "

@@ -5,6 +5,7 @@ Source: https://cloud.google.com/kubernetes-engine/docs/concepts/autopilot-resou
 
 from __future__ import annotations
 
+from qoslint.core.fields import as_mapping
 from qoslint.k8s.admission.assignments import ResourceAssignment
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, MEMORY, ContainerType, Pod
@@ -13,7 +14,6 @@ from qoslint.k8s.api.workloads import decode_pod_spec
 from qoslint.model.injection.kyverno import AUTOGEN_KINDS
 from qoslint.model.injection.matching import Match
 from qoslint.model.injection.mutations import MutatingPolicy, UnsupportedMutationError
-from qoslint.model.manifests.objects import as_mapping
 from qoslint.model.manifests.workloads import Workload
 
 _DEFAULTS = {CPU: "500m", MEMORY: "2Gi", EPHEMERAL_STORAGE: "1Gi"}

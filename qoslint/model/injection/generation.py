@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+from qoslint.core.fields import Fields, as_mapping, as_str
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.model.injection.kyverno import (
     KYVERNO_KINDS,
@@ -21,7 +22,7 @@ from qoslint.model.injection.matching import (
     get_strings,
 )
 from qoslint.model.injection.mutations import MutatingPolicy, PolicyContext
-from qoslint.model.manifests.objects import Fields, KubeObject, as_mapping, as_str
+from qoslint.model.manifests.objects import KubeObject
 from qoslint.model.manifests.placeholders import find_placeholders, has_placeholder
 
 PROFILE_KIND = ("kubeflow.org", "Profile")

@@ -19,20 +19,11 @@ from qoslint.k8s.api.quantity import Quantity, QuantityError, quantity_from_json
 from qoslint.model.manifests.kinds import PathPattern, parse_path_pattern
 from qoslint.model.manifests.objects import KubeObject
 from qoslint.model.manifests.selectors import LabelRequirements, parse_label_requirement
+from qoslint.model.nodes.profile import ProfileError
 from qoslint.source.document import load_yaml
 
 ResourceField: TypeAlias = tuple[str, str]
 """`requests` or `limits`, and a resource name."""
-
-
-class InjectorError(ValueError):
-    """An invalid value in an injector profile. The message is a clause to follow its path."""
-
-    def __init__(self, path: FieldPath, message: str) -> None:
-        """Record the path of the value within the profile."""
-        super().__init__(message)
-        self.path = path
-        self.message = message
 
 
 class InjectionCondition(NamedTuple):
@@ -132,7 +123,7 @@ class Injector:
 def load_injectors(extra: Iterable[Mapping[str, Json]] = ()) -> Mapping[str, Injector]:
     """Return the built-in injectors by name, extended or overridden by `extra` profiles.
 
-    The profiles must conform to `schemas/injector.schema.json`. Raises InjectorError.
+    The profiles must conform to `schemas/injector.schema.json`. Raises ProfileError.
     """
     custom = map(parse_injector, extra)
     return MappingProxyType(
@@ -151,7 +142,7 @@ def _read_file(file: Json) -> Injector:
 
 
 def parse_injector(profile: Mapping[str, Json]) -> Injector:
-    """Parse a schema-valid profile. Raises InjectorError for an invalid value."""
+    """Parse a schema-valid profile. Raises ProfileError for an invalid value."""
     return Injector(
         name=profile["name"],
         product=profile.get("product", profile["name"]),
@@ -193,7 +184,7 @@ def _parse_container(entry: Mapping[str, Json], path: FieldPath) -> InjectedCont
     init = entry["in"] == "initContainers"
     sidecar = entry.get("restartPolicy") == "Always"
     if sidecar and not init:
-        raise InjectorError((*path, "restartPolicy"), "is only valid for an init container")
+        raise ProfileError((*path, "restartPolicy"), "is only valid for an init container")
     init_type = ContainerType.SIDECAR if sidecar else ContainerType.INIT
     resources_path = (*path, "resources")
     resources = entry.get("resources", {})
@@ -225,7 +216,7 @@ def _parse_quantities(
         try:
             yield name, quantity_from_json(value)
         except QuantityError as error:
-            raise InjectorError((*path, name), f"is not a valid quantity: {error}") from error
+            raise ProfileError((*path, name), f"is not a valid quantity: {error}") from error
 
 
 def _parse_annotations(entries: Mapping[str, str]) -> Iterator[tuple[str, ResourceField]]:

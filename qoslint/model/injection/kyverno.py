@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator, Mapping
 from functools import partial
 
+from qoslint.core.fields import Fields, as_list, as_mapping, as_str, as_string_map
 from qoslint.core.span import get_at_path
 from qoslint.model.injection.matching import (
     AdmissionRequest,
@@ -26,15 +27,7 @@ from qoslint.model.injection.mutations import (
     UnsupportedMutationError,
     compile_writes,
 )
-from qoslint.model.manifests.objects import (
-    CONTAINER_LISTS,
-    Fields,
-    KubeObject,
-    as_list,
-    as_mapping,
-    as_str,
-    as_str_map,
-)
+from qoslint.model.manifests.objects import CONTAINER_LISTS, KubeObject
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 
@@ -205,7 +198,7 @@ def _match_patterns(patterns: object, entries: Mapping[str, str] | None) -> Matc
     if entries is None:
         return Match.unsure_if(patterns)
     result = Match.YES
-    for key, value in as_str_map(patterns).items():
+    for key, value in as_string_map(patterns).items():
         matches = (min(match_names([key], k), match_names([value], v)) for k, v in entries.items())
         result = min(result, max(matches, default=Match.NO))
     return result

@@ -6,8 +6,9 @@ from collections.abc import Callable, Iterator, Mapping
 from enum import IntEnum
 from typing import NamedTuple, TypeAlias
 
+from qoslint.core.fields import Fields, as_list, as_str
 from qoslint.core.span import FieldPath
-from qoslint.model.manifests.objects import Fields, KubeObject, as_list, as_str
+from qoslint.model.manifests.objects import KubeObject
 from qoslint.model.manifests.placeholders import find_placeholders, has_placeholder
 from qoslint.model.manifests.selectors import matches_labels, matches_wildcard, parse_label_selector
 from qoslint.model.manifests.workloads import Workload

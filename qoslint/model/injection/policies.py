@@ -6,6 +6,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 
+from qoslint.core.fields import Fields, as_mapping, as_str
 from qoslint.core.span import get_at_path
 from qoslint.k8s.admission.assignments import PercentOfLimit, ResourceAssignment
 from qoslint.k8s.api.pod import CPU, MEMORY
@@ -34,7 +35,7 @@ from qoslint.model.injection.mutations import (
     PolicyContext,
     compile_writes,
 )
-from qoslint.model.manifests.objects import CONTAINER_LISTS, Fields, KubeObject, as_mapping, as_str
+from qoslint.model.manifests.objects import CONTAINER_LISTS, KubeObject
 
 MAX_POLICIES = 100
 """The limit on separate policies, because each is matched against every pod."""

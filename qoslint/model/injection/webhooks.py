@@ -9,6 +9,7 @@ from itertools import product
 from types import MappingProxyType
 from typing import NamedTuple
 
+from qoslint.core.fields import Fields, as_mapping
 from qoslint.core.findings import FieldRef
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.k8s.admission.assignments import ResourceAssignment, is_order_dependent
@@ -27,7 +28,7 @@ from qoslint.model.injection.injectors import (
 )
 from qoslint.model.injection.matching import AdmissionRequest, Match, iter_requests
 from qoslint.model.injection.mutations import MutatingPolicy
-from qoslint.model.manifests.objects import Fields, KubeObject, as_mapping, iter_authored_containers
+from qoslint.model.manifests.objects import RESOURCE_LISTS, KubeObject, iter_authored_containers
 from qoslint.model.manifests.placeholders import find_placeholders
 from qoslint.model.manifests.selectors import LabelOperator, LabelRequirements, matches_labels
 from qoslint.model.manifests.workloads import Workload
@@ -37,8 +38,6 @@ MAX_SIZE_OBJECTS = 100
 
 _MAX_ASSIGNMENTS = 200
 """The limit on assignments to one pod, because they are compared pairwise."""
-
-_RESOURCE_LISTS = ("requests", "limits")
 
 
 class UnknownSizeError(ValueError):
@@ -54,7 +53,7 @@ class SizingContext(NamedTuple):
     """The objects that match each size source."""
 
 
-def compute_injected_resources(
+def _compute_injected_resources(
     container: InjectedContainer, injector: Injector, sizing: SizingContext
 ) -> Resources:
     """Return the profile's defaults, overridden by size sources and then annotations.
@@ -64,7 +63,7 @@ def compute_injected_resources(
     """
     sizes: dict[ResourceField, Quantity] = {
         (key, name): quantity
-        for key, quantities in zip(_RESOURCE_LISTS, container.resources[:2], strict=True)
+        for key, quantities in zip(RESOURCE_LISTS, container.resources[:2], strict=True)
         for name, quantity in quantities.items()
     }
     for source in container.size_sources:
@@ -149,7 +148,7 @@ def _override_sizes(
     """Merge the object's sizes into a copy of `sizes`. A null removes a value."""
     block = as_mapping(get_at_path(obj.data, source.resources))
     merged = dict(sizes)
-    for key in _RESOURCE_LISTS:
+    for key in RESOURCE_LISTS:
         entries = block.get(key)
         if not isinstance(entries, dict):
             continue
@@ -427,7 +426,7 @@ def _build_containers(
         container = Container(
             name=template.name,
             type=template.type,
-            resources=compute_injected_resources(template, injector, sizing),
+            resources=_compute_injected_resources(template, injector, sizing),
             image=injector.name,
             restart_policy="Always" if template.type is ContainerType.SIDECAR else None,
         )
@@ -528,7 +527,7 @@ class _TargetPod(NamedTuple):
 
 def _iter_present_keys(selector: LabelRequirements, labels: Mapping[str, str]) -> Iterator[str]:
     for requirement in selector:
-        if requirement.operator is not LabelOperator.DOES_NOT_EXIST and requirement.key in labels:
+        if requirement.operator != LabelOperator.DOES_NOT_EXIST and requirement.key in labels:
             yield requirement.key
 
 

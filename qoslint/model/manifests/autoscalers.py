@@ -13,11 +13,12 @@ from dataclasses import dataclass
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
+from qoslint.core.fields import as_list, as_mapping, as_str
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.k8s.api.pod import CPU, MEMORY
 from qoslint.k8s.api.quantity import Quantity, QuantityError, quantity_from_json
 from qoslint.k8s.gocompat.integers import MAX_INT32
-from qoslint.model.manifests.objects import KubeObject, as_list, as_mapping, as_str
+from qoslint.model.manifests.objects import KubeObject
 
 VPA_GROUP, VPA_KIND = "autoscaling.k8s.io", "VerticalPodAutoscaler"
 VPA_IN_PLACE = "InPlaceOrRecreate"

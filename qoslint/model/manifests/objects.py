@@ -7,17 +7,15 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import TypeAlias
 
+from qoslint.core.fields import Fields, as_list, as_mapping, as_str, as_string_map
 from qoslint.core.findings import FieldPart, FieldRef, ObjectId
 from qoslint.core.span import FieldPath
+from qoslint.core.text import truncate
 from qoslint.source.document import Document, is_source_under
 from qoslint.source.paths import PathSet
-
-Fields: TypeAlias = Mapping[str, object]
-"""A JSON object."""
 
 _MAX_NESTING = 20
 """The maximum depth to which nested Lists are flattened."""
@@ -89,12 +87,12 @@ class KubeObject:
     @property
     def labels(self) -> dict[str, str]:
         """The object's labels, without non-string entries."""
-        return as_str_map(self.metadata.get("labels"))
+        return as_string_map(self.metadata.get("labels"))
 
     @property
     def annotations(self) -> dict[str, str]:
         """The object's annotations, without non-string entries."""
-        return as_str_map(self.metadata.get("annotations"))
+        return as_string_map(self.metadata.get("annotations"))
 
     @property
     def metadata(self) -> Fields:
@@ -109,30 +107,6 @@ class KubeObject:
 def iter_objects(document: Document) -> Iterator[KubeObject]:
     """Yield the document's object, or the items of a List or OpenShift Template."""
     yield from _flatten_objects(document, document.data, (), ("", ""), in_template=False)
-
-
-def as_mapping(value: object) -> Fields:
-    """Return the value if it is a mapping, otherwise an empty one."""
-    return value if isinstance(value, dict) else {}
-
-
-def as_list(value: object) -> list[object]:
-    """Return the value if it is a list, otherwise an empty one."""
-    return value if isinstance(value, list) else []
-
-
-def as_str(value: object) -> str:
-    """Return the value if it is a string, otherwise an empty one."""
-    return value if isinstance(value, str) else ""
-
-
-def as_str_map(value: object) -> dict[str, str]:
-    """Return the string-to-string entries of a mapping."""
-    return {
-        key: entry
-        for key, entry in as_mapping(value).items()
-        if isinstance(key, str) and isinstance(entry, str)
-    }
 
 
 def _flatten_objects(
@@ -227,9 +201,10 @@ def _find_items_field(api_version: str, kind: str, data: Fields) -> str:
 
 def truncate_label(label: str) -> str:
     """Truncate a display name to 600 characters, more than any valid name needs."""
-    return label if len(label) <= _MAX_LABEL_LENGTH else f"{label[: _MAX_LABEL_LENGTH - 1]}…"
+    return truncate(label, _MAX_LABEL_LENGTH)
 
 
+RESOURCE_LISTS = ("requests", "limits")
 CONTAINER_LISTS = ("initContainers", "containers")
 """The container fields of a template. Ephemeral containers exist only in running pods."""
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
+from qoslint.core.fields import Fields, as_mapping
 from qoslint.core.schema import Json, SchemaProblem, validate_json
 from qoslint.core.span import FieldPath
 from qoslint.model.manifests.expressions import (
@@ -16,7 +17,7 @@ from qoslint.model.manifests.expressions import (
     validate_template,
 )
 from qoslint.model.manifests.kinds import KindTable, ModelGap, WorkloadKind, parse_gaps
-from qoslint.model.manifests.objects import Fields, KubeObject, as_mapping, iter_authored_containers
+from qoslint.model.manifests.objects import KubeObject, iter_authored_containers
 from qoslint.model.manifests.placeholders import has_placeholder
 
 _OBJECT_FIELDS = ("kind", "metadata", "spec")

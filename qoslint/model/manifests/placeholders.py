@@ -8,8 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.core.fields import as_list, as_mapping
 from qoslint.core.span import FieldPath
-from qoslint.model.manifests.objects import as_list, as_mapping, iter_authored_containers
+from qoslint.model.manifests.objects import iter_authored_containers
 
 _BRACKETS = (("${", "}"), ("{{", "}}"), ("$(params", ")"), ("<path:", ">"))
 

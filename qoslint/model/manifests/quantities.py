@@ -6,17 +6,12 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
+from qoslint.core.fields import Fields, as_list, as_mapping
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, MEMORY, is_hugepage
 from qoslint.k8s.api.quantity import Quantity, QuantityError, parse_quantity, quantity_from_json
 from qoslint.model.manifests.kinds import ANY_KEY, WorkloadKind, match_path_pattern
-from qoslint.model.manifests.objects import (
-    Fields,
-    KubeObject,
-    as_list,
-    as_mapping,
-    iter_authored_containers,
-)
+from qoslint.model.manifests.objects import RESOURCE_LISTS, KubeObject, iter_authored_containers
 from qoslint.model.manifests.workloads import Workload
 
 # The Spark and Flink configuration keys whose values are sizes.
@@ -54,7 +49,6 @@ def find_jvm_sizes(obj: KubeObject, kind: WorkloadKind) -> Iterator[JvmSize]:
 KIB = parse_quantity("1Ki")
 """A byte quantity below this probably has the wrong suffix (QOS701)."""
 
-_RESOURCES_FIELDS = ("requests", "limits")
 _LIMIT_RANGE_FIELDS = ("max", "min", "default", "defaultRequest", "maxLimitRequestRatio")
 
 
@@ -120,12 +114,10 @@ def _iter_resource_lists(
 
 def _iter_pod_resource_lists(spec: Fields, path: FieldPath) -> Iterator[tuple[FieldPath, object]]:
     yield from _iter_present_fields(spec, path, ("overhead",))
-    yield from _iter_present_fields(spec.get("resources"), (*path, "resources"), _RESOURCES_FIELDS)
+    yield from _iter_present_fields(spec.get("resources"), (*path, "resources"), RESOURCE_LISTS)
     for container_path, container in iter_authored_containers(spec):
         resources_path = (*path, *container_path, "resources")
-        yield from _iter_present_fields(
-            container.get("resources"), resources_path, _RESOURCES_FIELDS
-        )
+        yield from _iter_present_fields(container.get("resources"), resources_path, RESOURCE_LISTS)
 
 
 def _iter_present_fields(
@@ -143,9 +135,7 @@ def find_block_quantities(data: Fields, blocks: Iterable[FieldPath]) -> Iterator
     Values that do not start like a number are omitted, because an operator may interpret them.
     """
     for block in blocks:
-        for path, entries in _iter_present_fields(
-            get_at_path(data, block), block, _RESOURCES_FIELDS
-        ):
+        for path, entries in _iter_present_fields(get_at_path(data, block), block, RESOURCE_LISTS):
             for resource, value in as_mapping(entries).items():
                 if is_numeric(value):
                     yield AuthoredQuantity((*path, resource), resource, value)

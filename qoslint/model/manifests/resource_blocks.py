@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.core.fields import as_mapping
 from qoslint.core.span import FieldPath
 from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, MEMORY
 from qoslint.model.manifests.kinds import WorkloadKind, match_path_pattern
-from qoslint.model.manifests.objects import KubeObject, as_mapping
+from qoslint.model.manifests.objects import KubeObject
 
 # Built-in kinds, policies and deployers mention resources without creating pods.
 _PODLESS_GROUPS = (

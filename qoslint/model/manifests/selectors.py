@@ -8,8 +8,9 @@ from enum import StrEnum
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.errors import UsageError
+from qoslint.core.fields import as_list, as_mapping, as_str
 from qoslint.core.schema import Json
-from qoslint.model.manifests.objects import as_list, as_mapping, as_str
+from qoslint.k8s.api.metadata import LabelSelectorRequirement
 
 
 def matches_any_wildcard(name: str, patterns: Iterable[str]) -> bool:
@@ -74,30 +75,7 @@ class LabelOperator(StrEnum):
     DOES_NOT_EXIST = "DoesNotExist"
 
 
-class LabelRequirement(NamedTuple):
-    """A requirement on one label or annotation."""
-
-    key: str
-    operator: LabelOperator
-    values: tuple[str, ...] = ()
-
-    def matches(self, labels: Mapping[str, str]) -> bool:
-        """Return whether the labels meet the requirement.
-
-        Mirrors `staging/src/k8s.io/apimachinery/pkg/labels/selector.go Requirement.Matches`.
-        """
-        value = labels.get(self.key)
-        match self.operator:
-            case LabelOperator.IN:
-                return value in self.values
-            case LabelOperator.NOT_IN:
-                return value not in self.values
-            case LabelOperator.EXISTS:
-                return value is not None
-        return value is None
-
-
-LabelRequirements: TypeAlias = tuple[LabelRequirement, ...]
+LabelRequirements: TypeAlias = tuple[LabelSelectorRequirement, ...]
 
 
 def matches_labels(selector: LabelRequirements, labels: Mapping[str, str]) -> bool:
@@ -105,20 +83,20 @@ def matches_labels(selector: LabelRequirements, labels: Mapping[str, str]) -> bo
     return all(requirement.matches(labels) for requirement in selector)
 
 
-def parse_label_requirement(expression: str) -> LabelRequirement:
+def parse_label_requirement(expression: str) -> LabelSelectorRequirement:
     """Parse kubectl's syntax: `key`, `!key`, `key=a`, `key!=a` or `key in (a,b)`."""
     expression = expression.strip()  # the schema's pattern allows a trailing newline
     if expression.startswith("!"):
-        return LabelRequirement(expression[1:], LabelOperator.DOES_NOT_EXIST)
+        return LabelSelectorRequirement(expression[1:], LabelOperator.DOES_NOT_EXIST)
     match = _REQUIREMENT.fullmatch(expression)
     assert match is not None, "the schema allows no other requirement"
     if match["sign"]:
         operator = LabelOperator.IN if match["sign"] == "=" else LabelOperator.NOT_IN
-        return LabelRequirement(match["key"], operator, (match["value"],))
+        return LabelSelectorRequirement(match["key"], operator, (match["value"],))
     if match["word"]:
         operator = LabelOperator.IN if match["word"] == "in" else LabelOperator.NOT_IN
-        return LabelRequirement(match["key"], operator, tuple(match["list"].split(",")))
-    return LabelRequirement(match["key"], LabelOperator.EXISTS)
+        return LabelSelectorRequirement(match["key"], operator, tuple(match["list"].split(",")))
+    return LabelSelectorRequirement(match["key"], LabelOperator.EXISTS)
 
 
 def parse_selector_argument(text: str) -> LabelRequirements:
@@ -140,13 +118,13 @@ def parse_label_selector(value: object) -> LabelRequirements | None:
         return None
 
 
-def _iter_requirements(value: object) -> Iterator[LabelRequirement]:
+def _iter_requirements(value: object) -> Iterator[LabelSelectorRequirement]:
     fields = as_mapping(value)
     for key, expected in as_mapping(fields.get("matchLabels")).items():
-        yield LabelRequirement(key, LabelOperator.IN, (as_str(expected),))
+        yield LabelSelectorRequirement(key, LabelOperator.IN, (as_str(expected),))
     for entry in as_list(fields.get("matchExpressions")):
         expression = as_mapping(entry)
-        yield LabelRequirement(
+        yield LabelSelectorRequirement(
             as_str(expression.get("key")),
             LabelOperator(as_str(expression.get("operator"))),
             tuple(map(as_str, as_list(expression.get("values")))),

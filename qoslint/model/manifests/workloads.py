@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from itertools import islice
 from typing import NamedTuple
 
+from qoslint.core.fields import Fields, as_list, as_mapping, as_str, as_string_map
 from qoslint.core.findings import FieldPart, FieldRef
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.model.manifests.expressions import ModelError, ObjectFinder
@@ -20,14 +21,7 @@ from qoslint.model.manifests.kinds import (
     match_path_pattern,
     parse_path_pattern,
 )
-from qoslint.model.manifests.objects import (
-    Fields,
-    KubeObject,
-    as_list,
-    as_mapping,
-    as_str,
-    as_str_map,
-)
+from qoslint.model.manifests.objects import KubeObject
 from qoslint.model.manifests.operators import BuiltPod, build_pods, is_caused_by_placeholder
 from qoslint.model.manifests.placeholders import find_pod_placeholders, has_placeholder
 from qoslint.model.manifests.resource_blocks import find_resource_blocks, is_custom_resource
@@ -144,12 +138,12 @@ class Workload:
     @property
     def pod_labels(self) -> dict[str, str]:
         """The labels that the pods get from the template."""
-        return as_str_map(self.pod_metadata.get("labels"))
+        return as_string_map(self.pod_metadata.get("labels"))
 
     @property
     def pod_annotations(self) -> dict[str, str]:
         """The annotations that the pods get from the template."""
-        return as_str_map(self.pod_metadata.get("annotations"))
+        return as_string_map(self.pod_metadata.get("annotations"))
 
     def field_ref(self, path: FieldPath = (), part: FieldPart = FieldPart.ENTRY) -> FieldRef:
         """Return a reference to the field at `path` of the PodSpec."""

@@ -14,7 +14,7 @@ from typing import NamedTuple, TypeAlias
 from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, MEMORY, Pod, ResourceList, is_hugepage
 from qoslint.k8s.api.pod_resources import pod_requests
-from qoslint.k8s.api.quantity import QuantityFormat, quantity_from_nanos
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, QuantityFormat, quantity_from_nanos
 from qoslint.k8s.kubelet.allocatable import PODS
 
 Requests: TypeAlias = Mapping[str, int]
@@ -50,7 +50,7 @@ def format_resource_nanos(nanos: int, resource: str) -> str:
 def compute_requests(pod: Pod, features: Features) -> Requests:
     """Return the requests that the scheduler checks, given the control plane's `features`."""
     requests = {name: quantity.nanos for name, quantity in pod_requests(pod, features).items()}
-    return {**requests, PODS: 10**9}
+    return {**requests, PODS: NANOS_PER_UNIT}
 
 
 def sum_requests(requests: Iterable[Requests]) -> Counter[str]:

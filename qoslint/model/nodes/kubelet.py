@@ -8,7 +8,8 @@ from enum import StrEnum
 from itertools import chain
 from typing import NamedTuple
 
-from qoslint.core.schema import Json
+from qoslint.core.schema import thaw_json
+from qoslint.core.text import format_remainder
 from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, MEMORY, NO_RESOURCES, Pod, ResourceList
 from qoslint.k8s.api.quantity import ZERO, QuantityFormat, new_quantity
@@ -35,7 +36,7 @@ from qoslint.model.nodes.profile import (
     get_capacity_key,
 )
 
-_TYPE_META = {"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration"}
+TYPE_META = {"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration"}
 _PODS = "pods"
 _RESERVABLE_RESOURCES = (CPU, MEMORY, EPHEMERAL_STORAGE, "pid")
 _FIELDS_BY_STEP: Mapping[str, tuple[str, ...]] = {
@@ -135,7 +136,7 @@ def build_kubelet(node: NodeProfile, features: Features) -> Kubelet:
     if _PODS in node.capacity:
         values.setdefault(MAX_PODS, node.capacity[_PODS].value())
     try:
-        configuration = decode_kubelet_configuration({**_TYPE_META, **values}, features)
+        configuration = decode_kubelet_configuration({**TYPE_META, **values}, features)
     except KubeletConfigurationError as error:
         raise _build_startup_error(node, (), error.messages) from error
     effective = replace(
@@ -166,13 +167,6 @@ def _build_capacity(node: NodeProfile) -> NodeCapacity:
     return NodeCapacity(node.capacity, sizes.get(INODES), imagefs, imagefs_inodes)
 
 
-def thaw_json(value: object) -> Json:
-    """Convert the result of `freeze_json` back to lists and dicts."""
-    if isinstance(value, Mapping):
-        return {key: thaw_json(item) for key, item in value.items()}
-    return [thaw_json(item) for item in value] if isinstance(value, tuple) else value
-
-
 def _filter_reservations(
     reserved: Mapping[str, str], node: NodeProfile
 ) -> Iterator[tuple[str, str]]:
@@ -185,7 +179,7 @@ def _build_startup_error(
     node: NodeProfile, fields: tuple[str, ...], messages: tuple[str, ...]
 ) -> ProfileError:
     subpath = next(((name,) for name in fields if name in node.kubelet), ())
-    suffix = f" (and {len(messages) - 1} more)" if len(messages) > 1 else ""
+    suffix = format_remainder(len(messages))
     return ProfileError(
         ("kubelet", *subpath),
         f"is rejected by the Kubernetes {node.version} kubelet: {messages[0]}{suffix}",
@@ -227,7 +221,7 @@ def find_configured_threshold(threshold: Threshold, kubelet: Kubelet) -> Configu
     Both fields are searched, because a soft threshold with a zero grace period is hard.
     """
 
-    signal = get_source_signal(threshold.signal, kubelet.node.filesystems)
+    signal = _get_source_signal(threshold.signal, kubelet.node.filesystems)
     fields = {
         EVICTION_HARD: kubelet.resources.eviction_hard,
         EVICTION_SOFT: kubelet.configuration.eviction_soft,
@@ -242,7 +236,7 @@ def find_configured_threshold(threshold: Threshold, kubelet: Kubelet) -> Configu
     raise AssertionError("every threshold has source text")
 
 
-def get_source_signal(signal: Signal, filesystems: FilesystemLayout) -> Signal:
+def _get_source_signal(signal: Signal, filesystems: FilesystemLayout) -> Signal:
     """Return the signal whose configured threshold applies to `signal`.
 
     The thresholds for containerfs and allocatable memory are copies (`helpers.go

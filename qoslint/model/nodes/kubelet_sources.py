@@ -8,9 +8,10 @@ from functools import partial
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
+from qoslint.core.fields import as_list, as_mapping, as_str
 from qoslint.core.findings import FieldRef, ObjectId
 from qoslint.core.span import FieldPath, get_at_path
-from qoslint.model.manifests.objects import KubeObject, as_list, as_mapping, as_str, iter_objects
+from qoslint.model.manifests.objects import KubeObject, iter_objects
 from qoslint.model.nodes.kubelet_flags import parse_kubelet_flags, split_flag
 from qoslint.model.nodes.profile import INSTANCE_TYPE_LABEL, KubeletField, build_kubelet_fields
 from qoslint.source.document import Document

@@ -12,10 +12,12 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from qoslint.core.errors import UsageError
+from qoslint.core.fields import as_list, as_mapping, as_str, as_string_map
 from qoslint.core.schema import Json
 from qoslint.core.span import get_at_path
 from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, MEMORY, is_hugepage
 from qoslint.k8s.api.quantity import (
+    NANOS_PER_UNIT,
     Quantity,
     QuantityError,
     QuantityFormat,
@@ -23,7 +25,6 @@ from qoslint.k8s.api.quantity import (
     quantity_from_nanos,
 )
 from qoslint.k8s.kubelet.thresholds import Signal, get_default_eviction_hard, parse_threshold_config
-from qoslint.model.manifests.objects import as_list, as_mapping, as_str, as_str_map
 from qoslint.model.nodes.kubelet_flags import KUBELET_FLAGS
 from qoslint.source.edit.changes import UnsafeEditError
 from qoslint.source.edit.splices import format_block
@@ -49,7 +50,7 @@ _TRANSIENT_TAINT_PREFIXES = (
 _VARYING_RESOURCES = (MEMORY, EPHEMERAL_STORAGE)
 """Capacities that vary slightly between machines of one type."""
 _EVICTION_SIGNALS = {MEMORY: Signal.MEMORY, EPHEMERAL_STORAGE: Signal.NODEFS}
-_RESERVATION_STEP = 2**24 * 10**9
+_RESERVATION_STEP = 2**24 * NANOS_PER_UNIT
 """16Mi in billionths. Percentage thresholds make memory reservations vary slightly in a pool."""
 _RELEVANT_KUBELET_FIELDS = frozenset(flag.field for flag in KUBELET_FLAGS.values()) | {
     "evictionHard",
@@ -153,7 +154,7 @@ def _parse_node(node: Mapping[str, object]) -> _LiveNode:
     if MEMORY not in capacity:
         raise NodeImportError(f"The node {name!r} reports no memory in status.capacity.")
     info = as_mapping(get_at_path(node, ("status", "nodeInfo")))
-    labels = as_str_map(get_at_path(node, ("metadata", "labels")))
+    labels = as_string_map(get_at_path(node, ("metadata", "labels")))
     common: dict[str, Json] = {
         "version": as_str(info.get("kubeletVersion")),
         "os": as_str(info.get("operatingSystem")),

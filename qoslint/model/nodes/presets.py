@@ -85,7 +85,7 @@ def compute_aks_reserved(machine: MachineSize) -> Mapping[str, str]:
     return {"cpu": f"{cpu}m", "memory": f"{memory}Mi", "pid": "1000"}
 
 
-def reserve_nothing(_: MachineSize) -> Mapping[str, str]:
+def _reserve_nothing(_: MachineSize) -> Mapping[str, str]:
     """Return no reservation, the default of kubeadm, k3s and kind."""
     return {}
 
@@ -95,7 +95,7 @@ RESERVATION_FORMULAS: Mapping[str, ReservationFormula] = MappingProxyType(
         "eks": compute_eks_reserved,
         "gke": compute_gke_reserved,
         "aks": compute_aks_reserved,
-        "none": reserve_nothing,
+        "none": _reserve_nothing,
     }
 )
 """The formulas by their `reservation` name in the provider data."""
@@ -141,7 +141,7 @@ class Presets(Mapping[str, Json]):
         """Yield all names, which reads every provider."""
         builtin = (
             f"{provider}/{name}"
-            for provider in list_providers()
+            for provider in _list_providers()
             for name in load_instance_types(provider)
         )
         return iter(dict.fromkeys((*builtin, *self._extra)))
@@ -170,7 +170,7 @@ class Presets(Mapping[str, Json]):
 
 
 @functools.cache
-def list_providers() -> tuple[str, ...]:
+def _list_providers() -> tuple[str, ...]:
     """Return the sorted names of the providers."""
     return tuple(sorted(file.stem for file in find_data_dir("nodes").glob("*.yaml")))
 
@@ -178,7 +178,7 @@ def list_providers() -> tuple[str, ...]:
 @functools.cache
 def load_provider(name: str) -> ProviderData:
     """Load the data of a provider, raising KeyError if there is none."""
-    if name not in list_providers():
+    if name not in _list_providers():
         raise KeyError(name)
     data: Any = load_yaml((find_data_dir("nodes") / f"{name}.yaml").read_text("utf-8"))
     return MappingProxyType(data)

@@ -9,12 +9,13 @@ from typing import NamedTuple
 
 from qoslint.core.errors import format_suggestion
 from qoslint.core.findings import FieldRef
-from qoslint.core.schema import Json
+from qoslint.core.schema import Json, freeze_json
 from qoslint.core.span import FieldPath
 from qoslint.k8s.api.features import SUPPORTED_VERSIONS, KubernetesVersion
 from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, MEMORY, ResourceList
-from qoslint.k8s.api.quantity import Quantity, QuantityError, quantity_from_json
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, Quantity, QuantityError, quantity_from_json
 from qoslint.k8s.api.scheduling import Taint
+from qoslint.k8s.eviction.pod_stats import IMAGEFS_SIGNALS
 from qoslint.k8s.kubelet.allocatable import PID, PODS
 from qoslint.k8s.kubelet.config import KUBELET_FIELDS
 from qoslint.k8s.kubelet.thresholds import (
@@ -39,7 +40,6 @@ IMAGEFS_RESOURCES = frozenset({IMAGEFS, IMAGEFS_INODES})
 DISK_RESOURCES = frozenset({INODES}) | IMAGEFS_RESOURCES
 """The capacity keys of a profile that a Node does not report."""
 
-_IMAGEFS_SIGNALS = frozenset({Signal.IMAGEFS, Signal.IMAGEFS_INODES})
 _CONTAINERFS_SIGNALS = frozenset({Signal.CONTAINERFS, Signal.CONTAINERFS_INODES})
 
 
@@ -65,9 +65,9 @@ def _is_on_imagefs(signal: Signal, filesystems: FilesystemLayout) -> bool:
         case FilesystemLayout.NODEFS:
             return False
         case FilesystemLayout.IMAGEFS:
-            return signal in _IMAGEFS_SIGNALS or signal in _CONTAINERFS_SIGNALS
+            return signal in IMAGEFS_SIGNALS or signal in _CONTAINERFS_SIGNALS
         case FilesystemLayout.SPLIT:
-            return signal in _IMAGEFS_SIGNALS
+            return signal in IMAGEFS_SIGNALS
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,17 +90,8 @@ def build_kubelet_fields(
     }
 
 
-def freeze_json(value: Json) -> Json:
-    """Convert lists to tuples and dicts to read-only mappings, recursively."""
-    if isinstance(value, dict):
-        return MappingProxyType({key: freeze_json(item) for key, item in value.items()})
-    if isinstance(value, list):
-        return tuple(freeze_json(item) for item in value)
-    return value
-
-
 # The kubelet counts bytes in an int64.
-_MEMORY_BOUND_NANOS = 2**63 * 10**9
+_MEMORY_BOUND_NANOS = 2**63 * NANOS_PER_UNIT
 
 
 NO_PROFILE_HELP = (
@@ -111,7 +102,7 @@ NO_PROFILE_HELP = (
 
 
 class ProfileError(ValueError):
-    """An invalid value in a node profile. The message is a clause to follow its path."""
+    """An invalid value in a node or injector profile. The message follows its field path."""
 
     def __init__(self, path: FieldPath, message: str) -> None:
         """Record the path of the value within the profile."""

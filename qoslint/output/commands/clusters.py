@@ -40,7 +40,7 @@ def _iter_gaps(document: ClustersDocument) -> Iterator[Block]:
         ("Not deployed", {*(target["name"] for target in unused["targets"]), *unused["files"]}),
     ):
         if names:
-            yield join(styled(f"{title}: ", "strong"), join_truncated(sorted(names), len(names)))
+            yield join(styled(f"{title}: ", "strong"), join_truncated(sorted(names)))
 
 
 def _iter_details(document: ClustersDocument) -> Iterator[Block]:

@@ -88,7 +88,7 @@ def _describe_problems(document: NodesDocument) -> Iterator[str]:
             )
     profiles: list[NodeProfileJson] = [*document["nodes"], *document["presets"]]
     if names := [item["name"] for item in profiles if Signal.MEMORY in item["missingThresholds"]]:
-        yield f"{join_truncated(names, len(names))}: {describe_missing_threshold(Signal.MEMORY)}"
+        yield f"{join_truncated(names)}: {describe_missing_threshold(Signal.MEMORY)}"
 
 
 def _describe_profile(profile: NodeProfileJson) -> Iterator[Block]:

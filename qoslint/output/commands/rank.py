@@ -260,7 +260,7 @@ def _describe_growth(ranking: RankingJson) -> Iterator[str]:
             victims = f"{_format_pods(row['evictedBefore'])}{within}"
             growing.setdefault(victims, []).append(row["pod"])
     for victims, names in growing.items():
-        subject = f"one of {join_truncated(names, len(names))}" if names[1:] else names[0]
+        subject = f"one of {join_truncated(names)}" if names[1:] else names[0]
         yield f"If {subject} grows, these can be evicted first: {victims}."
 
 

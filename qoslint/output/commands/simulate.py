@@ -135,7 +135,7 @@ def _describe_outcome(document: SimulationDocument, names: Sequence[str]) -> Ite
     killed = {item["pod"] for kill in kills for item in kill["oomCandidates"][: kill["killed"]]}
     survivors = [names[index] for index in outcome["notEvicted"] if index not in killed]
     if outcome["by"]:
-        yield f"Still running: {join_truncated(survivors, len(survivors)) or 'none'}"
+        yield f"Still running: {join_truncated(survivors) or 'none'}"
     if outcome["available"] is None:
         yield "Memory ran out before the kubelet could free it. The simulation stops there."
     else:
@@ -156,7 +156,7 @@ def _describe_inputs(document: SimulationDocument, names: Sequence[str]) -> Iter
         if container["memory"]["from"] != container["memory"]["to"]
     ]
     if growing:
-        yield f"Growing: {join_truncated(growing, len(growing))}"
+        yield f"Growing: {join_truncated(growing)}"
     elif daemons["from"] == daemons["to"]:
         yield "Usage is constant. Add growth with --daemons or --ramp."
     if not node["thresholds"]:
@@ -164,7 +164,7 @@ def _describe_inputs(document: SimulationDocument, names: Sequence[str]) -> Iter
     if population["kind"] == "possible":
         yield describe_population(population, len(names))
     if excluded := [item["pod"] for item in population["excluded"]]:
-        yield f"Not simulated: {join_truncated(excluded, len(excluded))}"
+        yield f"Not simulated: {join_truncated(excluded)}"
 
 
 def _format_ramp(ramp: RampJson) -> str:
@@ -258,7 +258,7 @@ def _explain_eviction(eviction: EvictionJson, step: KubeletPassJson, names: Sequ
     if not step["ranking"]:
         return "It exceeds its local storage limit."
     if tied := [names[index] for index in eviction["tiesWith"]]:
-        return f"It ties with {join_truncated(tied, len(tied))}; the kubelet can pick any of them."
+        return f"It ties with {join_truncated(tied)}; the kubelet can pick any of them."
     victim = next(row for row in step["ranking"] if row["pod"] == eviction["pod"])
     for row in step["ranking"]:
         if row["rank"] > victim["rank"]:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
-from qoslint.k8s.api.quantity import QuantityFormat, new_quantity
 from qoslint.output.console import Block, styled
 from qoslint.results.explain import NodeScoresJson, PodExplanation
 from qoslint.results.facts import ContainerJson
@@ -49,11 +48,6 @@ def format_scores(container: ContainerJson, nodes: Collection[str]) -> str:
     )
     scores = sorted({score for node, score in by_node if node in nodes})
     return "..".join(map(str, scores[:1] + scores[1:][-1:]))
-
-
-def format_byte_quantity(count: int) -> str:
-    """Format bytes as an exact quantity."""
-    return new_quantity(count, QuantityFormat.BINARY_SI).canonical()
 
 
 def format_optional(value: str | int | None) -> str:

@@ -6,9 +6,8 @@ from collections.abc import Iterator
 from functools import partial
 
 from qoslint.core.text import join_truncated, join_with_and
-from qoslint.k8s.api.quantity import parse_quantity
+from qoslint.k8s.api.quantity import format_bytes, parse_quantity
 from qoslint.output.console import Block, Table, join, styled
-from qoslint.output.explain.labels import format_byte_quantity
 from qoslint.output.prose import format_mebibytes
 from qoslint.output.ranking_prose import (
     UNKNOWN_VALUE,
@@ -139,7 +138,7 @@ def _format_request(move: RequestImprovementJson) -> str:
     count = parse_quantity(move["value"]).value()
     fields = "request and limit" if move["aboveLimit"] else "request"
     if count % _KIB == 1 and count > 1:
-        return f"{fields} above {format_byte_quantity(count - 1)}"
+        return f"{fields} above {format_bytes(count - 1)}"
     return f"{fields} of at least {move['value']}"
 
 

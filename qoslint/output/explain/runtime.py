@@ -6,8 +6,9 @@ from collections.abc import Iterator
 
 from qoslint.core.text import join_with_and
 from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, MEMORY
+from qoslint.k8s.api.quantity import format_bytes
 from qoslint.output.console import Block, Table
-from qoslint.output.explain.labels import format_byte_quantity, format_optional, label_container
+from qoslint.output.explain.labels import format_optional, label_container
 from qoslint.output.prose import (
     format_amounts,
     format_exact_amount,
@@ -39,7 +40,7 @@ def describe_node(
             label,
             str(values["cpu.shares"]),
             f"{values['cpu.quota']} / {period} µs" if values["cpu.quota"] else "-",
-            format_byte_quantity(values["memory.max"]) if values["memory.max"] else "-",
+            format_bytes(values["memory.max"]) if values["memory.max"] else "-",
         )
         for label, values in cgroups
     ]
@@ -72,7 +73,7 @@ def _describe_score(label: str, score: ScoreJson, node: NodeScoresJson) -> Itera
     value, largest, steps = score["oomScoreAdj"], score["oomScoreAdjOfLargest"], score["derivation"]
     note = "" if steps else f" (fixed for {score['reason']} pods)"
     if largest != value:
-        note = f" ({largest} on a node with {format_byte_quantity(node['maxMemory'])})"
+        note = f" ({largest} on a node with {format_bytes(node['maxMemory'])})"
     yield f"  {label}: oom_score_adj {value}{note}"
     if steps is None:
         return
@@ -95,7 +96,7 @@ def _format_formula(term: MemoryScoreJson, node: NodeScoresJson) -> str:
     memory, product = term["memory"], term["product"]
     overflow = "" if product == 1000 * memory else f" (the product overflows int64 to {product})"
     return (
-        f"1000 - trunc(1000 * request {format_byte_quantity(memory)} / "
+        f"1000 - trunc(1000 * request {format_bytes(memory)} / "
         f"capacity {node['capacity'][MEMORY]}) = {term['score']}{overflow}"
     )
 

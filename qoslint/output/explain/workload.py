@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.k8s.api.pod import CPU, MEMORY
-from qoslint.k8s.api.quantity import parse_quantity
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, parse_quantity
 from qoslint.output.console import Block, Column, Role, Table, join, render, styled
 from qoslint.output.explain.admission import (
     describe_admission,
@@ -240,7 +240,7 @@ def _list_warnings(pod: PodExplanation, evaluation: EvaluationJson, verbose: boo
             )
     for resources in (evaluation["podResources"], *evaluation["containers"]):
         for name, value in (*resources["requests"].items(), *resources["limits"].items()):
-            if name in BYTE_RESOURCES and 0 < parse_quantity(value).nanos < _KIB * 10**9:
+            if name in BYTE_RESOURCES and 0 < parse_quantity(value).nanos < _KIB * NANOS_PER_UNIT:
                 count = format_count(parse_quantity(value).value(), "byte")
                 yield f"{name} {value} is only {count}; check the unit (QOS701)."
     yield from pod["result"]["warnings"] if verbose else ()

@@ -139,7 +139,10 @@ def _get_line_prefix(position: Position, lines: LineIndex) -> str | None:
 
 def prepare_findings(report: Report, *, keep_clusters: bool = False) -> tuple[Finding, ...]:
     """Return the sorted findings with fingerprints; a report's only cluster is omitted."""
-    findings, show_clusters = sort_findings(report), keep_clusters or has_multiple_clusters(report)
+    findings, show_clusters = (
+        _sort_findings(report),
+        keep_clusters or _has_multiple_clusters(report),
+    )
     return tuple(
         replace(
             finding, fingerprint=fingerprint, clusters=finding.clusters if show_clusters else ()
@@ -153,12 +156,12 @@ def prepare_findings_by_severity(report: Report) -> tuple[Finding, ...]:
     return tuple(sorted(prepare_findings(report), key=lambda finding: -finding.severity))
 
 
-def sort_findings(report: Report) -> tuple[Finding, ...]:
+def _sort_findings(report: Report) -> tuple[Finding, ...]:
     """Return the findings sorted by file, position, severity and rule."""
     return tuple(sorted(report.findings, key=_finding_sort_key))
 
 
-def has_multiple_clusters(report: Report) -> bool:
+def _has_multiple_clusters(report: Report) -> bool:
     """Return whether the report's pods belong to more than one cluster."""
     return len({pod.cluster for pod in report.pods}) > 1
 
@@ -179,7 +182,7 @@ _MAX_LISTED = 5
 _CLUSTER_NOUNS = ("cluster", "clusters")
 
 
-def join_truncated(texts: Sequence[str], separator: str) -> str:
+def join_first(texts: Sequence[str], separator: str) -> str:
     """Join the first five texts and count the rest."""
     omitted = len(texts) - _MAX_LISTED
     return separator.join(texts[:_MAX_LISTED]) + (f" and {omitted} more" if omitted > 0 else "")
@@ -196,9 +199,9 @@ def join_sentences(*sentences: str) -> str:
 def describe_affected(objects: Sequence[str], clusters: Sequence[str]) -> Iterator[str]:
     """Yield sentences that list the clusters and, if there are several, the objects."""
     if len(objects) > 1:
-        yield f"Objects: {join_truncated(objects, ', ')}."
+        yield f"Objects: {join_first(objects, ', ')}."
     if clusters:
-        yield f"In {_CLUSTER_NOUNS[len(clusters) > 1]} {join_truncated(clusters, ', ')}."
+        yield f"In {_CLUSTER_NOUNS[len(clusters) > 1]} {join_first(clusters, ', ')}."
 
 
 def format_message_with_help(finding: Finding) -> str:
@@ -223,5 +226,5 @@ def format_message_with_related(finding: Finding) -> str:
         f"{sanitize_text(note.message)} ({format_location(note.location)})"
         for note in finding.related
     ]
-    suffix = [f"Related: {join_truncated(related, '; ')}."] if related else []
+    suffix = [f"Related: {join_first(related, '; ')}."] if related else []
     return join_sentences(format_message(finding), *suffix)

@@ -25,8 +25,8 @@ from qoslint.output.formats.findings import (
     compute_line_hashes,
     describe_affected,
     format_message_with_help,
+    join_first,
     join_sentences,
-    join_truncated,
     make_line_lookup,
     prepare_findings,
 )
@@ -117,7 +117,7 @@ def _format_alert_message(
     # Escape after joining: a link could start in one message and end in the next.
     sentences = [
         _escape_links(
-            join_sentences(join_truncated(messages, " "), *describe_affected(names, clusters))
+            join_sentences(join_first(messages, " "), *describe_affected(names, clusters))
         )
     ]
     if related:
@@ -125,7 +125,7 @@ def _format_alert_message(
             f"[{_escape_link_text(sanitize_text(item.message))}]({number})"
             for number, item in enumerate(related, start=1)
         ]
-        sentences.append(f"See {join_truncated(links, ', ')}.")
+        sentences.append(f"See {join_first(links, ', ')}.")
     return join_sentences(*sentences)
 
 

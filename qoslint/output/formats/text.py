@@ -15,7 +15,7 @@ from qoslint.output.escaping import display_width, escape_ci_commands, escape_hi
 from qoslint.output.formats.findings import (
     LineLookup,
     format_location,
-    join_truncated,
+    join_first,
     make_line_lookup,
     prepare_findings,
 )
@@ -135,7 +135,7 @@ def _format_finding(finding: Finding, lines: LineLookup, style: Style) -> Iterat
         styled(sanitize_text(finding.message), "strong"),
     )
     objects, clusters = (
-        sanitize_text(join_truncated(names, ", ")) for names in (finding.objects, finding.clusters)
+        sanitize_text(join_first(names, ", ")) for names in (finding.objects, finding.clusters)
     )
     if objects in finding.message or objects == location.file:
         objects = ""

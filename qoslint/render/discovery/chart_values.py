@@ -82,7 +82,7 @@ def report_skipped_values(
     if files:
         yield Notice(
             "Values files that are not named after a configured cluster are not checked: "
-            f"{join_truncated(files, len(files))}. List them under `charts`.",
+            f"{join_truncated(files)}. List them under `charts`.",
             files[0],
         )
 

@@ -11,7 +11,7 @@ from functools import cache
 from itertools import islice
 from typing import Any, NamedTuple, TypeAlias
 
-from qoslint.core.fields import list_items
+from qoslint.core.fields import as_list
 from qoslint.render.kustomize.references import Kustomizations, iter_components, iter_included_files
 from qoslint.source.document import Document, Source, parse_documents
 from qoslint.source.paths import join_path
@@ -76,7 +76,7 @@ def _iter_patch_targets(
     read: Callable[[str], str | None],
 ) -> Iterator[_KindAndName]:
     for key in _PATCH_FIELDS:
-        for item in list_items(content.get(key)):
+        for item in as_list(content.get(key)):
             target, text = _read_patch(directory, item, read)
             if text is None or not _RESOURCES.search(text):
                 continue

@@ -377,7 +377,7 @@ def _iter_coverage_notices(discovery: Discovery) -> Iterator[Notice]:
         code = "QOS902" if target_reason in _REMOTE_REASONS else "QOS901"
         yield Notice(
             f"{len(targets)} of {format_count(discovery.target_count, 'target')} not checked "
-            f"{target_reason} ({code}): {join_truncated(names, len(names))}.",
+            f"{target_reason} ({code}): {join_truncated(names)}.",
             targets[0].files[-1],
         )
     templates = discovery.not_understood.get(UnreadReason.CHART_TEMPLATE, ())

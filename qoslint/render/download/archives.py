@@ -10,9 +10,9 @@ import tarfile
 import zlib
 from pathlib import Path
 
-from qoslint.core.fields import join_under_root
 from qoslint.core.process import MIB
 from qoslint.render.download.errors import FetchError
+from qoslint.source.paths import join_under_root
 from qoslint.source.worktree import MAX_DIRECTORY_DEPTH
 
 MAX_UNPACKED_BYTES = 256 * MIB

@@ -10,7 +10,7 @@ from fnmatch import fnmatchcase
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
-from qoslint.core.fields import Fields, get_str, is_true, iter_strings, join_under_root
+from qoslint.core.fields import Fields, get_str, is_true, iter_strings
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.render.gitops.go_templates import GoTemplateEngine
@@ -21,6 +21,7 @@ from qoslint.render.remote.references import format_remedy
 from qoslint.render.target import UnresolvedTarget
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
+from qoslint.source.paths import join_under_root
 from qoslint.source.remote import RemoteSource, redact_url, split_mount
 
 ReadText: TypeAlias = Callable[[str], str | None]

@@ -15,13 +15,14 @@ from functools import lru_cache
 from pathlib import Path
 from typing import NamedTuple
 
-from qoslint.core.fields import as_mapping, get_str, join_under_root, list_items
+from qoslint.core.fields import as_list, as_mapping, get_str
 from qoslint.core.span import FieldPath
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.semver import is_version_in_range
 from qoslint.render.remote.references import build_chart_source
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
+from qoslint.source.paths import join_under_root
 from qoslint.source.remote import RemoteSource
 
 MAX_CHART_FILES = 50_000
@@ -95,7 +96,7 @@ def _walk_files(directory: Path, root: Path) -> Iterator[str]:
                 yield Path(entry.path).relative_to(root).as_posix()
 
 
-def read_chart_archive(
+def _read_chart_archive(
     archive: bytes, display_path: str, budget: ChartSizeBudget
 ) -> Mapping[str, bytes]:
     """Return the regular files of a .tgz archive by path relative to the chart root.
@@ -247,10 +248,10 @@ def iter_available_dependencies(
 def _apply_lock(metadata: Mapping[str, object], lock: str) -> Mapping[str, object]:
     """Add the locked version to each dependency. Helm lists them in the same order."""
     try:
-        pins = list(list_items(as_mapping(_load_cached(lock or "{}")).get("dependencies")))
+        pins = list(as_list(as_mapping(_load_cached(lock or "{}")).get("dependencies")))
     except YamlError:
         pins = []
-    entries = list(list_items(metadata.get("dependencies")))
+    entries = list(as_list(metadata.get("dependencies")))
     for index, entry in enumerate(entries[:MAX_CHARTS]):
         versions = (
             get_str(pin, "version")
@@ -293,7 +294,7 @@ def walk_charts(node: ChartTree) -> Iterator[ChartTree]:
 
 def parse_dependencies(metadata: Mapping[str, object]) -> Iterator[ChartDependency]:
     """Yield the dependencies declared in a parsed Chart.yaml."""
-    for entry in list_items(metadata.get("dependencies")):
+    for entry in as_list(metadata.get("dependencies")):
         if isinstance(entry, dict) and isinstance(entry.get("name"), str):
             yield ChartDependency(
                 entry["name"],
@@ -301,8 +302,8 @@ def parse_dependencies(metadata: Mapping[str, object]) -> Iterator[ChartDependen
                 get_str(entry, "version"),
                 get_str(entry, "repository"),
                 get_str(entry, "condition"),
-                tuple(tag for tag in list_items(entry.get("tags")) if isinstance(tag, str)),
-                tuple(_parse_import_values(list_items(entry.get("import-values")))),
+                tuple(tag for tag in as_list(entry.get("tags")) if isinstance(tag, str)),
+                tuple(_parse_import_values(as_list(entry.get("import-values")))),
                 entry.version if isinstance(entry, _LockedEntry) else "",
             )
 
@@ -414,7 +415,7 @@ def _find_subcharts(
             directories.setdefault(first, {})[rest] = content
         elif first.endswith(".tgz"):
             display_path = posixpath.join(file, name) if archive_path is None else file
-            yield display_path, "", read_chart_archive(content, display_path, budget)
+            yield display_path, "", _read_chart_archive(content, display_path, budget)
     for first, subchart_files in directories.items():
         if "Chart.yaml" in subchart_files:
             path = f"charts/{first}"

@@ -86,7 +86,7 @@ def find_embedded_command() -> tuple[str, ...]:
     return (sys.executable, "-I", "-S", str(EMBEDDED_SCRIPT), directory)
 
 
-def query_embedded_version(command: Sequence[str], directory: Path) -> str:
+def _query_embedded_version(command: Sequence[str], directory: Path) -> str:
     """Return the SDK's Helm version, such as `4.2.3`, or "" if it cannot be loaded."""
     result = process.run_process(command, stdin=b"[]", cwd=directory, environment={})
     lines = _parse_json_lines(result)
@@ -271,7 +271,7 @@ def _find_embedded(required: str) -> HelmRenderer:
     command = find_embedded_command()
     if not command:
         raise RendererUnavailableError("helm-python-sdk is not installed")
-    version = query_embedded_version(command, Path("/"))
+    version = _query_embedded_version(command, Path("/"))
     if not version:
         raise RendererUnavailableError("helm-python-sdk cannot be loaded on this platform")
     if not version.startswith(_EMBEDDED_VERSION_PREFIX):

@@ -40,7 +40,7 @@ class MissingApiError(RenderError):
     apis: tuple[str, ...] = ()
 
 
-def parse_helm_error(prepared: PreparedChart, response: HelmResponse) -> RenderError:
+def _parse_helm_error(prepared: PreparedChart, response: HelmResponse) -> RenderError:
     """Convert Helm's error output to a one-line error at the failing template line."""
     text = response.error.strip().removeprefix("Error: ").split("\n\nUse --debug flag")[0]
     if len(text) > 2 * _ERROR_EXCERPT_LENGTH:
@@ -107,7 +107,7 @@ _JOINED_MARKER = re.compile(r"(?:\A\s*+|^)---(?=[ \t]*+\S)[ \t]*", re.MULTILINE)
 _DOCUMENT_MARKER = re.compile(r"^---[ \t]*$", re.MULTILINE)
 
 
-def get_hook_events(data: object) -> frozenset[str]:
+def _get_hook_events(data: object) -> frozenset[str]:
     """Return the events in an object's `helm.sh/hook` annotation, if any."""
     metadata = data.get("metadata") if isinstance(data, dict) else None
     annotations = metadata.get("annotations") if isinstance(metadata, dict) else None
@@ -133,7 +133,7 @@ def strip_hooks(text: str, *, only_tests: bool) -> str:
 
 def _blank_hook(chunk: str, only_tests: bool) -> str:
     try:
-        events = get_hook_events(load_yaml(chunk))
+        events = _get_hook_events(load_yaml(chunk))
     except YamlError:
         return chunk
     if only_tests:
@@ -166,7 +166,7 @@ def render_charts(
                 if isinstance(request, RenderError):
                     yield request
                 elif isinstance(item, PreparedChart):
-                    yield build_render_result(item, next(responses))
+                    yield _build_render_result(item, next(responses))
 
 
 def _prepare_batches(
@@ -223,12 +223,12 @@ def get_runner(renderer: HelmRenderer) -> HelmRunner:
     return renderers.run_embedded if renderer.name == "embedded" else renderers.run_executable
 
 
-def build_render_result(
+def _build_render_result(
     prepared: PreparedChart, response: HelmResponse
 ) -> RenderedChart | RenderError:
     """Convert a response to an error, or to templates with their source files."""
     if response.error:
-        error = parse_helm_error(prepared, response)
+        error = _parse_helm_error(prepared, response)
         # The templates may need the helpers or default values of an omitted subchart.
         if prepared.omitted and response.cacheable and not isinstance(error, MissingApiError):
             return prepared.omitted[0]

@@ -46,11 +46,11 @@ def merge_layers(layers: Sequence[ValuesLayer]) -> dict[str, object]:
     """Merge layers in order. Raise RenderError if one is invalid."""
     merged: dict[str, object] = {}
     for layer in layers:
-        merged = merge_maps(merged, parse_layer(layer))
+        merged = merge_maps(merged, _parse_layer(layer))
     return merged
 
 
-def parse_layer(layer: ValuesLayer) -> HelmValues:
+def _parse_layer(layer: ValuesLayer) -> HelmValues:
     """Return a layer's values, or {} if it is empty. Raise RenderError if it is invalid."""
     value = get_at_path(_parse_yaml(layer.text, layer), layer.path)
     if isinstance(value, str):
@@ -88,7 +88,7 @@ def coalesce_values(node: ChartTree, release_values: HelmValues) -> dict[str, ob
 
     A null removes the default. `import-values` is not applied.
     """
-    result = _coalesce_maps(load_chart_defaults(node), release_values)
+    result = _coalesce_maps(_load_chart_defaults(node), release_values)
     for subchart in node.subcharts:
         subchart_values = result.get(subchart.name)
         if subchart_values is None or isinstance(subchart_values, dict):
@@ -102,7 +102,7 @@ def coalesce_values(node: ChartTree, release_values: HelmValues) -> dict[str, ob
     return result
 
 
-def load_chart_defaults(node: ChartTree) -> HelmValues:
+def _load_chart_defaults(node: ChartTree) -> HelmValues:
     """Parse a chart's values.yaml. Return {} if it is invalid, since Helm reports that."""
     try:
         value = load_yaml(node.files.get("values.yaml", b"").decode())

@@ -56,7 +56,7 @@ _ERROR_PREFIX = re.compile(r"^error: ", re.MULTILINE | re.IGNORECASE)
 _TRAILING_PUNCTUATION = re.compile(r"[\s.;]+\Z")
 
 
-def parse_build_error(
+def _parse_build_error(
     result: ProcessResult, sandbox: BuildSandbox, overlay: Overlay
 ) -> RenderError:
     """Convert a failed build to a one-line error at the responsible line."""
@@ -306,7 +306,7 @@ def run_build(
             file = find_kustomization_file(checkout, overlay.directory)
             raise RenderError(f"cannot run {renderer.command[0]}: {error}", file) from error
         if result.status != 0:
-            failure = parse_build_error(result, sandbox, overlay)
+            failure = _parse_build_error(result, sandbox, overlay)
             failure.cacheable &= inflater.is_reproducible
             raise failure
     return KustomizeOutput(

@@ -9,7 +9,7 @@ from functools import lru_cache
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
-from qoslint.core.fields import as_mapping, get_field, list_items
+from qoslint.core.fields import as_list, as_mapping, get_field
 from qoslint.core.findings import FieldPart
 from qoslint.core.span import FieldPath
 from qoslint.render.errors import RenderError
@@ -148,7 +148,7 @@ def collect_build_inputs(
     )
 
 
-def is_remote_reference(value: str) -> bool:
+def _is_remote_reference(value: str) -> bool:
     """Return whether Kustomize would fetch `value` from the network."""
     return _REMOTE.match(value) is not None
 
@@ -185,7 +185,7 @@ def _parse_kustomization(content: Mapping[str, object]) -> _ParsedKustomization:
     inline = tuple(
         ((key, index), text)
         for key in PLUGIN_FIELDS
-        for index, text in enumerate(list_items(content.get(key)))
+        for index, text in enumerate(as_list(content.get(key)))
         if isinstance(text, str) and "\n" in text
     )
     return _ParsedKustomization(
@@ -253,7 +253,7 @@ class _InputCollector:
                 )
                 return
             if (
-                is_remote_reference(reference.value)
+                _is_remote_reference(reference.value)
                 and self._read(join_path(directory, reference.value)) is None
             ):
                 self._visit_url(directory, reference, locate, can_omit)
@@ -399,7 +399,7 @@ class _InputCollector:
             self._add_remote(Omission(message, *locate(chart.field), chart.field, remote), can_omit)
 
     def _omit_secret_generators(self, directory: str, document: Document) -> None:
-        for index, entry in enumerate(list_items(get_field(document.data, "generators"))):
+        for index, entry in enumerate(as_list(get_field(document.data, "generators"))):
             path = join_path(directory, str(entry))
             text = self._read(path) if path in self.files else str(entry)
             configs = [config.data for config in parse_valid_documents("", text or "")]

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from enum import StrEnum
 from typing import NamedTuple
 
-from qoslint.core.fields import get_str, list_items
+from qoslint.core.fields import as_list, get_str
 from qoslint.core.span import FieldPath
 
 _MERGED_BY_NAME = frozenset({"images", "replicas"})
@@ -27,7 +27,7 @@ def merge_additions(
         if key in _MERGED_BY_NAME and isinstance(value, list):
             names = {_get_name(item) for item in value}
             result[key] = [
-                item for item in list_items(existing) if _get_name(item) not in names
+                item for item in as_list(existing) if _get_name(item) not in names
             ] + value
         elif isinstance(value, list) and isinstance(existing, list):
             result[key] = existing + value
@@ -248,7 +248,7 @@ def _read_chart_entry(
 def _iter_mappings(
     content: Mapping[str, object], field: FieldPath
 ) -> Iterator[tuple[FieldPath, Mapping[str, object]]]:
-    for index, item in enumerate(list_items(content.get(str(field[-1])))):
+    for index, item in enumerate(as_list(content.get(str(field[-1])))):
         if isinstance(item, dict):
             yield (*field, index), item
 
@@ -256,7 +256,7 @@ def _iter_mappings(
 def _read_paths(
     content: Mapping[str, object], field: FieldPath, role: InputRole
 ) -> Iterator[PathReference]:
-    for index, item in enumerate(list_items(content.get(str(field[-1])))):
+    for index, item in enumerate(as_list(content.get(str(field[-1])))):
         if isinstance(item, str) and item:
             yield PathReference(item, role, (*field, index))
 

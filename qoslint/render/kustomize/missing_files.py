@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
-from qoslint.core.fields import as_mapping, list_items
+from qoslint.core.fields import as_list, as_mapping
 from qoslint.render.kustomize import documents
 from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.kustomize.inputs import BuildInputs, TextReader
@@ -88,7 +88,7 @@ def _iter_replacement_sources(
         text
         for content in contents
         for key in PLUGIN_FIELDS
-        for text in list_items(content.get(key))
+        for text in as_list(content.get(key))
         if isinstance(text, str) and "\n" in text
     ]
     plugin_configs = [
@@ -97,11 +97,11 @@ def _iter_replacement_sources(
         for document in parse_valid_documents("", text)
     ]
     for content in (*contents, *plugin_configs):
-        for item in list_items(content):
+        for item in as_list(content):
             # A replacements file may be a top-level list.
             yield from _parse_source(item)
         for key in ("replacements", "vars"):
-            for item in list_items(as_mapping(content).get(key)):
+            for item in as_list(as_mapping(content).get(key)):
                 yield from _parse_source(item)
         yield from _parse_source(content)
 

@@ -4,14 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from qoslint.core.fields import (
-    as_mapping,
-    get_field,
-    get_str,
-    iter_mappings,
-    iter_strings,
-    list_items,
-)
+from qoslint.core.fields import as_list, as_mapping, get_field, get_str, iter_mappings, iter_strings
 from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.kustomize.inputs import BuildInputs, Omission, TextReader
 from qoslint.render.kustomize.kustomization import GENERATED_KINDS, InputRole
@@ -75,7 +68,7 @@ def _iter_untargeted_patches(
     directory: str, content: Mapping[str, object], read: TextReader
 ) -> Iterator[str]:
     entries = [*iter_strings(content.get("patchesStrategicMerge"))]
-    for patch in list_items(content.get("patches")):
+    for patch in as_list(content.get("patches")):
         if get_field(patch, "target") is None:
             yield get_str(patch, "patch")
             entries.append(get_str(patch, "path"))

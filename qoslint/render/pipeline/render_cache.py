@@ -14,9 +14,10 @@ from pathlib import Path
 from typing import NamedTuple
 
 from qoslint.core.cache import CachedJson
-from qoslint.core.fields import Fields, as_string_map, get_field, get_str, list_items
+from qoslint.core.fields import Fields, as_list, as_string_map, get_field, get_str
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.render.errors import RenderError
+from qoslint.render.gitops.argocd.clusters import SECRET_TYPE_LABEL
 from qoslint.render.gitops.objects import DATA_KINDS, GITOPS_KINDS
 from qoslint.render.helm.capabilities import CRD_KIND, list_builtin_apis, strip_crd_schemas
 from qoslint.render.parsing import KindFilter, ParsedFile, UnreadReason, get_kind
@@ -148,7 +149,6 @@ def hash_own_code() -> str:
 
 _IDENTITY_FIELDS = frozenset({"apiVersion", "kind", "name", "namespace"})
 _DATA_FIELDS = ("data", "stringData", "binaryData")
-_SECRET_TYPE = "argocd.argoproj.io/secret-type"
 _CACHEABLE_REASONS: frozenset[object] = frozenset({None, UnreadReason.EMPTY, UnreadReason.NO_KIND})
 
 
@@ -263,7 +263,9 @@ def _redact_document(
     if not data_objects:
         return content
     # Argo CD finds cluster Secrets by label, so no reference would cause them to be restored.
-    if any(get_str(obj, "metadata", "labels", _SECRET_TYPE) == "cluster" for obj in data_objects):
+    if any(
+        get_str(obj, "metadata", "labels", SECRET_TYPE_LABEL) == "cluster" for obj in data_objects
+    ):
         raise _UncacheableError
     redacted += data_objects
     if isinstance(item, SkippedDocument):
@@ -297,7 +299,7 @@ def _strip_data(value: object) -> object:
     if not isinstance(value, dict) or not any(_iter_data_objects(value)):
         return value
     if get_kind(value).endswith("List") and not any(_iter_data_objects({**value, "items": None})):
-        return {**value, "items": [_strip_data(item) for item in list_items(value.get("items"))]}
+        return {**value, "items": [_strip_data(item) for item in as_list(value.get("items"))]}
     if not _is_data_object(value):
         # The data is part of another object, such as the values of a HelmRelease.
         raise _UncacheableError

@@ -5,7 +5,8 @@ from __future__ import annotations
 import re
 from urllib.parse import parse_qs
 
-from qoslint.core.fields import get_field, get_str, secure_join
+from qoslint.core.fields import get_field, get_str
+from qoslint.source.paths import secure_join
 from qoslint.source.remote import RemoteSource, strip_credentials
 
 _RANGE_SYNTAX = re.compile(r"[*<>=^~ |]")

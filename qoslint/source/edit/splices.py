@@ -14,7 +14,7 @@ from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from qoslint.core.findings import EditValue
-from qoslint.core.span import LineIndex
+from qoslint.core.span import LINE_END, LineIndex
 from qoslint.source.edit.changes import (
     DELETE,
     ChangeTree,
@@ -119,11 +119,11 @@ def format_scalar(value: EditValue, quote: str = "") -> str:
 def format_flow(value: EditValue, quote: str = "") -> str:
     """Format a value on one line, using `quote` for strings and keys."""
     if isinstance(value, Mapping):
-        return "{" + ", ".join(format_flow_entries(value, quote)) + "}"
+        return "{" + ", ".join(_format_flow_entries(value, quote)) + "}"
     return format_scalar(value, quote)
 
 
-def format_flow_entries(mapping: Mapping[str, EditValue], quote: str = "") -> Iterator[str]:
+def _format_flow_entries(mapping: Mapping[str, EditValue], quote: str = "") -> Iterator[str]:
     """Yield `key: value` for each entry of a flow mapping."""
     for key, value in mapping.items():
         yield f"{format_scalar(key, quote)}: {format_flow(value, quote)}"
@@ -148,7 +148,6 @@ def _is_safe_unquoted(text: str) -> bool:
     )
 
 
-_LINE_END = re.compile(r"\r\n|\n|\r")
 _TO_LINE_END = re.compile(r"[ \t]*(?:(?<![^ \t\n\r])#[^\n\r]*)?(?=[\n\r]|\Z)")
 _COLON = re.compile(r"[ \t]*:")
 _DEFAULT_INDENT = 2
@@ -272,7 +271,7 @@ class _SplicePlanner:
             yield self._insert_after_colon(field, format_flow(value, self._get_default_quote()))
             return
         old = self._text[node.start : node.end]
-        if _LINE_END.search(old) or old[0] in "!&|>":
+        if LINE_END.search(old) or old[0] in "!&|>":
             raise UnsafeEditError
         if old[0] in (SINGLE_QUOTE, DOUBLE_QUOTE) and isinstance(value, str):
             yield Splice(node.start, node.end, format_scalar(value, old[0]))
@@ -319,14 +318,14 @@ class _SplicePlanner:
         if rest is None:
             raise UnsafeEditError
         end = rest.end()
-        line_end = _LINE_END.match(self._text, end) or _LINE_END.search(self._text)
+        line_end = LINE_END.match(self._text, end) or LINE_END.search(self._text)
         newline = line_end[0] if line_end else "\n"
         return Splice(end, end, "".join(newline + line for line in lines))
 
     def _append_flow_entries(self, node: YamlNode, missing: Mapping[str, EditValue]) -> Splice:
         """Add entries to a flow mapping, one per line if that is its style."""
         if not node.entries:
-            new = ", ".join(format_flow_entries(missing, self._get_default_quote()))
+            new = ", ".join(_format_flow_entries(missing, self._get_default_quote()))
             return Splice(node.start + 1, node.start + 1, new)
         first, last = node.entries[0], node.entries[-1]
         end = max(last.end, last.value.end)
@@ -338,11 +337,11 @@ class _SplicePlanner:
             else self._get_default_quote()
         )
         leading_text = self._text[node.start + 1 : first.start]
-        breaks = list(_LINE_END.finditer(leading_text))
+        breaks = list(LINE_END.finditer(leading_text))
         indent = leading_text[breaks[-1].start() :] if breaks else " "
         if indent.strip(" \t\r\n"):
             raise UnsafeEditError
-        new = "".join(f",{indent}{entry}" for entry in format_flow_entries(missing, quote))
+        new = "".join(f",{indent}{entry}" for entry in _format_flow_entries(missing, quote))
         return Splice(end, end, new)
 
     def _detect_indentation(

@@ -2,9 +2,9 @@
 
 import pytest
 
+from qoslint.core.fields import as_string_map
 from qoslint.core.findings import FieldPart, FieldRef, ObjectId
 from qoslint.core.span import get_at_path
-from qoslint.model.manifests.objects import as_str_map
 
 
 @pytest.fixture
@@ -138,4 +138,4 @@ def test_missing_path_gives_none(path, value):
 
 
 def test_as_str_map_of_non_mapping_is_empty():
-    assert as_str_map(["a"]) == {}
+    assert as_string_map(["a"]) == {}

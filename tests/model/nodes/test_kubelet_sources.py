@@ -4,9 +4,9 @@ import textwrap
 
 import pytest
 
+from qoslint.core.schema import thaw_json
 from qoslint.core.span import format_field_path
 from qoslint.k8s.kubelet.config import KUBELET_FIELDS
-from qoslint.model.nodes.kubelet import thaw_json
 from qoslint.model.nodes.kubelet_flags import KUBELET_FLAGS, split_flag
 from qoslint.model.nodes.kubelet_sources import (
     KUBELET_SOURCE_READERS,

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from qoslint.core.fields import join_under_root, secure_join
 from qoslint.render.discovery.result import report_unsupported_tools
 from qoslint.render.gitops.globs import (
     compile_doublestar_glob,
@@ -15,6 +14,7 @@ from qoslint.render.gitops.globs import (
 )
 from qoslint.render.gitops.repository import LimitError, parse_remote_urls
 from qoslint.render.records import normalize_repo_url
+from qoslint.source.paths import join_under_root, secure_join
 
 
 @pytest.mark.parametrize(

@@ -5,13 +5,12 @@ Mirrors `github.com/robfig/cron/v3` parser.go ParseStandard.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from typing import NamedTuple
 
 from qoslint.k8s.gocompat.duration import DurationError, parse_duration
+from qoslint.k8s.gocompat.strconv import atoi
 
-_MAX_INT64 = 2**63 - 1
 _DESCRIPTORS = frozenset(
     f"@{word}"
     for word in ("yearly", "annually", "monthly", "weekly", "daily", "midnight", "hourly")
@@ -128,13 +127,10 @@ def _parse_int_or_name(text: str, bounds: _CronFieldBounds) -> int:
 
 def _parse_int(text: str) -> int:
     """Parse a non-negative integer with the errors of Go's `strconv.Atoi`."""
-    if not re.fullmatch(r"[+-]?[0-9]+", text, re.ASCII):
-        detail = f'strconv.Atoi: parsing "{text}": invalid syntax'
-        raise _ScheduleError(f"failed to parse int from {text}: {detail}")
-    number = int(text)
-    if abs(number) > _MAX_INT64:
-        detail = f'strconv.Atoi: parsing "{text}": value out of range'
-        raise _ScheduleError(f"failed to parse int from {text}: {detail}")
+    try:
+        number = atoi(text)
+    except ValueError as error:
+        raise _ScheduleError(f"failed to parse int from {text}: {error}") from None
     if number < 0:
         raise _ScheduleError(f"negative number ({number}) not allowed: {text}")
     return number

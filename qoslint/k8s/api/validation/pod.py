@@ -30,16 +30,17 @@ from qoslint.k8s.api.validation.resources import (
     validate_pod_resources,
     validate_resource_requirements,
 )
+from qoslint.k8s.gocompat.integers import MAX_INT32
 
 _RESIZE_RESOURCES = (CPU, MEMORY)
 _NOT_REQUIRED = "NotRequired"
-_RESTART_CONTAINER = "RestartContainer"
-_RESIZE_POLICIES = (_NOT_REQUIRED, _RESTART_CONTAINER)
+RESTART_CONTAINER = "RestartContainer"
+_RESIZE_POLICIES = (_NOT_REQUIRED, RESTART_CONTAINER)
 _PORT_PROTOCOLS = ("SCTP", "TCP", "UDP")
 _CONTAINER_RESTART_POLICIES = ("Always", "Never", "OnFailure")
 
 
-def validate_containers(pod: Pod, features: Features, spec: APIField) -> Iterator[FieldError]:
+def _validate_containers(pod: Pod, features: Features, spec: APIField) -> Iterator[FieldError]:
     """Validate the containers and init containers of a pod or pod template."""
     containers, init_containers = spec.child("containers"), spec.child("initContainers")
     if not pod.containers:
@@ -129,14 +130,13 @@ def _validate_enum(
 
 
 def _validate_init_resize_policy(policy: str, field: APIField) -> Iterator[FieldError]:
-    if policy == _RESTART_CONTAINER:
+    if policy == RESTART_CONTAINER:
         detail = "must not be set to 'RestartContainer' for non-sidecar initContainers"
         yield invalid(field, policy, detail)
 
 
 _POD_RESTART_POLICIES = ("Always", "OnFailure", "Never")
 _OPERATING_SYSTEMS = ("linux", "windows")
-_MAX_INT32 = 2**31 - 1
 # The characters that Go's strings.TrimSpace removes.
 _SPACES = "\t\n\v\f\r \x85\xa0\u1680\u2028\u2029\u202f\u205f\u3000" + "".join(
     map(chr, range(0x2000, 0x200B))
@@ -156,7 +156,7 @@ def validate_pod(pod: Pod, features: Features) -> Iterator[FieldError]:
 
 def validate_pod_spec(pod: Pod, features: Features, spec: APIField) -> Iterator[FieldError]:
     """Validate the spec of a pod or pod template (`ValidatePodSpec`)."""
-    yield from validate_containers(pod, features, spec)
+    yield from _validate_containers(pod, features, spec)
     yield from validate_pod_resources(pod, features, spec)
     if pod.restart_policy not in _POD_RESTART_POLICIES:
         yield not_supported(spec.child("restartPolicy"), pod.restart_policy, _POD_RESTART_POLICIES)
@@ -175,9 +175,9 @@ def validate_pod_spec(pod: Pod, features: Features, spec: APIField) -> Iterator[
 
 def _validate_active_deadline(pod: Pod, spec: APIField) -> Iterator[FieldError]:
     seconds = pod.active_deadline_seconds
-    if seconds is not None and not 1 <= seconds <= _MAX_INT32:
+    if seconds is not None and not 1 <= seconds <= MAX_INT32:
         field = spec.child("activeDeadlineSeconds")
-        yield invalid(field, seconds, f"must be between 1 and {_MAX_INT32}, inclusive")
+        yield invalid(field, seconds, f"must be between 1 and {MAX_INT32}, inclusive")
 
 
 def _validate_names(pod: Pod, spec: APIField) -> Iterator[FieldError]:

@@ -55,13 +55,13 @@ _COUNT_RESOURCES = frozenset(
         "services.loadbalancers",
     )
 )
-_COMPUTE_RESOURCES = (CPU, MEMORY, EPHEMERAL_STORAGE)
+COMPUTE_RESOURCES = (CPU, MEMORY, EPHEMERAL_STORAGE)
 _STANDARD_RESOURCES = frozenset(
     (
         *_COUNT_RESOURCES,
-        *_COMPUTE_RESOURCES,
-        *(f"requests.{name}" for name in _COMPUTE_RESOURCES),
-        *(f"limits.{name}" for name in _COMPUTE_RESOURCES),
+        *COMPUTE_RESOURCES,
+        *(f"requests.{name}" for name in COMPUTE_RESOURCES),
+        *(f"limits.{name}" for name in COMPUTE_RESOURCES),
         "storage",
         "requests.storage",
     )
@@ -72,7 +72,7 @@ _MAX_LISTED_CLAIMS = 100
 _CACHE_SIZE = 4096
 
 
-def is_native_resource(name: str) -> bool:
+def _is_native_resource(name: str) -> bool:
     """Return whether Kubernetes itself defines the resource (`helpers.go IsNativeResource`)."""
     return "/" not in name or "kubernetes.io/" in name
 
@@ -80,18 +80,18 @@ def is_native_resource(name: str) -> bool:
 @lru_cache(maxsize=_CACHE_SIZE)
 def is_overcommit_allowed(name: str) -> bool:
     """Return whether a request may be below its limit (`helpers.go IsOvercommitAllowed`)."""
-    return is_native_resource(name) and not is_hugepage(name)
+    return _is_native_resource(name) and not is_hugepage(name)
 
 
 @lru_cache(maxsize=_CACHE_SIZE)
 def is_extended_resource_name(name: str) -> bool:
     """Return whether the name is an extended resource (`helpers.go IsExtendedResourceName`)."""
-    if is_native_resource(name) or name.startswith(_REQUESTS_PREFIX):
+    if _is_native_resource(name) or name.startswith(_REQUESTS_PREFIX):
         return False
     return not is_qualified_name(_REQUESTS_PREFIX + name)
 
 
-def is_standard_resource_name(name: str) -> bool:
+def _is_standard_resource_name(name: str) -> bool:
     """Return whether the name is a standard resource (`helpers.go IsStandardResourceName`)."""
     return name in _STANDARD_RESOURCES or _is_quota_hugepage(name)
 
@@ -109,7 +109,7 @@ def _is_quota_hugepage(name: str) -> bool:
 def validate_resource_name(name: str) -> tuple[str, ...]:
     """Return the error messages for a resource name (`validateResourceName`)."""
     syntax_errors = is_qualified_name(name)
-    if syntax_errors or "/" in name or is_standard_resource_name(name):
+    if syntax_errors or "/" in name or _is_standard_resource_name(name):
         return syntax_errors
     return ("must be a standard resource type or fully qualified",)
 
@@ -119,9 +119,9 @@ def validate_container_resource_name(name: str) -> tuple[str, ...]:
     """Return the errors for a container's resource name (`validateContainerResourceName`)."""
     errors = validate_resource_name(name)
     if "/" not in name:
-        if name not in _COMPUTE_RESOURCES and not is_hugepage(name):
+        if name not in COMPUTE_RESOURCES and not is_hugepage(name):
             return (*errors, "must be a standard resource for containers")
-    elif not is_native_resource(name) and not is_extended_resource_name(name):
+    elif not _is_native_resource(name) and not is_extended_resource_name(name):
         return (*errors, "doesn't follow extended resource name standard")
     return errors
 
@@ -146,9 +146,9 @@ def validate_resource_requirements(
         if quantities:
             subfield = field.child(key)
             yield from _validate_names(quantities, subfield)
-            yield from validate_quantities(quantities, subfield)
-    yield from validate_requests_against_limits(resources, field)
-    yield from require_cpu_or_memory(resources, field)
+            yield from _validate_quantities(quantities, subfield)
+    yield from _validate_requests_against_limits(resources, field)
+    yield from _require_cpu_or_memory(resources, field)
     if resources.claims:
         yield from _validate_claims(resources, claims, field)
 
@@ -164,8 +164,8 @@ def validate_overhead(overhead: ResourceList, field: APIField) -> Iterator[Field
     """Validate overhead, which Kubernetes checks and reports as limits (`validateOverhead`)."""
     limits = field.printed_as(field.child("limits"))
     yield from _validate_names(overhead, limits)
-    yield from validate_quantities(overhead, limits)
-    yield from require_cpu_or_memory(Resources(limits=overhead), field)
+    yield from _validate_quantities(overhead, limits)
+    yield from _require_cpu_or_memory(Resources(limits=overhead), field)
 
 
 def _validate_names(resources: ResourceList, field: APIField) -> Iterator[FieldError]:
@@ -174,10 +174,10 @@ def _validate_names(resources: ResourceList, field: APIField) -> Iterator[FieldE
             yield invalid(field.key(name), name, message)
 
 
-def validate_quantities(resources: ResourceList, field: APIField) -> Iterator[FieldError]:
+def _validate_quantities(resources: ResourceList, field: APIField) -> Iterator[FieldError]:
     """Validate the quantities of a container or pod, including hugepages."""
     for name, quantity in resources.items():
-        if name in _COMPUTE_RESOURCES and quantity.nanos >= 0:  # fractions are allowed
+        if name in COMPUTE_RESOURCES and quantity.nanos >= 0:  # fractions are allowed
             continue
         for message in validate_resource_quantity_value(name, quantity):
             yield invalid(field.key(name), str(quantity), message)
@@ -198,7 +198,9 @@ def _is_page_multiple(name: str, quantity: Quantity) -> bool:
     return quantity.value() % page.value() == 0
 
 
-def validate_requests_against_limits(resources: Resources, field: APIField) -> Iterator[FieldError]:
+def _validate_requests_against_limits(
+    resources: Resources, field: APIField
+) -> Iterator[FieldError]:
     """Reject requests above their limits, or unequal to them if overcommit is not allowed."""
     for name, request in resources.requests.items():
         limit = resources.limits.get(name)
@@ -220,7 +222,7 @@ def _find_violated_relation(name: str, request: Quantity, limit: Quantity) -> st
     return "less than or equal to" if request.nanos > limit.nanos else None
 
 
-def require_cpu_or_memory(resources: Resources, field: APIField) -> Iterator[FieldError]:
+def _require_cpu_or_memory(resources: Resources, field: APIField) -> Iterator[FieldError]:
     """Reject hugepages without a cpu or memory request or limit."""
     names = resources.requests.keys() | resources.limits.keys()
     if names.isdisjoint((CPU, MEMORY)) and any(map(is_hugepage, names)):
@@ -270,10 +272,10 @@ def validate_pod_resources(pod: Pod, features: Features, spec: APIField) -> Iter
         detail = f"claims {verb} be set for Resources at pod-level"
         yield forbidden(field.child("claims"), detail)
     yield from _validate_pod_level_names(pod_level, features, field)
-    yield from validate_quantities(pod_level.limits, field.child("limits"))
-    yield from validate_quantities(pod_level.requests, field.child("requests"))
-    yield from validate_requests_against_limits(pod_level, field)
-    yield from require_cpu_or_memory(pod_level, field)
+    yield from _validate_quantities(pod_level.limits, field.child("limits"))
+    yield from _validate_quantities(pod_level.requests, field.child("requests"))
+    yield from _validate_requests_against_limits(pod_level, field)
+    yield from _require_cpu_or_memory(pod_level, field)
     yield from _validate_aggregate_requests(pod, pod_level, features, field.child("requests"))
     if features.since(34):
         yield from _validate_aggregate_hugepages(pod, pod_level, field.child("limits"))

@@ -7,15 +7,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple, NoReturn
 
-from qoslint.core.fields import (
-    Fields,
-    as_mapping,
-    get_field,
-    get_str,
-    iter_strings,
-    join_under_root,
-    list_items,
-)
+from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str, iter_strings
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.render.gitops.argocd.clusters import PLACEHOLDER_VALUE
 from qoslint.render.gitops.globs import has_wildcard
@@ -35,6 +27,7 @@ from qoslint.render.records import ArgoCluster, ValuesLayer
 from qoslint.render.target import UnresolvedTarget
 from qoslint.source.document import RemoteDependency, load_yaml
 from qoslint.source.loader import YamlError
+from qoslint.source.paths import join_under_root
 
 GROUP = "argoproj.io"
 
@@ -142,7 +135,7 @@ class ApplicationSource(NamedTuple):
 def iter_sources(application: Application) -> Iterator[ApplicationSource]:
     """Yield `sources` if set, else the hydrator's `drySource`, else `source`."""
     spec = get_field(application.data, "spec")
-    entries = list(list_items(get_field(spec, "sources")))
+    entries = list(as_list(get_field(spec, "sources")))
     if entries:
         for number, data in enumerate(entries):
             source_number = number + 1 if len(entries) > 1 else 0

@@ -7,13 +7,13 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from qoslint.core.fields import (
     Fields,
+    as_list,
     as_mapping,
     get_field,
     get_str,
     is_true,
     iter_mappings,
     iter_strings,
-    list_items,
 )
 from qoslint.core.findings import Notice
 from qoslint.core.span import FieldPath
@@ -65,13 +65,13 @@ def generate_applications(
     generators = [
         (obj, number, as_mapping(generator))
         for obj in application_sets
-        for number, generator in enumerate(list_items(get_field(obj.data, "spec", "generators")))
+        for number, generator in enumerate(as_list(get_field(obj.data, "spec", "generators")))
     ]
     expander = _Expander(context)
     for items in context.repository.templates.run(lambda job: expander.expand(*job), generators):
         yield from items
     if expander.assumed:
-        names = join_truncated(expander.assumed, len(expander.assumed))
+        names = join_truncated(expander.assumed)
         yield Notice(
             f"No Argo CD cluster is known, so the clusters generator assumes {names}. "
             f"To check the real clusters, {_CLUSTERS_ADVICE}.",

@@ -17,7 +17,7 @@ IN_CLUSTER = ArgoCluster("in-cluster", "https://kubernetes.default.svc")
 """The cluster that Argo CD runs in, which needs no Secret."""
 
 
-def is_cluster_secret(data: object) -> bool:
+def _is_cluster_secret(data: object) -> bool:
     """Return whether an object is a Secret that registers a cluster."""
     secret_type = get_str(data, "metadata", "labels", SECRET_TYPE_LABEL)
     return get_str(data, "kind") == "Secret" and secret_type == "cluster"
@@ -28,7 +28,7 @@ def read_cluster_secret(data: object) -> ArgoCluster | None:
 
     If the name is missing or encrypted, the name of the Secret is used.
     """
-    if not is_cluster_secret(data):
+    if not _is_cluster_secret(data):
         return None
     entries = {k: v for k, v in read_data_entries(data).items() if not is_encrypted_value(v)}
     return ArgoCluster(

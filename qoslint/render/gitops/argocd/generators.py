@@ -10,13 +10,13 @@ from typing import NamedTuple, NoReturn, TypeAlias
 
 from qoslint.core.fields import (
     Fields,
+    as_list,
     as_mapping,
     as_string_map,
     get_field,
     get_str,
     is_true,
     iter_mappings,
-    list_items,
 )
 from qoslint.render.gitops.argocd.application import ArgoContext
 from qoslint.render.gitops.argocd.clusters import IN_CLUSTER, build_placeholder_cluster
@@ -148,7 +148,7 @@ def _run_git_generator(options: Fields, context: GeneratorContext) -> list[Param
     root = context.argo.sources.find_root(url, source)
     if root is None:
         raise RemoteRepositoryError(redact_url(url), source)
-    if list_items(options.get("directories")):
+    if as_list(options.get("directories")):
         parameter_sets = [
             _build_path_parameters(path, "", {}, options, context)
             for path in _match_directories(options, root, context.argo)
@@ -323,7 +323,7 @@ def _enforce_set_limit(parameter_sets: list[ParameterSet]) -> list[ParameterSet]
 
 
 def _run_list_generator(options: Fields, context: GeneratorContext) -> list[ParameterSet]:
-    elements = list_items(options.get("elements"))
+    elements = as_list(options.get("elements"))
     parameter_sets = [_parse_list_element(element, context.evaluator) for element in elements]
     if get_str(options, "elementsYaml"):
         yaml_elements = _load_generator_yaml(get_str(options, "elementsYaml"), "elementsYaml")
@@ -390,7 +390,7 @@ def _run_merge_generator(
     options: Fields, context: GeneratorContext, depth: int
 ) -> list[ParameterSet]:
     children = list(iter_mappings(options.get("generators")))
-    keys = [key for key in list_items(options.get("mergeKeys")) if isinstance(key, str)]
+    keys = [key for key in as_list(options.get("mergeKeys")) if isinstance(key, str)]
     if len(children) < 2 or not keys:
         raise TemplateError("a merge generator needs mergeKeys and at least 2 generators")
     override_context = context._replace(is_override=True)

@@ -10,14 +10,13 @@ from itertools import islice
 
 from qoslint.core.fields import (
     Fields,
+    as_list,
     as_mapping,
     get_field,
     get_str,
     is_true,
     iter_mappings,
     iter_strings,
-    join_under_root,
-    list_items,
 )
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.render.gitops import repository
@@ -63,8 +62,9 @@ from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values
 from qoslint.render.target import DirectorySpec, UnresolvedTarget
 from qoslint.source.document import RemoteDependency
 from qoslint.source.locations import locate_query
-from qoslint.source.paths import iter_parents
+from qoslint.source.paths import iter_parents, join_under_root
 from qoslint.source.remote import RemoteSource, is_mounted, redact_url
+from qoslint.source.worktree import MANIFEST_SUFFIXES
 
 _SCHEME = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*):")
 _HELM_SECRETS = re.compile(r"secrets(?:\+(?:age|gpg)-import(?:-kubernetes)?://[^?]*\?|://)(\??)")
@@ -150,7 +150,7 @@ def _iter_helm_parameters(helm: Fields, source: ApplicationSource) -> Iterator[H
 
 def _locate_parameter(parameter: HelmParameter, source: ApplicationSource) -> HelmParameter:
     """Add the line of a parameter. A finding would otherwise blame the remote chart's default."""
-    entries = list_items(get_field(source.data, "helm", "parameters"))
+    entries = as_list(get_field(source.data, "helm", "parameters"))
     names = [get_str(item, "name") for item in islice(entries, _MAX_LOCATED_PARAMETERS)]
     if parameter.name not in names:
         return parameter
@@ -192,7 +192,7 @@ class _ValueFileResolver:
         ignore_missing = is_true(helm, "ignoreMissingValueFiles")
         resolved = [
             (("helm", "valueFiles", number), name, self._resolve_values_file(name, number))
-            for number, name in enumerate(list_items(helm.get("valueFiles")))
+            for number, name in enumerate(as_list(helm.get("valueFiles")))
             if isinstance(name, str)
         ]
         explicit = {path for _, _, path in resolved if not has_wildcard(path)}
@@ -219,7 +219,7 @@ class _ValueFileResolver:
 
     def iter_file_parameters(self, helm: Fields) -> Iterator[HelmParameter]:
         """Yield the parameters whose values are file contents."""
-        for number, entry in enumerate(list_items(helm.get("fileParameters"))):
+        for number, entry in enumerate(as_list(helm.get("fileParameters"))):
             name, path = get_str(entry, "name"), get_str(entry, "path")
             if not name or not path:
                 continue
@@ -278,7 +278,6 @@ class _ValueFileResolver:
 
 
 # Argo CD's list, independent of the suffixes that qoslint reads.
-_MANIFEST_SUFFIXES = (".yaml", ".yml", ".json")
 _SKIP_MARKER = "+argocd:skip-file-rendering"
 
 
@@ -308,7 +307,7 @@ def _build_directory_spec(
 def iter_deployed_files(spec: DirectorySpec, repository: LocalRepository) -> Iterator[str]:
     """Yield the deployed manifests (reposerver/repository getPotentiallyValidManifestFile)."""
     for path in _iter_matching_files(spec, repository):
-        if path.endswith(_MANIFEST_SUFFIXES) and _SKIP_MARKER not in (repository.read(path) or ""):
+        if path.endswith(MANIFEST_SUFFIXES) and _SKIP_MARKER not in (repository.read(path) or ""):
             yield path
 
 
@@ -318,7 +317,7 @@ def _iter_matching_files(spec: DirectorySpec, repository: LocalRepository) -> It
     start = len(spec.directory) + 1 if spec.directory else 0
     for path in repository.list_files(spec.directory):
         relative_path = path[start:]
-        if not relative_path.endswith((*_MANIFEST_SUFFIXES, ".jsonnet")):
+        if not relative_path.endswith((*MANIFEST_SUFFIXES, ".jsonnet")):
             continue
         if posixpath.dirname(relative_path) and not spec.recurse:
             continue
@@ -381,7 +380,7 @@ def has_load_restrictor_none(repository: LocalRepository) -> bool:
     texts = (
         repository.read(file) or ""
         for file in repository.files
-        if file.endswith((*_MANIFEST_SUFFIXES, ".tf"))
+        if file.endswith((*MANIFEST_SUFFIXES, ".tf"))
     )
     return any("restrictor" in text and _UNRESTRICTED_BUILD.search(text) for text in texts)
 

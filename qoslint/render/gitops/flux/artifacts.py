@@ -6,7 +6,7 @@ import posixpath
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from qoslint.core.fields import Fields, get_field, get_str, iter_mappings, list_items, secure_join
+from qoslint.core.fields import Fields, as_list, get_field, get_str, iter_mappings
 from qoslint.render.gitops.flux.references import (
     ArtifactDefinition,
     FluxContext,
@@ -31,6 +31,7 @@ from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
 from qoslint.render.records import normalize_repo_url
 from qoslint.render.remote.references import format_remedy
 from qoslint.source.document import RemoteDependency
+from qoslint.source.paths import secure_join
 
 _FILE_SOURCE_KINDS = ("GitRepository", "Bucket", "OCIRepository")
 
@@ -217,7 +218,7 @@ def _parse_copy_operation(
     source: FluxSourceRef, pattern: str, to: str, copy: Fields
 ) -> CopyOperation:
     """Parse a `copy` entry (source-watcher internal/builder applyCopyOperation)."""
-    is_exact = not list_items(copy.get("exclude"))
+    is_exact = not as_list(copy.get("exclude"))
     prefix, slash, rest = pattern.rpartition("/")
     if pattern == "**" or (rest == "**" and slash and not has_wildcard(prefix)):
         return CopyOperation(source, secure_join(prefix), secure_join(to), is_exact)

@@ -10,14 +10,13 @@ from typing import NamedTuple
 
 from qoslint.core.fields import (
     Fields,
+    as_list,
     as_mapping,
     get_field,
     get_str,
     is_true,
     iter_mappings,
     iter_strings,
-    list_items,
-    secure_join,
 )
 from qoslint.core.findings import Notice
 from qoslint.core.span import FieldPath
@@ -50,6 +49,7 @@ from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values
 from qoslint.render.target import PostRenderer, RenderTarget
 from qoslint.source.document import LocationQuery, load_yaml
 from qoslint.source.loader import YamlError
+from qoslint.source.paths import secure_join
 from qoslint.source.remote import is_mounted
 
 _PATH_SEGMENT = re.compile(r"(?:[^.\\]|\\.)+")
@@ -78,7 +78,7 @@ def _collect_release_values(obj: GitOpsObject, context: FluxContext) -> ReleaseV
     layers: list[tuple[ValuesLayer, Fields]] = []
     path_values: list[_TargetPathValue] = []
     notices: list[Notice] = []
-    for number, entry in enumerate(list_items(spec.get("valuesFrom"))):
+    for number, entry in enumerate(as_list(spec.get("valuesFrom"))):
         if number == _MAX_VALUES_REFERENCES:
             reject_object(obj, f"valuesFrom has more than {number} entries", "spec", "valuesFrom")
         reference = as_mapping(entry)
@@ -371,7 +371,7 @@ def _parse_chart_ref(spec: Fields, owner: GitOpsObject, field_path: FieldPath) -
         get_str(spec, "version"),
         owner,
         field_path,
-        tuple(iter_strings([spec.get("valuesFile"), *list_items(spec.get("valuesFiles"))])),
+        tuple(iter_strings([spec.get("valuesFile"), *as_list(spec.get("valuesFiles"))])),
         is_true(spec, "ignoreMissingValuesFiles"),
     )
 

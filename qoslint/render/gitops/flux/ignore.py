@@ -6,7 +6,7 @@ import posixpath
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from qoslint.core.fields import get_field, get_str, iter_strings, secure_join
+from qoslint.core.fields import get_field, get_str, iter_strings
 from qoslint.render.gitops.flux.references import (
     FluxContext,
     FluxSourceRef,
@@ -16,6 +16,7 @@ from qoslint.render.gitops.flux.references import (
 )
 from qoslint.render.gitops.globs import compile_doublestar_glob
 from qoslint.render.gitops.objects import GitOpsObject
+from qoslint.source.paths import secure_join
 from qoslint.source.remote import split_mount
 
 _DEFAULT_NAMES = frozenset(

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple, NoReturn
 
-from qoslint.core.fields import Fields, as_string_map, get_field, get_str, iter_mappings, list_items
+from qoslint.core.fields import Fields, as_list, as_string_map, get_field, get_str, iter_mappings
 from qoslint.core.span import FieldPath
 from qoslint.render.gitops.objects import (
     GitOpsObject,
@@ -142,7 +142,7 @@ def find_data_object(
 
 def iter_data_references(data: object) -> Iterator[tuple[str, str]]:
     """Yield (kind, name) of each `valuesFrom` and `substituteFrom` entry of an object."""
-    for item in list_items(get_field(data, "items")):
+    for item in as_list(get_field(data, "items")):
         yield from iter_data_references(item)
     for field in (
         get_field(data, "spec", "valuesFrom"),

@@ -11,13 +11,13 @@ from collections.abc import Iterator, Sequence
 
 from qoslint.core.fields import (
     Fields,
+    as_list,
     as_mapping,
     as_string_map,
     get_field,
     get_str,
     is_true,
     iter_mappings,
-    list_items,
 )
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.render.gitops.flux.references import FluxContext
@@ -74,11 +74,11 @@ def resolve_resource_set(
 
 
 def _iter_templates(obj: GitOpsObject) -> Iterator[tuple[FieldPath, str]]:
-    steps = enumerate(list_items(get_field(obj.data, "spec", "steps")))
+    steps = enumerate(as_list(get_field(obj.data, "spec", "steps")))
     paths: list[FieldPath] = [("spec",), *(("spec", "steps", number) for number, _ in steps)]
     for path in paths:
         step = get_at_path(obj.data, path)
-        for number, resource in enumerate(list_items(get_field(step, "resources"))):
+        for number, resource in enumerate(as_list(get_field(step, "resources"))):
             try:
                 yield (*path, "resources", number), dump_template(resource, "<<")
             except RecursionError as error:

@@ -6,7 +6,7 @@ import posixpath
 import re
 from collections.abc import Iterator, Sequence
 
-from qoslint.core.fields import as_mapping, get_field, get_str, is_true, iter_strings, list_items
+from qoslint.core.fields import as_list, as_mapping, get_field, get_str, is_true, iter_strings
 from qoslint.render.gitops.flux.references import reject_object
 from qoslint.render.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.render.gitops.releases.release import (
@@ -54,7 +54,7 @@ def resolve_bundle(file: str, repository: LocalRepository) -> Iterator[TargetRes
 def _iter_variants(bundle: GitOpsObject) -> Iterator[tuple[str, Sequence[GitOpsObject]]]:
     """Yield each variant's name and options. Later options take precedence."""
     caveat = ""
-    for index, entry in enumerate(list_items(bundle.data.get("targetCustomizations"))):
+    for index, entry in enumerate(as_list(bundle.data.get("targetCustomizations"))):
         caveat = "These defaults apply only to clusters that no target customization matches"
         if not is_true(entry, "doNotDeploy"):
             name = get_str(entry, "name") or get_str(entry, "clusterName") or f"target{index:03}"
@@ -131,7 +131,7 @@ def _has_custom_sources(bundle: GitOpsObject) -> bool:
     """Return whether the files are inputs of the customizations rather than manifests."""
     return any(
         get_field(entry, "kustomize", "dir") or get_field(entry, "helm", "chart")
-        for entry in list_items(bundle.data.get("targetCustomizations"))
+        for entry in as_list(bundle.data.get("targetCustomizations"))
     )
 
 

@@ -9,12 +9,12 @@ from fnmatch import fnmatchcase
 
 from qoslint.core.fields import (
     Fields,
+    as_list,
     as_mapping,
     get_field,
     get_str,
     is_true,
     iter_strings,
-    list_items,
 )
 from qoslint.render.gitops.flux.references import reject_object
 from qoslint.render.gitops.objects import GitOpsObject, TargetResolution
@@ -87,7 +87,7 @@ class HelmfileResolver:
             state = {key: part for part in parts for key in part.data}
             settings = {key: part.data[key] for key, part in state.items()}
             try:
-                for entry in list_items(settings.get("helmfiles")):
+                for entry in as_list(settings.get("helmfiles")):
                     pattern = get_str(entry) or get_str(entry, "path")
                     included = self._glob(state["helmfiles"], pattern)
                     if not included or get_field(entry, "selectors"):
@@ -95,7 +95,7 @@ class HelmfileResolver:
                         continue
                     pending += [item for item in included if item not in seen]
                     seen.update(included)
-                for index, _ in enumerate(list_items(settings.get("releases"))):
+                for index, _ in enumerate(as_list(settings.get("releases"))):
                     yield from self._resolve_entry(
                         get_child(state["releases"], "releases", index), settings
                     )
@@ -163,7 +163,7 @@ class HelmfileResolver:
         if path is None or name.startswith(".") or "/" not in name or self._repository.exists(path):
             return None
         alias, _, rest = name.partition("/")
-        for item in list_items(settings.get("repositories")):
+        for item in as_list(settings.get("repositories")):
             if get_str(item, "name") == alias:
                 url = get_str(item, "url").rstrip("/")
                 if is_true(item, "oci"):
@@ -198,7 +198,7 @@ class HelmfileResolver:
 
     def _iter_layers(self, entry: GitOpsObject) -> Iterator[ValuesLayer]:
         prefix = get_str(entry.data, "valuesPathPrefix")
-        for index, item in enumerate(list_items(entry.data.get("values"))):
+        for index, item in enumerate(as_list(entry.data.get("values"))):
             if not isinstance(item, str):
                 yield entry.build_layer("values", index)
                 continue
@@ -219,12 +219,12 @@ class HelmfileResolver:
 
     def _iter_parameters(self, entry: GitOpsObject) -> Iterator[HelmParameter]:
         for field in ("set", "setString"):
-            for index, item in enumerate(list_items(entry.data.get(field))):
+            for index, item in enumerate(as_list(entry.data.get(field))):
                 value, file = format_scalar(get_field(item, "value")), get_str(item, "file")
                 value = _SECRET_REFERENCE.sub(UNKNOWN_VALUE, value)
                 if file:
                     value = read_values_file(entry, file, (field, index), self._repository).text
-                elif values := list_items(get_field(item, "values")):
+                elif values := as_list(get_field(item, "values")):
                     value = "{" + ",".join(map(format_scalar, values)) + "}"
                 if value:
                     parameter = build_parameter(

@@ -6,7 +6,7 @@ import posixpath
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from qoslint.core.fields import as_mapping, join_under_root
+from qoslint.core.fields import as_mapping
 from qoslint.core.findings import Location, Notice
 from qoslint.core.span import FieldPath, Position, Span, get_at_path
 from qoslint.render.gitops.flux.references import reject_object
@@ -22,6 +22,7 @@ from qoslint.render.gitops.repository import (
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
 from qoslint.render.remote.references import build_chart_source
 from qoslint.render.secrets import UNKNOWN_VALUE
+from qoslint.source.paths import join_under_root
 from qoslint.source.remote import is_mounted
 
 COMMAND_ADVICE = "add a `commands` entry that prints its manifests"

@@ -38,7 +38,7 @@ class TrialDocuments:
         """Store the rendered text by template name and the tokens to search for."""
         self.templates = templates
         self.tokens = tokens
-        self.changed = {name for name, text in templates.items() if find_tokens(text, tokens)}
+        self.changed = {name for name, text in templates.items() if _find_tokens(text, tokens)}
         self._cache: dict[str, dict[ResourceId, object]] = {}
 
     def find_object(self, field: LocationQuery) -> object:
@@ -63,20 +63,20 @@ class TrialDocuments:
         return _get_matching_value(field.data, data, path) == get_at_path(field.data, path)
 
 
-def find_tokens(value: object, tokens: Collection[str]) -> set[str]:
+def _find_tokens(value: object, tokens: Collection[str]) -> set[str]:
     """Return the tokens that occur anywhere in `value`, including inside strings."""
     if isinstance(value, dict):
-        return set().union(*(find_tokens(item, tokens) for item in value.values()))
+        return set().union(*(_find_tokens(item, tokens) for item in value.values()))
     if isinstance(value, list):
-        return set().union(*(find_tokens(item, tokens) for item in value))
+        return set().union(*(_find_tokens(item, tokens) for item in value))
     return {item for item in _NUMBER.findall(str(value)) if item in tokens}
 
 
-def find_tokens_at_field(trial: TrialDocuments, field: LocationQuery) -> set[str]:
+def _find_tokens_at_field(trial: TrialDocuments, field: LocationQuery) -> set[str]:
     """Return the tokens in the trial's version of a field."""
     if field.document.source.name not in trial.changed:
         return set()
-    return find_tokens(
+    return _find_tokens(
         _get_matching_value(field.data, trial.find_object(field), field.path), trial.tokens
     )
 
@@ -232,7 +232,7 @@ class KeySearch:
 def _find_hits(
     candidates: Iterable[CandidateKey], trial: TrialDocuments, field: LocationQuery
 ) -> list[_Hit]:
-    tokens = find_tokens_at_field(trial, field)
+    tokens = _find_tokens_at_field(trial, field)
     return [
         (candidate, matched)
         for candidate in (candidates if tokens else ())

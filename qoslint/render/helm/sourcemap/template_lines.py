@@ -113,7 +113,7 @@ def collect_template_sources(tree: ChartTree) -> TemplateSources:
     return TemplateSources(tuple(texts), tuple(texts.values()))
 
 
-def mark_templates(
+def _mark_templates(
     templates: TemplateSources, *, skip_trimmed: bool = False
 ) -> Mapping[tuple[str, str], str]:
     """Return the templates with markers. `skip_trimmed` omits those that follow `-}}`."""
@@ -153,7 +153,7 @@ def _find_actions(text: str) -> Iterator[tuple[int, int]]:
         offset = text.find("{{", match.end())
 
 
-def map_lines_by_markers(
+def _map_lines_by_markers(
     original: str, rendered: str, templates: TemplateSources
 ) -> Sequence[TemplateLine | None] | None:
     """Return the origin of each original line, or None if the marked render differs."""
@@ -185,7 +185,7 @@ def _is_similar(original: Sequence[str], unmarked: Sequence[str]) -> bool:
     return len(different) <= max(3, len(original) // 10)
 
 
-def map_lines_by_text(
+def _map_lines_by_text(
     original: str, text: str, source_file: tuple[str, str]
 ) -> Sequence[TemplateLine | None]:
     """Map each line that is unique in both the output and the template, others to None."""
@@ -229,7 +229,7 @@ class TemplateLineMap:
         for skip_trimmed in (False, True):
             if names <= self._line_origins.keys() or budget.is_spent:
                 return
-            marked = mark_templates(self._sources, skip_trimmed=skip_trimmed)
+            marked = _mark_templates(self._sources, skip_trimmed=skip_trimmed)
             if marked != previous:
                 with copy_chart(prepared, marked, keep_schema=False) as directory:
                     trial = TrialRender(directory, prepared.values)
@@ -242,7 +242,7 @@ class TemplateLineMap:
                 continue
             text = output.get(template.name)
             lines = (
-                None if text is None else map_lines_by_markers(template.text, text, self._sources)
+                None if text is None else _map_lines_by_markers(template.text, text, self._sources)
             )
             if lines is not None:
                 self._line_origins[template.name] = lines
@@ -261,7 +261,7 @@ class TemplateLineMap:
         source_file = (template.file, template.archive_path)
         if name not in self._line_origins:
             text = self._texts.get(source_file, template.text)
-            self._line_origins[name] = map_lines_by_text(template.text, text, source_file)
+            self._line_origins[name] = _map_lines_by_text(template.text, text, source_file)
         lines = self._line_origins[name]
         origin = lines[line - 1] if line <= len(lines) else None
         if origin is None or origin.archive_path:

@@ -81,12 +81,12 @@ def _search_sources(
 def _search_parameter(parameter: HelmParameter, key: FieldPath) -> Iterator[_KeyMatch]:
     if parameter.location is None:
         return
-    parameter_path = parse_parameter_path(parameter.name)
+    parameter_path = _parse_parameter_path(parameter.name)
     if key[: len(parameter_path)] == parameter_path:
         yield _KeyMatch(len(key), parameter.location)
 
 
-def parse_parameter_path(name: str) -> FieldPath:
+def _parse_parameter_path(name: str) -> FieldPath:
     """Convert a `--set` name to a field path, or to `("",)` if it is invalid."""
     values: strvals.MutableValues = {}
     try:
@@ -163,7 +163,7 @@ def _search_embedded_yaml(
     is_final = _is_final(value, key[:depth])
     key_span = _locate_in_text(layer.text, layer.line, layer.path, FieldPart.KEY)
     inner_span = _locate_in_text(text, 1, key[:depth], _select_part(highlight, key, depth))
-    span = map_block_span(layer, text, inner_span) if depth else None
+    span = _map_block_span(layer, text, inner_span) if depth else None
     if span is None:
         return _KeyMatch(depth, Location(layer.file, key_span, exact=False), is_final)
     return _KeyMatch(depth, Location(layer.file, span), is_final)
@@ -184,10 +184,10 @@ def _locate_substring(layer: ValuesLayer, path: FieldPath, value: object, text: 
         return None
     column = match[1].index(text) + 1
     span = Span(Position(match[0], column), Position(match[0], column + len(text)))
-    return map_block_span(layer._replace(path=path), value, span)
+    return _map_block_span(layer._replace(path=path), value, span)
 
 
-def map_block_span(layer: ValuesLayer, text: str, span: Span) -> Span | None:
+def _map_block_span(layer: ValuesLayer, text: str, span: Span) -> Span | None:
     """Map a span in a literal block scalar to the file. Return None for other styles."""
     start = (
         _locate_in_text(layer.text, layer.line, layer.path, FieldPart.KEY).start.line - layer.line

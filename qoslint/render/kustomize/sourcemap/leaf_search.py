@@ -26,7 +26,7 @@ _FIRST_NUMERIC_SENTINEL = 1_730_000_000
 """Numeric sentinels must fit in an int32."""
 
 
-def create_sentinel(number: int, leaf: InputLeaf) -> EditValue:
+def _create_sentinel(number: int, leaf: InputLeaf) -> EditValue:
     """Return a replacement value for `leaf` that encodes `number`.
 
     A boolean can only be negated. An image keeps its name, which Kustomize matches on, and gets a
@@ -42,7 +42,7 @@ def create_sentinel(number: int, leaf: InputLeaf) -> EditValue:
     return token
 
 
-def find_sentinel_number(value: object) -> int | None:
+def _find_sentinel_number(value: object) -> int | None:
     """Return the number of the last sentinel in `value`, or None."""
     matches = _SENTINEL.findall(str(value))
     if not matches:
@@ -51,7 +51,7 @@ def find_sentinel_number(value: object) -> int | None:
     return int(token) if token else int(number) - _FIRST_NUMERIC_SENTINEL
 
 
-def has_sentinel(document: str) -> bool:
+def _has_sentinel(document: str) -> bool:
     """Return whether a document's text contains a sentinel."""
     return _SENTINEL.search(document) is not None
 
@@ -273,7 +273,7 @@ class LeafSearch:
         if not candidates or self._remaining_builds <= 0:
             return
         self._remaining_builds -= 1
-        sentinels = {leaf: create_sentinel(number, leaf) for number, leaf in enumerate(candidates)}
+        sentinels = {leaf: _create_sentinel(number, leaf) for number, leaf in enumerate(candidates)}
         documents = self._rebuild(sentinels)
         if documents is not None:
             self._record_matches(documents, candidates, targets)
@@ -301,7 +301,7 @@ class LeafSearch:
             if index not in loaded:
                 loaded[index] = (
                     _try_load(documents[index])
-                    if is_flip or has_sentinel(documents[index])
+                    if is_flip or _has_sentinel(documents[index])
                     else None
                 )
             after = get_at_path(loaded[index], target.path)
@@ -309,7 +309,7 @@ class LeafSearch:
                 if isinstance(before, bool) and isinstance(after, bool) and after is not before:
                     self.matches[target] = candidates[0]
                 continue
-            number = find_sentinel_number(after)
+            number = _find_sentinel_number(after)
             if number is not None and number < len(candidates):
                 self.matches[target] = candidates[number]
 

@@ -47,7 +47,7 @@ from qoslint.source.loader import YamlError
 _MERGE_KEYS = ("name", "containerPort", "mountPath", "devicePath", "port", "key")
 
 
-def translate_path(built: object, path: FieldPath, source: object) -> FieldPath:
+def _translate_path(built: object, path: FieldPath, source: object) -> FieldPath:
     """Translate a path in `built` to the longest matching path in `source`.
 
     List items are matched by merge key or, if they have none, by value or position.
@@ -196,7 +196,7 @@ class _BuildSources:
                 continue
             root = self._built.origins[target.document].root
             authored = get_at_path(source.document.data, root)
-            path = translate_path(self.load_built(target.document), target.path, authored)
+            path = _translate_path(self.load_built(target.document), target.path, authored)
             is_complete = len(path) == len(target.path)
             original = get_at_path(authored, path) if is_complete else None
             # A renamed list item or a variable can supply the value without containing it here.
@@ -304,7 +304,7 @@ class _BuildSources:
         root = self._built.origins[field.document.number].root
         if origin_document is None:
             return self._locate_generated(field)
-        matched_path = translate_path(
+        matched_path = _translate_path(
             value, field.path, get_at_path(origin_document.document.data, root)
         )
         if len(matched_path) < len(field.path):

@@ -73,3 +73,15 @@ def test_missing_program_is_reported_at_render_target(qoslint, repository, tmp_p
     ]
     assert finding["at"]["file"] == "prod/kustomization.yaml"
     assert "Kustomize is not available" in finding["message"]
+
+
+@pytest.mark.parametrize(("chart", "release"), [("My_Chart", "my-chart"), ("a" * 60, "a" * 53)])
+def test_default_release_name_is_valid_for_helm(repository, chart, release):
+    repository.write(
+        {
+            "Chart.yaml": f"apiVersion: v2\nname: {chart}\nversion: 1.0.0\n",
+            "templates/pod.yaml": POD.replace("bare", "'{{ .Release.Name }}'"),
+        }
+    )
+    (cluster,) = repository.facts()["clusters"]
+    assert [pod["name"] for pod in cluster["pods"]] == [release]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import posixpath
+import re
 from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from functools import partial
@@ -83,11 +84,18 @@ def _iter_root_charts(
             continue
         environments = options.charts.get(directory, ())
         file, name = posixpath.join(directory, CHART_FILE), str(content["name"])
-        chart = ChartSpec(directory, name, "default", options.kubernetes(file))
+        chart = ChartSpec(
+            directory, _derive_release_name(name), "default", options.kubernetes(file)
+        )
         for environment in environments:
             yield _build_environment_target(environment, chart, file, read)
         if not environments and not _is_subchart(directory, charts):
             yield RenderTarget(directory or ".", file, chart)
+
+
+def _derive_release_name(chart: str) -> str:
+    """Convert a chart name to a valid release name (Helm's chartutil.ValidateReleaseName)."""
+    return re.sub(r"[^a-z0-9]+", "-", chart.lower())[:53].strip("-") or "release-name"
 
 
 def _build_environment_target(

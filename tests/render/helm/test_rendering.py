@@ -252,7 +252,7 @@ def test_hanging_helm_times_out(tmp_path):
 def test_symlink_out_of_repository_is_rejected(tmp_path, embedded_helm):
     root, secret = tmp_path / "root", tmp_path / "secret"
     secret.write_text("canary")
-    write_files(root, make_chart('a: {{ .Files.Get "link" }}\n'))
+    write_files(root, make_chart('a: {{ .Files.Get "link" | quote }}\n'))
     (root / "web/link").symlink_to(secret)
     error = render_expecting_error(root, embedded_helm)
     assert error.message == "symbolic link points outside the repository"
@@ -290,12 +290,12 @@ def test_helm_version_check_reports_chart_message(tmp_path, embedded_helm):
 
 # The SDK would parse each parameter alone and pad lists with nulls.
 def test_parameter_changes_one_list_item(tmp_path, embedded_helm):
-    write_files(tmp_path, make_chart("v: {{ .Values.l | toJson }} {{ .Values.big }}\n"))
+    write_files(tmp_path, make_chart("v: x{{ .Values.l | toJson }} {{ .Values.big }}\n"))
     request = CHART._replace(
         layers=(ValuesLayer("x", "l: [{m: 1}, {m: 2}, {m: 3}]\n"),),
         parameters=(HelmParameter("l[1].m", "9"), HelmParameter("big", "1073741824")),
     )
-    text = 'v: [{"m":1},{"m":9},{"m":3}] 1073741824\n'
+    text = 'v: x[{"m":1},{"m":9},{"m":3}] 1073741824\n'
     assert render_texts(tmp_path, embedded_helm, request) == {"web/templates/a.yaml": text}
 
 

@@ -10,19 +10,21 @@ from typing import NamedTuple
 
 from qoslint.analysis.declared_objects import iter_declared_values
 from qoslint.analysis.eviction.measured_requests import MeasuredRequest, iter_measured_requests
+from qoslint.api.cluster_selection import is_reported_by, is_single_cluster
 from qoslint.api.state import ProjectState, load_state
 from qoslint.config.file import locate_project_refs
 from qoslint.config.loader import Config
 from qoslint.config.usage.loader import load_usage
 from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.findings import Coverage, Finding, Notice, NoticeKind, Report
-from qoslint.engine.deduplication import build_findings, group_violations
+from qoslint.engine.deduplication import build_finding_key, build_findings, group_violations
 from qoslint.engine.fixes import apply_fixes
 from qoslint.engine.locations import annotate_stdin_findings
 from qoslint.engine.registry import Rule, load_pages, select_rules
 from qoslint.engine.rule_pages import RulePack, RulePage
 from qoslint.engine.runner import (
     ChangeSubjects,
+    Violation,
     collect_subjects,
     collect_usage_subjects,
     filter_runnable,
@@ -45,6 +47,7 @@ from qoslint.engine.suppression.filtering import (
 )
 from qoslint.model.admission.node_evaluation import evaluate_node_configurations
 from qoslint.model.admission.summary import summarize_pods
+from qoslint.model.clusters.assignment import NOT_DEPLOYED
 from qoslint.source.document import is_source_under
 from qoslint.source.edit.rewrite import FileRewrite, prepare_rewrite
 from qoslint.source.locations import locate_refs
@@ -136,6 +139,9 @@ def run_rules(
         paths,
         state.read_text,
     )
+    if is_single_cluster(config):
+        # Another cluster may need a suppression or baseline entry that is unused in this one.
+        scanned = scanned._replace(checked_files=frozenset(), is_complete=False)
     filtered = apply_suppressions(
         run.violations,
         tuple(
@@ -179,8 +185,41 @@ def _load_measured_requests(
     return requests, (*usage.notices, notice)
 
 
+def _restrict_to_cluster(rule_run: RuleRun, state: ProjectState, config: Config) -> RuleRun:
+    name, documents = config.cluster, state.documents
+    deployed = {item.cluster.name for item in state.clusters if item.cluster.is_deployed}
+    if name not in (known := sorted({*deployed, NOT_DEPLOYED})):
+        hint = format_suggestion(name, known) or "; see `qoslint clusters`"
+        raise UsageError(f"unknown cluster {name!r}{hint}")
+    is_reported = partial(is_reported_by, name, deployed)
+    match, filtered = rule_run.baseline_match, rule_run.filtered
+    # Baseline counts span clusters, so only the job that sees all of them notices an excess.
+    baseline = config.selection.baseline if name == NOT_DEPLOYED else None
+
+    def is_new(item: Violation) -> bool:
+        return is_reported(item) or bool(
+            baseline and build_finding_key(item, documents) in baseline
+        )
+
+    new, baselined = (
+        group_violations(item for group in groups for item in group if is_kept(item))
+        for groups, is_kept in ((match.new, is_new), (match.baselined, is_reported))
+    )
+    suppressed = tuple(item for item in filtered.suppressed if is_reported(item[0]))
+    return rule_run._replace(
+        baseline_match=match._replace(new=new, baselined=baselined),
+        filtered=filtered._replace(suppressed=suppressed),
+    )
+
+
 def build_report(rule_run: RuleRun, state: ProjectState, config: Config) -> CheckResult:
-    """Convert the violations of a rule run into a report."""
+    """Convert the violations of a rule run into a report.
+
+    Raises:
+        UsageError: The selected cluster does not exist.
+    """
+    if config.cluster:
+        rule_run = _restrict_to_cluster(rule_run, state, config)
     documents = state.documents
     codes = () if rule_run.failed_checks else tuple(rule.page.code for rule in rule_run.rules)
     stale = find_stale_entries(rule_run.baseline_match.missing, codes, rule_run.scanned)

@@ -5,8 +5,10 @@ from __future__ import annotations
 import contextlib
 import os
 from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
 from typing import NamedTuple
 
+from qoslint.api.cluster_selection import is_route_needed, is_single_cluster, restrict_discovery
 from qoslint.api.fetching import Discover, discover_with_sources
 from qoslint.config.loader import Config
 from qoslint.core.findings import Coverage, Notice, NoticeKind
@@ -31,7 +33,7 @@ def _report_unmatched_expectations(
     paths: Sequence[str], config: Config, clusters: Iterable[EvaluatedCluster]
 ) -> Iterator[Notice]:
     """Report `expect` entries that select no pod, if the whole project was read."""
-    if config.file is None or not {".", ""} & {*paths}:
+    if config.file is None or is_single_cluster(config) or not {".", ""} & {*paths}:
         return
     used = {
         expectation.origin
@@ -187,8 +189,9 @@ def prepare_discovery(
     )
     all_paths = (*paths, *config.context_paths, *cluster_paths)
     kind_filter = build_kind_filter(config.plugins.kinds, config.clusters)
+    is_needed = partial(is_route_needed, config) if is_single_cluster(config) else None
     return lambda mounts: discover_documents(
-        tree, all_paths, kind_filter, config.rendering._replace(mounts=mounts), shared
+        tree, all_paths, kind_filter, config.rendering._replace(mounts=mounts), shared, is_needed
     )
 
 
@@ -208,15 +211,21 @@ def load_state(
     discovery, mounts = discover_with_sources(discover, tree, paths, config.rendering.fetch)
     origin = config.file.origin if config.file else None
     if origin and origin != config.root and any(spec.context for spec in config.clusters):
-        own = config._replace(root=origin)
+        own = config._replace(root=origin, cluster="")
         trusted = load_state((), own.as_base(), shared_renders=shared_renders)
         discovery = _replace_context(discovery, trusted, config)
     inventory = Inventory(discovery, config.plugins.kinds)
     clusters, notices = assemble_clusters(_add_context_files(config, inventory), inventory)
+    requested = discovery.restrict_to(paths)
+    if is_single_cluster(config):
+        selected = next((item for item in clusters if item.name == config.cluster), None)
+        if selected is None:  # The cluster may have another name at the base revision.
+            return load_state(paths, config._replace(cluster=""), tree, shared_renders)
+        requested = restrict_discovery(requested, selected, clusters)
+        clusters = tuple(item if item is selected else item.restrict_to(()) for item in clusters)
     evaluated = tuple(
         evaluate_cluster(cluster.restrict_to(paths, config.context_paths)) for cluster in clusters
     )
-    requested = discovery.restrict_to(paths)
     all_notices = (
         *config.notices,
         *_report_unused_configs(requested, config),

@@ -63,6 +63,7 @@ class CheckOptions(NamedTuple):
 
     paths: tuple[str, ...]
     overrides: Options
+    cluster: str | None
     statistics: bool
     force_exclude: bool
     output: Output
@@ -124,12 +125,17 @@ class CheckOptions(NamedTuple):
 
     def load_project(self) -> Project:
         """Load the project in the working tree."""
-        return load(
+        project = load(
             self.stdin_filename or self.paths,
             context=self.context,
             force_exclude=self.force_exclude,
             **self.overrides,
         )
+        return Project(project.paths, self.select_cluster(project.config))
+
+    def select_cluster(self, config: Config) -> Config:
+        """Apply --cluster to a config."""
+        return config._replace(cluster=self.cluster or "")
 
     def check_baseline_option(self, config: Config) -> None:
         """Raise UsageError if a current baseline is required but none is in use."""
@@ -153,6 +159,8 @@ def find_option_conflicts(options: CheckOptions) -> Iterator[str]:
         yield "--stdin-filename requires - as the only PATH"
     if options.fixing and is_piped:
         yield "--fix cannot be used with standard input"
+    if options.cluster and (options.fixing or options.write_baseline):
+        yield "--cluster cannot be used with --fix or --write-baseline"
     if options.staged and options.since is not None:
         yield "--staged cannot be used with --since"
     if options.is_change and (options.fixing or options.write_baseline or is_piped):

@@ -14,7 +14,7 @@ _SECTIONS = {
     "Input": "--path --config --node --kube-version --exclude --force-exclude --context "
     "--stdin-filename",
     "Rendering": "--values --set --release-namespace --renderer --allow-exec "
-    "--cache-dir --no-cache",
+    "--jobs --cache-dir --no-cache",
     "Remote sources": "--fetch --locked --mirror --allow-host",
     "Output": "--format --quiet --verbose --color --statistics --output --output-all "
     "--output-changes --sarif-category",

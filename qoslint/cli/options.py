@@ -16,6 +16,7 @@ from qoslint.cli.output import (
 )
 from qoslint.config.overrides import PRESETS, Options
 from qoslint.core.errors import UsageError
+from qoslint.core.parallel import limit_jobs
 from qoslint.engine.registry import load_pages
 from qoslint.model.nodes.presets import Presets
 
@@ -245,6 +246,15 @@ _LOAD_OPTIONS: dict[str, Callable[[_Callback], _Callback]] = {
     "usage": usage_option,
     "baseline": click.option("--baseline", metavar="FILE", help="Suppress the findings in FILE."),
 }
+_jobs_option = click.option(
+    "-j",
+    "--jobs",
+    type=click.IntRange(min=1),
+    metavar="N",
+    envvar="QOSLINT_JOBS",
+    show_envvar=True,
+    help="Maximum number of parallel renders. Default: the number of cores, up to 8.",
+)
 RENDERER_OPTIONS = ("renderer", "cache_dir", "no_cache")
 PROJECT_OPTIONS = (
     "config",
@@ -268,18 +278,19 @@ def load_options(*names: str) -> Callable[[_Callback], _Callback]:
 
     def decorate(command: _Callback) -> _Callback:
         @wraps(command)
-        def wrapper(**params: object) -> int:
+        def wrapper(jobs: int | None = None, **params: object) -> int:
             options = {name: params.pop(name) for name in names}
             if options.get("values") or options.get("set"):
                 # As in Helm, -n then selects the namespace of the release.
                 options["release_namespace"] = options["release_namespace"] or params.get(
                     "namespace"
                 )
-            return command(options=options, **params)
+            with limit_jobs(jobs):
+                return command(options=options, **params)
 
         for name in names:
             _LOAD_OPTIONS[name](wrapper)
-        return wrapper
+        return _jobs_option(wrapper) if {"renderer", "exclude"} <= {*names} else wrapper
 
     return decorate
 

@@ -76,6 +76,8 @@ class Config(NamedTuple):
     """The profiles that --node describes."""
     usage: tuple[str, ...] = ()
     """The measurement files of --usage, relative to the current directory."""
+    cluster: str = ""
+    """The argument of `check --cluster`; "" checks all clusters."""
 
     def with_fetch(self, fetch: FetchOptions) -> Config:
         """Return the config with other fetch options."""

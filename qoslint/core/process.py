@@ -68,12 +68,6 @@ class ProcessResult(NamedTuple):
 DEFAULT_LIMITS = ProcessLimits()
 
 
-def count_workers() -> int:
-    """Return how many renderers to run at once: one per usable core, up to 8."""
-    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count()
-    return min(cores or 1, 8)
-
-
 def run_process(
     command: Sequence[str],
     *,

@@ -229,6 +229,8 @@ class RenderResult(NamedTuple):
     """For a directory target, the reason for each file that was not fully read."""
     source_map: SourceMap | None = None
     """The source map of a fresh render; None for a reused one."""
+    is_skipped: bool = False
+    """Whether only `inputs` is known, because the target belongs to an unselected cluster."""
 
     @property
     def errors(self) -> tuple[RenderError, ...]:

@@ -194,6 +194,11 @@ _FAIL_LEVELS = ("error", "warning", "note", "never")
     is_flag=True,
     help="Like --since, for staged changes. Checks everything if nothing is staged.",
 )
+@click.option(
+    "--cluster",
+    metavar="NAME",
+    help="Check only this cluster. not-deployed selects findings that are in no single cluster.",
+)
 @config_from_option
 @click.option(
     "--write-baseline",
@@ -258,7 +263,8 @@ _FAIL_LEVELS = ("error", "warning", "note", "never")
     "--sarif-category",
     metavar="NAME",
     default="",
-    help="Code scanning category, to distinguish several runs on one commit.",
+    help="Code scanning category, to distinguish several runs on one commit. "
+    "Default with --cluster: qoslint-CLUSTER.",
 )
 def command(**params: Any) -> int:  # noqa: ANN401 - click converts each parameter
     """Check manifests for admission failures and QoS problems.
@@ -288,11 +294,12 @@ def command(**params: Any) -> int:  # noqa: ANN401 - click converts each paramet
     if result is None:
         return 0
     (report, texts), full_report = result
-    if not (options.allow_empty or options.is_change) and _is_empty(report):
+    if not (options.allow_empty or options.is_change or options.cluster) and _is_empty(report):
         raise UsageError(f"nothing to check {_describe_paths(options.paths)} (see --allow-empty)")
     for scope, format_name, file in outputs:
         selected = select_report(report, full_report, scope)._replace(
             category=options.sarif_category
+            or (f"qoslint-{options.cluster}" if options.cluster else "")
         )
         style = options.output.style if file == "-" else PLAIN_STYLE
         if options.statistics and file == "-":
@@ -331,7 +338,9 @@ def _run_check(options: CheckOptions, plugins: PluginRegistry) -> tuple[CheckRes
     )
     with show_progress(), check_out_revisions(request, plugins) as (base, head):
         options.check_baseline_option(head.own_config or head.config)
-        return check_since(base, head)
+        return check_since(
+            *(side._replace(config=options.select_cluster(side.config)) for side in (base, head))
+        )
 
 
 def _check_working_tree(options: CheckOptions) -> tuple[CheckResult, Report]:

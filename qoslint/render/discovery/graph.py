@@ -10,7 +10,7 @@ from __future__ import annotations
 import posixpath
 import re
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
@@ -72,6 +72,9 @@ class DeploymentGraph(NamedTuple):
         """Return the name of the cluster with the given name or server URL."""
         address = normalize_destination(destination)
         return self.aliases.get(address, address)
+
+
+RouteFilter: TypeAlias = Callable[[Route, DeploymentGraph], bool]
 
 
 def build_graph(

@@ -295,7 +295,9 @@ def build_discovery(
         patched=patched,
         namespaces=namespaces,
         rendered=tuple(
-            (item.target.file, *item.inputs) for item in batch.results if not item.failures
+            (item.target.file, *item.inputs)
+            for item in batch.results
+            if not (item.failures or item.is_skipped)
         ),
         unrendered=(
             *(

@@ -7,6 +7,7 @@ from collections.abc import Container, Iterable, Iterator, Mapping
 
 from qoslint.core.progress import stage
 from qoslint.render.discovery.failures import mark_undeployed
+from qoslint.render.discovery.graph import RouteFilter
 from qoslint.render.discovery.layout import (
     CHART_FILE,
     RepositoryLayout,
@@ -71,11 +72,13 @@ def discover_documents(
     kind_filter: KindFilter,
     options: RenderOptions,
     shared: SharedRenders,
+    is_needed: RouteFilter | None = None,
 ) -> Discovery:
     """Parse the manifests and render the targets under `paths`.
 
     Charts and kustomizations in parent directories count too, so that a single template or patch is
-    recognized. `shared` holds the renders of other revisions.
+    recognized. `shared` holds the renders of other revisions. Targets that `is_needed` rejects
+    are rendered only if they may affect others.
 
     Raises:
         UsageError: `tree` cannot walk one of the paths.
@@ -104,7 +107,9 @@ def discover_documents(
 
     def create_work_list() -> WorkList:
 
-        return WorkList(tree, layout, options, kind_filter, alias_budget, shared)
+        return WorkList(
+            tree, layout, options, kind_filter, alias_budget, shared, is_needed=is_needed
+        )
 
     has_targets = layout.charts or layout.kustomizations or layout.release_files or options.commands
     is_rendering = options.renderer != "none"

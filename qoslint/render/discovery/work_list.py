@@ -19,10 +19,11 @@ from qoslint.render.discovery.gitops_resolver import (
     drop_overridden_objects,
     has_gitops_object,
 )
-from qoslint.render.discovery.graph import DeploymentGraph, build_graph
+from qoslint.render.discovery.graph import DeploymentGraph, RouteFilter, build_graph
 from qoslint.render.discovery.layout import CHART_FILE, RepositoryLayout
 from qoslint.render.discovery.remote_values import build_values_documents
 from qoslint.render.discovery.result import EMPTY_BATCH, RenderBatch
+from qoslint.render.discovery.skipping import find_leaf_inputs
 from qoslint.render.gitops.objects import TargetResolution
 from qoslint.render.kustomize.references import (
     KUSTOMIZATION_FILE_NAMES,
@@ -157,6 +158,8 @@ class WorkList:
         kind_filter: KindFilter,
         alias_budget: AliasBudget,
         shared: SharedRenders,
+        *,
+        is_needed: RouteFilter | None = None,
     ) -> None:
         """Find the root targets without rendering them."""
         tree = tree.with_mounts(options.mounts.open)
@@ -178,6 +181,8 @@ class WorkList:
             shared,
         )
         self._options = options
+        self._is_needed = is_needed
+        self._round_graph = DeploymentGraph()
         self._is_unrestricted = False
         self._custom_apis = CustomApis()
         self._known: dict[str, RenderResult] = {}
@@ -248,6 +253,13 @@ class WorkList:
                 *self._gitops.resolve_targets(sources),
             )
             resolutions = [*_deduplicate_targets(declared)]
+            if self._is_needed:
+                self._round_graph = build_graph(
+                    [item for item in resolutions if not isinstance(item, Notice)],
+                    find_failed_inputs(results, self._checkout).readers,
+                    self._gitops.list_registered_clusters(sources),
+                    (),
+                )
             current = self._render_round(resolutions, roots, plain)
             before = _identify_outputs(results)
             if len(roots) < len(self._roots) and (
@@ -351,10 +363,25 @@ class WorkList:
         targets = [*map(self._custom_apis.apply, targets)]
         known = self._known
         pending = [
-            item for item in targets if item.id not in known or known[item.id].target != item
+            item
+            for item in targets
+            if item.id not in known or known[item.id].target != item or known[item.id].is_skipped
         ]
+        skipped = {result.target.id: result for result in self._skip_unneeded(pending)}
+        known.update(skipped)
+        pending = [item for item in pending if item.id not in skipped]
         known.update((result.target.id, result) for result in self._runner.render(pending))
         return [known[target.id] for target in targets]
+
+    def _skip_unneeded(self, targets: Iterable[RenderTarget]) -> Iterator[RenderResult]:
+        """Yield results that only claim their inputs, which would otherwise look undeployed."""
+        for target in targets:
+            if (
+                self._is_needed
+                and not self._is_needed(target.route, self._round_graph)
+                and (inputs := find_leaf_inputs(target, self._checkout))
+            ):
+                yield RenderResult(target, inputs, is_skipped=True)
 
     def _render_standalone(
         self,

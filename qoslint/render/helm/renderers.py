@@ -6,13 +6,13 @@ import json
 import re
 import sys
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from importlib.util import find_spec
 from pathlib import Path
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core import process
+from qoslint.core.parallel import map_parallel
 from qoslint.core.process import ProcessLimits, ProcessResult
 from qoslint.core.programs import RejectedProgram, find_on_path, fingerprint_programs
 from qoslint.render.errors import RendererUnavailableError
@@ -157,8 +157,7 @@ def run_executable(
     command: Sequence[str], checkout: Path, requests: Sequence[HelmRequest], limits: ProcessLimits
 ) -> Iterator[HelmResponse]:
     """Run one `helm template` per request, in parallel, and yield the responses in order."""
-    with ThreadPoolExecutor(process.count_workers()) as pool:
-        yield from pool.map(partial(_run_helm_template, command, checkout, limits), requests)
+    yield from map_parallel(partial(_run_helm_template, command, checkout, limits), requests)
 
 
 def _run_helm_template(

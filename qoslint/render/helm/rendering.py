@@ -5,11 +5,11 @@ from __future__ import annotations
 import posixpath
 import re
 from collections.abc import Iterable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from pathlib import Path
 
-from qoslint.core.process import DEFAULT_LIMITS, MIB, ProcessLimits, count_workers
+from qoslint.core.parallel import count_workers, map_parallel
+from qoslint.core.process import DEFAULT_LIMITS, MIB, ProcessLimits
 from qoslint.render.errors import FileLine, RenderError
 from qoslint.render.helm import renderers
 from qoslint.render.helm.capabilities import find_absent_apis, find_tested_groups
@@ -210,12 +210,11 @@ def _run_requests(
     is_split = renderer.name == "embedded" and count_workers() > 1
     half = len(requests) // 2 if is_split and len(requests) >= _MIN_PARALLEL_REQUESTS else 0
     halves = [part for part in (requests[:half], requests[half:]) if part]
-    with ThreadPoolExecutor(2) as pool:
-        responses = pool.map(
-            lambda part: list(get_runner(renderer)(renderer.command, checkout, part, limits)),
-            halves,
-        )
-        return [response for part in responses for response in part]
+    responses = map_parallel(
+        lambda part: list(get_runner(renderer)(renderer.command, checkout, part, limits)),
+        halves,
+    )
+    return [response for part in responses for response in part]
 
 
 def get_runner(renderer: HelmRenderer) -> HelmRunner:

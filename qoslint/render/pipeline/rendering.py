@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
 from qoslint.core.findings import Notice, NoticeKind
-from qoslint.core.process import count_workers
+from qoslint.core.parallel import map_parallel
 from qoslint.render.errors import RenderError, RendererUnavailableError
 from qoslint.render.gitops.argocd.sources import iter_deployed_files
 from qoslint.render.gitops.repository import LocalRepository
@@ -67,17 +66,16 @@ def _build_overlays(
         else:
             prepared.append(candidate)
     source_map = OverlaySourceMap(context.checkout, renderer, {})
-    with ThreadPoolExecutor(count_workers()) as pool:
-        outputs = pool.map(lambda job: _try_build(job.overlay, renderer, context), prepared)
-        for job, output in zip(prepared, outputs, strict=True):
-            if isinstance(output, RenderError):
-                # The failure may be due to the omitted objects, so it proves nothing.
-                errors = job.omission_errors or (output,)
-                for error in errors:
-                    error.cacheable = output.cacheable
-                yield context.fail(job.target, *errors)
-            else:
-                yield _parse_overlay_output(job, output, source_map, context)
+    outputs = map_parallel(lambda job: _try_build(job.overlay, renderer, context), prepared)
+    for job, output in zip(prepared, outputs, strict=True):
+        if isinstance(output, RenderError):
+            # The failure may be due to the omitted objects, so it proves nothing.
+            errors = job.omission_errors or (output,)
+            for error in errors:
+                error.cacheable = output.cacheable
+            yield context.fail(job.target, *errors)
+        else:
+            yield _parse_overlay_output(job, output, source_map, context)
 
 
 def _prepare_overlay(

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from typing import NamedTuple
 
 from qoslint.core.findings import FieldPart, Location
-from qoslint.core.process import count_workers
+from qoslint.core.parallel import map_parallel
 from qoslint.core.span import FILE_START, FieldPath, format_field_path, get_at_path, get_line_span
 from qoslint.render.helm.sourcemap import locations as helm_locations
 from qoslint.render.helm.sourcemap.template_lines import guess_template_span
@@ -180,11 +179,10 @@ class OverlaySourceMap:
         by_source: dict[str, list[LocationQuery]] = {}
         for query in queries:
             by_source.setdefault(query.document.source.id, []).append(query)
-        with ThreadPoolExecutor(count_workers()) as pool:
-            located = pool.map(self._locate_in_build, by_source, by_source.values())
-            iterators = {
-                key: iter(locations) for key, locations in zip(by_source, located, strict=True)
-            }
+        located = map_parallel(lambda item: self._locate_in_build(*item), by_source.items())
+        iterators = {
+            key: iter(locations) for key, locations in zip(by_source, located, strict=True)
+        }
         return [next(iterators[query.document.source.id]) for query in queries]
 
     def _locate_in_build(self, source: str, fields: Sequence[LocationQuery]) -> Sequence[Location]:

@@ -1,0 +1,73 @@
+"""The division of a check among CI jobs, for `check --cluster`.
+
+Each deployed cluster is one job. The job `not-deployed` loads everything and reports the rest.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+
+from qoslint.config.loader import Config
+from qoslint.engine.runner import Violation
+from qoslint.model.clusters.assignment import NOT_DEPLOYED
+from qoslint.model.clusters.cluster import Cluster
+from qoslint.render.discovery.graph import DeploymentGraph
+from qoslint.render.discovery.result import Discovery
+from qoslint.source.document import Route
+from qoslint.source.paths import is_under_any
+
+_CROSS_CLUSTER_CHECKS = frozenset({"check_repository", "check_suppression", "check_changes"})
+
+
+def is_single_cluster(config: Config) -> bool:
+    """Return whether the run sees the workloads of only one cluster."""
+    return config.cluster not in ("", NOT_DEPLOYED)
+
+
+def is_route_needed(config: Config, route: Route, graph: DeploymentGraph) -> bool:
+    """Return whether a route may end in the selected cluster, or supply its context."""
+    name = config.cluster.removesuffix(" (detected)")
+    context = (*config.context_paths, *(path for spec in config.clusters for path in spec.context))
+    if is_under_any(context, route.file):
+        return True
+    for spec in config.clusters:
+        if spec.declared and spec.name == config.cluster:
+            name = graph.resolve_destination(spec.destination or spec.name)
+            if spec.paths:
+                is_destination = graph.resolve_destination(route.destination) == name
+                return is_destination or is_under_any(spec.required_paths, route.file)
+    found = graph.find_clusters(route)
+    return config.rendering.ignore_graph or not found or name in found
+
+
+def restrict_discovery(
+    discovery: Discovery, selected: Cluster, clusters: Sequence[Cluster]
+) -> Discovery:
+    """Drop the documents and failed targets that are not in the selected cluster."""
+    own = {obj.document for obj in selected.objects}
+    foreign = {obj.document for cluster in clusters for obj in cluster.objects}
+    failed = {
+        (item.name, item.route.file)
+        for item in discovery.statuses
+        if item.failure and selected.contains(item.route)
+    }
+    return discovery._replace(
+        documents=tuple(
+            item
+            for item in discovery.documents
+            if item in own or (item not in foreign and selected.contains(item.source.route))
+        ),
+        invalid=tuple(item for item in discovery.invalid if selected.contains(item.source.route)),
+        unrendered=tuple(
+            item for item in discovery.unrendered if (item.name, item.files[0]) in failed
+        ),
+    )
+
+
+def is_reported_by(job: str, deployed: Collection[str], violation: Violation) -> bool:
+    """Return whether a job reports a violation, given the names of the deployed clusters."""
+    check, cluster = violation.rule.check.name, violation.affected.cluster
+    if check == "check_document":
+        return True  # A cluster must not pass if its own input is broken.
+    is_shared = check in _CROSS_CLUSTER_CHECKS or cluster not in deployed
+    return job == (NOT_DEPLOYED if is_shared else cluster)

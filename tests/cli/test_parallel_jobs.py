@@ -1,0 +1,184 @@
+"""`--cluster`, `--jobs` and the cache divide or save work without changing the findings."""
+
+import json
+import random
+import re
+from unittest import mock
+
+import pytest
+
+from qoslint.core import parallel
+
+pytestmark = pytest.mark.slow
+
+POD = """\
+apiVersion: v1
+kind: Pod
+metadata: {name: NAME, namespace: shop}
+spec:
+  containers:
+    - name: app
+      image: app
+      resources:
+        limits: {cpu: 1, memory: 512Mi}
+"""
+LIMITS = """\
+apiVersion: v1
+kind: LimitRange
+metadata: {name: limits, namespace: shop}
+spec: {limits: [{type: Container, max: {memory: 256Mi}}]}
+"""
+PATCH = """\
+patches:
+  - target: {kind: Pod}
+    patch: '[{op: add, path: /spec/containers/0/resources/requests, value: {memory: 64Mi}}]'
+"""
+SOURCES = {
+    ".qoslint.yaml": "remotes: {https://git.example/fleet: .}\n",
+    "base/kustomization.yaml": "resources: [pod.yaml]\n",
+    "base/pod.yaml": POD.replace("NAME", "web"),
+    "overlays/dev/kustomization.yaml": f"resources: [../../base]\n{PATCH}",
+    "overlays/prod/kustomization.yaml": "resources: [../../base, limits.yaml]\n",
+    "overlays/prod/limits.yaml": LIMITS,
+    "chart/Chart.yaml": "{apiVersion: v2, name: db, version: 1.0.0}\n",
+    "chart/values.yaml": "memory: 512Mi\n",
+    "chart/templates/pod.yaml": POD.replace("NAME", "db").replace("512Mi", "{{ .Values.memory }} "),
+    "old/pod.yaml": POD.replace("NAME", "old").replace("512Mi", "512m"),
+}
+
+
+def application(path, cluster):
+    return f"""\
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata: {{name: {path.replace("/", "-")}, namespace: argocd}}
+spec:
+  source: {{repoURL: "https://git.example/fleet", path: {path}}}
+  destination: {{name: {cluster}, namespace: shop}}
+"""
+
+
+def flux_kustomization(path):
+    return f"""\
+apiVersion: kustomize.toolkit.fluxcd.io/v1
+kind: Kustomization
+metadata: {{name: apps, namespace: flux-system}}
+spec: {{path: {path}, sourceRef: {{kind: GitRepository, name: flux-system}}}}
+"""
+
+
+NAMES = ("dev", "prod")
+ARGO = {f"apps/{name}.yaml": application(f"overlays/{name}", name) for name in NAMES}
+LAYOUTS = {
+    "argo": ARGO | {"apps/db.yaml": application("chart", "prod")},
+    "deployed-by-another-cluster": {
+        **ARGO,
+        "apps/hub.yaml": application("hub", "dev"),
+        "hub/kustomization.yaml": "resources: [db.yaml]\n",
+        "hub/db.yaml": application("chart", "prod"),
+    },
+    "broken": ARGO | {"overlays/dev/kustomization.yaml": "resources: [../../base]\nunknown: 1\n"},
+    "flux": {f"clusters/{n}/apps.yaml": flux_kustomization(f"overlays/{n}") for n in NAMES},
+    "paths": {
+        ".qoslint.yaml": "clusters:\n"
+        "  - {name: dev, paths: [overlays/dev]}\n"
+        "  - {name: prod, paths: [overlays/prod, chart]}\n"
+    },
+    "inferred": {},
+}
+
+
+@pytest.fixture
+def check(qoslint):
+    def run(*arguments):
+        result = qoslint("check", "-o", "json", "--extend", "QOS108", *arguments)
+        assert result.returncode in (0, 1), result.stderr
+        return json.loads(result.stdout)
+
+    return run
+
+
+def list_findings(*reports):
+    return {
+        (item["rule"], item["severity"], str(item["location"]), cluster)
+        for report in reports
+        for item in report["findings"]
+        for cluster in item["clusters"] or [""]
+    }
+
+
+@pytest.mark.parametrize("layout", LAYOUTS)
+def test_union_of_jobs_equals_single_run(repository, qoslint, check, layout):
+    repository.write(SOURCES | LAYOUTS[layout])
+    clusters = json.loads(qoslint("clusters", "-o", "json").stdout)["clusters"]
+    jobs = {item["name"]: check("--cluster", item["name"]) for item in clusters}
+    whole = check()
+    assert list_findings(*jobs.values(), check("--cluster=not-deployed")) == list_findings(whole)
+    assert {cluster for *_, cluster in list_findings(jobs["prod"])} == {"prod"}
+    assert not jobs["prod"]["coverage"]["unchecked"]
+    assert any(item["rule"] == "QOS901" for item in jobs["dev"]["findings"]) is (layout == "broken")
+    if layout != "inferred":
+        assert jobs["dev"]["coverage"]["targets"] < whole["coverage"]["targets"]
+
+
+@pytest.mark.parametrize("name", ["dev", "renamed"])
+def test_union_of_jobs_equals_single_run_for_a_change(repository, check, name):
+    before = {"overlays/dev/kustomization.yaml": "resources: [../../base]\n"}
+    repository.write(SOURCES | ARGO | before).commit()
+    repository.write(SOURCES | {"apps/dev.yaml": application("overlays/dev", name)})
+    jobs = [check("--since=HEAD", "--cluster", job) for job in (name, "prod", "not-deployed")]
+    assert "QOS001" in {item["rule"] for item in jobs[0]["findings"]}
+    assert list_findings(*jobs) == list_findings(check("--since=HEAD"))
+
+
+def test_baseline_is_shared_by_the_clusters(repository, check):
+    pod = SOURCES["old/pod.yaml"]
+    config = "clusters: [{name: dev, paths: [dev]}, {name: prod, paths: [prod]}]\n"
+    repository.write(
+        {".qoslint.yaml": config, "dev/pod.yaml": pod, "prod/pod.yaml": POD.replace("NAME", "old")}
+    )
+    check("--write-baseline=baseline.json")
+    assert "no longer" not in str(check("--baseline=baseline.json", "--cluster=prod"))
+    repository.write({"prod/pod.yaml": pod})
+    jobs = [check("--baseline=baseline.json", "--cluster", n) for n in (*NAMES, "not-deployed")]
+    assert list_findings(*jobs) == list_findings(check("--baseline=baseline.json")) != set()
+
+
+def test_cluster_name_is_validated_and_sets_the_sarif_category(repository, qoslint):
+    repository.write({"pod.yaml": SOURCES["base/pod.yaml"]})
+    sarif = json.loads(qoslint("check", "--cluster=default", "-o", "sarif").stdout)
+    assert sarif["runs"][0]["automationDetails"]["id"] == "qoslint-default/"
+    assert "unknown cluster 'prod'" in qoslint("check", "--cluster=prod").stderr
+    assert qoslint("check", "--cluster=default", "--write-baseline=b.json").returncode == 2
+
+
+def test_output_is_identical_for_any_number_of_jobs(repository, qoslint, tmp_path_factory):
+    repository.write(SOURCES | LAYOUTS["argo"])
+    outputs = set()
+    for jobs in (1, 8):
+        cache = tmp_path_factory.mktemp("cache")
+        executor = mock.Mock(wraps=parallel.ThreadPoolExecutor)
+        with mock.patch.object(parallel, "ThreadPoolExecutor", executor):
+            for _ in ("cold", "warm"):
+                result = qoslint("check", "-o", "json", "--jobs", jobs, "--cache-dir", cache)
+                assert result.returncode == 1
+                outputs.add((result.stdout, result.stderr))
+        assert executor.called is (jobs > 1)
+    assert len(outputs) == 1
+
+
+def test_since_is_identical_with_a_warm_cache_after_random_edits(repository, check):
+    rng = random.Random(1)
+    files = SOURCES | LAYOUTS["argo"]
+    repository.write(files).commit()
+    seen = {frozenset(list_findings(check("--since=HEAD")))}
+    editable = [name for name, text in files.items() if "Mi" in text]
+    for name in rng.sample(editable, len(editable)):
+        files[name] = re.sub(r"\d+Mi", f"{rng.randrange(100, 999)}Mi", files[name])
+        shifted = rng.choice(sorted(files))
+        files[shifted] = f"# This moves every line.\n{files[shifted]}"
+        repository.write(files)
+        warm = check("--since=HEAD")
+        assert warm == check("--since=HEAD", "--no-cache")
+        seen.add(frozenset(list_findings(warm)))
+    assert len(seen) > 1

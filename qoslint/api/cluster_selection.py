@@ -13,7 +13,7 @@ from qoslint.model.clusters.assignment import NOT_DEPLOYED
 from qoslint.model.clusters.cluster import Cluster
 from qoslint.render.discovery.graph import DeploymentGraph
 from qoslint.render.discovery.result import Discovery
-from qoslint.source.document import Route
+from qoslint.source.document import Route, Source
 from qoslint.source.paths import is_under_any
 
 _CROSS_CLUSTER_CHECKS = frozenset({"check_repository", "check_suppression", "check_changes"})
@@ -51,16 +51,25 @@ def restrict_discovery(
         for item in discovery.statuses
         if item.failure and selected.contains(item.route)
     }
+    unrendered = tuple(
+        item for item in discovery.unrendered if (item.name, item.files[0]) in failed
+    )
+    # The source of a render failure names its target, but lacks the route.
+    is_selected = {(item.name, item.files[-1]): False for item in discovery.unrendered}
+    is_selected |= {(item.name, item.files[-1]): True for item in unrendered}
+
+    def contains(source: Source) -> bool:
+        key = (source.rendered.target if source.rendered else "", source.path)
+        return is_selected.get(key, selected.contains(source.route))
+
     return discovery._replace(
         documents=tuple(
             item
             for item in discovery.documents
             if item in own or (item not in foreign and selected.contains(item.source.route))
         ),
-        invalid=tuple(item for item in discovery.invalid if selected.contains(item.source.route)),
-        unrendered=tuple(
-            item for item in discovery.unrendered if (item.name, item.files[0]) in failed
-        ),
+        invalid=tuple(item for item in discovery.invalid if contains(item.source)),
+        unrendered=unrendered,
     )
 
 

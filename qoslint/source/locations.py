@@ -50,18 +50,27 @@ def locate_fields(
 
 def find_field_line(document: Document, path: FieldPath) -> int:
     """Return the line of a field. Consecutive calls for one document parse it only once."""
-    root, lines = _parse_fully(document)
-    return _find_span(root, path, FieldPart.ENTRY, lines, document.line - 1)[0].start.line
+    return _find_line(document.text, document.line - 1, path)
+
+
+@lru_cache(maxsize=8192)  # Every render round and revision looks up the same GitOps objects.
+def _find_line(text: str, offset: int, path: FieldPath) -> int:
+    root, lines = _parse_fully(text)
+    return _find_span(root, path, FieldPart.ENTRY, lines, offset)[0].start.line
 
 
 @lru_cache(maxsize=8)
-def _parse_fully(document: Document) -> tuple[YamlNode, LineIndex]:
-    return parse_root(document, None), LineIndex(document.text)
+def _parse_fully(text: str) -> tuple[YamlNode, LineIndex]:
+    return _parse_text(text, None), LineIndex(text)
 
 
 def parse_root(document: Document, paths: Iterable[FieldPath] | None) -> YamlNode:
     """Return a syntax tree of the document that covers `paths`."""
-    text = masked = document.text
+    return _parse_text(document.text, paths)
+
+
+def _parse_text(text: str, paths: Iterable[FieldPath] | None) -> YamlNode:
+    masked = text
     if text.lstrip()[:1] in ("{", "["):
         # Only JSON has escaped surrogates.
         masked = mask_surrogates(text)

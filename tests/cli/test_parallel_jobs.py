@@ -31,7 +31,7 @@ spec: {limits: [{type: Container, max: {memory: 256Mi}}]}
 PATCH = """\
 patches:
   - target: {kind: Pod}
-    patch: '[{op: add, path: /spec/containers/0/resources/requests, value: {memory: 64Mi}}]'
+    patch: '- {op: add, path: /spec/containers/0/resources/requests, value: {memory: 64Mi}}'
 """
 SOURCES = {
     ".qoslint.yaml": "remotes: {https://git.example/fleet: .}\n",
@@ -100,7 +100,7 @@ def check(qoslint):
 
 def list_findings(*reports):
     return {
-        (item["rule"], item["severity"], str(item["location"]), cluster)
+        (item["rule"], item["severity"], str(item["at"]), cluster)
         for report in reports
         for item in report["findings"]
         for cluster in item["clusters"] or [""]

@@ -57,9 +57,16 @@ class GitOpsResolver:
         self._options = options
         self._renderers = renderers
         self._parsed: dict[Source, tuple[Document, ...]] = {}
+        self._resolved: dict[tuple[Source, ...], tuple[TargetResolution, ...]] = {}
 
-    def resolve_targets(self, sources: Sequence[Source]) -> Iterator[TargetResolution]:
-        """Yield the targets that the Argo CD and Flux objects in `sources` deploy."""
+    def resolve_targets(self, sources: Sequence[Source]) -> tuple[TargetResolution, ...]:
+        """Return the targets that the Argo CD and Flux objects in `sources` deploy."""
+        key = tuple(sources)
+        if key not in self._resolved:  # The last round often finds no new GitOps objects.
+            self._resolved = {key: tuple(self._iter_targets(sources))}
+        return self._resolved[key]
+
+    def _iter_targets(self, sources: Sequence[Source]) -> Iterator[TargetResolution]:
         gitops_documents = [
             document for source in sources for document in self._parse_objects(source)
         ]

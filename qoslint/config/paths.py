@@ -58,6 +58,8 @@ def resolve_in_root(root: Path, directory: str, raw_path: str) -> str:
     prefix = ""
     for step in path.split("/"):
         prefix = posixpath.join(prefix, step)
+        if step.lower() == ".git":
+            raise ConfigPathError(f"refers to {raw_path!r}, which is in the Git directory")
         if _get_file_type(root, prefix, raw_path) == stat.S_IFLNK:
             raise ConfigPathError(f"refers to {raw_path!r}, but {prefix!r} is a symbolic link")
     return path

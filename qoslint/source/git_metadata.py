@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from pathlib import Path
 
 from qoslint.core.errors import UsageError
@@ -16,10 +17,10 @@ def read_git_metadata(root: Path) -> dict[str, str]:
     In a linked worktree or a submodule, `.git` is a file that names the Git directory. A commit
     cannot contain that file, so it is safe to follow.
     """
-    link = _read(root, ".git") if (root / ".git").is_file() else ""
-    if not link.startswith("gitdir:"):
-        return {name: _read(root, f".git/{name}") for name in ("config", "HEAD", _DEFAULT_HEAD)}
-    private = root / link.removeprefix("gitdir:").strip()
+    private = root / ".git"
+    with suppress(OSError, ValueError):
+        if private.is_file() and (link := private.read_text("utf-8")).startswith("gitdir:"):
+            private = root / link.removeprefix("gitdir:").strip()
     common = private / _read(private, "commondir").strip()
     shared = {name: _read(common, name) for name in ("config", _DEFAULT_HEAD)}
     return {**shared, "HEAD": _read(private, "HEAD")}

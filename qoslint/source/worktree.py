@@ -220,6 +220,8 @@ MAX_DIRECTORY_DEPTH = 128
 """Limited because reading a file opens each of its parent directories."""
 _MAX_LINK_HOPS = 40
 """The limit of Linux (MAXSYMLINKS)."""
+_MAX_LINK_STEPS = 2 * MAX_DIRECTORY_DEPTH
+"""Path components in a chain of links. Limited because any number of links can share a chain."""
 _MAX_LINKED_PATHS = 100_000
 """Limited because nested links to directories multiply."""
 
@@ -438,7 +440,8 @@ class WorkTree:
     def resolve(self, path: str) -> str | None:
         """Return a normalized relative path with its symlinks resolved. It need not exist.
 
-        Return None if a link is absolute, loops, leaves the root or leads into `.git`.
+        Return None if a link is absolute, loops or leaves the root, and for any path in `.git`,
+        where CI systems store their token.
         """
         source_id, inner = split_mount(path)
         if source_id:
@@ -449,7 +452,7 @@ class WorkTree:
         if not {"", ".", ".."}.isdisjoint(pending):
             return None
         names: list[str] = []
-        hops = 0
+        hops = steps = 0
         while pending:
             name = pending.pop()
             if name == "..":
@@ -460,12 +463,13 @@ class WorkTree:
                 link := self._read_link("/".join((*names, name)))
             ):
                 hops += 1
-                if hops > _MAX_LINK_HOPS or link.target.startswith("/"):
+                steps += link.target.count("/")
+                if hops > _MAX_LINK_HOPS or steps > _MAX_LINK_STEPS or link.target.startswith("/"):
                     return None
                 pending += [step for step in link.target.split("/")[::-1] if step not in ("", ".")]
             else:
                 names.append(name)
-        return None if hops and GIT_DIRECTORY in map(str.lower, names) else "/".join(names)
+        return None if GIT_DIRECTORY in map(str.lower, names) else "/".join(names)
 
     def _read_link(self, path: str) -> Symlink | None:
         if self._file_sizes is not None:
@@ -511,7 +515,7 @@ class WorkTree:
         if resolved != path:
             return self.read(resolved)
         all_files = self._walk_cache.get("") if self._file_sizes is None else self._file_sizes
-        if all_files is not None and path not in all_files and GIT_DIRECTORY not in path.split("/"):
+        if all_files is not None and path not in all_files:
             raise UnreadableFileError(path, SkipReason.UNREADABLE)
         directory, _, name = path.rpartition("/")
         try:

@@ -28,6 +28,12 @@ def test_unusable_link_is_reported_and_not_read(root, target):
         WorkTree(root).read("a.yaml")
 
 
+def test_long_chains_are_not_followed(root):
+    (root / "a").symlink_to("d/../" * 100 + "b")
+    (root / "b").symlink_to("d/../" * 100 + "d")
+    assert [WorkTree(root).resolve(name) for name in "ab"] == [None, "d"]
+
+
 def test_directory_loops_are_not_entered(root):
     (root / "f").mkdir()
     (root / "f/d").symlink_to("../d")

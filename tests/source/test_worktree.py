@@ -199,15 +199,12 @@ class TestWalking:
         assert WorkTree(tmp_path).read("a.yaml") == b"a: 1\n" * 3
 
     def test_files_added_after_walk_are_invisible(self, tmp_path):
-        (tmp_path / ".git").mkdir()
-        (tmp_path / ".git/config").write_text("[core]\n", "utf-8")
         (tmp_path / "a.yaml").write_text("a: 1\n", "utf-8")
         tree = WorkTree(tmp_path)
         result = list(tree.walk(["."]))
         (tmp_path / "b.yaml").write_text("b: 1\n", "utf-8")
         assert list(tree.walk(["."])) == result == [ManifestFile("a.yaml", 5)]
         assert tree.read("a.yaml") == b"a: 1\n"
-        assert tree.read(".git/config") == b"[core]\n"
         with pytest.raises(UnreadableFileError):
             tree.read("b.yaml")
 

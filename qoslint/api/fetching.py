@@ -70,7 +70,10 @@ class Fetcher:
         if lock is None and options.locked:
             raise UsageError(f"{LOCK_FILE} does not exist; run `qoslint fetch --lock`")
         self._previous = lock or {}
-        self._lock = {} if mode == "update" else self._previous
+        trusted = () if mode == "update" else options.trusted_lock
+        self._lock = {
+            key: item for key, item in self._previous.items() if trusted is None or item in trusted
+        }
         self._references: dict[RemoteSource, FileLine] = {}
         self._stored: dict[str, StoredSource] = {}
         self._statuses: dict[str, SourceStatus] = {}
@@ -94,7 +97,8 @@ class Fetcher:
         discovery, depth = discover(self.mounts), 0
         while new := sorted(discovery.missing_sources.keys() - self._references.keys()):
             depth += 1
-            self._require_locked([item.title for item in new if item.id not in self._lock], "lacks")
+            unlocked = [item.title for item in new if item.id not in self._previous]
+            self._require_locked(unlocked, "lacks")
             limit = max(MAX_SOURCES - len(self._references), 0) if depth <= _MAX_ROUNDS else 0
             self._references |= {source: discovery.missing_sources[source] for source in new}
             for source in new[limit:]:
@@ -105,7 +109,7 @@ class Fetcher:
             discovery = discover(self.mounts)
         self._unrendered = [target.reason for target in discovery.unrendered]
         if self._is_complete:
-            unused = [item.url for item in self._lock.values() if item.id not in self._stored]
+            unused = [item.url for item in self._previous.values() if item.id not in self._stored]
             self._require_locked(unused, "has unused entries for")
         if self._installations or "fetched" in self._statuses.values():
             with suppress(OSError):

@@ -32,6 +32,7 @@ from qoslint.git.revisions import (
     resolve_revision,
 )
 from qoslint.git.snapshots import RevisionSnapshots
+from qoslint.render.remote.lock import read_lock
 from qoslint.results.diff import WORK_TREE, ComparedRevision
 from qoslint.source.worktree import WorkTree
 
@@ -156,6 +157,7 @@ def check_out_revisions(
             # The head's own config is not used for this check, but takes effect after merging.
             load_own = partial(_load_revision, request._replace(config_from=None), plugins, repo)
             after = _add_own_config(after, partial(load_own, newer.root, *sides[1]))
+            after = _restrict_lock(after, older)
         elif request.config_file or request.baseline:
             before = _add_own_config(before, partial(load_with_config, older.root, *sides[0]))
         missing = _report_missing_config(
@@ -186,8 +188,6 @@ def _load_sides(
             before, after = (load(head[0].root, *side) for side in (base, head))
         except QoslintError as head_error:
             raise (error if config_side else head_error) from None
-        if config_side:
-            before, after = map(_drop_configured_hosts, (before, after))
         notice = Notice(f"Using the new configuration, because the old one is invalid {error}")
         after = after._replace(
             config=after.config._replace(notices=(notice, *after.config.notices))
@@ -199,16 +199,18 @@ def _load_sides(
     return load(config_root, *base), load(config_root, *head)
 
 
-def _drop_configured_hosts(revision: RevisionInput) -> RevisionInput:
-    """Prevent an untrusted configuration from allowing requests to private addresses."""
-    fetch = revision.config.rendering.fetch._replace(mirrors={}, allow_hosts=())
+def _disable_fetch(revision: RevisionInput) -> RevisionInput:
+    fetch = revision.config.rendering.fetch._replace(enabled=False, locked=False)
     return revision._replace(config=revision.config.with_fetch(fetch))
 
 
-def _disable_fetch(revision: RevisionInput) -> RevisionInput:
-    rendering = revision.config.rendering
-    rendering = rendering._replace(fetch=rendering.fetch._replace(enabled=False, locked=False))
-    return revision._replace(config=revision.config._replace(rendering=rendering))
+def _restrict_lock(head: RevisionInput, base: WorkTree) -> RevisionInput:
+    """Resolve changed lock entries again: they could select content that is not deployed."""
+    fetch = head.config.rendering.fetch
+    if not fetch.enabled:
+        return head
+    entries = tuple((read_lock(base, skip_invalid=True) or {}).values())
+    return head._replace(config=head.config.with_fetch(fetch._replace(trusted_lock=entries)))
 
 
 def _needs_all_files(request: ComparisonRequest) -> bool:

@@ -7,6 +7,8 @@ import io
 import json
 import os
 import re
+import select
+import socket
 import ssl
 import subprocess
 import tarfile
@@ -80,6 +82,15 @@ class _Handler(BaseHTTPRequestHandler):
             self.reply(404 if route is None else 200, route or b"")
 
     do_POST = do_GET
+
+    def do_CONNECT(self):
+        """Act as a proxy that sends every host name to the loopback interface."""
+        self.server.requests.append((self.path, self.headers["Proxy-Authorization"]))
+        with socket.create_connection(("127.0.0.1", self.path.rpartition(":")[2])) as upstream:
+            self.reply(200)
+            peers = {upstream: self.connection, self.connection: upstream}
+            while data := (ready := select.select(peers, [], [])[0][0]).recv(1 << 16):
+                peers[ready].sendall(data)
 
     def reply(self, status, body=b"", headers=()):
         self.send_response(status)

@@ -8,15 +8,13 @@ import sys
 
 import pytest
 
-from qoslint.render.download import git, http
+from qoslint.render.download import git, http, policy
 from tests.fetch.manifests import application, chart, pod
 from tests.fetch.servers import (
     FLUX_TYPES,
     LOGIN,
     PASSWORD,
     USER,
-    build_manifest,
-    digest,
     pack,
 )
 
@@ -75,11 +73,18 @@ def test_a_silent_server_times_out(project, web):
     assert "timed out" in project.fetch()[0]
 
 
-def test_a_server_error_is_retried(project, web):
-    statuses = iter((503, 200))
-    web.routes[ARCHIVE] = lambda request: request.reply(next(statuses), chart())
+def test_a_server_error_is_retried_without_reading_its_body(project, web):
+    def fail_once(request):
+        web.routes[ARCHIVE] = chart()
+        request.reply(503, headers={"Content-Length": 256 << 20})
+        for _ in range(256):
+            request.wfile.write(bytes(1 << 20))
+        web.routes[ARCHIVE] = b"The client read the whole body."
+
+    web.routes[ARCHIVE] = fail_once
 
     assert project.fetch() == ["1.0.0"]
+    assert web.routes[ARCHIVE] == chart()
 
 
 def test_a_private_host_and_its_certificate_must_be_trusted(project, web, monkeypatch):
@@ -90,15 +95,18 @@ def test_a_private_host_and_its_certificate_must_be_trusted(project, web, monkey
     assert web.requests == []
 
 
-@pytest.mark.parametrize("base_config", [{}, {"invalid": True}])
-def test_a_change_cannot_allow_a_host_for_itself(project, server, base_config):
+@pytest.mark.parametrize(
+    ("base_config", "expected"),
+    [({}, "not a public address"), ({"invalid": True}, "is not in the repository")],
+)
+def test_a_change_cannot_allow_a_host_for_itself(project, server, base_config, expected):
     project.configure(**base_config)
     project.write({"pod.yaml": pod("a")}).commit().configure(allowHosts=["*"])
     project.write({"a.yaml": application(server.url, "1.0.0", "chart: web")})
 
     [(_, message)] = project.findings("QOS902", "--fetch", "--since=HEAD", "--config-from=HEAD")
 
-    assert "not a public address" in message
+    assert expected in message
     assert server.requests == []
 
 
@@ -147,11 +155,13 @@ def test_dns_rebinding_is_detected(project, server, monkeypatch):
 
 
 def test_a_proxy_is_used(project, web, other_server, monkeypatch):
-    monkeypatch.setenv("https_proxy", other_server.url)
-    other_server.stop()
-    assert project.fetch() == ["cannot connect to 127.0.0.1"]
-    monkeypatch.setenv("no_proxy", "127.0.0.1")
+    monkeypatch.setenv("https_proxy", f"https://{USER}:{PASSWORD}@{other_server.host}")
     assert project.fetch() == ["1.0.0"]
+    assert set(other_server.requests) == {(web.host, f"Basic {LOGIN}")}
+    other_server.stop()
+    assert project.fetch("--update") == ["cannot connect to 127.0.0.1 through the proxy"]
+    monkeypatch.setenv("no_proxy", "127.0.0.1")
+    assert project.fetch("--update") == ["1.0.0"]
 
 
 def test_helm_and_git_credentials_go_only_to_their_own_server(project, web, other_server, home):
@@ -208,28 +218,21 @@ def test_a_registry_login_from_a_credential_helper(project, running_registry, ho
     assert_no_secret(project)
 
 
-def test_a_registry_with_tokens_pages_and_external_blobs(project, server, other_server):
-    challenge = {"WWW-Authenticate": f'Bearer realm="{server.url}/token",service="test"'}
+def test_unscoped_git_credentials_go_only_to_listed_hosts(project, server, home, monkeypatch):
+    monkeypatch.setattr(policy, "require_public_address", lambda *_: None)
+    monkeypatch.setenv("GIT_ASKPASS", "echo")
+    server.is_private = True
+    server.commit("app", {"k8s/pod.yaml": pod("a")}, "v1")
+    project.write({"a.yaml": application(f"{server.url}/org/app.git", "v1", "path: k8s")})
+    header = f"extraHeader = Authorization: Basic {LOGIN}\n"
+    home.write({".gitconfig": f"[http]\n{header}"})
 
-    def protect(*reply):
-        return lambda request: request.reply(
-            *(reply if request.headers["Authorization"] == "Bearer t" else (401, b"", challenge))
-        )
-
-    server.routes |= {
-        "/token": b'{"token": "t"}',
-        "/v2/a/tags/list": protect(200, b'{"tags": ["1.0.0"]}', {"Link": '</next>; rel="next"'}),
-        "/next": protect(200, b'{"tags": ["1.2.0", "latest", "1234567"]}'),
-        "/v2/a/manifests/1.2.0": protect(200, build_manifest(ARTIFACT, FLUX_TYPES)),
-        f"/v2/a/blobs/{digest(ARTIFACT)}": protect(307, b"", {"Location": f"{other_server.url}/b"}),
-    }
-    project.write({"a.yaml": application(f"oci://{server.host}/a", "*", "path: k8s")})
-
-    other_server.routes["/b"] = chart()
-    assert "digest mismatch" in project.fetch()[0]
-    other_server.routes["/b"] = ARTIFACT
-    assert project.fetch() == ["1.2.0"]
-    assert other_server.requests == [("/b", None)] * 2
+    project.configure()
+    assert "access was denied" in project.fetch()[0]
+    assert {authorization for _, authorization in server.requests} == {None}
+    assert project.fetch("--allow-host", server.host) == ["v1"]
+    home.write({".gitconfig": f'[http "{server.url}"]\n{header}'})
+    assert project.fetch() == ["v1"]
 
 
 def test_git_runs_nothing_that_a_repository_names(project, server, home):

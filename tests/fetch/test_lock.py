@@ -73,6 +73,35 @@ def test_an_edited_lock_cannot_leave_the_requested_range(project, server, lock):
     assert "qoslint.lock has version '0.9.0'" in project.fetch()[0]
 
 
+@pytest.mark.parametrize("locked_digest", [digest(chart("1.0.0", GUARANTEED)), digest(b"")])
+def test_a_change_cannot_hide_findings_with_its_own_lock(project, server, locked_digest):
+    original, lock = chart("1.0.0", GUARANTEED), project.root / "qoslint.lock"
+    server.add_chart("web", "1.0.0", original)
+    project.write({"pod.yaml": pod("b", GUARANTEED)}).commit()
+    project.write({"a.yaml": application(server.url, "1.x", "chart: web")}).fetch("--lock")
+    lock.write_text(lock.read_text().replace(digest(original), locked_digest))
+    server.add_chart("web", "1.1.0", chart("1.1.0"))
+
+    findings = project.findings("QOS1", "--fetch", "--locked", "--since=HEAD", "--config-from=HEAD")
+
+    assert any("BestEffort" in message for _, message in findings)
+
+
+def test_the_lock_of_the_base_revision_is_trusted(project, server, lock):
+    project.commit().write({"pod.yaml": pod("b")})
+    server.requests.clear()
+
+    assert project.findings("QOS9", "--fetch", "--since=HEAD", "--config-from=HEAD") == []
+    assert server.requests == []
+
+
+def test_the_lock_is_not_written_through_a_link(project):
+    project.write({"pod.yaml": pod("a")})
+    (project.root / "qoslint.lock").symlink_to("/dev/null")
+
+    assert "it is a symbolic link" in project.run("fetch", "--lock").stderr
+
+
 def test_branches_and_moving_tags_are_locked(project, server, registry):
     def publish(name):
         server.commit("app", {"k8s/pod.yaml": pod(f"git-{name}")}, name)

@@ -4,7 +4,7 @@ import tarfile
 
 import pytest
 
-from qoslint.render.download import archives
+from qoslint.render.download import archives, charts
 from qoslint.render.download.errors import FetchError
 from qoslint.render.download.job import select_version
 from qoslint.render.download.policy import UrlPolicy
@@ -98,7 +98,9 @@ def test_version_selection(constraint, expected):
     [
         ({"a/../../x": ""}, "outside the archive"),
         ({"/x": ""}, "outside the archive"),
-        ({"a": (tarfile.SYMTYPE, ".."), "a/x": ""}, "outside the archive"),
+        ({"a": (tarfile.SYMTYPE, ".."), "a/x": ""}, "more than once"),
+        ({"a": (tarfile.SYMTYPE, "b/.."), "b": (tarfile.SYMTYPE, ".")}, "outside the archive"),
+        ({f"{top}/" * 30 + "x": "" for top in "abc"}, "too many"),
         ({"a": (tarfile.SYMTYPE, "/etc/passwd")}, "outside the archive"),
         ({"a": (tarfile.LNKTYPE, "/etc/passwd")}, "not a regular file"),
         ({"a": (tarfile.FIFOTYPE, "")}, "not a regular file"),
@@ -108,6 +110,7 @@ def test_version_selection(constraint, expected):
 )
 def test_unsafe_archives_leave_nothing_behind(tmp_path, monkeypatch, files, message):
     monkeypatch.setattr(archives, "MAX_UNPACKED_BYTES", 50_000)
+    monkeypatch.setattr(archives, "MAX_MEMBERS", 50)
 
     with pytest.raises(FetchError, match=message):
         SourceStore(tmp_path, {}).add_tree(
@@ -115,6 +118,15 @@ def test_unsafe_archives_leave_nothing_behind(tmp_path, monkeypatch, files, mess
         )
 
     assert list(tmp_path.iterdir()) == []
+
+
+@pytest.mark.parametrize(("indent", "newline"), [("  ", "\n"), ("    ", "\n"), ("  ", "\r\n")])
+def test_only_the_requested_chart_of_an_index_is_parsed(indent, newline):
+    lines = ("entries:", "a: [invalid", '"web":', "- version: 1.0.0", "'z': [invalid")
+    index = (newline + indent).join(lines)
+
+    assert charts._parse_entries(index, "web") == [{"version": "1.0.0"}]
+    assert charts._parse_entries(index, "we") == []
 
 
 def test_concurrent_writers_produce_one_complete_entry(tmp_path):

@@ -55,6 +55,8 @@ def command(
     output.print(result.document, render_fetch)
     lock_file = project.config.root / LOCK_FILE
     if lock or (update and lock_file.exists()):
+        if lock_file.is_symlink():  # It could lead to a device, which would be written to.
+            raise UsageError(f"cannot write {LOCK_FILE}: it is a symbolic link")
         write_output(result.lock, str(lock_file))
         if output.style.verbosity >= 0:
             print_stderr(f"qoslint: wrote {LOCK_FILE}")

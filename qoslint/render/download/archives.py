@@ -12,8 +12,8 @@ from pathlib import Path
 
 from qoslint.core.process import MIB
 from qoslint.render.download.errors import FetchError
-from qoslint.source.paths import join_under_root
-from qoslint.source.worktree import MAX_DIRECTORY_DEPTH
+from qoslint.source.paths import iter_parents
+from qoslint.source.worktree import MAX_DIRECTORY_DEPTH, WorkTree
 
 MAX_UNPACKED_BYTES = 256 * MIB
 MAX_MEMBERS = 100_000
@@ -47,18 +47,20 @@ def extract_tar(content: bytes, directory: Path, strip: int = 0) -> list[str]:
     Raises:
         FetchError: The archive is invalid, or has an unsafe path or a special file.
     """
-    links, escaping = {}, []
+    links = {}
+    directories: set[str] = set()
     try:
         with tarfile.open(fileobj=io.BytesIO(content), mode="r:") as archive:
             for count, member in enumerate(archive):
                 names = member.name.split("/")
-                if count == MAX_MEMBERS or len(names) > MAX_DIRECTORY_DEPTH:
+                if count + len(directories) >= MAX_MEMBERS or len(names) > MAX_DIRECTORY_DEPTH:
                     raise FetchError("the archive has too many files or directories")
                 if member.name.startswith("/") or ".." in names:
                     raise FetchError(f"path {member.name!r} leads outside the archive")
                 name = posixpath.normpath("/".join(filter(None, names[strip:])))
                 if member.isdir() or name == ".":
                     continue
+                directories.update(iter_parents(name))
                 (directory / name).parent.mkdir(parents=True, exist_ok=True)
                 if member.issym():
                     links[name] = member.linkname
@@ -74,8 +76,12 @@ def extract_tar(content: bytes, directory: Path, strip: int = 0) -> list[str]:
         raise FetchError("the archive is corrupt") from error
     # Links come last, so that nothing is written through one.
     for name, target in links.items():
-        if target.startswith("/") or join_under_root(posixpath.dirname(name), target) is None:
-            escaping.append(name)
-        else:
+        try:
             (directory / name).symlink_to(target)
+        except FileExistsError as error:
+            raise FetchError(f"{name!r} is in the archive more than once") from error
+    tree = WorkTree(directory)
+    escaping = [name for name in links if tree.resolve(name) is None]
+    for name in escaping:
+        (directory / name).unlink()
     return escaping

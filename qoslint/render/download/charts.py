@@ -17,7 +17,8 @@ from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.remote import FILE_NAME, RemoteSource
 
-_SECTION_END = re.compile(r"\n {0,2}\w")
+_ENTRIES_INDENT = re.compile(r"^entries:\r?\n( {1,8})", re.MULTILINE)
+_OCI_LINK = re.compile(r"(oci://[^/]*[^:@]*)[:@]?(.*)")
 
 
 def resolve_file(job: Job) -> Download:
@@ -38,10 +39,10 @@ def resolve_chart(job: Job) -> Download:
         raise NotFoundError(f"the repository has no chart {source.name!r}")
     version = select_version(entries, source.range)
     link = next(iter_strings(entries[version].get("urls")), "")
+    if match := _OCI_LINK.fullmatch(link):
+        artifact = RemoteSource("oci", job.policy.apply_mirror(match[1]), ref=match[2] or version)
+        return resolve_artifact(job._replace(source=artifact))._replace(version=version)
     url = job.policy.apply_mirror(link) if "://" in link else urljoin(f"{source.url}/", link)
-    if url.startswith("oci://"):
-        artifact = RemoteSource("oci", re.sub(r":[^/]*$", "", url), range=version)
-        return resolve_artifact(job._replace(source=artifact))
     listed = get_str(entries[version], "digest").removeprefix("sha256:").lower()
     expected = listed and f"sha256:{listed}"
 
@@ -56,10 +57,19 @@ def resolve_chart(job: Job) -> Download:
 
 
 def _parse_entries(index: str, name: str) -> list[Fields]:
-    # An index can have tens of megabytes. In Helm's own layout, one chart can be parsed alone.
-    heading = f"\n  {name}:\n"
-    section = _SECTION_END.split(index.partition(heading)[2], maxsplit=1)[0]
-    for text in (f"entries:{heading}{section}", index) if section else (index,):
+    for text in (_extract_section(index, name), index):  # A section can use an anchor outside it.
         with suppress(YamlError):
             return list(iter_mappings(get_field(load_yaml(text), "entries", name)))
     raise FetchError("the repository's index.yaml is not valid YAML")
+
+
+def _extract_section(index: str, name: str) -> str:
+    """Reduce an index in block style, which can have tens of megabytes, to one chart."""
+    layout = _ENTRIES_INDENT.search(index)
+    if layout is None:
+        return index
+    start = re.search(rf"""\n{layout[1]}["']?{re.escape(name)}["']?:""", index)
+    if start is None:
+        return "{}"
+    end = re.compile(rf"""\n(?:{layout[1]})?[\w"']""").search(index, start.end())
+    return "entries:" + index[start.start() : end.start() if end else None]

@@ -6,6 +6,8 @@ import base64
 import json
 import os
 import sys
+from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 
 from qoslint.core.fields import Fields, as_mapping, get_field, get_str, iter_mappings
@@ -25,7 +27,11 @@ _DOCKER_HUB = "https://index.docker.io/v1/"
 
 
 def run_as_user(
-    command: list[str], root: Path, limits: ProcessLimits, stdin: bytes = b"", **variables: str
+    command: list[str],
+    root: Path,
+    limits: ProcessLimits,
+    stdin: bytes = b"",
+    variables: Mapping[str, str] | None = None,
 ) -> ProcessResult:
     """Run a program with the user's environment. Raise FetchError unless it is outside `root`."""
     name, *arguments = command
@@ -39,7 +45,7 @@ def run_as_user(
         [str(program), *arguments],
         stdin=stdin,
         cwd=Path("/"),
-        environment={**inherited, **_NO_PROMPTS, "LC_ALL": "C", **variables},
+        environment={**inherited, **_NO_PROMPTS, "LC_ALL": "C", **(variables or {})},
         limits=limits._replace(is_isolated=False),
     )
 
@@ -50,8 +56,8 @@ def load_helm_repositories() -> list[Fields]:
     return list(iter_mappings(config.get("repositories")))
 
 
-def find_registry_login(registry: str, root: Path) -> tuple[str, str] | None:
-    """Return the user name and password from `helm registry login` or `docker login`."""
+def find_registry_login(registry: str, root: Path) -> str:
+    """Return the Authorization header from `helm registry login` or `docker login`, or ""."""
     keys = [registry, f"https://{registry}", f"https://{registry}/v1/"]
     if registry == "registry-1.docker.io":
         keys = [_DOCKER_HUB, "docker.io", *keys]
@@ -65,14 +71,22 @@ def find_registry_login(registry: str, root: Path) -> tuple[str, str] | None:
             store = "" if entry is None else get_str(config, "credsStore")
             if helper := get_str(config, "credHelpers", key) or store:
                 command = [f"docker-credential-{helper}", "get"]
-                result = run_as_user(command, root, ProcessLimits(), key.encode())
-                if result.status == 0:
+                # A missing or failing helper must not prevent anonymous access.
+                with suppress(FetchError, ValueError):
+                    result = run_as_user(command, root, ProcessLimits(), key.encode())
                     login = json.loads(result.stdout)
-                    return get_str(login, "Username"), get_str(login, "Secret")
+                    return _encode_login(get_str(login, "Username"), get_str(login, "Secret"))
+            if token := get_str(entry, "identitytoken"):
+                return _encode_login("<token>", token)
             if encoded := get_str(entry, "auth"):
-                user, _, password = base64.b64decode(encoded).decode().partition(":")
-                return user, password
-    return None
+                return f"Basic {encoded}"
+    return ""
+
+
+def _encode_login(user: str, password: str) -> str:
+    # `az acr login` stores an identity token, which Azure accepts as the password of this user.
+    user = "00000000-0000-0000-0000-000000000000" if user == "<token>" else user
+    return "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
 
 
 def _find_helm_file(variable: str, name: str) -> str:

@@ -7,6 +7,7 @@ import re
 import threading
 from collections.abc import Mapping, Sequence
 from contextlib import closing, suppress
+from functools import lru_cache
 from multiprocessing.pool import ThreadPool
 from pathlib import Path
 from typing import NamedTuple
@@ -84,7 +85,8 @@ class _Downloader:
         self._store = store
         self._root = root
         self._locks: dict[str, threading.Lock] = {}
-        self._shared: dict[str, bytes | FetchError] = {}
+        # Indexes are large. Sources are sorted by URL, so only the latest are needed again.
+        self._read_cached = lru_cache(2 * _MAX_PARALLEL_DOWNLOADS)(self._try_read)
 
     def try_download(
         self, source: RemoteSource, locked: ResolvedSource | None
@@ -121,16 +123,16 @@ class _Downloader:
 
     def _read_shared(self, url: str) -> bytes:
         with self._locks.setdefault(url, threading.Lock()):
-            if url not in self._shared:
-                try:
-                    response = self._adapter.create_session().get(url)
-                    self._shared[url] = require_success(response).content
-                except FetchError as error:
-                    self._shared[url] = error
-        result = self._shared[url]
+            result = self._read_cached(url)
         if isinstance(result, FetchError):
             raise result
         return result
+
+    def _try_read(self, url: str) -> bytes | FetchError:
+        try:
+            return require_success(self._adapter.create_session().get(url)).content
+        except FetchError as error:
+            return error
 
 
 def _is_pinned(source: RemoteSource) -> bool:

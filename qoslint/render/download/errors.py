@@ -10,4 +10,4 @@ class NotFoundError(FetchError):
 
 
 class UnreachableError(FetchError):
-    """The server did not respond."""
+    """The server did not respond, or is temporarily unavailable."""

@@ -61,19 +61,19 @@ def resolve_revision(job: Job) -> Download:
     _run_git(job, "init", "--bare", "--template=")
     (job.scratch / "info").mkdir()
     (job.scratch / "info/attributes").write_text(_ATTRIBUTES, "utf-8")
-    url = job.source.url
     try:
-        version, commit = _fetch_commit(job, url)
+        version, commit = _fetch_commit(job)
     except UnreachableError:
-        version, commit = _fetch_commit(job, url)
+        version, commit = _fetch_commit(job)
     except _RedirectError:
         # Git would follow a redirect to any address.
-        moved = job.session.get(url + _DISCOVERY_PATH).url.removesuffix(_DISCOVERY_PATH)
-        version, commit = _fetch_commit(job, moved)
+        moved = job.session.get(job.source.url + _DISCOVERY_PATH).url.removesuffix(_DISCOVERY_PATH)
+        version, commit = _fetch_commit(job._replace(source=job.source._replace(url=moved)))
     return Download(version, commit, lambda to: extract_tar(_run_git(job, "archive", commit), to))
 
 
-def _fetch_commit(job: Job, url: str) -> tuple[str, str]:
+def _fetch_commit(job: Job) -> tuple[str, str]:
+    url = job.source.url
     origin, addresses = job.policy.check(url)
     options = []
     if addresses and origin.host not in addresses:
@@ -109,14 +109,19 @@ def _fetch_commit(job: Job, url: str) -> tuple[str, str]:
 
 def _run_git(job: Job, *arguments: str) -> bytes:
     options = job.policy.options
-    config = (*_CONFIG, f"http.lowSpeedTime={math.ceil(options.timeout)}")
+    config = [*_CONFIG, f"http.lowSpeedTime={math.ceil(options.timeout)}"]
+    variables = {"GIT_DIR": str(job.scratch), "GIT_ALLOW_PROTOCOL": "https:http:ssh"}
+    if not job.policy.is_listed(job.source.url):
+        # CI systems pass tokens in these two ways, and Git would send them to any host.
+        # `http.<url>.extraHeader` is more specific, so it still applies.
+        config.append("http.extraHeader=")
+        variables["GIT_ASKPASS"] = ""
     seconds = math.ceil(options.deadline)
     result = run_as_user(
         ["git", *(word for item in config for word in ("-c", item)), *arguments],
         job.root,
         ProcessLimits(seconds, seconds, 4096 * MIB, MAX_REPOSITORY_BYTES),
-        GIT_DIR=str(job.scratch),
-        GIT_ALLOW_PROTOCOL="https:http:ssh",
+        variables=variables,
     )
     if result.status == 0:
         return result.stdout

@@ -22,16 +22,10 @@ from qoslint.render.download.policy import Origin, UrlPolicy, parse_origin, requ
 
 MAX_RESPONSE_BYTES = 128 * MIB
 _MAX_CONNECT_SECONDS = 5
-_RETRY = urllib3.Retry(
-    total=3,
-    connect=1,
-    read=1,
-    other=0,
-    status_forcelist=(429, 500, 502, 503, 504),
-    backoff_factor=0.5,
-    raise_on_status=False,
-    respect_retry_after_header=False,
-)
+_TEMPORARY_STATUSES = (429, 500, 502, 503, 504)
+_RETRY_DELAYS = (0.2, 1, 3)
+"""Seconds to wait after each temporary status."""
+_RETRY = urllib3.Retry(total=2, connect=1, read=1, other=0, respect_retry_after_header=False)
 
 
 class _PublicConnection(HTTPSConnection):
@@ -81,7 +75,16 @@ class GuardedAdapter(HTTPAdapter):
         super().close()
 
     def send(self, request: requests.PreparedRequest, *_: Any, **__: Any) -> requests.Response:  # noqa: ANN401
-        """Send one request, and read the whole response."""
+        """Send a request, with retries. Only a response with status 200 has a body."""
+        # Before a retry of its own, urllib3 would read an error page of any size.
+        for delay in _RETRY_DELAYS:
+            response = self._send_once(request)
+            if response.status_code not in _TEMPORARY_STATUSES:
+                return response
+            time.sleep(delay)
+        return self._send_once(request)
+
+    def _send_once(self, request: requests.PreparedRequest) -> requests.Response:
         url, options = request.url or "", self._policy.options
         origin, _addresses = self._policy.check(url)
         if origin in self._unreachable:
@@ -106,6 +109,8 @@ class GuardedAdapter(HTTPAdapter):
         except requests.exceptions.SSLError as error:
             message = f"TLS failed for {origin.host}; set SSL_CERT_FILE to trust a private CA"
             raise FetchError(message) from error
+        except requests.exceptions.ProxyError as error:
+            raise UnreachableError(f"cannot connect to {origin.host} through the proxy") from error
         except (OSError, urllib3.exceptions.HTTPError) as error:
             cause = getattr(next(iter(error.args), None), "reason", error)
             if isinstance(cause, urllib3.exceptions.ReadTimeoutError | TimeoutError):
@@ -131,6 +136,8 @@ def _find_ca_bundle() -> str | None:
 
 
 def _read_body(response: requests.Response, deadline: float) -> bytes:
+    if response.status_code != requests.codes.ok:
+        return b""
     body = bytearray()
     # Some servers declare a .tgz as gzip-encoded, but its digest is that of the compressed file.
     decode = response.request.headers.get("Accept-Encoding") != "identity"
@@ -150,5 +157,8 @@ def require_success(response: requests.Response) -> requests.Response:
         return response
     message = f"{urllib3.util.parse_url(response.url).host} returned HTTP {status}"
     if status in (requests.codes.unauthorized, requests.codes.forbidden):
-        raise FetchError(f"{message}; check your credentials")
+        # Registries also answer this way if the repository does not exist.
+        raise FetchError(f"{message}; check the URL and your credentials")
+    if status in _TEMPORARY_STATUSES:
+        raise UnreachableError(message)
     raise (NotFoundError if status == requests.codes.not_found else FetchError)(message)

@@ -24,7 +24,7 @@ class Job(NamedTuple):
     policy: UrlPolicy
     session: requests.Session
     read_shared: Callable[[str], bytes]
-    """Downloads a URL at most once in a run."""
+    """Downloads a URL once for all the jobs that need it."""
     root: Path
     """The checked repository, from which no program is run."""
     scratch: Path

@@ -5,12 +5,11 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from urllib.parse import urljoin
 
 import requests
-from oras.auth import get_auth_backend
-from oras.logger import logger
 
 from qoslint.core.fields import get_field, get_str, iter_mappings, iter_strings
 from qoslint.render.download.archives import extract_tgz, verify_digest
@@ -18,7 +17,7 @@ from qoslint.render.download.credentials import find_registry_login
 from qoslint.render.download.errors import FetchError, NotFoundError
 from qoslint.render.download.http import require_success
 from qoslint.render.download.job import EXACT_VERSION, Download, Job, select_version
-from qoslint.render.download.policy import parse_origin
+from qoslint.render.download.policy import Origin, parse_origin
 
 _CHART_CONFIG = "application/vnd.cncf.helm.config.v1+json"
 _CHART_LAYER = "application/vnd.cncf.helm.chart.content.v1.tar+gzip"
@@ -31,11 +30,9 @@ _TAG = re.compile(r"\w[\w.-]{0,127}", re.ASCII)
 _REPOSITORY = re.compile(r"(oci|https?)://([^/]+)((?:/\w[\w.-]*)+)", re.ASCII)
 _MAX_TAG_PAGES = 200
 
-logger.log_handler.clear()  # Failures are reported as findings.
-
 
 class _Repository:
-    """A repository in a registry. ORAS authenticates; its own client retries for minutes."""
+    """A repository in a registry, which can redirect to another one with its own tokens."""
 
     def __init__(self, job: Job) -> None:
         match = _REPOSITORY.fullmatch(job.source.url)
@@ -45,35 +42,42 @@ class _Repository:
         self._job = job
         self._host = "registry-1.docker.io" if host in ("docker.io", "index.docker.io") else host
         self._base = f"{'http' if scheme == 'http' else 'https'}://{self._host}/v2{path}/"
-        self._headers = {"Accept": _MANIFEST_TYPES, "Accept-Encoding": "identity"}
+        self._scope = f"repository:{path[1:]}:pull"
+        self._authorizations: dict[Origin | None, str] = {}
 
     def get(self, path: str) -> requests.Response:
-        url = urljoin(self._base, path)
-        if parse_origin(url) != parse_origin(self._base):
-            raise FetchError("the registry links to another host")
-        response = self._job.session.get(url, headers=self._headers)
-        # Only the registry itself may say where to send its credentials.
+        response = self._send(urljoin(self._base, path))
         if response.status_code == requests.codes.unauthorized:
-            is_own = parse_origin(response.url) == parse_origin(url)
-            headers = self._authenticate(response, use_login=is_own and url.startswith("https:"))
-            if is_own:
-                self._headers = headers
-            response = self._job.session.get(response.url, headers=headers)
+            self._authorizations[parse_origin(response.url)] = self._authorize(response)
+            response = self._send(response.url)
         return require_success(response)
 
-    def _authenticate(self, challenge: requests.Response, *, use_login: bool) -> dict[str, str]:
-        headers = {key: value for key, value in self._headers.items() if key != "Authorization"}
-        login = find_registry_login(self._host, self._job.root) if use_login else None
-        is_bearer = re.match(
-            r'(?i:bearer) .*\brealm="http.+"', challenge.headers.get("Www-Authenticate", "")
-        )
-        if login or is_bearer:
-            backend = get_auth_backend("token" if is_bearer else "basic", self._job.session)
-            if login:
-                backend.set_basic_auth(*login)
-            with suppress(AttributeError):  # a malformed challenge or token
-                headers, _ = backend.authenticate_request(challenge, headers)
-        return headers
+    def _send(self, url: str) -> requests.Response:
+        headers = {"Accept": _MANIFEST_TYPES, "Accept-Encoding": "identity"}
+        if authorization := self._authorizations.get(parse_origin(url)):
+            headers["Authorization"] = authorization
+        return self._job.session.get(url, headers=headers)
+
+    def _authorize(self, challenge: requests.Response) -> str:
+        """Return the Authorization header that answers a 401 response, or ""."""
+        # Only the registry itself, over TLS, may say where to send its credentials.
+        is_own = parse_origin(challenge.url) == parse_origin(f"https://{self._host}")
+        login = find_registry_login(self._host, self._job.root) if is_own else ""
+        scheme, _, rest = challenge.headers.get("WWW-Authenticate", "").partition(" ")
+        if scheme.lower() != "bearer":
+            return login
+        fields = requests.utils.parse_dict_header(rest)
+        realm = fields.get("realm") or ""
+        query = {"service": fields.get("service"), "scope": fields.get("scope") or self._scope}
+        get_token = partial(self._job.session.get, realm, params=query)
+        response = None
+        if login and realm.startswith("https://"):
+            response = get_token(headers={"Authorization": login})
+        # Registries reject an expired login even for a public repository.
+        if response is None or not response.ok:
+            response = require_success(get_token())
+        body = response.json()
+        return f"Bearer {get_str(body, 'token') or get_str(body, 'access_token')}"
 
     def get_manifest(self, version: str) -> requests.Response:
         # Tags cannot contain "+", so Helm writes "_".
@@ -85,7 +89,7 @@ class _Repository:
         return response
 
     def iter_versions(self) -> Iterator[str]:
-        path = "tags/list"
+        path = "tags/list?n=1000"  # The default is often 100, and ECR rejects more than 1000.
         for _ in range(_MAX_TAG_PAGES):
             response = self.get(path)
             tags = iter_strings(get_field(response.json(), "tags"))
@@ -125,7 +129,7 @@ def resolve_artifact(job: Job) -> Download:
 def _find_manifest(
     repository: _Repository, ref: str, constraint: str
 ) -> tuple[str, requests.Response]:
-    if EXACT_VERSION.fullmatch(constraint):
+    if _TAG.fullmatch(constraint.replace("+", "_")) and not constraint.endswith(".x"):
         with suppress(NotFoundError):  # The tag may have a "v" or build metadata.
             return constraint, repository.get_manifest(constraint)
     version = ref or select_version(repository.iter_versions(), constraint)

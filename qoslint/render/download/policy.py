@@ -84,6 +84,12 @@ class UrlPolicy:
         """Return whether the user has explicitly allowed a server."""
         return origin.matches(self._allowed)
 
+    def is_listed(self, url: str) -> bool:
+        """Return whether the user has named the server of a URL in any list of hosts."""
+        origin = parse_origin(url)
+        patterns = (*self._allowed, *(self.options.only_hosts or ()))
+        return origin is not None and origin.matches(patterns)
+
     def check(self, url: str) -> tuple[Origin, list[str]]:
         """Return the server of a URL and its verified addresses.
 

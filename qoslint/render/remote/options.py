@@ -7,6 +7,8 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import NamedTuple
 
+from qoslint.render.remote.lock import ResolvedSource
+
 
 class FetchOptions(NamedTuple):
     """The `fetch` section of the configuration, and the related command-line options."""
@@ -15,6 +17,8 @@ class FetchOptions(NamedTuple):
     """Whether to use the network. The configuration cannot set this."""
     locked: bool = False
     skip_invalid_lock: bool = False
+    trusted_lock: tuple[ResolvedSource, ...] | None = None
+    """The only lock entries that a fetch honors, or None to honor all."""
     directory: Path | None = None
     """The cache of fetched sources."""
     mirrors: Mapping[str, str] = MappingProxyType({})

@@ -32,7 +32,7 @@ class HeapLimit(NamedTuple):
     path: FieldPath
     """The argument or variable, relative to the container."""
     setting: str
-    """As written: `-Xmx2g`."""
+    """The flag or variable as written, such as `-Xmx2g`."""
     bytes: int = 0
     millionths: int = 0
 

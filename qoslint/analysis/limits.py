@@ -100,7 +100,7 @@ class Overcommit(NamedTuple):
     """The sum of their memory limits."""
     allocatable: Quantity
     unlimited: int
-    """How many of them have a container without a memory limit."""
+    """The number of pods that have a container without a memory limit."""
 
     @property
     def percent(self) -> int:

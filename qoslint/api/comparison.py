@@ -256,7 +256,7 @@ def _report_omitted_findings(count: int, base: RevisionInput) -> Iterator[Notice
 
 
 def _build_subjects(compared: ComparedRevisions, base: RevisionInput) -> ChangeSubjects:
-    assert compared.head is not None, "what is checked is there"
+    assert compared.head is not None, "the checked paths exist at the head revision"
     comparison, locations = compared.comparison, compared.locations
     changes = tuple(
         replace(
@@ -296,8 +296,8 @@ def _find_chart_bumps(change: WorkloadChange, compared: ComparedRevisions) -> It
     """Yield the workload's charts whose version changed."""
     if change.before is None or change.after is None:
         return
-    assert compared.base is not None, "the workload is at both revisions"
-    assert compared.head is not None, "likewise"
+    assert compared.base is not None, "the workload exists in both revisions"
+    assert compared.head is not None
     rendered = change.after.workload.object.document.source.rendered
     for file in rendered.inputs if rendered else ():
         if file.endswith("Chart.yaml"):

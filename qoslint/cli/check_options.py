@@ -73,7 +73,7 @@ class CheckOptions(NamedTuple):
     sarif_category: str
     fail_on: str
     require_complete: bool
-    fixing: bool
+    fix: bool
     dry_run: bool
     since: str | None
     config_from: str | None
@@ -146,7 +146,7 @@ class CheckOptions(NamedTuple):
 def find_option_conflicts(options: CheckOptions) -> Iterator[str]:
     """Yield an error message for each invalid combination of options."""
     is_piped = _STDIN in options.paths
-    if options.dry_run and not options.fixing:
+    if options.dry_run and not options.fix:
         yield "--dry-run requires --fix"
     if options.dry_run and options.write_baseline:
         yield "--dry-run cannot be used with --write-baseline"
@@ -157,13 +157,13 @@ def find_option_conflicts(options: CheckOptions) -> Iterator[str]:
         yield "--statistics supports only the text and json formats"
     if options.stdin_filename and options.paths != (_STDIN,):
         yield "--stdin-filename requires - as the only PATH"
-    if options.fixing and is_piped:
+    if options.fix and is_piped:
         yield "--fix cannot be used with standard input"
-    if options.cluster and (options.fixing or options.write_baseline):
+    if options.cluster and (options.fix or options.write_baseline):
         yield "--cluster cannot be used with --fix or --write-baseline"
     if options.staged and options.since is not None:
         yield "--staged cannot be used with --since"
-    if options.is_change and (options.fixing or options.write_baseline or is_piped):
+    if options.is_change and (options.fix or options.write_baseline or is_piped):
         option = "--staged" if options.staged else "--since"
         yield f"{option} cannot be used with --fix, --write-baseline or standard input"
     if options.is_change and options.context:

@@ -22,7 +22,7 @@ _SCHEMA_VERSION = 1
 
 
 def read_baseline(name: str, path: Path | None = None) -> Mapping[FindingKey, int]:
-    """Read the accepted count per finding key from `path`, which defaults to `name`.
+    """Read the suppressed count per finding key from `path`, which defaults to `name`.
 
     Raises:
         UsageError: The file does not exist.
@@ -41,11 +41,11 @@ def read_baseline(name: str, path: Path | None = None) -> Mapping[FindingKey, in
 
 def _parse_entries(file: ConfigFile) -> Iterator[tuple[FindingKey, int]]:
     seen: set[FindingKey] = set()
-    for index, entry in enumerate(file.data["accepted"]):
+    for index, entry in enumerate(file.data["findings"]):
         key = FindingKey(entry["rule"], entry["object"], entry["field"])
         if key in seen:
             raise file.error(
-                ("accepted", index), "duplicate entry; merge the entries and add their counts"
+                ("findings", index), "duplicate entry; merge the entries and add their counts"
             )
         seen.add(key)
         yield key, entry.get("count", 1)
@@ -55,8 +55,8 @@ def format_baseline(counts: Mapping[FindingKey, int]) -> str:
     """Serialize a baseline as sorted JSON, one entry per line for readable diffs."""
     ordered = sorted(counts.items(), key=lambda item: (item[0].object, item[0]))
     lines = ",\n".join(f"    {json.dumps(_build_entry(key, count))}" for key, count in ordered)
-    accepted = f"[\n{lines}\n  ]" if lines else "[]"
-    return f'{{\n  "schemaVersion": {_SCHEMA_VERSION},\n  "accepted": {accepted}\n}}\n'
+    findings = f"[\n{lines}\n  ]" if lines else "[]"
+    return f'{{\n  "schemaVersion": {_SCHEMA_VERSION},\n  "findings": {findings}\n}}\n'
 
 
 def _build_entry(key: FindingKey, count: int) -> Mapping[str, object]:

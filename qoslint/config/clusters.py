@@ -46,7 +46,7 @@ def _build_injector_reader(
                 yield get_known()[entry]
             else:
                 hint = format_suggestion(entry, get_known())
-                raise file.field_error(field, f"names the unknown injector {entry!r}{hint}")
+                raise file.field_error(field, f"refers to unknown injector {entry!r}{hint}")
 
     return read_injectors
 
@@ -64,7 +64,7 @@ def _require_unique_injectors(
     names: set[str] = set()
     for index, injector in enumerate(injectors):
         if injector.name in names:
-            raise file.field_error((*path, index), f"repeats the injector name {injector.name!r}")
+            raise file.field_error((*path, index), f"duplicates injector {injector.name!r}")
         names.add(injector.name)
         yield injector
 
@@ -119,7 +119,7 @@ def _require_unique_clusters(
     names: set[str] = set()
     for field, spec in declared:
         if spec.name in names:
-            raise file.field_error(field, f"repeats the cluster name {spec.name!r}")
+            raise file.field_error(field, f"duplicates cluster {spec.name!r}")
         if len(names) == MAX_CLUSTERS:
             raise file.field_error(field, f"defines more than {MAX_CLUSTERS} clusters")
         names.add(spec.name)

@@ -232,7 +232,7 @@ def _parse_commands(file: ConfigFile, clusters: Sequence[ClusterSpec]) -> Iterat
         cluster = entry.get("cluster", "")
         if cluster and clusters[-1].declared and cluster not in destinations:
             hint = format_suggestion(cluster, destinations)
-            raise file.field_error((*field, "cluster"), f"names an unknown cluster{hint}")
+            raise file.field_error((*field, "cluster"), f"refers to an unknown cluster{hint}")
         inputs = [
             file.resolve_path((*field, "inputs", n)) for n in range(len(entry.get("inputs", ())))
         ]
@@ -266,7 +266,7 @@ def _iter_argo_clusters(file: ConfigFile, entries: Iterable[ClusterEntry]) -> It
 
 
 def _add_stdin_and_context(config: Config, project: ProjectInputs) -> Config:
-    """Add stdin and context paths; if all clusters have paths, the latter need stdin."""
+    """Add stdin and context paths. Without stdin, context applies only to detected clusters."""
     if project.stdin is None:
         is_detecting = not config.clusters[-1].declared
         return config._replace(context_paths=project.context_paths) if is_detecting else config

@@ -39,7 +39,7 @@ from qoslint.source.worktree import MANIFEST_SUFFIXES
 
 _SUPPORTED_FORMATS_HINT = (
     "expected a KubeletConfiguration, or a Karpenter, eksctl, kubeadm, k3s, OpenShift, Talos or "
-    "Cluster API file with kubelet settings"
+    "Cluster API file with a kubelet configuration"
 )
 
 

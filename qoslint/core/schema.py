@@ -72,7 +72,7 @@ def _suggest_cli_option(key: str) -> str:
         return ""
     option = _CLI_ONLY_OPTIONS[normalized]
     return (
-        f": give {option} on the command line, in a hook's `args`, or as the input "
+        f": pass {option} on the command line, in a hook's `args`, or as the input "
         f"`{option.strip('-').split()[0]}` of the action"
     )
 

@@ -53,7 +53,7 @@ class RuleSelection(NamedTuple):
     strict: tuple[str, ...] = ()
     """Rules whose findings cannot be suppressed."""
     baseline: Mapping[FindingKey, int] | None = None
-    """The number of accepted findings per key; None without a baseline."""
+    """The number of suppressed findings per key; None without a baseline."""
     baseline_file: str = ""
     """The baseline's file name, for messages."""
 

@@ -10,7 +10,7 @@ from qoslint.render.discovery.result import TargetStatus
 
 
 class TargetEntry(TypedDict):
-    """A target. `reason` says why it was not fully rendered."""
+    """A target. `reason` explains why it was not fully rendered."""
 
     name: str
     entryPoint: str

@@ -93,7 +93,7 @@ class ProposalJson(TypedDict):
 class GuaranteedJson(TypedDict):
     """Proposals, the preferred one first, and injected containers that they cannot change."""
 
-    already: bool
+    alreadyGuaranteed: bool
     oomScoreAdj: int
     injected: list[str]
     edits: list[ProposalJson]
@@ -109,7 +109,7 @@ class GuaranteedProposal(NamedTuple):
 
     @property
     def works(self) -> bool:
-        """Whether the pod is then Guaranteed and, as far as can be known, admitted."""
+        """Whether the edited pod is Guaranteed and not rejected."""
         effective = self.after.effective
         return (
             effective is not None
@@ -123,7 +123,7 @@ def serialize_guaranteed_edits(
 ) -> GuaranteedJson:
     """Serialize the edits that make an admitted pod Guaranteed, with their cost."""
     return {
-        "already": effective.possible_classes == (QOSClass.GUARANTEED,),
+        "alreadyGuaranteed": effective.possible_classes == (QOSClass.GUARANTEED,),
         "oomScoreAdj": GUARANTEED_OOM_SCORE_ADJ,
         "injected": list(_iter_injected_blockers(effective)),
         "edits": [

@@ -98,7 +98,7 @@ class VersionSkewJson(TypedDict):
     """The number of minor versions by which the kubelet trails the API server."""
 
     cluster: str
-    behind: int
+    minorVersions: int
     supported: bool
 
 
@@ -186,7 +186,7 @@ def _serialize_version_skew(
     skew = cluster.minor - kubelet.minor
     return {
         "cluster": str(cluster),
-        "behind": skew,
+        "minorVersions": skew,
         "supported": 0 <= skew <= MAX_KUBELET_SKEW,
     }
 

@@ -316,7 +316,7 @@ class _YamlDecoder:
             )
         value = self._read_value(next_event())
         if self._non_finite is not None and _has_non_finite(value):
-            raise _DecodeError("NaN and the infinities have no JSON value", self._non_finite)
+            raise _DecodeError("NaN and infinity are not valid in JSON", self._non_finite)
         end = next_event()
         self._check_limits(end)
         self._check_trailing_content(end)

@@ -244,7 +244,7 @@ class SkipReason(StrEnum):
     UNREADABLE_DIRECTORY = "directory not readable"
     NOT_REGULAR = "no longer a regular file"
     BROKEN_LINK = "linked to a path that is not in the repository"
-    TOO_MANY_LINKS = "behind too many symbolic links"
+    TOO_MANY_LINKS = "reached through too many symbolic links"
     BINARY = "binary"
     GIT_CRYPT = "encrypted with git-crypt"
     NOT_UTF8 = "not UTF-8 text"

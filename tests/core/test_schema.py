@@ -80,7 +80,7 @@ def test_misspelled_key_gets_suggestion():
 def test_cli_option_in_config_gets_hint():
     hint = "on the command line, in a hook's `args`, or as the input"
     assert collect_errors({"baseline": "known.json", "rules": {"fail_on": "warning"}}) == [
-        f"unknown key 'fail_on' in rules: give --fail-on SEVERITY {hint} `fail-on` of the action",
+        f"unknown key 'fail_on' in rules: pass --fail-on SEVERITY {hint} `fail-on` of the action",
     ]
 
 

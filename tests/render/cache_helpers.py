@@ -113,7 +113,7 @@ def make_cached_runner(repository, directory):
         result = function(inputs.paths, config)
         return result, len(STARTED_COMMANDS)
 
-    run.folder = directory
+    run.directory = directory
     return run
 
 

@@ -34,11 +34,11 @@ spec:
 
 
 def add_ignore_comments(text, marks):
-    """Add the ignore comment at each line number in `marks`: "behind" it or "above" it."""
+    """Add the ignore comment at each line number in `marks`: "after" it or "above" it."""
     lines = text.splitlines()
     for number, position in sorted(marks.items(), reverse=True):
         indent = " " * (len(lines[number - 1]) - len(lines[number - 1].lstrip()))
-        if position == "behind":
+        if position == "after":
             lines[number - 1] += f" {IGNORE_COMMENT}"
         else:
             lines.insert(number - 1, f"{indent}{IGNORE_COMMENT}")

@@ -43,7 +43,7 @@ def test_overridden_infinity_is_accepted():
 
 def test_infinity_is_rejected():
     assert load_error("a:\n  b: .inf\n") == (
-        "NaN and the infinities have no JSON value",
+        "NaN and infinity are not valid in JSON",
         Position(2, 6),
     )
 

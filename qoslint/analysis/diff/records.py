@@ -157,7 +157,7 @@ class RankChange(NamedTuple):
 
     node: str
     pods: int
-    """How many pods are ranked."""
+    """The number of ranked pods."""
     before: RankRange
     after: RankRange
     overtaken: tuple[str, ...]
@@ -168,7 +168,7 @@ class ChartBump(NamedTuple):
     """A chart whose version changed."""
 
     file: str
-    """Its Chart.yaml, or the URL of a remote source."""
+    """The path of Chart.yaml, or the URL of a remote source."""
     name: str
     before: str
     after: str

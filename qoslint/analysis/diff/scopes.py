@@ -48,7 +48,7 @@ class ScopeDiff(NamedTuple):
     before: AdmissionScope
     after: AdmissionScope
     changes: tuple[ScopeChange, ...]
-    """In the order of the older scope, then of the newer."""
+    """Ordered as in the base scope, then as in the head scope."""
     by_name: Mapping[str, tuple[int, ...]]
     """Indexes into `changes`."""
     defaults: tuple[int, ...]

@@ -318,7 +318,7 @@ class UsageRule(NamedTuple):
     default: DefaultUsage
     """The initial usage of all other pods."""
     moved: int
-    """How many counted pods move, cheapest first, until they tie with or pass the pod."""
+    """The number of counted pods that move, cheapest first, until they tie with or pass the pod."""
     total: int | None
     """The total that the other pods then rise or fall to; None if unconstrained."""
 

@@ -89,7 +89,7 @@ class MeasurementNotice(NamedTuple):
 _RANDOM = "[bcdfghjklmnpqrstvwxz2456789]{5}"
 """`staging/src/k8s.io/apimachinery/pkg/util/rand/rand.go String`"""
 _HASH = "[456789bcdf]{1,10}"
-"""`rand.go SafeEncodeString` of a number of 32 bits (`pkg/controller/deployment/sync.go`)."""
+"""`rand.go SafeEncodeString` of a 32-bit number (`pkg/controller/deployment/sync.go`)."""
 _TIME = "(?:[0-9]{8}|[0-9]{10})"
 """Minutes; seconds until v1.20 (`pkg/controller/cronjob/utils.go getJobName`)."""
 _NUMBER = "(?:0|[1-9][0-9]{0,9})"
@@ -152,7 +152,7 @@ class PodOwner(NamedTuple):
 
     @property
     def label(self) -> str:
-        """For messages: `Deployment shop/api`."""
+        """The label for messages: `Deployment shop/api`."""
         return f"{self.kind} {self.namespace}/{self.name}"
 
     @property

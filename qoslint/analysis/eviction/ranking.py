@@ -41,7 +41,7 @@ class GrowthImpact(NamedTuple):
     trigger_usage: int | None
     """The smallest usage that meets the threshold; None if the pod cannot meet it alone."""
     prefix_length: int
-    """How many leading pods of the order may be evicted first, possibly including this one."""
+    """The number of leading pods that may be evicted first, possibly including this one."""
     victim_count: int
     """The same count excluding this pod."""
     position: int
@@ -57,7 +57,7 @@ class BystanderAnalysis(NamedTuple):
     order: tuple[int, ...]
     """Evictable pods in eviction order at baseline usage, as when only daemons grow."""
     above_request_count: int
-    """How many leading pods of `order` exceed their requests at baseline usage."""
+    """The number of leading pods of `order` that exceed their requests at baseline usage."""
     impacts: tuple[GrowthImpact, ...]
     ranks: tuple[int, ...]
     """The 1-based rank of each pod in `order`; tied pods share the lowest one."""

@@ -38,5 +38,5 @@ def _describe_defect(evaluated: EvaluatedSuppression) -> tuple[str, str]:
     if evaluated.used is False:
         return f"for {code} is unused.", "Remove it."
     if not reason:
-        return f"for {code} has no reason.", "Add the reason why the finding is acceptable."
+        return f"for {code} has no reason.", "Add the reason for suppressing the finding."
     return "", ""

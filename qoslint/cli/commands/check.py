@@ -113,7 +113,7 @@ def _explain_unfixed(result: commands.FixResult) -> Iterator[str]:
     for finding, reason in result.skipped.items():
         yield f"not fixed {format_location(finding.location)}: {finding.rule}: {reason}"
     if count := len(result.remaining.report.findings) - len(result.skipped):
-        yield f"No automatic fix for {format_count(count, 'finding')}: no edit is clearly right."
+        yield f"No automatic fix for {format_count(count, 'finding')}: the edit is ambiguous."
 
 
 def _summarize_fixes(findings: Sequence[Finding], file_count: int) -> Iterator[str]:
@@ -181,13 +181,13 @@ _FAIL_LEVELS = ("error", "warning", "note", "never")
     "sonar",
     extensible=True,
 )
-@click.option("--fix", "fixing", is_flag=True, help="Apply safe fixes to the files.")
+@click.option("--fix", is_flag=True, help="Apply safe fixes to the files.")
 @click.option("--dry-run", is_flag=True, help="With --fix, print a diff instead.")
 @click.option("--show-config", is_flag=True, help="Print the effective configuration and exit.")
 @click.option(
     "--since",
     metavar="REF",
-    help="Report only findings that changes since the merge base with REF cause or touch.",
+    help="Report only findings affected by changes since the merge base with REF.",
 )
 @click.option(
     "--staged",
@@ -348,7 +348,7 @@ def _check_working_tree(options: CheckOptions) -> tuple[CheckResult, Report]:
     config = project.config
     options.check_baseline_option(config)
     edited = dict.fromkeys(project.paths, read_stdin()) if options.stdin_filename else {}
-    if options.fixing:
+    if options.fix:
         run_fix = _preview_fixes if options.dry_run else _apply_fixes
         result = run_fix(project.paths, config)
     else:

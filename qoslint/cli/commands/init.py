@@ -21,10 +21,8 @@ from qoslint.core.errors import UsageError
 @click.command("init", cls=GroupedCommand)
 @click.argument("directory", default=".", metavar="[DIR]", shell_complete=complete_directories)
 @load_options("exclude", *RENDERER_OPTIONS)
-@click.option(
-    "--write", "writing", is_flag=True, help="Write .qoslint.yaml unless a configuration exists."
-)
-def command(directory: str, options: Options, writing: bool) -> int:
+@click.option("--write", is_flag=True, help="Write .qoslint.yaml unless a configuration exists.")
+def command(directory: str, options: Options, write: bool) -> int:
     """Generate a .qoslint.yaml for a repository.
 
     Reads the Git repository that contains DIR (default: the current directory) and prints its
@@ -33,12 +31,12 @@ def command(directory: str, options: Options, writing: bool) -> int:
 
     project = find_project([directory])
     target = project.root / CONFIG_FILE_NAME
-    if writing and project.file is not None:
+    if write and project.file is not None:
         raise UsageError(f"{project.file.name} already exists; omit --write to print instead")
     config = configure(project._replace(file=None), load_plugins(), options, project.root)
     with show_progress():
         text = generate_config(config)
-    if not writing:
+    if not write:
         write_output(text)
         return 0
     _create_file(target, text)

@@ -1,4 +1,4 @@
-"""Settings that the files of a repository reveal: versions, nodes, exports and injectors."""
+"""Configuration inferred from a repository's files: versions, nodes, exports and injectors."""
 
 from __future__ import annotations
 

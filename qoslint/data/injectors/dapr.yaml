@@ -10,9 +10,9 @@ sources:
 selection:
   - {inject: false, containers: [daprd]}
   - {inject: true, annotations: ["dapr.io/enabled in (true,True,TRUE,yes,Yes,YES,on,On,ON,y,Y,t,T,1)"]}
-unclear:
+unsupported:
   - annotations: ["dapr.io/inject-pluggable-components in (true,True,TRUE,yes,Yes,YES,on,On,ON,y,Y,t,T,1)"]
-    because: containers of pluggable components are added too
+    reason: containers of pluggable components are added too
 empty: unset
 containers:
   - name: daprd

@@ -18,11 +18,11 @@ selection:
   - {inject: true, annotations: [admission.datadoghq.com/dotnet-lib.version]}
   - {inject: true, annotations: [admission.datadoghq.com/ruby-lib.version]}
   - {inject: true, annotations: [admission.datadoghq.com/php-lib.version]}
-unclear:
+unsupported:
   - &library
     annotations: [admission.datadoghq.com/java-lib.version]
     labels: [admission.datadoghq.com/enabled!=false]
-    because: the Cluster Agent chooses how to inject the APM library
+    reason: the Cluster Agent chooses how to inject the APM library
   - {<<: *library, annotations: [admission.datadoghq.com/js-lib.version]}
   - {<<: *library, annotations: [admission.datadoghq.com/python-lib.version]}
   - {<<: *library, annotations: [admission.datadoghq.com/dotnet-lib.version]}

@@ -7,11 +7,11 @@ sources:
   - https://github.com/GoogleCloudPlatform/gcs-fuse-csi-driver/blob/0b99364a/deploy/base/webhook/deployment.yaml
 selection:
   - {inject: true, annotations: ["gke-gcsfuse/volumes in (true,True,TRUE)"]}
-unclear:
+unsupported:
   - containers: [gke-gcsfuse-sidecar]
-    because: the pod declares its own gke-gcsfuse-sidecar container
+    reason: the pod declares its own gke-gcsfuse-sidecar container
   - annotations: ["gke-gcsfuse/enable-native-sidecar in (false,False,FALSE)"]
-    because: the pod disables the native sidecar
+    reason: the pod disables the native sidecar
 containers:
   - name: gke-gcsfuse-sidecar
     in: initContainers

@@ -21,9 +21,9 @@ selection:
   - {inject: true, namespaceLabels: [istio.io/rev]}
   - {inject: true, labels: [istio.io/rev]}
   - {inject: true, labels: [sidecar.istio.io/inject=true]}
-unclear:
+unsupported:
   - annotations: [inject.istio.io/templates, inject.istio.io/templates!=sidecar]
-    because: inject.istio.io/templates selects a custom template
+    reason: inject.istio.io/templates selects a custom template
 containers:
   - name: istio-init
     in: initContainers

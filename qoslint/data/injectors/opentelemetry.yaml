@@ -28,10 +28,10 @@ selection:
   - {inject: true, annotations: &go [instrumentation.opentelemetry.io/inject-go, "instrumentation.opentelemetry.io/inject-go notin (false,False,FALSE,)"]}
   - {inject: true, annotations: &httpd [instrumentation.opentelemetry.io/inject-apache-httpd, "instrumentation.opentelemetry.io/inject-apache-httpd notin (false,False,FALSE,)"]}
   - {inject: true, annotations: &nginx [instrumentation.opentelemetry.io/inject-nginx, "instrumentation.opentelemetry.io/inject-nginx notin (false,False,FALSE,)"]}
-unclear:
-  - {annotations: *go, because: instrumentation of Go is off unless the operator turns it on}
-  - {annotations: *nginx, because: instrumentation of nginx is off unless the operator turns it on}
-  - {annotations: *httpd, because: the operator adds two init containers for the Apache server}
+unsupported:
+  - {annotations: *go, reason: instrumentation of Go is off unless the operator turns it on}
+  - {annotations: *nginx, reason: instrumentation of nginx is off unless the operator turns it on}
+  - {annotations: *httpd, reason: the operator adds two init containers for the Apache server}
 containers:
   - name: otc-container
     in: initContainers

@@ -12,13 +12,13 @@ selection:
   - {inject: false, labels: [app.kubernetes.io/name=vault-injector]}
   - {inject: false, annotations: [vault.hashicorp.com/agent-inject-status=injected]}
   - {inject: true, annotations: ["vault.hashicorp.com/agent-inject in (1,t,T,TRUE,true,True)"]}
-unclear:
+unsupported:
   - namespaces: [kube-system, kube-public]
-    because: the injector rejects annotated pods in system namespaces
+    reason: the injector rejects annotated pods in system namespaces
   - annotations: [vault.hashicorp.com/agent-json-patch]
-    because: vault.hashicorp.com/agent-json-patch patches the container
+    reason: vault.hashicorp.com/agent-json-patch patches the container
   - annotations: [vault.hashicorp.com/agent-init-json-patch]
-    because: vault.hashicorp.com/agent-init-json-patch patches the container
+    reason: vault.hashicorp.com/agent-init-json-patch patches the container
 empty: unset
 containers:
   - name: vault-agent-init

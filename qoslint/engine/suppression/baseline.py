@@ -1,4 +1,4 @@
-"""Matching against a baseline of accepted, pre-existing findings.
+"""Matching against a baseline of pre-existing findings.
 
 A baseline counts findings by `FindingKey`; occurrences beyond the count are new.
 """

@@ -103,7 +103,7 @@ def _collect_from_rendered(
     first = {document.source.id: document for document in reversed([*documents])}
     for source_id, document in first.items():
         rendered = document.source.rendered
-        assert rendered is not None, "only what was rendered is asked for"
+        assert rendered is not None, "the caller passes only rendered documents"
         file = rendered.source_map.guess_location(LocationQuery(document, (), FieldPart.KEY)).file
         for comment in _scan_comments(document.source.text).comments:
             unknown = Location(file, FILE_START, exact=False)

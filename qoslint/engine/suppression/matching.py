@@ -119,7 +119,7 @@ class ExceptionIndex:
 
     def covers(self, newer: ScopedSuppression) -> bool:
         """Return whether any indexed exception subsumes `newer`."""
-        assert isinstance(newer.scope, PatternScope), "likewise"
+        assert isinstance(newer.scope, PatternScope)
         return any(subsumes(scoped, newer) for scoped in self.find_candidates(newer.scope.pattern))
 
 

@@ -338,13 +338,3 @@ def _read_from_storage(stored: AdmissionOutcome, features: Features) -> Admissio
     ):
         return stored  # unchanged since defaulting
     return stored.with_changes(*set_defaults_pod(pod, features))
-
-
-def read_static_pod(pod: Pod, features: Features) -> AdmissionOutcome:
-    """Default and validate a static pod, which bypasses the admission plugins.
-
-    The kubelet computes the class itself (`pkg/kubelet/config/common.go`).
-    """
-    draft = apply_pod_defaults(pod._replace(static=True), features)
-    classified = draft._replace(qos=compute_pod_qos(draft.pod, features))
-    return classified.with_rejections(_run_validation(classified.pod, features, ()))

@@ -281,7 +281,7 @@ _SlotDefaults: TypeAlias = Mapping[_Slot, str]
 
 
 class LimitRangeOrders(NamedTuple):
-    """Index orders with distinct results, the scope's first; `complete` unless truncated."""
+    """LimitRange orders (as indexes) with distinct results, starting with the declared order."""
 
     orders: tuple[tuple[int, ...], ...]
     complete: bool

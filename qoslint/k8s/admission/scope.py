@@ -69,20 +69,10 @@ class ScopeObjectError:
     path: FieldPath
 
 
-class ScopeInputIndexes(NamedTuple):
-    """For each object in a scope, its index among the input objects of its kind."""
-
-    limit_ranges: tuple[int, ...]
-    priority_classes: tuple[int, ...]
-    runtime_classes: tuple[int, ...]
-    quotas: tuple[int, ...]
-
-
 class LoadedScope(NamedTuple):
-    """A scope, the input indexes of its objects, and the errors of the excluded objects."""
+    """A scope and the errors of the excluded objects."""
 
     scope: AdmissionScope
-    input_indexes: ScopeInputIndexes
     errors: tuple[ScopeObjectError, ...]
 
 
@@ -126,17 +116,9 @@ def load_scope(
         errors,
     )
     scope = AdmissionScope(
-        features,
-        tuple(valid_ranges.values()),
-        tuple(valid_priorities.values()),
-        tuple(valid_runtimes.values()),
-        tuple(valid_quotas.values()),
-        complete,
+        features, valid_ranges, valid_priorities, valid_runtimes, valid_quotas, complete
     )
-    input_indexes = ScopeInputIndexes(
-        tuple(valid_ranges), tuple(valid_priorities), tuple(valid_runtimes), tuple(valid_quotas)
-    )
-    return LoadedScope(scope, input_indexes, tuple(errors))
+    return LoadedScope(scope, tuple(errors))
 
 
 def _load_valid_objects(
@@ -145,9 +127,9 @@ def _load_valid_objects(
     decode: Callable[[object], _T],
     validate: Callable[[_T], Iterator[FieldError]],
     errors: list[ScopeObjectError],
-) -> dict[int, _T]:
-    """Return the valid objects by input index, and append the others' errors to `errors`."""
-    valid: dict[int, _T] = {}
+) -> tuple[_T, ...]:
+    """Return the valid objects, and append the others' errors to `errors`."""
+    valid: list[_T] = []
     for index, data in enumerate(objects):
         try:
             obj = decode(data)
@@ -165,5 +147,5 @@ def _load_valid_objects(
         if problems:
             errors.extend(problems)
         else:
-            valid[index] = obj
-    return valid
+            valid.append(obj)
+    return tuple(valid)

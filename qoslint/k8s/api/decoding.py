@@ -2,7 +2,7 @@
 
 Mirrors `sigs.k8s.io/json` (Go's `encoding/json`): null is the zero value and unknown fields are
 ignored. A value of the wrong type raises `DecodeError`. The messages for wrong types are qoslint's
-own, because Go's name internal types instead of the author's fields.
+own, because Go's messages name internal types instead of manifest fields.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ class DecodeError(ValueError):
 
 
 _Fields: TypeAlias = Mapping[str, object]
-"""The object that a field is read from: `key` names the field, `path` leads to the object."""
+"""A JSON object. Decoders take the `key` of one of its fields and the object's `path`."""
 
 
 def decode_mapping(value: object, path: FieldPath) -> Mapping[str, object]:

@@ -79,7 +79,7 @@ class NodeAllocatable:
     """
 
     capacity: ResourceList
-    """As in the node's status, plus `pid`, which the kubelet does not report."""
+    """The resources in the node's status, plus `pid`, which the kubelet does not report."""
     kube_reserved: ResourceList
     system_reserved: ResourceList
     eviction_reserve: ResourceList
@@ -89,7 +89,7 @@ class NodeAllocatable:
     reservation: ResourceList
     """The sum of the kube, system and eviction reservations, without hugepages."""
     allocatable: ResourceList
-    """As in the node's status, with `pods`."""
+    """The resources in the node's status, with `pods`."""
     enforceable: ResourceList
     """The kubepods cgroup limit: capacity minus kubeReserved and systemReserved.
 

@@ -248,7 +248,7 @@ LIMITED_SWAP = "LimitedSwap"
 class NoSwapReason(StrEnum):
     """A reason why a container cannot swap, in the order that the kubelet checks."""
 
-    GATE = "the gate NodeSwap is off"
+    GATE = "the NodeSwap feature gate is disabled"
     CRITICAL = "its pod is critical"
     CLASS = "its pod is not Burstable"
     NO_MEMORY = "it has no memory request"

@@ -153,10 +153,12 @@ def find_workload(
     ]
     full_names = list(dict.fromkeys(_format_workload_name(workload) for workload, _ in matches))
     if len(full_names) > 1:
-        raise UsageError(f"{name!r} means {len(full_names)} workloads: {_format_names(full_names)}")
+        raise UsageError(
+            f"{name!r} matches {len(full_names)} workloads: {_format_names(full_names)}"
+        )
     if not matches:
         raise UnknownWorkloadError(
-            "there is no workload "
+            "unknown workload "
             f"{name!r}{_suggest_workload(name, [workload for workload, _ in workloads])}"
         )
     return tuple(matches)

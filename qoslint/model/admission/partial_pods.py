@@ -1,4 +1,4 @@
-"""The admission results that hold for a pod that an operator changes in unknown ways."""
+"""Admission results for pods that an operator modifies in unknown ways."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ def find_possible_classes(
 def drop_uncertain_rejections(
     outcome: AdmissionOutcome, gaps: Sequence[ModelGap], scope: AdmissionScope
 ) -> AdmissionOutcome:
-    """Keep the rejections that hold whatever the operator changes.
+    """Keep only the rejections that no operator change can prevent.
 
     Admission becomes unknown if a LimitRange or quota would see the unknown values.
     """

@@ -225,7 +225,7 @@ def _find_injected_container(path: FieldPath, outcome: AdmissionOutcome) -> str:
 
 
 _BLOCKING_SCOPE_KINDS = ("LimitRange", "ResourceQuota")
-_EARLIER_ADMISSION = "admission settings when the Job ran"
+_EARLIER_ADMISSION = "admission configuration when the Job ran"
 _AMBIGUOUS_NAMESPACE = "target namespace"
 
 

@@ -25,7 +25,7 @@ NOT_DEPLOYED = "not-deployed"
 def assign_members(
     specs: Sequence[ClusterSpec], inventory: Inventory
 ) -> Iterator[tuple[ClusterSpec, ClusterMembers]]:
-    """Yield the settings and members of each cluster.
+    """Yield the spec and members of each cluster.
 
     Clusters with `paths` come first. If there is an undeclared spec, the remaining objects form
     detected clusters, which use it unless a declared spec without paths refers to them.

@@ -151,8 +151,8 @@ def parse_injector(profile: Mapping[str, Json]) -> Injector:
             for entry in profile["selection"]
         ),
         unsupported=tuple(
-            UnsupportedInjection(_parse_condition(entry), entry["because"])
-            for entry in profile.get("unclear", ())
+            UnsupportedInjection(_parse_condition(entry), entry["reason"])
+            for entry in profile.get("unsupported", ())
         ),
         containers=tuple(
             _parse_container(entry, ("containers", index))

@@ -24,7 +24,7 @@ from qoslint.model.manifests.objects import CONTAINER_LISTS, KubeObject
 from qoslint.model.manifests.placeholders import has_placeholder
 
 UNKNOWN_CONTAINER = "?"
-"""In the path of a write, containers that are selected other than by name."""
+"""A path segment for containers that are not selected by name."""
 
 _SPEC_PATHS = (("spec", "jobTemplate", *TEMPLATE_SPEC), TEMPLATE_SPEC, POD_SPEC)
 _RELEVANT_FIELDS = frozenset({*POD_ATTRIBUTES, "resources", "overhead"})
@@ -40,7 +40,7 @@ class UnsupportedMutationError(ValueError):
 
 
 class PolicyContext(NamedTuple):
-    """The policy objects of a cluster by group and kind, and whether these are all of them."""
+    """The policy objects of a cluster by group and kind, and whether the set is complete."""
 
     by_kind: Mapping[tuple[str, str], tuple[KubeObject, ...]]
     complete: bool
@@ -78,7 +78,7 @@ class MutatingPolicy(NamedTuple):
 
 
 def compile_writes(policy: MutatingPolicy, writes: Iterable[FieldWrite]) -> list[MutatingPolicy]:
-    """Return the policy once for each PodSpec path that it writes relevant fields of.
+    """Return one policy for each PodSpec path with relevant writes.
 
     It has no assignments if a write is not literal or `writes` raises UnsupportedMutationError.
     """

@@ -274,8 +274,8 @@ class Interpreter:
 
     def call_named(self, items: Value, name: Value) -> Value:
         """Return the list item with the given name."""
-        wanted = name.to_text()
-        return next((v for v in self.list_items(items) if v.get("name").data == wanted), Value())
+        expected = name.to_text()
+        return next((v for v in self.list_items(items) if v.get("name").data == expected), Value())
 
     def call_max(self, left: Value, right: Value) -> Value:
         """Return the larger number."""

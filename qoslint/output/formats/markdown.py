@@ -49,7 +49,7 @@ def _format_report(report: Report, style: Style) -> Iterator[str]:
     yield from take_fitting_lines(_MAX_SUMMARY_LENGTH, items)
     yield ""
     yield from _format_table(omit_summarized_findings(report, style))
-    yield "<details><summary>What was checked</summary>"
+    yield "<details><summary>Coverage</summary>"
     yield ""
     # Markdown is not interpreted inside <pre>.
     yield "<pre>"

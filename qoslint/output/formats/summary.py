@@ -127,7 +127,7 @@ def _format_conclusion(report: Report, style: Style) -> Cell:
     if not _count_checked_pods(report):
         text = ". ".join(filter(None, [_describe_empty_run(report), text]))
     elif not text and _is_incomplete(report):
-        text = "No findings in what was checked"
+        text = "No findings in the checked input"
     elif not text:
         text, role = "No findings", "good"
     remarks = "; ".join(_format_remarks(report, style))

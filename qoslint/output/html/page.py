@@ -46,7 +46,7 @@ _RULES_THAT_QUOTE_INPUT = ("QOS504", "QOS901")
 def render_html(
     document: ExplorerDocument, report: Report, texts: Mapping[str, str], title: str, arguments: str
 ) -> str:
-    """Return the page. `arguments` is the shell text that ends the commands that it suggests."""
+    """Return the page. `arguments` is shell text to append to the suggested commands."""
     data = {
         **document,
         "title": title,

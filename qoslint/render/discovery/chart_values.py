@@ -31,7 +31,7 @@ def render_standalone(
     checkout: Checkout,
     options: RenderOptions,
 ) -> Iterator[RenderResult]:
-    """Render the roots, and each chart among them also with each of its `values-*.yaml`.
+    """Render each root target; render a chart again for each of its `values-*.yaml` files.
 
     A chart that renders with none of these is tried with its `ci/*-values.yaml`. If all clusters
     have paths, only the values files named after one of them are used.

@@ -35,7 +35,7 @@ _GENERIC_NAMES = frozenset(
 
 
 class GraphCluster(NamedTuple):
-    """A cluster, with a phrase that says how it was found."""
+    """A cluster, with the evidence from which it was detected."""
 
     name: str
     evidence: str

@@ -117,7 +117,7 @@ class UnrenderedTarget(NamedTuple):
 
 
 class TargetStatus(NamedTuple):
-    """A target, deployed or not. `failure` says why it was not fully rendered, or is ""."""
+    """A target, deployed or not. `failure` explains why it was not fully rendered, or is ""."""
 
     name: str
     route: Route

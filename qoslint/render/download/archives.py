@@ -36,7 +36,7 @@ def extract_tgz(content: bytes, directory: Path, *, is_chart: bool) -> None:
     if len(unpacked) > MAX_UNPACKED_BYTES:
         raise FetchError(f"the archive unpacks to more than {MAX_UNPACKED_BYTES // MIB} MiB")
     if escaping := extract_tar(unpacked, directory, strip=int(is_chart)):
-        raise FetchError(f"link {escaping[0]!r} leads outside the archive")
+        raise FetchError(f"link {escaping[0]!r} points outside the archive")
     if is_chart and not (directory / "Chart.yaml").is_file():
         raise FetchError("the archive has no Chart.yaml")
 
@@ -56,7 +56,7 @@ def extract_tar(content: bytes, directory: Path, strip: int = 0) -> list[str]:
                 if count + len(directories) >= MAX_MEMBERS or len(names) > MAX_DIRECTORY_DEPTH:
                     raise FetchError("the archive has too many files or directories")
                 if member.name.startswith("/") or ".." in names:
-                    raise FetchError(f"path {member.name!r} leads outside the archive")
+                    raise FetchError(f"path {member.name!r} points outside the archive")
                 name = posixpath.normpath("/".join(filter(None, names[strip:])))
                 if member.isdir() or name == ".":
                     continue

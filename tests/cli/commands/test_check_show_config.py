@@ -100,7 +100,7 @@ OPTIONS = ["--renderer", "none", "--preset", "strict", "--extend", "QOS411", "--
 CHART = "apiVersion: v2\nname: x\nversion: 1.0.0\n"
 FILES = {
     ".git/HEAD": "",
-    "deploy/known.json": '{"schemaVersion": 1, "accepted": []}',
+    "deploy/known.json": '{"schemaVersion": 1, "findings": []}',
     "deploy/apps/a.yaml": "",
     "deploy/exported/b.yaml": "",
     "deploy/clusters/east/c.yaml": "",

@@ -65,10 +65,10 @@ def test_accepts_name_from_pods_table(qoslint, shop):
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (["api"], "'api' means 2 workloads: Pod/other/api, Pod/shop/api"),
-        (["wbe"], "there is no workload 'wbe', did you mean 'Pod/shop/web'?"),
-        (["shop/wbe"], "there is no workload 'shop/wbe', did you mean 'Pod/shop/web'?"),
-        (["Deployment/web"], "there is no workload 'Deployment/web'"),
+        (["api"], "'api' matches 2 workloads: Pod/other/api, Pod/shop/api"),
+        (["wbe"], "unknown workload 'wbe', did you mean 'Pod/shop/web'?"),
+        (["shop/wbe"], "unknown workload 'shop/wbe', did you mean 'Pod/shop/web'?"),
+        (["Deployment/web"], "unknown workload 'Deployment/web'"),
         (["QOS199"], "unknown rule 'QOS199', did you mean 'QOS1"),
         (["qos1033"], "unknown rule 'qos1033', did you mean 'QOS103'"),
         (["QOS103", "app.yaml"], "QOS103 is a rule; PATH, --what-if and --node do not apply"),

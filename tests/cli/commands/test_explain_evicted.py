@@ -175,7 +175,7 @@ def test_container_usage_below_pod_request_is_inconclusive(explain_text, reposit
     [
         (["CrashLoopBackOff"], "cannot parse --evicted: "),
         (["The node was low on resource: \x1b[31mtea."], "expected a kubelet"),
-        ([LOW_MEMORY, "absent"], "there is no workload 'absent'"),
+        ([LOW_MEMORY, "absent"], "unknown workload 'absent'"),
         (["The node had condition: [DiskPressure].", "shop"], "this message has no usage"),
         ([LOW_MEMORY, "--node", "n"], "--evicted cannot be used with --what-if or --node"),
     ],

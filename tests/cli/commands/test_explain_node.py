@@ -308,7 +308,7 @@ def test_shows_only_selected_node(explain_text):
         ),
         (("d", "--usage", "usage.yaml"), "require --node"),
         (("d", "--scenario", "requests"), "require --node"),
-        (("d", "--node", "worker", "--scenario", "leak:e"), "there is no workload 'e'"),
+        (("d", "--node", "worker", "--scenario", "leak:e"), "unknown workload 'e'"),
         (("QOS103", "--node", "worker"), "PATH, --what-if and --node do not apply"),
         ((), "specify a rule, a workload or --evicted MESSAGE"),
     ],

@@ -253,10 +253,10 @@ def test_leaking_pod_uses_its_limit(run_rank):
     ("arguments", "message"),
     [
         (("--node", "nod"), "unknown node profile 'nod', did you mean 'node'?"),
-        (("--scenario", "leak:e"), "there is no workload 'e'"),
+        (("--scenario", "leak:e"), "unknown workload 'e'"),
         (("--scenario", "peek"), "unknown scenario 'peek'"),
         (("--usage", "absent.txt"), "absent.txt"),
-        (("--pod", "e"), "there is no workload 'e'"),
+        (("--pod", "e"), "unknown workload 'e'"),
     ],
 )
 def test_invalid_argument_gives_usage_error(run_rank, arguments, message):

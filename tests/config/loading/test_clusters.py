@@ -208,9 +208,7 @@ def test_rejects_feature_gate_with_disabled_dependency(repository):
 def test_rejects_duplicate_cluster_name(repository):
     repository.make_dirs("clusters/a")
     text = "clusters:\n- name: a\n  paths: [.]\n- each: clusters/*\n"
-    assert repository.load_error(text) == (
-        ".qoslint.yaml:4: clusters[1] repeats the cluster name 'a'"
-    )
+    assert repository.load_error(text) == (".qoslint.yaml:4: clusters[1] duplicates cluster 'a'")
 
 
 def test_limits_number_of_clusters(repository, monkeypatch):

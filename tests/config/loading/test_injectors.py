@@ -47,12 +47,12 @@ def test_injectors_add_no_notice(repository):
     [
         (
             ["linkerd", "isto"],
-            "3: injectors[1] names the unknown injector 'isto', did you mean 'istio'?",
+            "3: injectors[1] refers to unknown injector 'isto', did you mean 'istio'?",
         ),
-        (["istio", "istio"], "3: injectors[1] repeats the injector name 'istio'"),
+        (["istio", "istio"], "3: injectors[1] duplicates injector 'istio'"),
         (
             ["istio", make_profile(name="istio")],
-            "3: injectors[1] repeats the injector name 'istio'",
+            "3: injectors[1] duplicates injector 'istio'",
         ),
         ([make_profile(selction="[]")], "unknown key 'selction' in injectors[0]"),
         (["{name: a, containers: []}"], "2: missing key 'selection' in injectors[0]"),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from qoslint.k8s.admission.chain import admit_pod, get_admission_warnings, read_static_pod
+from qoslint.k8s.admission.chain import admit_pod, get_admission_warnings
 from qoslint.k8s.admission.scope import AdmissionScope, load_scope
 from qoslint.k8s.api.admission_outcome import (
     AdmissionCause,
@@ -193,20 +193,10 @@ def test_invalid_scope_objects_are_excluded_and_reported():
     bad = {"metadata": {"name": "b"}, "value": 2 * 10**9}
     loaded = load_scope(resolve_features("1.36"), priority_classes=[bad, HIGH, {"value": "1"}])
     assert [item.name for item in loaded.scope.priority_classes] == ["high"]
-    assert loaded.input_indexes.priority_classes == (1,)
     assert [(error.index, error.stage, error.path) for error in loaded.errors] == [
         (0, AdmissionStage.VALIDATION, ("value",)),
         (2, AdmissionStage.DECODE, ("value",)),
     ]
-
-
-def test_a_static_pod_is_defaulted_but_not_admitted():
-    spec = make_pod_spec({"limits": CPU_AND_MEMORY}, priorityClassName="x", overhead={"cpu": "1"})
-    outcome = read_static_pod(decode_pod_spec(spec), resolve_features("1.36"))
-    assert outcome.admitted
-    assert outcome.qos is QOSClass.GUARANTEED
-    assert outcome.pod.priority is None
-    assert outcome.pod.static
 
 
 def format_pod_level_resources(outcome):

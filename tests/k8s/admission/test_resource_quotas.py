@@ -161,7 +161,8 @@ def test_quota_applies_only_to_pods_in_scope(scope, fields, matches):
 def test_invalid_quota_is_excluded_and_reported(spec, message):
     bad = {"metadata": {"name": "q"}, "spec": spec}
     loaded = load_scope(resolve_features("1.36"), quotas=[bad, make_quota({"pods": "1"})])
-    assert loaded.input_indexes.quotas == (1,)
+    assert len(loaded.scope.quotas) == 1
+    assert {error.index for error in loaded.errors} == {0}
     assert loaded.errors[0].message.startswith(message)
 
 

@@ -214,7 +214,7 @@ def read_markdown(text: str):
     blocks = [token for token in tokens if token.type == "html_block"]
     assert [token.content.split("\n")[0] for token in blocks] == [
         "<!-- qoslint -->",
-        "<details><summary>What was checked</summary>",
+        "<details><summary>Coverage</summary>",
         "<pre>",
         "</details>",
     ]

@@ -80,7 +80,7 @@ def test_file_in_no_cluster_is_named(repository, name):
 def test_unsupported_tool_is_not_a_clean_run(repository):
     report = repository.write({"pod.yaml": POD, "app.jsonnet": "{}"}).check()
     assert render(report, "concise").startswith("Not checked: app.jsonnet")
-    assert render(report).endswith("No findings in what was checked\n")
+    assert render(report).endswith("No findings in the checked input\n")
 
 
 def test_clean_run_with_notices_is_three_lines(repository):

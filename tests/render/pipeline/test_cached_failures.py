@@ -47,7 +47,7 @@ def test_failure_that_quotes_value_is_not_cached(repository, run, quoted):
     second, started = run()
     assert second == first
     assert started > 0
-    cached = b"".join(file.read_bytes() for file in run.folder.iterdir())
+    cached = b"".join(file.read_bytes() for file in run.directory.iterdir())
     assert b"no luck" not in cached
 
 

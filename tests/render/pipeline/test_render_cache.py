@@ -47,7 +47,7 @@ def test_uncached_locations_are_found_after_cache_hit(repository, run):
     repository.write({**CHART, **OVERLAY})
     run()
     after_a_check, _ = run(compute_facts)
-    for file in run.folder.iterdir():
+    for file in run.directory.iterdir():
         file.unlink()
     assert run(compute_facts)[0] == after_a_check
 
@@ -56,7 +56,7 @@ def test_secret_and_config_map_data_is_not_cached(repository, run):
     repository.write({**CHART, **OVERLAY})
     assert_second_run_is_cached(run)
     run(compute_facts)
-    cached = b"".join(file.read_bytes() for file in run.folder.iterdir())
+    cached = b"".join(file.read_bytes() for file in run.directory.iterdir())
     assert b"Deployment" in cached
     encoded = base64.b64encode(CANARY.encode())
     for word in (CANARY.encode(), encoded, base64.b64encode(encoded)):
@@ -72,7 +72,7 @@ def test_output_that_repeats_secret_is_not_cached(repository, run):
     second, started = run()
     assert second == first
     assert started > 0
-    assert all(CANARY.encode() not in file.read_bytes() for file in run.folder.iterdir())
+    assert all(CANARY.encode() not in file.read_bytes() for file in run.directory.iterdir())
 
 
 @pytest.mark.parametrize(
@@ -94,7 +94,7 @@ def test_secret_is_detected_in_any_encoding(repository, run, image):
     second, started = run()
     assert second == first
     assert started > 0
-    cached = b"".join(file.read_bytes() for file in run.folder.iterdir())
+    cached = b"".join(file.read_bytes() for file in run.directory.iterdir())
     assert CANARY.encode() not in cached
     assert base64.b64encode(CANARY.encode())[:-4] not in cached
 
@@ -116,7 +116,7 @@ def test_changed_input_invalidates_cache(repository, run, file, old, new):
     path.write_text(path.read_text().replace(old, new))
     changed, started = run()
     assert started > 0
-    for cached in run.folder.iterdir():
+    for cached in run.directory.iterdir():
         cached.unlink()
     assert run()[0] == changed
 
@@ -139,13 +139,13 @@ def test_kubernetes_version_invalidates_cache(repository, run):
 def test_corrupt_entries_are_replaced(repository, run, contents):
     repository.write({**CHART, **OVERLAY})
     first, _ = run()
-    files = sorted(run.folder.iterdir())
+    files = sorted(run.directory.iterdir())
     for file, content in zip(files, itertools.cycle(contents), strict=False):
         file.write_bytes(content)
     second, started = run()
     assert second == first
     assert started > 0
-    assert sorted(run.folder.iterdir()) == files
+    assert sorted(run.directory.iterdir()) == files
     assert run() == (first, 0)
 
 
@@ -208,7 +208,7 @@ def test_referenced_config_map_is_rendered_again_and_not_cached(repository, run)
     assert second == first
     assert "150m" in json.dumps(first[0])
     assert started == 1  # only the kustomization with the ConfigMap
-    assert all(CANARY.encode() not in file.read_bytes() for file in run.folder.iterdir())
+    assert all(CANARY.encode() not in file.read_bytes() for file in run.directory.iterdir())
 
 
 RELEASE = """\
@@ -241,7 +241,7 @@ def test_release_with_secret_values_is_not_cached(repository, run):
     second, started = run()
     assert second == first
     assert started > 0
-    assert all(CANARY.encode() not in file.read_bytes() for file in run.folder.iterdir())
+    assert all(CANARY.encode() not in file.read_bytes() for file in run.directory.iterdir())
 
 
 def test_post_rendered_output_is_cached(repository, run):

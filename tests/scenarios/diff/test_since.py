@@ -250,7 +250,7 @@ def test_renamed_cluster_does_not_make_findings_new(history):
 
 @pytest.mark.slow
 def test_change_cannot_extend_baseline(history):
-    history.commit({"api.yaml": API, "known.json": '{"schemaVersion": 1, "accepted": []}\n'})
+    history.commit({"api.yaml": API, "known.json": '{"schemaVersion": 1, "findings": []}\n'})
     history.commit({"new.yaml": BARE.replace("NAME", "new")})
     history.run("check", "--write-baseline", "known.json")
     history.commit({})
@@ -312,7 +312,7 @@ def test_config_missing_from_both_revisions_is_an_error(history):
 
 def test_change_can_fix_invalid_config_and_baseline(history):
     history.commit({"api.yaml": API, "ci.yaml": "rules: 1\n", "known.json": "[]\n"})
-    history.commit({"ci.yaml": "rules: {}\n", "known.json": '{"schemaVersion": 1, "accepted": []}'})
+    history.commit({"ci.yaml": "rules: {}\n", "known.json": '{"schemaVersion": 1, "findings": []}'})
     findings, _ = check_since(history, "HEAD~1", "--config", "ci.yaml", "--baseline", "known.json")
     assert findings == []
 

@@ -62,7 +62,7 @@ def read_baseline(repository):
         data = json.loads((repository.root / BASELINE).read_text("utf-8"))
         assert list(validate_json(data, "baseline")) == []
         return {
-            (entry["object"], entry["field"]): entry.get("count", 1) for entry in data["accepted"]
+            (entry["object"], entry["field"]): entry.get("count", 1) for entry in data["findings"]
         }
 
     return read
@@ -254,10 +254,10 @@ def test_baseline_can_cover_unused_suppression(run_check, read_baseline):
     [
         ("{", f"{BASELINE}:1: "),
         ("[]", f"{BASELINE}:1: "),
-        ('{"schemaVersion": 2, "accepted": []}', f"{BASELINE}:1: "),
-        ('{"schemaVersion": 1, "accepted": [{"rule": "QOS103"}]}', f"{BASELINE}:1: "),
+        ('{"schemaVersion": 2, "findings": []}', f"{BASELINE}:1: "),
+        ('{"schemaVersion": 1, "findings": [{"rule": "QOS103"}]}', f"{BASELINE}:1: "),
         (
-            '{"schemaVersion": 1,\n "accepted": [\n'
+            '{"schemaVersion": 1,\n "findings": [\n'
             '{"rule": "QOS103", "object": "Pod a/b", "field": ""},\n'
             '{"rule": "QOS103", "object": "Pod a/b", "field": ""}]}',
             f"{BASELINE}:4: duplicate entry",

@@ -13,7 +13,7 @@ from tests.scenarios.suppression_helpers import (
 BOTH = ["QOS701 a.yaml:17", "QOS701 a.yaml:22"]
 
 
-@pytest.mark.parametrize("position", ["behind", "above"])
+@pytest.mark.parametrize("position", ["after", "above"])
 @pytest.mark.parametrize(
     ("line", "remaining"),
     [
@@ -38,7 +38,7 @@ def test_comment_covers_its_line_and_block(check_files, line, remaining, positio
 
 @pytest.mark.parametrize("line", [3, 4, 7, 14, 20])
 def test_reports_misplaced_comment_as_unused(check_files, line):
-    reported, _ = check_files({"a.yaml": add_ignore_comments(make_deployment(), {line: "behind"})})
+    reported, _ = check_files({"a.yaml": add_ignore_comments(make_deployment(), {line: "after"})})
     expected = {"QOS701 a.yaml:17", "QOS701 a.yaml:22", f"QOS903 a.yaml:{line}"}
     if line == 20:  # the resources of the second container
         expected -= {"QOS701 a.yaml:22", "QOS903 a.yaml:20"}
@@ -156,9 +156,7 @@ def test_ignores_other_qoslint_comments(check_files):
 
 
 def test_duplicate_comment_is_unused(check_files):
-    text = f"    {IGNORE_COMMENT}\n".lstrip() + add_ignore_comments(
-        make_deployment(), {1: "behind"}
-    )
+    text = f"    {IGNORE_COMMENT}\n".lstrip() + add_ignore_comments(make_deployment(), {1: "after"})
     reported, suppressed = check_files({"a.yaml": text})
     assert reported == ["QOS903 a.yaml:2"]
     assert suppressed == ["comment", "comment"]

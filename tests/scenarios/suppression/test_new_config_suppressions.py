@@ -41,7 +41,7 @@ def test_reports_new_baseline_entries_at_first_line(history, list_new_suppressio
 
 def test_ignores_move_from_comment_to_baseline(history, list_new_suppressions):
     history.commit(
-        {".qoslint.yaml": RULES, "a.yaml": add_ignore_comments(make_deployment(), {1: "behind"})}
+        {".qoslint.yaml": RULES, "a.yaml": add_ignore_comments(make_deployment(), {1: "after"})}
     )
     history.commit({"a.yaml": make_deployment()})
     history.run("check", "--write-baseline", "known.json")
@@ -124,7 +124,7 @@ def test_reports_deleted_config_at_hidden_finding(history, list_new_suppressions
 
 
 def test_reports_rule_that_is_no_longer_strict(history, list_new_suppressions):
-    text = add_ignore_comments(make_deployment(), {1: "behind"})
+    text = add_ignore_comments(make_deployment(), {1: "after"})
     history.commit({".qoslint.yaml": f"{RULES_PREFIX}  strict: [QOS701]\n", "a.yaml": text})
     history.commit({".qoslint.yaml": RULES})
     ((file, line, message),) = list_new_suppressions()
@@ -147,36 +147,36 @@ def test_reports_option_change_only_if_it_hides_findings(history, list_new_suppr
 def test_ignores_comment_for_strict_rule(history, list_new_suppressions):
     config = f"{RULES_PREFIX}  strict: [QOS701]\n"
     history.commit({".qoslint.yaml": config, "a.yaml": make_deployment()})
-    history.commit({"a.yaml": add_ignore_comments(make_deployment(), {17: "behind"})})
+    history.commit({"a.yaml": add_ignore_comments(make_deployment(), {17: "after"})})
     assert list_new_suppressions() == []
 
 
 BYPASS_ATTEMPTS = [
     {
-        "a.yaml": add_ignore_comments(make_deployment(), {17: "behind"}).replace(
+        "a.yaml": add_ignore_comments(make_deployment(), {17: "after"}).replace(
             "[QOS701", "[QOS701, QOS007"
         )
     },
     {
-        "a.yaml": add_ignore_comments(make_deployment(), {17: "behind"}).replace(
+        "a.yaml": add_ignore_comments(make_deployment(), {17: "after"}).replace(
             "[QOS701", "[QOS0, QOS701"
         )
     },
     {
         "a.yaml": make_annotated_deployment(
-            "QOS007 known", text=add_ignore_comments(make_deployment(), {17: "behind"})
+            "QOS007 known", text=add_ignore_comments(make_deployment(), {17: "after"})
         )
     },
     {
-        "a.yaml": add_ignore_comments(make_deployment(), {17: "behind"}),
+        "a.yaml": add_ignore_comments(make_deployment(), {17: "after"}),
         ".qoslint.yaml": make_exceptions_config(make_exception("*", rule="QOS007")),
     },
     {
-        "a.yaml": add_ignore_comments(make_deployment(), {17: "behind"}),
+        "a.yaml": add_ignore_comments(make_deployment(), {17: "after"}),
         ".qoslint.yaml": f"{RULES_PREFIX}  ignore: [QOS007]\n",
     },
     {
-        "a.yaml": add_ignore_comments(make_deployment(), {17: "behind"}),
+        "a.yaml": add_ignore_comments(make_deployment(), {17: "after"}),
         ".qoslint.yaml": "rules: {select: [QOS701, QOS903]}\n",
     },
 ]
@@ -196,14 +196,14 @@ def test_baseline_cannot_suppress_qos007(history, list_new_suppressions):
         {"object": obj, "rule": "QOS007", "field": ""}
         for obj in ("a.yaml", "the change", "known.json", "Deployment shop/web")
     ]
-    baseline = json.dumps({"schemaVersion": 1, "accepted": entries})
+    baseline = json.dumps({"schemaVersion": 1, "findings": entries})
     history.commit({".qoslint.yaml": RULES, "a.yaml": make_deployment(), "known.json": baseline})
-    history.commit({"a.yaml": add_ignore_comments(make_deployment(), {17: "behind"})})
+    history.commit({"a.yaml": add_ignore_comments(make_deployment(), {17: "after"})})
     assert len(list_new_suppressions("--baseline", "known.json")) == 1
 
 
 def test_reports_comment_that_targets_qos007(history):
-    text = add_ignore_comments(make_deployment(), {17: "behind"}).replace("[QOS701", "[QOS007")
+    text = add_ignore_comments(make_deployment(), {17: "after"}).replace("[QOS701", "[QOS007")
     history.commit({".qoslint.yaml": RULES, "a.yaml": text})
     report = json.loads(history.run("check", "--format", "json").stdout)
     assert "Suppression comment has no effect: QOS007 cannot be suppressed this way." in {
@@ -243,7 +243,7 @@ def test_explicit_config_is_compared_with_its_base_version(history, list_new_sup
 
 def test_reports_staged_suppressions(history):
     history.commit({".qoslint.yaml": RULES, "a.yaml": make_deployment()})
-    history.repository.write({"a.yaml": add_ignore_comments(make_deployment(), {17: "behind"})})
+    history.repository.write({"a.yaml": add_ignore_comments(make_deployment(), {17: "after"})})
     history.git("add", "--all")
     result = history.run("check", "--staged", "--format", "json")
     assert "QOS007" in {finding["rule"] for finding in json.loads(result.stdout)["findings"]}
@@ -251,7 +251,7 @@ def test_reports_staged_suppressions(history):
 
 def test_severity_defaults_to_warning_and_is_configurable(history):
     history.commit({".qoslint.yaml": RULES, "a.yaml": make_deployment()})
-    history.commit({"a.yaml": add_ignore_comments(make_deployment(), {1: "behind"})})
+    history.commit({"a.yaml": add_ignore_comments(make_deployment(), {1: "after"})})
     since = ("check", "--since", "HEAD~1")
     assert history.status(*since) == 0
     assert history.status(*since, "--fail-on", "warning") == 1
@@ -261,14 +261,14 @@ def test_severity_defaults_to_warning_and_is_configurable(history):
             "a.yaml": make_deployment(),
         }
     )
-    history.commit({"a.yaml": add_ignore_comments(make_deployment(), {1: "behind"})})
+    history.commit({"a.yaml": add_ignore_comments(make_deployment(), {1: "after"})})
     assert history.status(*since) == 1
 
 
 @pytest.mark.parametrize("output_format", ["sarif", "text", "markdown", "github"])
 def test_formats_include_qos007(history, output_format):
     history.commit({".qoslint.yaml": RULES, "a.yaml": make_deployment()})
-    history.commit({"a.yaml": add_ignore_comments(make_deployment(), {1: "behind"})})
+    history.commit({"a.yaml": add_ignore_comments(make_deployment(), {1: "after"})})
     result = history.run("check", "--since", "HEAD~1", "--format", output_format)
     assert result.exit_code == 0, result.output
     assert "QOS007" in result.stdout

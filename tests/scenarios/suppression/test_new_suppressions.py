@@ -15,7 +15,7 @@ from tests.scenarios.suppression_helpers import IGNORE_COMMENT, add_ignore_comme
 
 def test_reports_new_comment_with_finding_and_reason(history, list_new_suppressions):
     history.commit({".qoslint.yaml": RULES, "a.yaml": make_deployment()})
-    history.commit({"a.yaml": add_ignore_comments(make_deployment(), {17: "behind"})})
+    history.commit({"a.yaml": add_ignore_comments(make_deployment(), {17: "after"})})
     ((file, line, message),) = list_new_suppressions()
     assert (file, line) == ("a.yaml", 17)
     assert message.startswith(
@@ -39,14 +39,14 @@ def test_reports_comment_once_with_count(history, list_new_suppressions):
 
 def test_reports_comment_in_new_file(history, list_new_suppressions):
     history.commit({".qoslint.yaml": RULES, "b.yaml": "a: 1\n"})
-    history.commit({"a.yaml": add_ignore_comments(make_deployment(), {17: "behind"})})
+    history.commit({"a.yaml": add_ignore_comments(make_deployment(), {17: "after"})})
     assert [finding[:2] for finding in list_new_suppressions()] == [("a.yaml", 17)]
 
 
 def test_ignores_unused_comment(history, list_new_suppressions):
     valid = make_deployment().replace(": 400", ": 400Mi")
     history.commit({".qoslint.yaml": RULES, "a.yaml": valid})
-    history.commit({"a.yaml": add_ignore_comments(valid, {17: "behind"})})
+    history.commit({"a.yaml": add_ignore_comments(valid, {17: "after"})})
     assert list_new_suppressions() == []
 
 
@@ -75,7 +75,7 @@ def test_ignores_unused_comment(history, list_new_suppressions):
     ],
 )
 def test_ignores_previously_suppressed_finding(history, list_new_suppressions, edit):
-    text = add_ignore_comments(make_deployment(), {17: "behind"})
+    text = add_ignore_comments(make_deployment(), {17: "after"})
     history.commit({".qoslint.yaml": RULES, "a.yaml": text})
     files = edit(text)
     history.commit(files, *(["a.yaml"] if "a.yaml" not in files else []))
@@ -83,7 +83,7 @@ def test_ignores_previously_suppressed_finding(history, list_new_suppressions, e
 
 
 def test_existing_comment_covers_new_finding_in_its_block(history, list_new_suppressions):
-    text = add_ignore_comments(make_deployment(), {12: "behind"})
+    text = add_ignore_comments(make_deployment(), {12: "after"})
     history.commit({".qoslint.yaml": RULES, "a.yaml": text.replace("memory: 400", "cpu: 1", 1)})
     history.commit({"a.yaml": text})
     assert list_new_suppressions() == []
@@ -91,9 +91,9 @@ def test_existing_comment_covers_new_finding_in_its_block(history, list_new_supp
 
 def test_comment_moved_to_other_container_is_new(history, list_new_suppressions):
     history.commit(
-        {".qoslint.yaml": RULES, "a.yaml": add_ignore_comments(make_deployment(), {17: "behind"})}
+        {".qoslint.yaml": RULES, "a.yaml": add_ignore_comments(make_deployment(), {17: "after"})}
     )
-    history.commit({"a.yaml": add_ignore_comments(make_deployment(), {22: "behind"})})
+    history.commit({"a.yaml": add_ignore_comments(make_deployment(), {22: "after"})})
     assert [finding[:2] for finding in list_new_suppressions()] == [("a.yaml", 22)]
 
 
@@ -106,7 +106,7 @@ def test_comment_above_changed_line_is_new(history, list_new_suppressions):
 
 def test_reports_only_added_code(history, list_new_suppressions):
     config = RULES.replace("QOS701", "QOS701, QOS808")
-    text = add_ignore_comments(make_deployment(), {1: "behind"})
+    text = add_ignore_comments(make_deployment(), {1: "after"})
     history.commit({".qoslint.yaml": config, "a.yaml": text})
     history.commit({"a.yaml": text.replace("[QOS701]", "[QOS808, QOS701]")})
     ((*_, message),) = list_new_suppressions()
@@ -117,7 +117,7 @@ def test_reports_only_added_code(history, list_new_suppressions):
 def test_reports_extended_but_not_shortened_expiry(history, list_new_suppressions):
     def until(day):
         return {
-            "a.yaml": add_ignore_comments(make_deployment(), {1: "behind"}).replace(
+            "a.yaml": add_ignore_comments(make_deployment(), {1: "after"}).replace(
                 "] ", f"] until {day} "
             )
         }

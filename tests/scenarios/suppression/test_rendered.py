@@ -179,14 +179,14 @@ def test_patch_comment_applies(check_files, position):
 @pytest.mark.parametrize("line", [1, 12, 13])
 def test_base_block_comment_covers_patched_field(check_files, line):
     base = add_ignore_comments(
-        make_deployment().replace("memory: 400", "memory: 400Mi"), {line: "behind"}
+        make_deployment().replace("memory: 400", "memory: 400Mi"), {line: "after"}
     )
     assert check_files(make_overlay(base)) == ([], ["comment"])
 
 
 def test_base_line_comment_does_not_cover_patched_value(check_files):
     base = add_ignore_comments(
-        make_deployment().replace("memory: 400", "memory: 400Mi"), {17: "behind"}
+        make_deployment().replace("memory: 400", "memory: 400Mi"), {17: "after"}
     )
     assert check_files(make_overlay(base))[0] == [
         "QOS903 base/a.yaml:17",
@@ -198,7 +198,7 @@ def test_base_line_comment_does_not_cover_patched_value(check_files):
 def test_base_comment_applies_to_every_overlay(check_files, line, remaining):
     files = {
         **BASE,
-        "base/a.yaml": add_ignore_comments(make_deployment(), {line: "behind"}),
+        "base/a.yaml": add_ignore_comments(make_deployment(), {line: "after"}),
         "prod/kustomization.yaml": "resources: [../base]\nnamespace: prod\n",
         "stage/kustomization.yaml": "resources: [../base]\nnamespace: stage\n",
     }
@@ -207,7 +207,7 @@ def test_base_comment_applies_to_every_overlay(check_files, line, remaining):
 
 def test_reports_unused_comment_in_base_or_patch(check_files):
     base = add_ignore_comments(
-        make_deployment().replace("memory: 400", "memory: 400Mi"), {22: "behind"}
+        make_deployment().replace("memory: 400", "memory: 400Mi"), {22: "after"}
     )
     files = make_overlay(base, line=f" {IGNORE_COMMENT}")
     assert check_files(files) == (["QOS903 base/a.yaml:22"], ["comment"])

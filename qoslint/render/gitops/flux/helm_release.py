@@ -218,7 +218,7 @@ _POST_RENDERER_FIELDS = ("patches", "patchesStrategicMerge", "patchesJson6902", 
 
 
 class FluxChartRef(NamedTuple):
-    """The chart that a HelmRelease refers to, and the field that does so."""
+    """The chart of a HelmRelease, and the field that references it."""
 
     source: FluxSourceRef
     chart: str

@@ -139,7 +139,7 @@ def _set_override(overrides: object, merged: object, key: FieldPath, value: obje
         get_at_path(overrides, (step,)), get_at_path(merged, (step,)), rest, value
     )
     if isinstance(step, int):
-        assert isinstance(overrides, list), "keys lead through what the values hold"
+        assert isinstance(overrides, list), "an index in a key refers to a list"
         return [*overrides[:step], child, *overrides[step + 1 :]]
     return {**(overrides if isinstance(overrides, dict) else {}), step: child}
 

@@ -11,7 +11,7 @@ concurrency:
   cancel-in-progress: true
 jobs:
   qoslint:
-    name: qoslint of ${{ matrix.folder }}
+    name: qoslint of ${{ matrix.directory }}
     runs-on: ubuntu-latest
     permissions:
       contents: read # to check it out
@@ -20,7 +20,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        folder: [payments, search]
+        directory: [payments, search]
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -28,6 +28,6 @@ jobs:
           fetch-depth: 0 # the base of a merge group may be far back
       - uses: OWNER/qoslint@v0.1.0
         with:
-          working-directory: ${{ matrix.folder }}
+          working-directory: ${{ matrix.directory }}
           baseline: qoslint-baseline.json # qoslint check --write-baseline qoslint-baseline.json
-          category: qoslint-${{ matrix.folder }}
+          category: qoslint-${{ matrix.directory }}

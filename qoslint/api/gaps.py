@@ -48,7 +48,7 @@ def _iter_gaps(state: ProjectState) -> Iterator[tuple[Hashable, str]]:
         for path in dict.fromkeys(paths):
             yield (cause, state.read_text(path) or path), f"{path} ({cause})"
     for group in coverage.unchecked:
-        if group.kind == "pod":
+        if group.kind in ("object", "pod"):
             yield from (((group.cause, name), f"{name} ({group.cause})") for name in group.names)
     tool_files = set(files["needs another tool"])
     for notice in state.notices:

@@ -229,10 +229,10 @@ class RuleInfo(NamedTuple):
 
 
 class UncheckedGroup(NamedTuple):
-    """The targets, files or pods that were not checked for one cause."""
+    """The targets, files, objects or pods that were not checked for one cause."""
 
     kind: str
-    """`target`, `file` or `pod`."""
+    """`target`, `file`, `object` or `pod`."""
     cause: str
     names: tuple[str, ...]
     """One name per item; a name repeats if the item is in several clusters."""
@@ -275,6 +275,9 @@ class Coverage(NamedTuple):
             GAP_NOT_UNDERSTOOD: sum(self.not_understood.values()),
             "target not rendered": sum(self.unrendered.values()),
             "workload in no cluster": len(self.unassigned_files),
+            "object without an operator model": sum(
+                len(group.names) for group in self.unchecked if group.kind == "object"
+            ),
             "pod unknown": self.pods.get("unknown", 0),
             "pod of unknown admission": self.admission_unknown,
         }

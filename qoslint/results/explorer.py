@@ -119,7 +119,7 @@ def build_explorer_document(
     get_usage: Callable[[EvaluatedCluster], ClusterMeasurements],
 ) -> ExplorerDocument:
     """Collect the inputs of the report's overview and node explorer."""
-    workloads = (workload for cluster in clusters for workload in cluster.workloads)
+    workloads = (workload for cluster in clusters for workload in cluster.modeled_workloads)
     indexes = {workload: index for index, workload in enumerate(workloads)}
     return {
         "workloads": [row for cluster in clusters for row in _serialize_workloads(cluster)],
@@ -179,7 +179,7 @@ def _serialize_workloads(cluster: EvaluatedCluster) -> Iterator[ExplorerWorkload
         effective = evaluation.effective
         pod = serialize_pod(effective.pod, evaluation.features, _iter_sources(effective))
         pods |= dict.fromkeys(workloads, pod)
-    for workload, row in zip(cluster.workloads, iter_pod_rows([cluster], ()), strict=True):
+    for workload, row in zip(cluster.modeled_workloads, iter_pod_rows([cluster], ()), strict=True):
         yield {
             "cluster": row["cluster"],
             "namespace": row["namespace"],

@@ -56,7 +56,7 @@ def iter_pod_rows(
     """Yield a row for each pod template whose labels match `selector`."""
     for cluster in sorted(clusters, key=lambda item: item.cluster.name):
         evaluations = {evaluation.effective: evaluation for evaluation, _ in cluster.evaluations}
-        for evaluated in cluster.workloads:
+        for evaluated in cluster.modeled_workloads:
             if matches_labels(selector, evaluated.workload.pod_labels):
                 yield _build_row(
                     evaluated, evaluations.get(evaluated.effective) if evaluated.effective else None

@@ -30,6 +30,11 @@ class EvaluatedCluster:
     evaluations: tuple[tuple[PodEvaluation, tuple[EvaluatedWorkload, ...]], ...]
     """Each pod evaluation with the workloads that share it. Omits rejected and unknown pods."""
 
+    @property
+    def modeled_workloads(self) -> tuple[EvaluatedWorkload, ...]:
+        """The workloads that count as pods: all but custom resources without a model."""
+        return tuple(item for item in self.workloads if not item.workload.is_unmodeled)
+
 
 @stage("evaluating pods")
 def evaluate_cluster(cluster: Cluster) -> EvaluatedCluster:

@@ -55,7 +55,7 @@ def compute_coverage(
         and not context.contains(item.object.file)
         and item.content_id() not in contents
     ]
-    pods = Counter(map(get_pod_status, workloads))
+    pods = Counter(get_pod_status(item) for item in workloads if not item.workload.is_unmodeled)
     return Coverage(
         files=discovery.file_count,
         read=len(discovery.read),
@@ -146,17 +146,13 @@ def _group_unchecked_workloads(
     yield UncheckedGroup(
         "file", "in no cluster", files, "Add it to a cluster's `paths`, or exclude it."
     )
-    unmodeled = [
-        item for item in workloads if (pods := item.workload.unknown_pods) and not pods.has_model
-    ]
     yield UncheckedGroup(
-        "pod",
+        "object",
         "no operator model",
-        tuple(item.label for item in unmodeled),
+        tuple(item.label for item in workloads if item.workload.is_unmodeled),
         "Describe the kind under `kinds:` in the configuration, or exclude it.",
     )
-    listed = set(unmodeled)
-    workloads = [item for item in workloads if item not in listed]
+    workloads = [item for item in workloads if not item.workload.is_unmodeled]
     remedy = "Run `qoslint explain NAMESPACE/NAME` to see what is missing."
     unknown = (item.label for item in workloads if get_pod_status(item) == UNKNOWN)
     yield UncheckedGroup("pod", "QoS class unknown", tuple(unknown), remedy)
@@ -186,7 +182,7 @@ def summarize_pods(clusters: Iterable[EvaluatedCluster]) -> Iterator[PodSummary]
             for evaluation, workloads in cluster.evaluations
             for evaluated in workloads
         }
-        for evaluated in cluster.workloads:
+        for evaluated in cluster.modeled_workloads:
             yield _summarize_pod(evaluated, evaluations.get(evaluated))
 
 

@@ -99,6 +99,11 @@ class InventoryItem:
         return has_targets or self.is_namespace or is_scope_object(self.object)
 
     @property
+    def is_unmodeled(self) -> bool:
+        """Whether it is a custom resource without an operator model."""
+        return any(workload.is_unmodeled for workload in self.workloads)
+
+    @property
     def is_namespace(self) -> bool:
         """Whether it is a Namespace."""
         return self.object.kind == "Namespace" and self.object.group == ""

@@ -131,7 +131,7 @@ def infer_variants(
 ) -> Iterator[ClusterMembers]:
     """Yield the members of each inferred cluster, sorted by name."""
     all_items = drop_replaced_by_stdin(candidates, spec.namespace)
-    items = [item for item in all_items if not item.is_namespace]
+    items = [item for item in all_items if _is_cluster_evidence(item)]
     by_key = group_by_key(items, spec.namespace)
     conflicts = {
         key: definitions
@@ -145,6 +145,7 @@ def infer_variants(
         variants = list(_split_environments(spec, index, environments))
     else:
         variants = list(_split_collection(spec, index))
+    variants = _add_unmodeled(spec, index, variants)
     variants.sort(key=lambda members: members.name)
     notices = [
         *_report_split(conflicts, variants),
@@ -153,6 +154,10 @@ def infer_variants(
     ]
     yield variants[0]._replace(notices=tuple(notices))
     yield from variants[1:]
+
+
+def _is_cluster_evidence(item: InventoryItem) -> bool:
+    return not (item.is_namespace or item.is_unmodeled)
 
 
 def _are_environments(
@@ -175,7 +180,7 @@ def _are_environments(
         item.key(spec.namespace)
         for group in groups
         for item in group.items
-        if group.labels and not item.is_namespace
+        if group.labels and _is_cluster_evidence(item)
     ]
     return 2 * sum(key in conflicts for key in keys) >= len(keys)
 
@@ -183,7 +188,7 @@ def _are_environments(
 def _find_maximal_groups(groups: Iterable[LabelGroup]) -> list[LabelGroup]:
     """Return the groups with maximal label sets, at most `MAX_ENVIRONMENTS` + 1."""
     maximal: list[LabelGroup] = []
-    candidates = (group for group in groups if not all(item.is_namespace for item in group.items))
+    candidates = (group for group in groups if any(map(_is_cluster_evidence, group.items)))
     for group in sorted(candidates, key=lambda group: -len(group.labels)):
         if len(maximal) > MAX_ENVIRONMENTS:
             break
@@ -198,7 +203,7 @@ def _split_environments(
     variants = [_collect_members(spec, environment, index) for environment in environments]
     yield from variants
     # A workload that every environment overrides must still be evaluated.
-    workloads = (item for group in index.groups for item in group.items if not item.is_supporting)
+    workloads = (item for group in index.groups for item in group.items if _is_modeled(item))
     assigned = (item for members in variants for item in members.workloads)
     unassigned = _find_missing(spec, workloads, assigned)
     for group in index.groups:
@@ -208,14 +213,35 @@ def _split_environments(
 
 
 def _split_collection(spec: ClusterSpec, index: LabelIndex) -> Iterator[ClusterMembers]:
-    with_pods = [
-        group for group in index.groups if not all(item.is_supporting for item in group.items)
-    ]
+    with_pods = [group for group in index.groups if any(map(_is_modeled, group.items))]
     for group in with_pods or [EMPTY_GROUP]:
         members = _collect_members(spec, group, index)
         group_items = set(group.items)
         assigned = tuple(item for item in members.workloads if item in group_items)
         yield members._replace(workloads=assigned, is_environment=False)
+
+
+def _is_modeled(item: InventoryItem) -> bool:
+    return not (item.is_supporting or item.is_unmodeled)
+
+
+def _add_unmodeled(
+    spec: ClusterSpec, index: LabelIndex, variants: list[ClusterMembers]
+) -> list[ClusterMembers]:
+    """Put the unmodeled custom resources that are in no variant into the default cluster."""
+    missing = _find_missing(
+        spec,
+        (item for group in index.groups for item in group.items if item.is_unmodeled),
+        (item for members in variants for item in (*members.workloads, *members.supporting)),
+    )
+    if not missing:
+        return variants
+    empty = _collect_members(spec, EMPTY_GROUP, index)._replace(workloads=(), is_environment=False)
+    default = next((members for members in variants if members.name == spec.name), empty)
+    return [
+        default._replace(workloads=(*default.workloads, *deduplicate_items(list(missing)))),
+        *(members for members in variants if members is not default),
+    ]
 
 
 def _collect_members(spec: ClusterSpec, group: LabelGroup, index: LabelIndex) -> ClusterMembers:
@@ -298,7 +324,7 @@ def _report_duplicate_workloads(
         key: definitions
         for members in variants
         for key, definitions in group_by_key(members.workloads, spec.namespace).items()
-        if len(definitions) > 1
+        if len(definitions) > 1 and not definitions[0].is_unmodeled
     }
     if duplicates:
         key, items = next(iter(duplicates.items()))

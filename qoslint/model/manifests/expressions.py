@@ -40,6 +40,8 @@ class Value(NamedTuple):
 
     data: Json = None
     path: FieldPath | None = None
+    embedded: tuple[FieldPath, FieldPath] | None = None
+    """For a value parsed from a string field: the field's path, and the path within the string."""
 
     def get(self, key: str | int) -> Value:
         """Return a mapping entry or list item, whose data is None if it is unset."""
@@ -50,6 +52,8 @@ class Value(NamedTuple):
             child = (self.expect(dict, "a mapping") or {}).get(key)
         if isinstance(child, Value):
             return child
+        if self.embedded:
+            return Value(child, embedded=(self.embedded[0], (*self.embedded[1], key)))
         return Value(child, None if self.path is None else (*self.path, key))
 
     def expect(self, expected: type, description: str) -> Json:
@@ -323,8 +327,9 @@ class Interpreter:
         self._spend(len(text) // 20)
         if value.path and has_placeholder(text):
             raise ModelError("contains a placeholder", value)
+        embedded = (value.path, ()) if value.path else None
         try:
-            return Value(load_yaml(text) if text.strip() else None)
+            return Value(load_yaml(text) if text.strip() else None, embedded=embedded)
         except YamlError as error:
             raise ModelError("must be valid YAML", value) from error
 

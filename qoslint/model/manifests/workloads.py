@@ -107,6 +107,11 @@ class Workload:
         return {**self.object.data, _BUILT_PODS: {self.role: self.built.template}}
 
     @property
+    def is_unmodeled(self) -> bool:
+        """Whether the kind has no model, so the object may create any number of pods."""
+        return self.unknown_pods is not None and not self.unknown_pods.has_model
+
+    @property
     def role(self) -> str:
         """The name that distinguishes the pods of an operator, such as `driver`, or empty."""
         return self.built.role if self.built else ""
@@ -193,8 +198,10 @@ def build_operator_workloads(
     try:
         pods = build_pods(obj, kind, find_objects)
     except ModelError as error:
-        path = error.value.path
+        path, inner = error.value.embedded or (error.value.path, ())
         field = format_field_path(path) if path else "a value outside the object"
+        if inner:
+            field = f"{format_field_path(inner)} in {field}"
         if is_caused_by_placeholder(error):
             yield _build_unknown_workload(obj, kind, tags, f"placeholder in {field}")
         else:

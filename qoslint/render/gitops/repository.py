@@ -32,6 +32,8 @@ REMOTES_ADVICE = "map its URL to a local directory under `remotes`"
 
 MAX_TARGETS = 20_000
 _MAX_TOP_ENTRIES = 200
+_FLUX_SYNC_FILE = "flux-system/gotk-sync.yaml"
+"""The file in which `flux bootstrap` records the repository's own URL."""
 _REMOTE_SECTION = re.compile(r'\s*\[\s*remote\s+"[^"]*"\s*\]', re.IGNORECASE)
 _URL = re.compile(r"\s*url\s*=\s*(.*?)\s*", re.IGNORECASE)
 
@@ -253,7 +255,12 @@ def resolve_source_roots(
         key = normalize_repo_url(source)
         original_urls.setdefault(key, source)
         paths.setdefault(key, set()).add(join_under_root(path) or "")
-    origins = [*map(normalize_repo_url, repository.origins)]
+    # The directory that a local clone was made from says nothing about the repository's name.
+    origins = [
+        normalize_repo_url(url)
+        for url in repository.origins
+        if not url.startswith(("/", ".", "file://"))
+    ]
     plausible = {
         key: root
         for key in paths
@@ -289,7 +296,11 @@ def _guess_root(source: str, paths: set[str], repository: LocalRepository) -> st
     """Return the only directory that has the paths. An artifact is often a top-level directory."""
     # The root exists in every repository.
     paths = {path for path in paths if path and "${" not in path}
-    is_bootstrap = _is_url_unknown(source) and source.endswith("flux-system")
+    is_bootstrap = (_is_url_unknown(source) and source.endswith("flux-system")) or any(
+        source in (repository.read(file) or "").split()
+        for path in paths
+        if repository.is_file(file := f"{path}/{_FLUX_SYNC_FILE}")
+    )
 
     def has_paths(root: str) -> bool:
         count = sum(repository.exists(posixpath.join(root, path)) for path in paths)

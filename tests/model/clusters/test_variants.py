@@ -298,6 +298,24 @@ def test_collection_workloads_are_evaluated_once(repository, deployment, limit_r
     assert len(clusters) == count + 1
 
 
+@pytest.mark.parametrize("channels", [2, MAX_ENVIRONMENTS + 1])
+@pytest.mark.parametrize("environments", [0, 2, MAX_ENVIRONMENTS + 1])
+def test_unmodeled_objects_create_no_clusters(repository, deployment, channels, environments):
+    names = {f"env{number}" for number in range(environments)}
+    for number, name in enumerate(names):
+        repository.write(f"app/overlays/{name}/a.yaml", deployment(cpu=str(number)))
+    files = {f"operator/overlays/v{number}/a.yaml" for number in range(channels)}
+    for file in files:
+        repository.write(
+            file,
+            "apiVersion: operators.coreos.com/v1alpha1\nkind: Subscription\n"
+            f"metadata: {{name: a}}\nspec: {{channel: {file}}}\n",
+        )
+    clusters, _ = repository.assemble()
+    assert set(clusters) == {"default", *names}
+    assert {workload.object.file for workload in clusters["default"].workloads} == files
+
+
 @pytest.mark.corpus
 def test_every_corpus_workload_is_assigned(corpus):
     inventory = Inventory(corpus.discovery, build_kind_registry(load_builtin_kinds()))

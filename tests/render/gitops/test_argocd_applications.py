@@ -321,6 +321,12 @@ def test_other_repository_is_reported_at_repo_url(argo, application):
     assert _get_only_chart(resolutions).directory == "copies/other/charts/web"
 
 
+@pytest.mark.parametrize("origin", ["/srv/git/copy", "../copy", "file:///srv/git/copy.git"])
+def test_origin_of_local_clone_is_ignored(argo, application, origin):
+    _, target = argo({**CHART, "app.yaml": application("path: charts/web")}, origins=(origin,))
+    assert target.spec.directory == "charts/web"
+
+
 def test_only_matching_url_is_assumed_to_be_this_repository(argo, application):
     files = {**CHART, "app.yaml": application("path: charts/web")}
     notice, target = argo(files, origins=())

@@ -12,7 +12,13 @@ from qoslint.render.gitops.globs import (
     compile_pathspec,
     compile_shell_glob,
 )
-from qoslint.render.gitops.repository import LimitError, parse_remote_urls
+from qoslint.render.gitops.repository import (
+    LimitError,
+    LocalRepository,
+    ReferencedPath,
+    parse_remote_urls,
+    resolve_source_roots,
+)
 from qoslint.render.records import normalize_repo_url
 from qoslint.source.paths import join_under_root, secure_join
 
@@ -169,3 +175,12 @@ def test_unsupported_tools_are_detected_by_file_name():
             "Add it to `commands`, or pipe it in: `jsonnet -y ... | qoslint check -`.",
         ),
     ]
+
+
+@pytest.mark.parametrize(("suffix", "root"), [("", ""), ("-other", None)])
+def test_bootstrap_url_is_this_repository_despite_stale_paths(suffix, root):
+    url = "ssh://git@example.com/acme/fleet"
+    files = {"prod/flux-system/gotk-sync.yaml": f"spec:\n  url: {url}{suffix}\n"}
+    references = [ReferencedPath(url, path) for path in ("./prod", "./gone", "./moved")]
+    roots = resolve_source_roots(LocalRepository([*files], files.get, "1.36"), references)
+    assert roots.find_root(url) == root

@@ -21,6 +21,7 @@ CHART_OPERATOR = make_prometheus_operator(
         for end in ("request", "limit")
     )
 )
+PATCHED_WORKFLOW = "{podSpecPatch: '%s', templates: [{name: t, container: {image: i}}]}"
 PROMETHEUS = make("Prometheus", "{resources: EQUAL}")
 VM = make("VirtualMachine", "{template: {spec: {domain: {memory: {guest: 2Gi}}}}}")
 POOL = make("KafkaNodePool", "{replicas: 3}", "labels: {strimzi.io/cluster: a}")
@@ -225,6 +226,12 @@ def test_replicas_count_against_quota(repository, kind, field, count):
         ("Elasticsearch", "nodeSets: {count: 1}", "spec.nodeSets must be a list"),
         ("Elasticsearch", "nodeSets: [{count: 1}]", "spec.nodeSets[0].name is required"),
         ("SparkApplication", "driver: {coreLimit: all}", "coreLimit must be a quantity"),
+        (
+            "Workflow",
+            PATCHED_WORKFLOW % "containers: [{}]",
+            "containers[0].name in spec.podSpecPatch is required",
+        ),
+        ("Workflow", PATCHED_WORKFLOW % "[]", "spec.podSpecPatch must be a mapping"),
     ],
 )
 def test_invalid_field_is_reported_and_other_objects_are_checked(repository, kind, field, problem):
@@ -240,6 +247,13 @@ def test_unknown_kind_is_unchecked_and_gets_only_warnings(repository):
     assert {("QOS201", 6), ("QOS701", 7)} <= set(list_findings(report, "warning"))
     assert any(item.rule == "QOS101" for item in report.findings)
     assert [group.names for group in report.coverage.unchecked] == [("Cache shop/a",)]
+
+
+def test_unknown_kind_is_not_counted_as_a_pod(repository):
+    report = check(repository, make("Cache", "{resources: EQUAL}") + VM)
+    assert report.coverage.pods == {"Burstable": 1}
+    assert report.coverage.gaps == {"object without an operator model": 1}
+    assert [pod.kind for pod in report.pods] == ["VirtualMachine"]
 
 
 def test_storage_request_does_not_imply_pods(repository):

@@ -10,7 +10,8 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
-from itertools import pairwise
+from itertools import groupby, pairwise, product
+from operator import itemgetter
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.findings import Notice
@@ -76,9 +77,12 @@ def find_variant_labels(conflicts: Iterable[list[InventoryItem]]) -> VariantLabe
         # An environment stays separate even if it equals its neighbor in the sorted list.
         labels.update(item.object.variant for item in items)
         directories = sorted((item.directory.split("/"), item.content_id()) for item in items)
-        for (left, content), (right, other_content) in pairwise(directories):
-            if content != other_content:
-                labels.update(_find_first_difference(left, right))
+        runs = [[path for path, _ in run] for _, run in groupby(directories, itemgetter(1))]
+        for left, right in pairwise(runs):
+            labels.update(_find_first_difference(left[-1], right[0]))
+            # If staging equals prod, both differ from dev.
+            for pair in (*product(left, right[:1]), *product(left[-1:], right)):
+                labels.update(set(_find_first_difference(*pair)).difference(SHARED_NAMES))
     return frozenset(labels - {""})
 
 

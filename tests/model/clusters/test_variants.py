@@ -316,6 +316,19 @@ def test_unmodeled_objects_create_no_clusters(repository, deployment, channels, 
     assert {workload.object.file for workload in clusters["default"].workloads} == files
 
 
+@pytest.mark.parametrize("different", ["dev", "prod", "staging"])
+def test_equal_environments_stay_separate(repository, deployment, limit_range, different):
+    for name in ("dev", "prod", "staging"):
+        repository.write(f"{name}/a.yaml", deployment(cpu="2" if name == different else "1"))
+    repository.write("staging/limits.yaml", limit_range(namespace="default"))
+    clusters, _ = repository.assemble()
+    assert {name: list_default_limits(cluster) for name, cluster in clusters.items()} == {
+        "dev": [],
+        "prod": [],
+        "staging": ["1"],
+    }
+
+
 @pytest.mark.corpus
 def test_every_corpus_workload_is_assigned(corpus):
     inventory = Inventory(corpus.discovery, build_kind_registry(load_builtin_kinds()))

@@ -4,7 +4,13 @@ import json
 
 import pytest
 
-from qoslint.analysis.eviction.measurements import PodOwnerIndex, build_pod_owner
+from qoslint.analysis.eviction.measurements import (
+    ClusterMeasurements,
+    PodOwnerIndex,
+    build_pod_owner,
+)
+from qoslint.api.project import load
+from qoslint.results.explorer import build_explorer_document
 from tests.scenarios.operators.helpers import evaluate, get_sizes, make, make_prometheus_operator
 
 COMPLETE = "clusters: [{name: prod, paths: [.], nodes: [{name: w, capacity: {memory: 16Gi}}]}]\n"
@@ -254,6 +260,15 @@ def test_unknown_kind_is_not_counted_as_a_pod(repository):
     assert report.coverage.pods == {"Burstable": 1}
     assert report.coverage.gaps == {"object without an operator model": 1}
     assert [pod.kind for pod in report.pods] == ["VirtualMachine"]
+
+
+def test_report_ranks_the_pod_after_an_unknown_kind(repository):
+    text = make("Cache", "{resources: EQUAL}") + OPERATOR
+    repository.write({"a.yaml": text, ".qoslint.yaml": COMPLETE})
+    clusters = load(repository.root).state.clusters
+    document = build_explorer_document(clusters, lambda _: ClusterMeasurements({}, {}, ()))
+    assert [row["name"] for row in document["workloads"]] == ["operator"]
+    assert [pod[0] for pod in document["nodes"][0]["members"]] == [0]
 
 
 def test_storage_request_does_not_imply_pods(repository):

@@ -13,7 +13,6 @@ INHERITED_KEYS = ("kubernetes", "featureGates", "nodes", "injectors")
 ARGO_CD_FIELDS = {"destination": "prod", "labels": {"env": "prod"}, "annotations": {"a": "b"}}
 CONFIG = """\
 kubernetes: "1.35"
-helmVersion: 4.2.3
 featureGates: {PodLevelResources: false}
 nodes: [nodes/small.yaml, eks/m5.large, {name: big, capacity: {memory: 8Gi}, kubeletConfig: k.yaml}]
 clusters:
@@ -46,10 +45,12 @@ revisions: [main]
 fetch: {timeout: 5}
 commands: [{run: [cat, k.yaml], file: k.yaml}]
 kinds: [{groups: [example.com], kinds: [Cache]}]
+helmVersion: 4.2.3
 """
 EXPECTED_OUTPUT = """\
 # Effective configuration. Paths are relative to ROOT. File: deploy/.qoslint.yaml.
 renderer: none # --renderer
+helmVersion: "4.2.3" # deploy/.qoslint.yaml:34
 remotes: {"https://git.example/a/b": deploy/vendor} # deploy/.qoslint.yaml:12
 baseline: deploy/known.json # deploy/.qoslint.yaml:28
 revisions: [main] # deploy/.qoslint.yaml:30

@@ -32,6 +32,7 @@ from qoslint.source.document import Route
 
 VariantLabels: TypeAlias = frozenset[str]
 
+_NO_EVIDENCE = "no destination or environment found"
 _ENVIRONMENT_PARENTS = ("clusters", "environments", "envs", "overlays")
 
 
@@ -142,14 +143,25 @@ def infer_variants(
         for key, definitions in by_key.items()
         if len(definitions) > 1 and len(deduplicate_items(definitions)) > 1
     }
-    labels = _add_sibling_labels(find_variant_labels(conflicts.values()), all_items)
-    index = LabelIndex(group_by_labels(all_items, labels))
+    labels = find_variant_labels(conflicts.values())
+    index = LabelIndex(group_by_labels(all_items, _add_sibling_labels(labels, all_items)))
     environments = _find_maximal_groups(index.groups)
     if _are_environments(spec, environments, index.groups, conflicts):
         variants = list(_split_environments(spec, index, environments))
     else:
+        # In a collection, most overlays are unrelated to the conflicts and need no cluster.
+        related = _select_related(items, conflicts)
+        names = {name for item in related for name in item.directory.split("/")}
+        index = LabelIndex(group_by_labels(all_items, labels | (index.labels & names)))
         variants = list(_split_collection(spec, index))
     variants = _add_unmodeled(spec, index, variants)
+    if sum(members.name == spec.name for members in variants) > 1:
+        variants = [
+            members._replace(name=f"{spec.name} (directory)")
+            if members.name == spec.name and members.evidence != _NO_EVIDENCE
+            else members
+            for members in variants
+        ]
     variants.sort(key=lambda members: members.name)
     notices = [
         *_report_split(conflicts, variants),
@@ -158,6 +170,23 @@ def infer_variants(
     ]
     yield variants[0]._replace(notices=tuple(notices))
     yield from variants[1:]
+
+
+def _select_related(
+    items: Iterable[InventoryItem], conflicts: Mapping[InventoryKey, list[InventoryItem]]
+) -> Iterator[InventoryItem]:
+    """Yield the supporting items, and those in the same `overlays` directory as a conflict."""
+
+    def list_parents(item: InventoryItem) -> list[tuple[str, ...]]:
+        names = tuple(item.directory.split("/"))
+        return [names[:end] for end, name in enumerate(names, 1) if name in _ENVIRONMENT_PARENTS]
+
+    parents = {
+        path for group in conflicts.values() for item in group for path in list_parents(item)
+    }
+    return (
+        item for item in items if item.is_supporting or parents.intersection(list_parents(item))
+    )
 
 
 def _is_cluster_evidence(item: InventoryItem) -> bool:
@@ -241,7 +270,7 @@ def _add_unmodeled(
     if not missing:
         return variants
     empty = _collect_members(spec, EMPTY_GROUP, index)._replace(workloads=(), is_environment=False)
-    default = next((members for members in variants if members.name == spec.name), empty)
+    default = next((members for members in variants if members.evidence == _NO_EVIDENCE), empty)
     return [
         default._replace(workloads=(*default.workloads, *deduplicate_items(list(missing)))),
         *(members for members in variants if members is not default),
@@ -275,7 +304,7 @@ def _collect_members(spec: ClusterSpec, group: LabelGroup, index: LabelIndex) ->
         is_variant=True,
         evidence=f"paths or values files named {', '.join(group.ordered_labels)}"
         if group.labels
-        else "no destination or environment found",
+        else _NO_EVIDENCE,
         contains=partial(index.is_within, group.labels),
     )
 

@@ -329,6 +329,24 @@ def test_equal_environments_stay_separate(repository, deployment, limit_range, d
     }
 
 
+def test_unrelated_overlays_of_a_collection_share_a_cluster(repository, deployment, limit_range):
+    repository.write("api/overlays/default/a.yaml", deployment(cpu="1"))
+    repository.write("api/overlays/large/a.yaml", deployment(cpu="2"))
+    repository.write("api/overlays/edu/a.yaml", deployment("edu"))
+    repository.write("infra/envs/large/a.yaml", deployment("dns"))
+    repository.write("infra/envs/strict/a.yaml", limit_range(namespace="default"))
+    for number in range(MAX_ENVIRONMENTS):
+        repository.write(f"tool/overlays/v{number}/a.yaml", deployment("tool"))
+    clusters, _ = repository.assemble()
+    assert {name: list_workloads(cluster) for name, cluster in clusters.items()} == {
+        "default": ["tool in tool/overlays/v0/a.yaml"],
+        "default (directory)": ["api in api/overlays/default/a.yaml"],
+        "edu": ["edu in api/overlays/edu/a.yaml"],
+        "large": ["api in api/overlays/large/a.yaml", "dns in infra/envs/large/a.yaml"],
+    }
+    assert list_default_limits(clusters["default"]) == []
+
+
 @pytest.mark.corpus
 def test_every_corpus_workload_is_assigned(corpus):
     inventory = Inventory(corpus.discovery, build_kind_registry(load_builtin_kinds()))

@@ -72,7 +72,7 @@ def test_tree_bomb_exceeds_directory_limit(pod_tree, tmp_path):
     deep = nest_tree(tmp_path, pod_tree, 124)
     lines = [b"040000 tree %b\t%05d\n" % (deep, number) for number in range(1_601)]
     bomb = commit_tree(tmp_path, run_git(tmp_path, "mktree", stdin=b"".join(lines)))
-    with pytest.raises(UsageError, match=r"1,601 files of 0 MiB in 200,125 folders, and more than"):
+    with pytest.raises(UsageError, match=r"1,601 files, 0 MiB and 200,125 directories"):
         list_revision(find_git(tmp_path), Commit("bomb", bomb))
 
 

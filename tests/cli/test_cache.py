@@ -39,7 +39,7 @@ def test_rejects_cache_inside_repository(qoslint, overlay):
     for directory in (overlay, overlay / "a/b", overlay / "../repository/a"):
         result = qoslint("check", "--cache-dir", directory, overlay)
         assert result.returncode == 2
-        assert "name one outside" in result.stderr
+        assert "must be outside the project" in result.stderr
 
 
 def test_rejects_cache_symlinked_into_repository(qoslint, overlay, tmp_path):

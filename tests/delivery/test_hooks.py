@@ -268,6 +268,8 @@ def test_files_hook_is_skipped_without_matching_files(clone, hook_tool, source_s
 @pytest.mark.parametrize("example", ["gitops", "shop"])
 def test_checks_whole_example_when_nothing_is_staged(hooked_repo, example):
     shutil.copytree(ROOT / "examples" / example, hooked_repo.clone.directory, dirs_exist_ok=True)
+    # The hook would try to download this release's chart.
+    (hooked_repo.clone.directory / "clusters/branch/metrics.yaml").unlink(missing_ok=True)
     hooked_repo.clone.commit()
     result = run(hooked_repo.tool, "run", "--all-files", directory=hooked_repo.clone.directory)
     qoslint = ("env", f"PYTHONPATH={ROOT}", sys.executable, "-m", "qoslint")

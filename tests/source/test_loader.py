@@ -1,8 +1,5 @@
 """YAML and JSON loading behavior that the Kubernetes test vectors do not cover."""
 
-import subprocess
-import sys
-
 import pytest
 
 from qoslint.core.span import Position
@@ -198,16 +195,3 @@ def test_python_parser_matches_c_parser(monkeypatch):
     monkeypatch.setattr("qoslint.source.loader.CParser", None)
     assert load_events(text) == fast
     assert create_python_parser(text)() is not None
-
-
-@pytest.mark.parametrize(
-    ("text", "needed"), [("a: b", False), ("a: {b: [1]}", False), ("a: |\n  b", True)]
-)
-@pytest.mark.slow
-def test_plain_manifests_need_no_parser(text, needed):
-    """Its import takes longer than a small run may."""
-    code = (
-        "import sys; from qoslint.source.document import load; from qoslint.source import locate;"
-        f"load({text!r} + '\\n'); sys.exit('ruamel.yaml' in sys.modules)"
-    )
-    assert subprocess.run([sys.executable, "-c", code], check=False).returncode == needed

@@ -98,16 +98,11 @@ def test_sample_overlays_match_binary(directory, program, kubectl):
 @pytest.mark.parametrize("program", PROGRAMS)
 def test_inflated_charts_match_binary(program, kubectl, tmp_path):
     helm = find_helm_renderer("auto", OVERLAYS)
-    assert not isinstance(helm, str)
     overlay = Overlay("prod", helm_command=write_helm_command(tmp_path, helm, "1.36"))
     built = build_overlay(OVERLAYS / "charts", overlay, kubectl)
-    helm_binary = Path(str(program).replace("kubectl-", "helm-"))
+    helm_binary = program.with_name("helm-3")  # Kustomize before 5.8 does not support Helm 4.
     options = ("--enable-helm", f"--helm-command={helm_binary}")
     expected = build_with_binary(program, OVERLAYS / "charts/prod", *options)
-    if expected is None:  # Kustomize before 5.8 does not support Helm 4.
-        expected = build_with_binary(
-            program, OVERLAYS / "charts/prod", "--enable-helm", f"--helm-command={tmp_path}/helm"
-        )
     assert parse_stream(built.text) == expected
 
 

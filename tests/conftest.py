@@ -1,5 +1,6 @@
 """Shared fixtures: a scrubbed environment and temporary repositories."""
 
+import gc
 import itertools
 import os
 import subprocess
@@ -16,6 +17,9 @@ from qoslint.config.lookup import find_project
 
 settings.register_profile("untimed", deadline=None)
 settings.load_profile("untimed")
+
+# The command line disables garbage collection for speed. In-process runs need less of it too.
+gc.set_threshold(50_000)
 
 # Use the embedded renderers whatever is on the PATH. Set the variable to test other binaries.
 os.environ.setdefault("QOSLINT_RENDERER_PATH", "")

@@ -52,6 +52,8 @@ def venv_python(tmp_path_factory):
     directory = tmp_path_factory.mktemp("environment")
     venv.create(directory, symlinks=True)
     python = directory / "bin" / "python"
+    # The embedded kubectl is found in the scripts directory of the running interpreter.
+    python.with_name("kubectl").symlink_to(Path(sysconfig.get_path("scripts"), "kubectl"))
     purelib = sysconfig.get_path("purelib", vars={"base": directory, "platbase": directory})
     shared = [str(ROOT), *site.getsitepackages()]
     Path(purelib, "shared.pth").write_text(

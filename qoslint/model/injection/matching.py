@@ -17,6 +17,7 @@ POD_SPEC = ("spec",)
 TEMPLATE_SPEC = ("spec", "template", "spec")
 
 _NAMESPACE_NAME_LABEL = "kubernetes.io/metadata.name"
+_MAX_NAME_PREFIX = 48  # Controllers truncate long names to make room for their suffixes.
 _OWNED_KINDS = {"Deployment": "ReplicaSet", "CronJob": "Job"}
 _OPERATOR_OWNED_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job")
 _CONTROLLER_LABELS = ("-hash", "job-name", "controller-uid", "/pod-name", "-index")
@@ -62,6 +63,8 @@ class AdmissionRequest(NamedTuple):
     annotations: Mapping[str, str] | None = None
     is_custom: bool = False
     """Whether it is a custom resource, or a controller that its operator may create."""
+    name_prefix: str = ""
+    """The known start of a name that a controller generates."""
 
     @property
     def namespace_labels(self) -> Mapping[str, str]:
@@ -94,7 +97,8 @@ def iter_requests(
         annotations=obj.annotations,
         is_custom=is_custom,
     )
-    base = base._replace(spec_path=TEMPLATE_SPEC)
+    prefix = f"{name}-"[:_MAX_NAME_PREFIX] if name and not is_custom else ""
+    base = base._replace(spec_path=TEMPLATE_SPEC, name_prefix=prefix)
     if is_custom:
         for kind in _OPERATOR_OWNED_KINDS:
             group = "batch" if kind == "Job" else "apps"

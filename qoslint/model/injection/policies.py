@@ -10,6 +10,7 @@ from qoslint.core.fields import Fields, as_mapping, as_str
 from qoslint.core.span import get_at_path
 from qoslint.k8s.admission.assignments import PercentOfLimit, ResourceAssignment
 from qoslint.k8s.api.pod import CPU, MEMORY
+from qoslint.model.injection.conditions import match_conditions
 from qoslint.model.injection.generation import GENERATING_POLICY_KIND, PROFILE_KIND
 from qoslint.model.injection.kyverno import (
     AUTOGEN_KINDS,
@@ -127,7 +128,11 @@ _BUILTIN_REQUESTS = tuple(
 
 def _match_webhook(webhook: Fields, request: AdmissionRequest) -> Match:
     # An operator's own defaulting webhook is part of the model of its kind.
-    return Match.NO if request.is_custom else match_resources(webhook, webhook["rules"], request)
+    if request.is_custom:
+        return Match.NO
+    return min(
+        match_resources(webhook, webhook["rules"], request), match_conditions(webhook, request)
+    )
 
 
 def _read_admission_policy(obj: KubeObject, context: PolicyContext) -> Iterator[MutatingPolicy]:
@@ -149,7 +154,9 @@ def _read_admission_policy(obj: KubeObject, context: PolicyContext) -> Iterator[
             match_resources(fields, fields.get("resourceRules"), request)
             for fields in (constraints, *bindings)
         )
-        return min(own, max(bound))
+        # Kyverno rewrites the conditions for controllers.
+        spec = {} if is_kyverno else as_mapping(obj.data.get("spec"))
+        return min(own, max(bound), match_conditions(spec, request))
 
     if bindings and constraints.get("resourceRules"):
         yield MutatingPolicy(

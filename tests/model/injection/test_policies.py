@@ -345,3 +345,35 @@ def test_deeply_nested_mutation_is_assumed_relevant(evaluate_with_policy):
 def test_malformed_policy_is_ignored(kind, spec, evaluate_with_policy):
     text = f"apiVersion: kyverno.io/v1\nkind: {kind}\nmetadata: {{name: resources}}\nspec: {spec}\n"
     assert not is_mutated(evaluate_with_policy(text))
+
+
+@pytest.mark.parametrize("workload", [POD, DEPLOYMENT], ids=["pod", "deployment"])
+@pytest.mark.parametrize(
+    ("expression", "may_match"),
+    [
+        ("object.metadata.name.startsWith('volsync-')", False),
+        ("object.metadata.name.startsWith('ap')", True),
+        ("!object.metadata.name.startsWith('volsync-')", True),
+        ('(a || b) && object.metadata.namespace == "storage"', False),
+        ("request.namespace != 'shop'", False),
+        ("request.namespace == 'shop'", True),
+        ("has(object.metadata.labels) && 'a/b' in object.metadata.labels", False),
+        ("'app' in object.metadata.labels", True),
+        ("'job-name' in object.metadata.labels", True),
+        ("object.metadata.labels['app'] == 'mover'", False),
+        ("object.metadata.labels.app != 'mover'", True),
+        ("request.namespace == 'x' && a || b", True),
+        ("request.namespace == 'x' && a ? b : c", True),
+        ("!(a && request.namespace == 'x' && b)", True),
+        ("a // && request.namespace == 'x'", True),
+    ],
+)
+def test_match_conditions(expression, may_match, workload, evaluate_with_policy):
+    head = "apiVersion: admissionregistration.k8s.io/v1\nkind: MutatingAdmissionPolicy"
+    text = (
+        f"{head}\nmetadata: {{name: p}}\nspec:\n  matchConstraints:\n"
+        "    resourceRules: [{apiGroups: [''], resources: [pods], operations: [CREATE]}]\n"
+        f"  matchConditions:\n  - name: c\n    expression: |\n      {expression}\n"
+        f"---\n{head}Binding\nmetadata: {{name: b}}\nspec: {{policyName: p}}\n"
+    )
+    assert is_mutated(evaluate_with_policy(text, workload)) == may_match

@@ -145,7 +145,7 @@ class Inventory:
                 renamed=not obj.is_rendered and obj.file in discovery.renamed,
             )
             for document in ordered
-            for obj in iter_objects(document)
+            for obj in _iter_marked_objects(document, discovery)
         ]
         self.items = tuple(item for item in all_items if item.is_relevant)
         self.non_workloads = tuple(item.object for item in all_items if not item.workloads)
@@ -213,3 +213,10 @@ def _is_patched(obj: KubeObject, discovery: Discovery) -> bool:
         for kind in (obj.kind, "")
         for name in (obj.name, "")
     )
+
+
+def _iter_marked_objects(document: Document, discovery: Discovery) -> Iterator[KubeObject]:
+    """Yield the objects of a document, marking the exports that GitOps applies again."""
+    for obj in iter_objects(document):
+        is_deployed = obj.is_exported and discovery.graph.find_clusters(document.source.route)
+        yield replace(obj, is_deployed=True) if is_deployed else obj

@@ -47,6 +47,8 @@ class KubeObject:
     data: Fields
     in_template: bool = False
     """Whether it is in an OpenShift Template, whose values may be `${PARAMETER}`s."""
+    is_deployed: bool = False
+    """Whether it looks like an export, but the deployment graph reaches it."""
 
     @property
     def group(self) -> str:
@@ -71,8 +73,11 @@ class KubeObject:
     @property
     def is_exported(self) -> bool:
         """Whether the object was read from an API server, as by `kubectl get -o yaml`."""
-        fields = ("uid", "resourceVersion")
-        return not self.is_rendered and any(map(self.metadata.get, fields))
+        if self.is_rendered or self.is_deployed:
+            return False
+        # An exported Pod skips admission, so a leftover uid is not enough evidence.
+        has_identity = any(map(self.metadata.get, ("uid", "resourceVersion")))
+        return has_identity and ("status" in self.data or self.kind != "Pod")
 
     @property
     def variant(self) -> str:

@@ -578,3 +578,13 @@ def test_invalid_output_is_an_error_only_if_deployed(repository):
     assert finding.severity is Severity.WARNING
     assert "the output of this template" in finding.message
     assert list_rules(repository.write({"argo/x.yaml": app("x", "chart")})) == ["QOS901"]
+
+
+@pytest.mark.parametrize(
+    ("status", "deployer", "exit_status"),
+    [("", "", 1), ("status: {}", "", 0), ("status: {}", app("a", "a"), 1)],
+)
+def test_only_undeployed_pod_with_status_is_an_export(history, status, deployer, exit_status):
+    text = pod("a").replace("metadata: {", f"{status}\nmetadata: {{uid: abc, ")
+    history.repository.write({"a/all.yaml": LIMITS + text, "app.yaml": deployer})
+    assert history.status("check") == exit_status

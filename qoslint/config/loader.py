@@ -266,17 +266,18 @@ def _iter_argo_clusters(file: ConfigFile, entries: Iterable[ClusterEntry]) -> It
 
 
 def _add_stdin_and_context(config: Config, project: ProjectInputs) -> Config:
-    """Add stdin and context paths. Without stdin, context applies only to detected clusters."""
+    """Add stdin and context paths."""
+    paths = project.context_paths
     if project.stdin is None:
-        is_detecting = not config.clusters[-1].declared
-        return config._replace(context_paths=project.context_paths) if is_detecting else config
+        if not config.clusters[-1].declared:
+            return config._replace(context_paths=paths)
+        # The configuration already divides the root among the clusters, which must stay separate.
+        paths = tuple(path for path in paths if path != ".")
     clusters = (
-        spec._replace(context=(*spec.context, *project.context_paths)) if spec.declared else spec
+        spec._replace(context=(*spec.context, *paths)) if spec.declared else spec
         for spec in config.clusters
     )
-    return config._replace(
-        clusters=tuple(clusters), stdin=project.stdin, context_paths=project.context_paths
-    )
+    return config._replace(clusters=tuple(clusters), stdin=project.stdin, context_paths=paths)
 
 
 def _find_cluster_version(clusters: Sequence[ClusterSpec], file: str) -> str:

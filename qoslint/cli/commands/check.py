@@ -229,7 +229,7 @@ _FAIL_LEVELS = ("error", "warning", "note", "never")
     metavar="PATH",
     shell_complete=complete_files,
     help="Read LimitRanges, quotas, PriorityClasses and workloads from PATH without checking it. "
-    "Unnecessary if clusters are configured. Repeatable.",
+    "Applies to every configured cluster, unless PATH is the project root. Repeatable.",
 )
 @click.option(
     "--stdin-filename",

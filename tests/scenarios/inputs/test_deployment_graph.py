@@ -588,3 +588,10 @@ def test_only_undeployed_pod_with_status_is_an_export(history, status, deployer,
     text = pod("a").replace("metadata: {", f"{status}\nmetadata: {{uid: abc, ")
     history.repository.write({"a/all.yaml": LIMITS + text, "app.yaml": deployer})
     assert history.status("check") == exit_status
+
+
+def test_context_option_reaches_configured_clusters(history):
+    config = {".qoslint.yaml": "clusters: [{name: east, paths: [a]}]"}
+    history.repository.write({**config, "a/pod.yaml": pod("a"), "live/limits.yaml": LIMITS})
+    assert history.status("check", "a", "--context", ".") == 0
+    assert history.status("check", "a", "--context", "live") == 1

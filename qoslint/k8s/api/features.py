@@ -381,7 +381,10 @@ def _validate_override(version: KubernetesVersion, gate: str, value: bool) -> st
         return None
     stage = _find_stage(version, gate)
     if stage is None:
-        return f"unrecognized feature gate: {gate}"
+        # The tables may lack the gates that an unverified version added.
+        is_listed = gate in FEATURE_GATES or gate in _OTHER_GATES
+        may_be_new = version > VERIFIED_VERSIONS[-1] and not is_listed
+        return None if may_be_new else f"unrecognized feature gate: {gate}"
     if stage.locked and value != stage.default:
         requested, default = str(value).lower(), str(stage.default).lower()
         return f"cannot set feature gate {gate} to {requested}, feature is locked to {default}"

@@ -160,3 +160,9 @@ def test_gate_names_exclude_later_gates():
     names = list_gate_names(KubernetesVersion(1, 31))
     assert "MemoryQoS" in names
     assert "PodLevelResources" not in names
+
+
+def test_unverified_version_accepts_unlisted_gates():
+    assert resolve_features("1.37", {"NoSuch": True}) == resolve_features("1.37")
+    with pytest.raises(FeatureError, match="unrecognized feature gate: CPUManager"):
+        resolve_features("1.37", {"CPUManager": True})

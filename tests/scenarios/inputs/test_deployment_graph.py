@@ -595,3 +595,21 @@ def test_context_option_reaches_configured_clusters(history):
     history.repository.write({**config, "a/pod.yaml": pod("a"), "live/limits.yaml": LIMITS})
     assert history.status("check", "a", "--context", ".") == 0
     assert history.status("check", "a", "--context", "live") == 1
+
+
+@pytest.mark.parametrize("directory", ["a", "a/*"])
+@pytest.mark.parametrize(("revision", "count"), [("v1", 1), ("HEAD", 0)])
+def test_other_revision_of_git_generator_is_reported(repository, directory, revision, count):
+    application_set = f"""\
+apiVersion: argoproj.io/v1alpha1
+kind: ApplicationSet
+metadata: {{name: s, namespace: argocd}}
+spec:
+  generators:
+  - git: {{repoURL: {URL}, revision: {revision}, directories: [{{path: {directory}}}]}}
+  template:
+    metadata: {{name: a}}
+    spec: {{source: {{repoURL: {URL}, path: a}}, destination: {{{LOCAL}}}}}
+"""
+    report = repository.write({"a/pod.yaml": pod("a"), "set.yaml": application_set}).check()
+    assert sum("argocd/s deploys revision" in item.message for item in report.findings) == count

@@ -40,6 +40,7 @@ from qoslint.render.gitops.repository import (
     REMOTES_ADVICE,
     LimitError,
     ReferencedPath,
+    report_revision_mismatch,
 )
 from qoslint.render.records import normalize_repo_url
 from qoslint.render.remote.references import format_remedy
@@ -98,7 +99,7 @@ class _Expander:
         evaluator = TemplateEvaluator(
             self._context.repository.templates, is_true(spec, "goTemplate"), strict
         )
-        context = GeneratorContext(self._context, evaluator, spec, {})
+        context = GeneratorContext(self._context, evaluator, spec, {}, set())
         remote = None
         try:
             base = _merge_generator_template(spec, generator)
@@ -113,9 +114,14 @@ class _Expander:
             message = f"the git generator reads another repository, {error.url}; {remedy}"
             remote = RemoteDependency(normalize_repo_url(error.url), source=error.source)
         else:
-            if applications:
+            mismatches = [
+                add_destination(item, obj)
+                for revision in sorted(context.revisions)
+                for item in report_revision_mismatch(obj, path, revision, self._context.repository)
+            ]
+            if applications or mismatches:
                 self.assumed |= dict.fromkeys(context.assumed, obj)
-                return applications
+                return [*applications, *mismatches]
             message = "the generator produces no Applications"
             if not context.assumed:
                 # It may select clusters whose Secrets are not in Git.

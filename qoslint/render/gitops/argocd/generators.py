@@ -81,6 +81,8 @@ class GeneratorContext(NamedTuple):
     """The spec of the ApplicationSet."""
     assumed: dict[str, None]
     """Collects the names of the clusters that were assumed because none is known."""
+    revisions: set[str]
+    """Collects the revisions for which git generators read the working tree."""
     siblings: tuple[ArgoCluster, ...] = ()
     """The clusters that the other generators of an enclosing merge name."""
     is_override: bool = False
@@ -148,6 +150,8 @@ def _run_git_generator(options: Fields, context: GeneratorContext) -> list[Param
     root = context.argo.sources.find_root(url, source)
     if root is None:
         raise RemoteRepositoryError(redact_url(url), source)
+    if not root:
+        context.revisions.add(get_str(options, "revision"))
     if as_list(options.get("directories")):
         parameter_sets = [
             _build_path_parameters(path, "", {}, options, context)

@@ -7,11 +7,7 @@ from typing import TypedDict
 
 from qoslint.analysis.eviction.measurements import ClusterMeasurements
 from qoslint.analysis.eviction.node_ranking import build_candidate_set
-from qoslint.analysis.eviction.population import (
-    Population,
-    build_population,
-    get_allocatable,
-)
+from qoslint.analysis.eviction.population import Population, build_population, get_allocatable
 from qoslint.core.text import format_count
 from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.pod import CPU, MEMORY, NO_RESOURCES, FieldPath, Pod, Resources
@@ -25,9 +21,7 @@ from qoslint.model.admission.effective_pod import (
     EvaluatedWorkload,
     explain_unknown_rank,
 )
-from qoslint.model.nodes.fit import (
-    select_fitting,
-)
+from qoslint.model.nodes.fit import select_fitting
 from qoslint.model.nodes.kubelet import Kubelet
 from qoslint.model.nodes.placement import DAEMON_SET
 from qoslint.results.common import QuantitiesJson, serialize_quantities

@@ -123,3 +123,13 @@ def test_is_accessible_on_a_phone(open_report, scheme, fragment):
     violations = page.evaluate("axe.run()")["violations"]
     assert [(item["id"], item["nodes"][0]["html"]) for item in violations] == []
     assert page.evaluate("document.documentElement.scrollWidth") == 390
+
+
+def test_priority_outside_int32_is_rejected(explorer):
+    explorer.get_by_label("Priority").fill(str(2**31))
+    assert "32 bits" in explorer.get_by_role("alert").inner_text()
+
+
+def test_pod_filter_ignores_case(explorer):
+    explorer.get_by_label("Filter pods").fill("Redis ")
+    assert explorer.inner_text("#members .checks").strip() == "shop/redis-cache"

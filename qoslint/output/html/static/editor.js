@@ -54,8 +54,10 @@ function applyEdits(index) {
     }
   }
   const priority = state.get(`priority.${index}`) ?? String(pod.priority);
-  if (/^-?\d{1,10}$/.test(priority)) pod.priority = Number(priority);
-  else errors.push("The priority must be an integer.");
+  pod.priority = Number(priority);
+  if (!/^-?\d+$/.test(priority) || pod.priority < -(2 ** 31) || pod.priority >= 2 ** 31) {
+    errors.push("The priority must be an integer of at most 32 bits.");
+  }
   if (state.get(`sidecar.${index}`) === "1") pod.containers.push(SIDECAR);
   return { pod: errors.length ? getPod(index) : pod, errors, assignments };
 }
@@ -67,7 +69,7 @@ export function renderEditor(index) {
   const { pod, errors, assignments } = applyEdits(index);
   if (pod.priority !== original.priority) {
     const peer = data.workloads.find(
-      (other) => other.cluster === cluster && other.priority === pod.priority,
+      (other) => other.cluster === cluster && other.pod?.priority === pod.priority,
     );
     assignments.push(`priorityClassName=${peer?.pod?.priorityClass ?? "CLASS"}`);
   }

@@ -230,7 +230,7 @@ function renderMembers({ node, members, ranked }) {
   const filter = state.get("filter") ?? "";
   const { visible, more } = paginate(
     "members",
-    members.filter(({ name }) => name.includes(filter)),
+    members.filter(({ name }) => name.toLowerCase().includes(filter.trim().toLowerCase())),
     40,
   );
   const boxes = visible.map(

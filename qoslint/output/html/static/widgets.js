@@ -4,7 +4,8 @@ import { html } from "lit-html";
 import { data, state, update } from "qoslint/state";
 
 export const MIB = 2 ** 20;
-export const hasClusters = new Set(data.workloads.map(({ cluster }) => cluster)).size > 1;
+export const hasClusters =
+  new Set([...data.workloads, ...data.nodes].map(({ cluster }) => cluster)).size > 1;
 
 /** @param {number} bytes */
 export function formatBytes(bytes) {

@@ -57,3 +57,4 @@ nav:
   - Project:
       - architecture.md
       - precision.md
+      - performance.md

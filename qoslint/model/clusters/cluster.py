@@ -403,10 +403,15 @@ def _report_missing_namespaces(clusters: Sequence[Cluster]) -> Iterator[Notice]:
                 name for item in clusters for name in item.webhooks.namespace_dependent_mutators
             )
         )
+        noun, verb, clause = (
+            ("Namespaces", "are", "they have")
+            if len(namespaces) > 1
+            else ("Namespace", "is", "it has")
+        )
         yield Notice(
-            f"Namespace {join_truncated(namespaces)} is not defined in "
+            f"{noun} {join_truncated(namespaces)} {verb} not defined in "
             f"{'clusters' if len(names) > 1 else 'cluster'} {join_truncated(names)}. "
-            "Assuming that it has no labels or annotations that enable "
+            f"Assuming that {clause} no labels or annotations that enable "
             f"{join_truncated(mutators)}.",
             kind=NoticeKind.ASSUMPTION,
         )

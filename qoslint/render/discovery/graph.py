@@ -29,6 +29,7 @@ _SAMPLE = re.compile(
 )
 _CLUSTER_DIRECTORY = re.compile(r"(?:.*/)?clusters/(?:overlays/|envs/)?([^/]+)")
 SHARED_NAMES = frozenset({"all", "base", "bases", "_base", "common", "components", "shared"})
+_BASE_IN_CLUSTER = re.compile(r"(clusters/[^/]+)/_?bases?(?=/|$)")
 _GENERIC_NAMES = frozenset(
     {"bootstrap", "cluster", "clusters", "config", "flux", "flux-system", "k8s", "kubernetes"}
 )
@@ -250,7 +251,7 @@ def _name_flux_clusters(directories: Iterable[str]) -> dict[str, GraphCluster]:
     """Name each directory by its last meaningful segment, or by more if that is ambiguous."""
     choices = {}
     for directory in sorted(directories):
-        segments = (directory or "default").split("/")
+        segments = _BASE_IN_CLUSTER.sub(r"\1", directory or "default").split("/")
         parts = [part for part in segments if part not in _GENERIC_NAMES] or segments[-1:]
         choices[directory] = (
             "/".join(parts[-2 if parts[-1].isdecimal() else -1 :]),

@@ -231,6 +231,9 @@ def test_missing_namespace_is_assumed_unlabeled_with_notice(
         "Namespace shop is not defined in cluster default. Assuming that it has no labels or "
         "annotations that enable MutatingWebhookConfiguration hooks."
     )
+    repository.write("other.yaml", POD.replace("shop", "web"))
+    _, (notice,) = repository.assemble(ClusterSpec(complete=complete))
+    assert notice.message.startswith("Namespaces shop and web are not defined")
 
 
 @pytest.mark.parametrize(

@@ -128,6 +128,10 @@ RENDERED_LAYOUTS = {
         "k8s/east/flux/sync.yaml": flux("flux-system", "k8s/east/flux") + flux("web", "a"),
         "k8s/west/flux/sync.yaml": flux("flux-system", "k8s/west/flux") + flux("web", "b"),
     },
+    "Flux bootstrap in a base directory": {
+        f"{directory}/sync.yaml": flux("flux-system", directory) + flux("web", path)
+        for directory, path in [("clusters/east/base", "a"), ("clusters/west/_base/flux", "b")]
+    },
     "Flux without bootstrap": {
         "sites/east/x.yaml": flux("a", "a"),
         "sites/west/y.yaml": flux("b", "b"),

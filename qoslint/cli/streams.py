@@ -1,6 +1,9 @@
 """Writing to standard output and standard error."""
 
 import contextlib
+import shutil
+import sys
+import textwrap
 
 import click
 
@@ -10,8 +13,14 @@ from qoslint.output.escaping import escape_ci_commands, escape_hidden
 def print_stderr(line: str) -> None:
     """Print a line to stderr, escaping control characters and CI commands.
 
-    Write errors are ignored.
+    A terminal gets it wrapped at spaces. Write errors are ignored.
     """
 
+    text = escape_hidden(line)
+    if sys.stderr is not None and sys.stderr.isatty():
+        width = shutil.get_terminal_size().columns
+        text = textwrap.fill(
+            text, width, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False
+        )
     with contextlib.suppress(OSError):
-        click.echo(escape_ci_commands(escape_hidden(line)), err=True)
+        click.echo(escape_ci_commands(text), err=True)

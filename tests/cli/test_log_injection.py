@@ -6,6 +6,7 @@ import re
 import pytest
 
 from qoslint.cli.output import print_text
+from qoslint.cli.streams import print_stderr
 from qoslint.output.escaping import escape_ci_commands
 
 HOSTILE_NAME = "##vso[task.setvariable variable=A]1"
@@ -72,3 +73,10 @@ def test_json_keeps_name_unchanged(run_hostile):
 def test_indented_ci_command_is_escaped(capfdbinary):
     print_text("first\n  ::error::text\n")
     assert capfdbinary.readouterr().out == b"first\n  : :error::text\n"
+
+
+def test_wrapping_on_a_terminal_creates_no_command(capsys, monkeypatch):
+    monkeypatch.setattr("sys.stderr.isatty", lambda: True)
+    monkeypatch.setenv("COLUMNS", "20")
+    print_stderr("one two three four ::error::five")
+    assert capsys.readouterr().err == "one two three four\n  : :error::five\n"

@@ -143,10 +143,12 @@ function renderMemoryBar({ node, daemons, ranked, used }) {
 }
 
 /** @param {Scenario} scenario */
-function renderOutcome({ node, used, evicted, met, isResolved }) {
+function renderOutcome({ node, ranked, used, evicted, met, isResolved }) {
   const names = evicted.slice(0, MAX_NAMED_EVICTIONS).map(({ name }) => name);
   if (evicted.length > names.length) names.push(`${evicted.length - names.length} more`);
+  const hasTie = evicted.some((row) => row.decidedBy < 0 && row !== ranked.at(-1));
   const caveats = [
+    hasTie ? "Some of these pods are tied, so this is one possible order." : "",
     met.length ? "" : "Raise the usage of the daemons or a pod to cause memory pressure.",
     isResolved ? "" : "Eviction cannot relieve the pressure.",
     used > node.memory

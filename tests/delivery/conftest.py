@@ -78,6 +78,7 @@ class ActionRunner:
         script = self.temp / "script.sh"
         script.write_text(step["run"], "utf-8")
         inherited = ("PATH", "HOME", "LANG", "XDG_CACHE_HOME", "PYTHONPATH", "GIT_CONFIG_GLOBAL")
+        inherited += ("SSL_CERT_FILE",)
         result = subprocess.run(
             ["bash", "--noprofile", "--norc", "-eo", "pipefail", str(script)],
             cwd=self.workspace / self._expand(step.get("working-directory", ".")),
@@ -153,8 +154,7 @@ def workspace(tmp_path):
     return directory
 
 
-@pytest.fixture
-def install_dir(tmp_path):
+def create_installation(tmp_path):
     """Fake the install step's result with wrappers around the qoslint under test."""
     programs = tmp_path / "scratch" / "venv" / "bin"
     programs.mkdir(parents=True)
@@ -166,10 +166,10 @@ def install_dir(tmp_path):
 
 
 @pytest.fixture
-def runner(workspace, tmp_path, install_dir):
+def runner(workspace, tmp_path):
     """Return a runner that skips the install step."""
     action_runner = ActionRunner(workspace, tmp_path / "runner")
-    action_runner.install = install_dir
+    action_runner.install = create_installation(tmp_path)
     return action_runner
 
 

@@ -59,7 +59,7 @@ def build_with_qoslint(root, directory, kubectl):
 def read_kustomizations(root):
     by_directory = {}
     for directory, _, files in os.walk(root):
-        for name in KUSTOMIZATION_FILE_NAMES.intersection(files):
+        for name in set(KUSTOMIZATION_FILE_NAMES).intersection(files):
             path = Path(directory, name).relative_to(root).as_posix()
             for document in parse_valid_documents(path, read_checkout_file(root, path) or "")[:1]:
                 if is_kustomization(document.data):

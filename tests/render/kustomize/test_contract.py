@@ -12,7 +12,7 @@ import pytest
 from qoslint.core.process import run_process
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.renderers import find_helm_renderer
-from qoslint.render.kustomize.build import build_overlay
+from qoslint.render.kustomize.build import build_overlay, collect_overlay_inputs
 from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
 from qoslint.render.kustomize.helm_command import write_helm_command
 from qoslint.render.kustomize.references import (
@@ -50,7 +50,10 @@ def build_with_binary(program, directory, *options):
 
 
 def build_with_qoslint(root, directory, kubectl):
+    """Return the objects that qoslint builds, or None if the build fails or is partial."""
     try:
+        if collect_overlay_inputs(root, Overlay(directory)).omissions:
+            return None
         return parse_stream(build_overlay(root, Overlay(directory), kubectl).text)
     except RenderError:
         return None

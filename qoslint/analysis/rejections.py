@@ -79,7 +79,9 @@ def report_missing_class(
         )
     else:
         return
-    suggestion = format_suggestion_sentence(name, known).strip()
+    # Suggesting a system class for an application would exempt it from eviction.
+    candidates = [item for item in known if name.startswith("sy") or not item.startswith("system-")]
+    suggestion = format_suggestion_sentence(name, candidates).strip()
     yield Problem(
         evaluated.workload.field_ref((field,)), message, severity=severity, help=suggestion
     )

@@ -56,10 +56,13 @@ def _report_unmatched_expectations(
 
 
 def _report_unused_configs(requested: Discovery, config: Config) -> Iterator[Notice]:
-    used = config.file.name if config.file else "none"
+    used = config.file.name if config.file else None
     for file in requested.skipped.get(UnreadReason.CONFIG, ()):
         if file != used:
-            yield Notice(f"This configuration file is ignored (in use: {used}).", file)
+            remedy = (
+                "rename it to .qoslint.yaml" if file.endswith(".yml") else "check its directory"
+            )
+            yield Notice(f"This configuration file is ignored; to use it, {remedy}.", file)
 
 
 def _report_missing_context(paths: Sequence[str], config: Config) -> Iterator[Notice]:

@@ -36,8 +36,8 @@ class OutputSpec(NamedTuple):
 def _parse_outputs(scope: ReportScope, values: tuple[str, ...]) -> Iterator[OutputSpec]:
     for value in values:
         format_name, colon, file = value.partition(":")
-        if colon and not file:
-            raise UsageError(f"{scope.value} {value!r} is not FORMAT:FILE")
+        if not file and (colon or "." in format_name):
+            raise UsageError(f"{scope.value} {value!r} is not FORMAT:FILE, such as sarif:out.sarif")
         yield OutputSpec(scope, format_name, file or _STDIN)
 
 
@@ -77,7 +77,6 @@ class CheckOptions(NamedTuple):
     dry_run: bool
     since: str | None
     config_from: str | None
-    exit_zero: bool
     stdin_filename: str | None
     show_config: bool
     staged: bool

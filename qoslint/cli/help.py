@@ -9,8 +9,7 @@ _SECTIONS = {
     "Rules": "--preset --select --extend --ignore",
     "Changes": "--since --staged --config-from --exact",
     "Baseline": "--baseline --write-baseline",
-    "Exit status": "--fail-on --require-complete --require-current-baseline --allow-empty "
-    "--exit-zero",
+    "Exit status": "--fail-on --require-complete --require-current-baseline --allow-empty",
     "Input": "--path --config --node --kube-version --exclude --force-exclude --context "
     "--stdin-filename",
     "Rendering": "--values --set --release-namespace --renderer --allow-exec "

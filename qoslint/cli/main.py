@@ -45,11 +45,21 @@ class _LazyGroup(click.Group):
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         if cmd_name not in _COMMANDS:
-            if not ctx.resilient_parsing and (hint := format_suggestion(cmd_name, _COMMANDS)):
-                raise UsageError(f"unknown command {cmd_name!r}{hint}")
-            return None
+            if ctx.resilient_parsing:
+                return None
+            raise UsageError(f"unknown command {cmd_name!r}{_suggest_command(cmd_name)}")
         command: click.Command = import_module(f"qoslint.cli.commands.{cmd_name}").command
         return command
+
+
+def _suggest_command(word: str) -> str:
+    if word in ("help", "version"):
+        return f", did you mean '--{word}'?"
+    if word in ("lint", "scan", "validate"):
+        return ", did you mean 'check'?"
+    if os.path.lexists(word):
+        return f", did you mean 'check {word}'?"
+    return format_suggestion(word, _COMMANDS) or "; see `qoslint --help`"
 
 
 @click.command(

@@ -10,10 +10,7 @@ from click.shell_completion import CompletionItem
 
 from qoslint.api.plugin_loader import load_plugins
 from qoslint.api.project import SIGNALS, load
-from qoslint.cli.output import (
-    Output,
-    choose_style,
-)
+from qoslint.cli.output import Output, choose_style
 from qoslint.config.overrides import PRESETS, Options
 from qoslint.core.errors import UsageError
 from qoslint.core.parallel import limit_jobs
@@ -26,14 +23,14 @@ COMPLETION_ENV_VAR = "_QOSLINT_COMPLETE"
 
 def complete_files(_: click.Context, __: click.Parameter, incomplete: str) -> list[CompletionItem]:
     """Complete file and directory names."""
-    return _delegate_to_shell(incomplete, "file")
+    return [CompletionItem(incomplete, type="file")]
 
 
 def complete_directories(
     _: click.Context, __: click.Parameter, incomplete: str
 ) -> list[CompletionItem]:
     """Complete directory names."""
-    return _delegate_to_shell(incomplete, "dir")
+    return [CompletionItem(incomplete, type="dir")]
 
 
 def complete_rule_codes(
@@ -46,10 +43,6 @@ def complete_rule_codes(
         for page in load_pages(load_plugins().rule_packs)
         if page.code.startswith(prefix.upper())
     ]
-
-
-def _delegate_to_shell(incomplete: str, kind: str) -> list[CompletionItem]:
-    return [CompletionItem(incomplete, type=kind)]
 
 
 DEFAULT_SCENARIO = "peak"
@@ -108,6 +101,14 @@ paths_argument = click.argument(
 )
 namespace_option = click.option("-n", "--namespace", metavar="NAME", help="Only this namespace.")
 cluster_option = click.option("--cluster", metavar="NAME", help="Only this cluster.")
+context_option = click.option(
+    "--context",
+    multiple=True,
+    metavar="PATH",
+    shell_complete=complete_files,
+    help="Read LimitRanges, quotas, PriorityClasses and workloads from PATH without checking it. "
+    "Applies to every configured cluster, unless PATH is the project root. Repeatable.",
+)
 config_from_option = click.option(
     "--config-from",
     metavar="REF",
@@ -299,9 +300,12 @@ def pass_project(command: _Callback) -> _Callback:
     """Add PATH and the input and rendering options, and pass the loaded `project`."""
 
     @paths_argument
+    @context_option
     @load_options(*PROJECT_OPTIONS)
     @wraps(command)
-    def wrapper(paths: tuple[str, ...], options: Options, **params: object) -> int:
-        return command(project=load(paths, **options), **params)
+    def wrapper(
+        paths: tuple[str, ...], context: tuple[str, ...], options: Options, **params: object
+    ) -> int:
+        return command(project=load(paths, context=context, **options), **params)
 
     return wrapper

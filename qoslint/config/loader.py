@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import datetime
 import shlex
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
@@ -14,14 +13,14 @@ from qoslint.config.charts import assign_charts, parse_charts
 from qoslint.config.clusters import ClusterEntry, parse_clusters
 from qoslint.config.file import ConfigFile, locate_config_refs
 from qoslint.config.lookup import ProjectInputs
+from qoslint.config.rules import parse_rules
 from qoslint.core.errors import format_suggestion
 from qoslint.core.fields import as_list, as_mapping
-from qoslint.core.findings import FieldRef, Location, Notice, NoticeKind, Severity
-from qoslint.core.schema import Json, freeze_json
+from qoslint.core.findings import FieldRef, Location, Notice, NoticeKind
+from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.engine.plugins.registry import PluginRegistry
-from qoslint.engine.registry import RuleException, RuleSelection, load_pages, validate_rule_options
-from qoslint.engine.rule_pages import RulePack
+from qoslint.engine.registry import RuleSelection
 from qoslint.k8s.api.features import VERIFIED_VERSIONS, KubernetesVersion
 from qoslint.model.admission.wording import format_size_range
 from qoslint.model.clusters.expectations import (
@@ -96,7 +95,6 @@ class Config(NamedTuple):
         return {**locate_refs(in_options, documents), **locate_config_refs(refs - in_options, file)}
 
 
-_KEYS_WITH_RULE_CODES = {"exceptions", "strict"}
 _IMPLICIT_CLUSTER = ClusterSpec(complete=False, declared=False)
 
 
@@ -115,15 +113,19 @@ def load_config(project: ProjectInputs, plugins: PluginRegistry) -> Config:
     entries, specs = zip(*parse_clusters(file, plugins), strict=True)
     expectations = _parse_expect_section(file, specs)
     charts = parse_charts(file, specs)
+    # A file that --config names may be anywhere, so its directory need not hold the manifests.
+    is_enclosing = all(is_under_any([file.directory], path) for path in project.paths)
+    directory = file.directory if file.directory and is_enclosing else "."
     clusters = assign_charts(
-        [spec._replace(expectations=expectations) for spec in specs], charts.environments
+        [spec._replace(expectations=expectations, directory=directory) for spec in specs],
+        charts.environments,
     )
     notices = (
         *kind_notices,
         *report_approximate_nodes(clusters),
         *_report_unverified_versions(clusters),
     )
-    selection = _parse_rules(file, plugins.rule_packs)
+    selection = parse_rules(file, plugins.rule_packs)
     rendering = RenderOptions(
         renderer=file.data.get("renderer", "auto"),
         helm_version=file.data.get("helmVersion", ""),
@@ -284,52 +286,6 @@ def _find_cluster_version(clusters: Sequence[ClusterSpec], file: str) -> str:
     """Return the Kubernetes version of the cluster that owns `file`, or of the first."""
     owners = (spec for spec in clusters if is_under_any(spec.paths, file))
     return next(owners, clusters[0]).kubernetes
-
-
-def _parse_rules(file: ConfigFile, packs: Sequence[RulePack]) -> RuleSelection:
-    rules: Mapping[str, Json] = file.data.get("rules", {})
-    for path, message in validate_rule_options(rules.get("options", {}), packs):
-        raise file.field_error(("rules", "options", *path), message)
-    known_codes = (
-        {page.code for page in load_pages(packs)} if rules.keys() & _KEYS_WITH_RULE_CODES else ()
-    )
-    for path, code in _list_rule_references(rules):
-        if not any(known_code.startswith(code) for known_code in known_codes):
-            raise file.field_error(
-                ("rules", *path), f"matches no rule{format_suggestion(code, known_codes)}"
-            )
-    severity = {code: Severity[name.upper()] for code, name in rules.get("severity", {}).items()}
-    return RuleSelection(
-        preset=rules.get("preset", "default"),
-        select=tuple(rules.get("select", ())),
-        extend=tuple(rules.get("extend", ())),
-        ignore=tuple(rules.get("ignore", ())),
-        severity=severity,
-        options=freeze_json(rules.get("options", {})),
-        strict=tuple(rules.get("strict", ())),
-        exceptions=tuple(
-            RuleException(**{**entry, "expires": _parse_expiry(file, index, entry)})
-            for index, entry in enumerate(rules.get("exceptions", ()))
-        ),
-    )
-
-
-def _list_rule_references(rules: Mapping[str, Json]) -> Iterator[tuple[FieldPath, str]]:
-    for index, exception in enumerate(rules.get("exceptions", ())):
-        yield ("exceptions", index, "rule"), exception["rule"]
-    for index, code in enumerate(rules.get("strict", ())):
-        yield ("strict", index), code
-
-
-def _parse_expiry(file: ConfigFile, index: int, entry: Mapping[str, str]) -> datetime.date | None:
-    if "expires" not in entry:
-        return None
-    try:
-        return datetime.date.fromisoformat(entry["expires"])
-    except ValueError as error:
-        path: FieldPath = ("rules", "exceptions", index, "expires")
-        message = f"must be a date such as 2027-06-30, not {entry['expires']!r}"
-        raise file.field_error(path, message) from error
 
 
 def _report_unverified_versions(clusters: Iterable[ClusterSpec]) -> Iterator[Notice]:

@@ -50,9 +50,10 @@ def find_project(
     """Find the project root and config file for command-line paths.
 
     The root is the Git root of the paths' common ancestor, else the enclosing GitHub workspace,
-    else the ancestor itself. Without `config_path`, the nearest `.qoslint.yaml` or `pyproject.toml`
-    with `[tool.qoslint]` between the ancestor and the root is used. The path `-` reads standard
-    input and counts as the current directory. `search=False` skips the search for a config file.
+    else the current directory if it has a `.qoslint.yaml` and contains the paths, else the ancestor
+    itself. Without `config_path`, the nearest `.qoslint.yaml` or `pyproject.toml` with
+    `[tool.qoslint]` between the ancestor and the root is used. The path `-` reads standard input
+    and counts as the current directory. `search=False` skips the search for a config file.
 
     Raises:
         UsageError: A path does not exist or leaves the root through a symlink.
@@ -66,7 +67,11 @@ def find_project(
     ancestor = Path(
         os.path.commonpath([_get_directory(path) for path in (*starts, *absolute_context)])
     )
-    root = find_git_root(ancestor) or _find_github_workspace(ancestor) or ancestor
+    root = (
+        find_git_root(ancestor)
+        or _find_github_workspace(ancestor)
+        or _find_root_without_git(ancestor)
+    )
     for path in (*starts, *absolute_context):
         if not Path(os.path.realpath(path)).is_relative_to(root.resolve()):
             raise UsageError(f"'{path}' resolves outside '{root}' through a symbolic link")
@@ -102,6 +107,12 @@ def _find_github_workspace(directory: Path) -> Path | None:
     # In a job container without Git, the checkout has no `.git` directory.
     workspace = os.environ.get("GITHUB_WORKSPACE")
     return Path(workspace) if workspace and directory.is_relative_to(workspace) else None
+
+
+def _find_root_without_git(ancestor: Path) -> Path:
+    if os.path.lexists(CONFIG_FILE_NAME) and ancestor.is_relative_to(Path.cwd()):
+        return Path.cwd()
+    return ancestor
 
 
 def _read_explicit_config(config_path: str, root: Path) -> ConfigFile:

@@ -25,7 +25,7 @@ from qoslint.config.paths import (
 from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.findings import Notice
 from qoslint.engine.plugins.registry import PluginRegistry
-from qoslint.engine.registry import RuleSelection, load_pages
+from qoslint.engine.registry import RuleSelection, load_pages, resolve_rule
 from qoslint.model.nodes.presets import Presets
 from qoslint.model.nodes.profile import parse_supported_version
 from qoslint.render.options import ChartEnvironment, RendererMode
@@ -237,9 +237,12 @@ def _select_rules(config: Config, options: Options) -> RuleSelection:
             options.get("ignore", ()),
         )
     )
+    if select:
+        selection = selection._replace(select=select, extend=(), ignore=())
+    elif options.get("preset"):
+        selection = selection._replace(select=())
     return selection._replace(
         preset=preset,
-        select=select or selection.select,
         extend=selection.extend + extend,
         ignore=selection.ignore + ignore,
     )
@@ -247,15 +250,9 @@ def _select_rules(config: Config, options: Options) -> RuleSelection:
 
 def _resolve_rules(values: Sequence[str], plugins: PluginRegistry) -> Iterator[str]:
     """Yield the code or prefix of each item in comma-separated lists of codes and names."""
-    codes = {page.name: page.code for page in load_pages(plugins.rule_packs)} if values else {}
+    pages = tuple(load_pages(plugins.rule_packs)) if values else ()
     for word in " ".join(values).replace(",", " ").split():
-        prefix = codes.get(word.lower(), word.upper())
-        if not any(code.startswith(prefix) for code in codes.values()):
-            hint = format_suggestion(word.lower(), codes) or format_suggestion(
-                prefix, codes.values()
-            )
-            raise UsageError(f"unknown rule {word!r}{hint}")
-        yield prefix
+        yield resolve_rule(word, pages)
 
 
 def load_configured_baseline(config: Config, root: Path) -> Config:

@@ -34,8 +34,6 @@ _TYPE_NAMES = {
     "null": "nothing",
 }
 
-_CLI_ONLY_OPTIONS = {"failon": "--fail-on SEVERITY"}
-
 
 class SchemaProblem(NamedTuple):
     """A schema violation; the message includes the field path."""
@@ -50,7 +48,7 @@ def _translate_error(error: ValidationError) -> Iterator[SchemaProblem]:
     instance: Json = error.instance
     if error.validator == "additionalProperties":
         for key, known in _find_unknown_keys(error):
-            hint = format_suggestion(key, known) or _suggest_cli_option(key)
+            hint = _suggest_key(key, known)
             message = f"unknown key {_format_value(key)}{_format_parent(path)}{hint}"
             yield SchemaProblem((*path, key), message)
     elif error.validator == "required":
@@ -65,23 +63,24 @@ def _translate_error(error: ValidationError) -> Iterator[SchemaProblem]:
         )
 
 
-def _suggest_cli_option(key: str) -> str:
-    """Return a hint if `key` is a command-line option rather than a config key."""
-    normalized = key.replace("_", "").replace("-", "").lower()
-    if normalized not in _CLI_ONLY_OPTIONS:
-        return ""
-    option = _CLI_ONLY_OPTIONS[normalized]
-    return (
-        f": pass {option} on the command line, in a hook's `args`, or as the input "
-        f"`{option.strip('-').split()[0]}` of the action"
-    )
+def _suggest_key(key: str, known: Mapping[str, Json]) -> str:
+    """Return a hint for a key that is misplaced, misspelled or a command-line option."""
+    if re.fullmatch("fail[-_]?on", key, re.IGNORECASE):
+        return (
+            ": pass --fail-on SEVERITY on the command line, in a hook's `args`, or as the input "
+            "`fail-on` of the action"
+        )
+    for parent, schema in known.items():
+        if isinstance(schema, dict) and key in schema.get("properties", ()):
+            return f"; move it under {parent!r}"
+    return format_suggestion(key, known)
 
 
-def _find_unknown_keys(error: ValidationError) -> Iterator[tuple[str, Iterable[str]]]:
+def _find_unknown_keys(error: ValidationError) -> Iterator[tuple[str, Mapping[str, Json]]]:
     schema: Json = error.schema
     instance: Json = error.instance
     known = schema.get("properties", {})
-    missing = [key for key in known if key not in instance]
+    missing = {key: value for key, value in known.items() if key not in instance}
     for key in instance:
         if key not in known and not _matches_any(key, schema.get("patternProperties", {})):
             yield key, missing

@@ -5,7 +5,7 @@ from __future__ import annotations
 import datetime
 import importlib
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property, partial
 from types import MappingProxyType
@@ -17,8 +17,7 @@ from qoslint.analysis.diff.records import WorkloadChange
 from qoslint.analysis.eviction.measured_requests import MeasuredRequest
 from qoslint.core.errors import PluginError, UsageError, format_suggestion
 from qoslint.core.findings import FindingKey, Problem, RuleInfo, Severity
-from qoslint.core.span import FieldPath
-from qoslint.engine.rule_pages import RulePack, RulePage, resolve_options, validate_options
+from qoslint.engine.rule_pages import RulePack, RulePage, resolve_options
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, EvaluatedNamespace
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.admission.pod_evaluation import PodEvaluation
@@ -170,19 +169,28 @@ def load_pages(packs: Iterable[RulePack]) -> Iterator[RulePage]:
     yield from (page for _, (page, _) in sorted(by_code.items()))
 
 
+def resolve_rule(word: str, pages: Sequence[RulePage]) -> str:
+    """Return the code or code prefix for a rule name, code or prefix, in any case.
+
+    Raises:
+        UsageError: No rule matches.
+    """
+    codes = {page.name: page.code for page in pages}
+    prefix = codes.get(word.lower(), word.upper())
+    if not any(page.code.startswith(prefix) for page in pages):
+        hint = format_suggestion(word.lower(), codes) or format_suggestion(prefix, codes.values())
+        raise UsageError(f"unknown rule {word!r}{hint}")
+    return prefix
+
+
 def select_rules(selection: RuleSelection, packs: Iterable[RulePack]) -> tuple[Rule, ...]:
     """Return the selected rules, sorted by code.
 
     Raises:
-        UsageError: A code or prefix matches no rule, or a strict rule is ignored.
+        UsageError: A strict rule is ignored.
     """
     pages = list(load_pages(packs))
-    codes = [page.code for page in pages]
-    prefixes = (*selection.select, *selection.extend, *selection.ignore, *selection.severity)
-    for prefix in prefixes:
-        if not any(code.startswith(prefix) for code in codes):
-            raise UsageError(f"unknown rule {prefix!r}{format_suggestion(prefix, codes)}")
-    for code in codes:
+    for code in (page.code for page in pages):
         if code.startswith(selection.strict) and code.startswith(selection.ignore):
             raise UsageError(f"{code} is in rules.strict and cannot be ignored")
     return tuple(
@@ -198,21 +206,6 @@ def _is_selected(page: RulePage, selection: RuleSelection) -> bool:
     if selection.select:
         return page.code.startswith(selection.select)
     return _PRESET_LEVELS[page.preset] <= _PRESET_LEVELS[selection.preset]
-
-
-def validate_rule_options(
-    options: Mapping[str, RuleOptions], packs: Iterable[RulePack]
-) -> Iterator[tuple[FieldPath, str]]:
-    """Yield (path, message) for each error in `options`, which is keyed by rule code."""
-    pages = {page.code: page for page in load_pages(packs)} if options else {}
-    for code, values in options.items():
-        if code not in pages:
-            yield (code,), f"is not a rule{format_suggestion(code, pages)}"
-        elif not pages[code].options:
-            yield (code,), "has no options"
-        else:
-            for error in validate_options(pages[code].options, values):
-                yield (code, error.name), error.message
 
 
 def _resolve_rule_options(page: RulePage, selection: RuleSelection) -> RuleOptions:

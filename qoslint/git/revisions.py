@@ -83,6 +83,8 @@ def find_commit(git: Git, name: str) -> str | None:
 def _suggest_remedy(git: Git, name: str) -> str:
     if find_commit(git, f"refs/remotes/origin/{name}"):
         return f"; did you mean 'origin/{name}'?"
+    if os.path.lexists(name):
+        return ": this is a path; `qoslint diff` takes paths with --path"
     if _is_shallow(git):
         return f": this clone is shallow; {_UNSHALLOW_ADVICE}"
     if name == "HEAD":

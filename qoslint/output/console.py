@@ -61,6 +61,10 @@ class Table:
     rows: Sequence[Sequence[Cell]]
     indent: int = 0
 
+    def measure_width(self) -> int:
+        """Return the number of terminal columns that the table needs without truncation."""
+        return max((line.cell_len for line in _lay_out_table(self, Style())), default=0)
+
 
 Block: TypeAlias = RenderableType | Table
 

@@ -1,4 +1,4 @@
-"""Colors, --exit-zero and --stdin-filename."""
+"""Colors, --fail-on=never and --stdin-filename."""
 
 import os
 
@@ -43,12 +43,12 @@ def test_file_output_is_never_colored(qoslint, root):
     assert "\x1b[" not in (root / "out.txt").read_text("utf-8")
 
 
-def test_exit_zero_does_not_hide_usage_errors(qoslint, root):
+def test_fail_on_never_does_not_hide_usage_errors(qoslint, root):
     assert qoslint("check").returncode == 1
-    result = qoslint("check", "--exit-zero", "--require-complete")
+    result = qoslint("check", "--fail-on=never")
     assert result.returncode == 0
     assert "QOS201" in result.stdout
-    assert qoslint("check", "--exit-zero", "missing").returncode == 2
+    assert qoslint("check", "--fail-on=never", "missing").returncode == 2
 
 
 def test_stdin_filename_replaces_file_content(qoslint, root):
@@ -88,3 +88,21 @@ def test_rejects_invalid_stdin_filename_usage(qoslint, root, arguments, message)
     result = qoslint("check", *arguments, input=CLEAN_POD)
     assert result.returncode == 2
     assert message in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("rules", "option"),
+    [("ignore: [QOS201]", "--select=QOS201"), ("select: [QOS7]", "--preset=default")],
+)
+def test_command_line_replaces_configured_selection(qoslint, root, rules, option):
+    (root / ".qoslint.yaml").write_text(f"rules:\n  {rules}")
+    assert qoslint("check").returncode == 0
+    assert qoslint("check", option).returncode == 1
+
+
+def test_config_in_current_directory_applies_without_git(qoslint, root):
+    (root / "apps").mkdir()
+    (root / "a.yaml").rename(root / "apps/a.yaml")
+    assert qoslint("check", "apps").returncode == 1
+    (root / ".qoslint.yaml").write_text("rules: {ignore: [QOS201]}")
+    assert qoslint("check", "apps").returncode == 0

@@ -147,10 +147,13 @@ def test_missing_key_is_reported_once():
             "rules.severity.QOS1 must be 'error', 'warning' or 'note', not 'eror'"
             ", did you mean 'error'?",
         ),
-        ({"rules": {"select": ["qos"]}}, "rules.select[0] must look like 'QOS103', not 'qos'"),
         (
-            {"rules": {"severity": {"all": "note"}}},
-            "key in rules.severity must look like 'QOS103', not 'all'",
+            {"rules": {"select": ["QOS*"]}},
+            "rules.select[0] must look like 'QOS103' or 'best-effort-pod', not 'QOS*'",
+        ),
+        (
+            {"rules": {"severity": {"*": "note"}}},
+            "key in rules.severity must look like 'QOS103' or 'best-effort-pod', not '*'",
         ),
         ({"expect": [{"pods": {"name": "a"}}]}, "expect[0] must have at least 2 keys"),
         (

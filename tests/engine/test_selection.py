@@ -1,9 +1,6 @@
 """Rule selection by preset, code and code prefix."""
 
-import pytest
-
 from qoslint.api.plugin_loader import load_builtin_plugins
-from qoslint.core.errors import UsageError
 from qoslint.engine.registry import RuleSelection, load_pages, select_rules
 
 PACKS = load_builtin_plugins().rule_packs
@@ -36,9 +33,3 @@ def test_select_replaces_preset_and_extend_adds_to_it():
 def test_prefix_selects_all_matching_codes():
     assert select_codes(select=("QOS1",)) == [code for code in PRESETS if code.startswith("QOS1")]
     assert "QOS103" not in select_codes(ignore=("QOS10",))
-
-
-@pytest.mark.parametrize("field", ["select", "extend", "ignore"])
-def test_rejects_unknown_code(field):
-    with pytest.raises(UsageError, match="unknown rule 'QOS1033', did you mean 'QOS103'"):
-        select_codes(**{field: ("QOS1033",)})

@@ -20,6 +20,7 @@ from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import (
     complete_files,
     config_from_option,
+    context_option,
     load_options,
     output_options,
     paths_argument,
@@ -44,7 +45,7 @@ from qoslint.git.revisions import find_commit, list_staged_files, list_tracked_f
 from qoslint.output.commands.statistics import count_findings, render_statistics
 from qoslint.output.escaping import sanitize_text
 from qoslint.output.formats.findings import format_location
-from qoslint.output.formats.registry import load_reporter, render_report
+from qoslint.output.formats.registry import FORMATS, load_reporter, render_report
 from qoslint.output.formats.summary import describe_coverage_gaps, format_notice
 from qoslint.output.style import PLAIN_STYLE
 from qoslint.output.unified_diff import format_unified_diff
@@ -113,7 +114,7 @@ def _explain_unfixed(result: commands.FixResult) -> Iterator[str]:
     for finding, reason in result.skipped.items():
         yield f"not fixed {format_location(finding.location)}: {finding.rule}: {reason}"
     if count := len(result.remaining.report.findings) - len(result.skipped):
-        yield f"No automatic fix for {format_count(count, 'finding')}: the edit is ambiguous."
+        yield f"No automatic fix for {format_count(count, 'finding')}."
 
 
 def _summarize_fixes(findings: Sequence[Finding], file_count: int) -> Iterator[str]:
@@ -166,21 +167,7 @@ _FAIL_LEVELS = ("error", "warning", "note", "never")
 @click.command("check", cls=GroupedCommand)
 @paths_argument
 @load_options(*Options.__annotations__)
-@output_options(
-    "text",
-    "concise",
-    "json",
-    "sarif",
-    "github",
-    "gitlab",
-    "markdown",
-    "junit",
-    "rdjson",
-    "checkstyle",
-    "azure",
-    "sonar",
-    extensible=True,
-)
+@output_options(*FORMATS, extensible=True)
 @click.option("--fix", is_flag=True, help="Apply safe fixes to the files.")
 @click.option("--dry-run", is_flag=True, help="With --fix, print a diff instead.")
 @click.option("--show-config", is_flag=True, help="Print the effective configuration and exit.")
@@ -221,16 +208,8 @@ _FAIL_LEVELS = ("error", "warning", "note", "never")
     "--require-current-baseline", is_flag=True, help="Fail if the baseline has stale entries."
 )
 @click.option("--allow-empty", is_flag=True, help="Succeed if there is nothing to check.")
-@click.option("--exit-zero", is_flag=True, help="Exit with 0 instead of 1.")
 @click.option("--force-exclude", is_flag=True, help="Apply exclusions to PATH arguments too.")
-@click.option(
-    "--context",
-    multiple=True,
-    metavar="PATH",
-    shell_complete=complete_files,
-    help="Read LimitRanges, quotas, PriorityClasses and workloads from PATH without checking it. "
-    "Applies to every configured cluster, unless PATH is the project root. Repeatable.",
-)
+@context_option
 @click.option(
     "--stdin-filename",
     metavar="FILE",
@@ -379,8 +358,7 @@ def _decide_exit_status(report: Report, options: CheckOptions) -> int:
     unmet = [*_describe_unmet_requirements(report, options)]
     for line in unmet:
         print_stderr(f"qoslint: {line}")
-    has_failed = bool(unmet) or _count_failing_findings(report, options.fail_on) > 0
-    return int(has_failed and not options.exit_zero)
+    return int(bool(unmet) or _count_failing_findings(report, options.fail_on) > 0)
 
 
 def _describe_unmet_requirements(report: Report, options: CheckOptions) -> Iterator[str]:

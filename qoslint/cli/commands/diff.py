@@ -23,7 +23,7 @@ from qoslint.output.formats.summary import describe_coverage_gaps
 
 
 @click.command("diff", cls=GroupedCommand)
-@click.argument("base")
+@click.argument("base", default="HEAD")
 @click.argument("head", required=False)
 @click.option(
     "--path",
@@ -39,12 +39,13 @@ from qoslint.output.formats.summary import describe_coverage_gaps
 def command(options: Options, output: Output, **request: Any) -> int:  # noqa: ANN401
     """Show how a change affects QoS, priority and eviction order.
 
-    BASE and HEAD are Git revisions, or one range. HEAD defaults to the working tree. As in a pull
-    request, the comparison starts at the merge base, so later commits on BASE are ignored.
+    BASE and HEAD are Git revisions, or one range. By default, the last commit is compared with the
+    working tree. As in a pull request, the comparison starts at the merge base, so later commits
+    on BASE are ignored.
 
     \b
     Examples:
-      qoslint diff main
+      qoslint diff main --path apps/web
       qoslint diff main..HEAD -o markdown
     """
     with show_progress():

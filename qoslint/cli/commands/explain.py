@@ -13,6 +13,7 @@ from qoslint.cli.options import (
     PROJECT_OPTIONS,
     cluster_option,
     complete_rule_codes,
+    context_option,
     load_options,
     namespace_option,
     output_options,
@@ -36,6 +37,7 @@ from qoslint.results.eviction_message import build_evicted_document, parse_evict
 @click.command("explain", cls=GroupedCommand)
 @click.argument("name", required=False, metavar="RULE|WORKLOAD", shell_complete=complete_rule_codes)
 @paths_argument
+@context_option
 @load_options(*PROJECT_OPTIONS)
 @namespace_option
 @cluster_option
@@ -60,6 +62,7 @@ from qoslint.results.eviction_message import build_evicted_document, parse_evict
 def command(
     name: str | None,
     paths: tuple[str, ...],
+    context: tuple[str, ...],
     options: Options,
     output: Output,
     what_if: tuple[str, ...],
@@ -89,7 +92,7 @@ def command(
         if name is None:
             eviction = build_evicted_document(parse_eviction_argument(evicted))
         else:
-            project = load(paths, **options)
+            project = load(paths, context=context, **options)
             eviction = output.run(lambda: project.explain_eviction(evicted, name, **filters))
         output.print(eviction, render_eviction_explanation)
     elif name is None:
@@ -99,7 +102,7 @@ def command(
             raise UsageError(f"{page.code} is a rule; PATH, --what-if and --node do not apply")
         output.print(build_rule_page_document(page), render_rule_page)
     else:
-        project = load(paths, **options)
+        project = load(paths, context=context, **options)
         try:
             document = output.run(
                 lambda: project.explain(

@@ -19,23 +19,27 @@ from qoslint.core.errors import UsageError
 
 
 @click.command("init", cls=GroupedCommand)
-@click.argument("directory", default=".", metavar="[DIR]", shell_complete=complete_directories)
+@click.argument("directory", required=False, metavar="[DIR]", shell_complete=complete_directories)
 @load_options("exclude", *RENDERER_OPTIONS)
-@click.option("--write", is_flag=True, help="Write .qoslint.yaml unless a configuration exists.")
-def command(directory: str, options: Options, write: bool) -> int:
-    """Generate a .qoslint.yaml for a repository.
+@click.option(
+    "--write", is_flag=True, help="Write DIR/.qoslint.yaml, unless a configuration applies to DIR."
+)
+def command(directory: str | None, options: Options, write: bool) -> int:
+    """Generate a .qoslint.yaml for a repository or directory.
 
-    Reads the Git repository that contains DIR (default: the current directory) and prints its
-    clusters, with the Kubernetes versions and nodes that its files mention.
+    Prints the clusters in DIR, with the Kubernetes versions and nodes that its files mention. DIR
+    defaults to the root of the Git repository.
     """
-
-    project = find_project([directory])
-    target = project.root / CONFIG_FILE_NAME
+    project = find_project([directory or "."])
+    path = project.paths[0] if directory else "."
+    target = project.root / path / CONFIG_FILE_NAME
+    if not target.parent.is_dir():
+        raise UsageError(f"{directory!r} is not a directory")
     if write and project.file is not None:
         raise UsageError(f"{project.file.name} already exists; omit --write to print instead")
     config = configure(project._replace(file=None), load_plugins(), options, project.root)
     with show_progress():
-        text = generate_config(config)
+        text = generate_config(config, path)
     if not write:
         write_output(text)
         return 0

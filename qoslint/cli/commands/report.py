@@ -1,4 +1,4 @@
-"""`qoslint report`: write an interactive HTML report."""
+"""`qoslint report`: write an HTML report."""
 
 from __future__ import annotations
 
@@ -13,6 +13,8 @@ from qoslint.cli.options import (
 )
 from qoslint.cli.output import Output, write_output
 from qoslint.cli.streams import print_stderr
+from qoslint.core.errors import UsageError
+from qoslint.output.formats.registry import FORMATS
 from qoslint.output.style import Style
 
 
@@ -20,6 +22,7 @@ from qoslint.output.style import Style
 @pass_project
 @usage_option
 @click.option(
+    "-o",
     "--output",
     default="qoslint.html",
     metavar="FILE",
@@ -27,15 +30,17 @@ from qoslint.output.style import Style
     help="File to write, or - for standard output. Default: qoslint.html.",
 )
 def command(project: Project, usage: tuple[str, ...], output: str) -> int:
-    """Write an interactive HTML report of classes and evictions.
+    """Write an HTML report of QoS classes and evictions.
 
-    The file is self-contained and works offline. Findings do not affect the exit status.
+    The file is interactive and works offline. Findings do not affect the exit status.
 
     \b
     Examples:
       qoslint report --node m6i.2xlarge
       qoslint report apps/ --usage top.txt --output incident.html
     """
+    if output in ("html", *FORMATS):  # In the other commands, -o selects a format.
+        raise UsageError(f"-o takes a file name such as report.html, not the format {output!r}")
     page = Output("html", Style()).run(lambda: project.report(usage=usage))
     write_output(page, output)
     if output != "-":

@@ -15,8 +15,10 @@ from qoslint.output.commands.rules import build_rules_document, render_rule_tabl
 @click.command("rules", cls=GroupedCommand)
 @output_options("text", "json")
 def command(output: Output) -> int:
-    """List the rules."""
+    """List the rules.
 
+    `qoslint explain RULE` describes one rule and its options.
+    """
     rule_pages = tuple(load_pages(load_plugins().rule_packs))
     document = build_rules_document(rule_pages)
     output.print(document, render_rule_table)

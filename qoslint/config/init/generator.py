@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import posixpath
+import re
 from collections.abc import Iterator, Sequence
 
 from qoslint.config.annotated_yaml import AnnotatedLine, format_flow_value, is_yaml_safe
@@ -24,14 +25,16 @@ _MAX_NAME_LENGTH = 253
 _MAX_NODES = 8
 
 
-def generate_config(defaults: Config) -> str:
-    """Generate a `.qoslint.yaml` for the project of `defaults`, a config without a file.
+def generate_config(defaults: Config, directory: str = ".") -> str:
+    """Generate a `.qoslint.yaml` for a directory, relative to the root of `defaults`.
 
     It refers to the detected clusters by name, so that they keep following the repository.
     """
     tree, kinds = WorkTree(defaults.root), defaults.plugins.kinds
     kind_filter = build_kind_filter(kinds, defaults.clusters)
-    discovery = discover_documents(tree, ["."], kind_filter, defaults.rendering, SharedRenders())
+    discovery = discover_documents(
+        tree, [directory], kind_filter, defaults.rendering, SharedRenders()
+    )
     inventory = Inventory(discovery, kinds)
     clusters = [
         cluster
@@ -40,16 +43,20 @@ def generate_config(defaults: Config) -> str:
         and is_yaml_safe(cluster.name)
         and len(cluster.name) <= _MAX_NAME_LENGTH
     ]
-    hints = [*find_hints(tree, discovery, inventory)]
+    hints = [_rebase_hint(hint, directory) for hint in find_hints(tree, discovery, inventory)]
     text = "\n".join(map(str, _iter_lines(clusters, hints)))
     try:
-        file = parse_config_text(text, defaults.root, CONFIG_FILE_NAME, "")
-        load_config(ProjectInputs(defaults.root, (".",), file), defaults.plugins)
+        file = parse_config_text(text, defaults.root, CONFIG_FILE_NAME, directory)
+        load_config(ProjectInputs(defaults.root, (directory,), file), defaults.plugins)
     except ConfigError:
         # A detected node profile may be invalid, or have the name of another one.
         versions = [hint for hint in hints if hint.key == "kubernetes"]
         text = "\n".join(map(str, _iter_lines(clusters, versions)))
     return f"{text}\n"
+
+
+def _rebase_hint(hint: Hint, directory: str) -> Hint:
+    return hint._replace(value=posixpath.relpath(hint.value, directory)) if hint.is_path else hint
 
 
 def _iter_lines(
@@ -85,11 +92,19 @@ def _iter_lines(
 
 def _find_owners(hint: Hint, clusters: Sequence[Cluster]) -> list[Cluster]:
     """Return the clusters that a hint is named after or deployed to, unless that is all of them."""
-    names = {hint.name, *posixpath.splitext(hint.route.file)[0].split("/")}
-    owners = [cluster for cluster in clusters if cluster.name in names] or [
-        cluster for cluster in clusters if cluster.contains(hint.route)
-    ]
+    words = _split_words(f"{hint.name}/{posixpath.splitext(hint.route.file)[0]}")
+    named = [cluster for cluster in clusters if _split_words(cluster.name) <= words]
+    # nodes/prod-eu.yaml belongs to prod-eu, and not also to prod.
+    owners = [
+        cluster
+        for cluster in named
+        if not any(_split_words(cluster.name) < _split_words(other.name) for other in named)
+    ] or [cluster for cluster in clusters if cluster.contains(hint.route)]
     return owners if len(owners) < len(clusters) else []
+
+
+def _split_words(name: str) -> set[str]:
+    return set(re.split(r"[-_./]", name))
 
 
 def _build_version_line(hints: Sequence[Hint], indent: str) -> AnnotatedLine:
@@ -107,9 +122,9 @@ def _build_version_line(hints: Sequence[Hint], indent: str) -> AnnotatedLine:
 
 
 def _iter_list(key: str, hints: Sequence[Hint], indent: str) -> Iterator[AnnotatedLine | str]:
-    files = [*{hint.value: hint.route.file for hint in hints if hint.key == key}.items()]
-    if files:
+    unique = [*{hint.value: hint for hint in hints if hint.key == key}.values()]
+    if unique:
         yield f"{indent}{key}:"
-    for value, file in files[:_MAX_NODES] if key == "nodes" else files:
-        line = f"{indent}  - {format_flow_value(value)}"
-        yield line if value == file else AnnotatedLine(line, f"from {file}")
+    for hint in unique[:_MAX_NODES] if key == "nodes" else unique:
+        line = f"{indent}  - {format_flow_value(hint.value)}"
+        yield line if hint.is_path else AnnotatedLine(line, f"from {hint.route.file}")

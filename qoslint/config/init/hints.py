@@ -52,6 +52,7 @@ class Hint(NamedTuple):
     value: str
     route: Route
     name: str = ""
+    is_path: bool = False
 
 
 def find_hints(tree: WorkTree, discovery: Discovery, inventory: Inventory) -> Iterator[Hint]:
@@ -75,7 +76,7 @@ def find_hints(tree: WorkTree, discovery: Discovery, inventory: Inventory) -> It
             yield from _find_file_hints(file, decode_text(tree.read(file)))
     for file, items in groupby(inventory.items, key=lambda item: item.object.file):
         if all(map(_is_exported, items)):
-            yield Hint("context", file, Route(file))
+            yield Hint("context", file, Route(file), is_path=True)
 
 
 def _find_file_hints(file: str, text: str) -> Iterator[Hint]:
@@ -83,7 +84,7 @@ def _find_file_hints(file: str, text: str) -> Iterator[Hint]:
         data = as_mapping(load_yaml(text))
         yield from _find_versions(data, _TALOS_VERSION_FIELDS, Route(file), "")
         if "capacity" in data and not [*validate_json(data, "node-profile")]:
-            yield Hint("nodes", file, Route(file), as_str(data.get("name")))
+            yield Hint("nodes", file, Route(file), as_str(data.get("name")), is_path=True)
 
 
 def _find_versions(

@@ -86,6 +86,7 @@ def _evaluate_suppressions(
     """Evaluate each suppression once, even if it applies to several renders of a chart."""
     active_codes = {rule.page.code for rule in rules.active}
     pages = {page.code: page for page in load_pages(rules.packs)}
+    codes_by_name = {page.name.upper(): page.code for page in pages.values()}
     by_origin: dict[tuple[Location | FieldRef, str], list[ScopedSuppression]] = {}
     for item in suppressions:
         by_origin.setdefault((item.origin, item.suppression.code), []).append(item)
@@ -99,7 +100,8 @@ def _evaluate_suppressions(
         hint = None
         if code and not matching:
             hint_count += 1
-            hint = format_suggestion(code, pages) if hint_count <= _MAX_HINTS else ""
+            word = codes_by_name.get(code, code)
+            hint = format_suggestion(word, pages) if hint_count <= _MAX_HINTS else ""
         # For a code prefix, only the rules of the default preset need to have run.
         required = [item for item in matching if item.preset == "default"] or matching
         is_used = any(item in used for item in instances)

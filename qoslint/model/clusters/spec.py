@@ -43,11 +43,14 @@ class ClusterSpec(NamedTuple):
     destination: str = ""
     """The detected name or server URL of the cluster, if it differs from `name`."""
     autopilot: bool = False
+    directory: str = "."
+    """The directory in which a cluster without `paths` is detected."""
 
     @property
     def required_paths(self) -> tuple[str, ...]:
         """The paths to read even if only a part of the cluster is checked."""
-        return (*(self.paths or (".",)), *self.charts, *self.context) if self.declared else ()
+        paths = self.paths or (self.directory,)
+        return (*paths, *self.charts, *self.context) if self.declared else ()
 
 
 def build_kind_filter(kinds: KindRegistry, clusters: Iterable[ClusterSpec]) -> KindFilter:

@@ -6,7 +6,7 @@ import csv
 import io
 from collections import Counter
 
-from qoslint.core.text import format_count
+from qoslint.core.text import format_count, join_with_and
 from qoslint.model.admission.cluster_evaluation import SHORT_KIND_NAMES
 from qoslint.output.console import Block, Cell, Column, Role, Table, render, styled
 from qoslint.output.escaping import escape_hidden
@@ -14,6 +14,8 @@ from qoslint.output.style import Style
 from qoslint.results.pods import QOS_VALUES, PodRow, PodsDocument
 
 _ROLES: dict[str, Role] = {"Guaranteed": "good", "BestEffort": "warning", "Rejected": "error"}
+_OPTIONAL_COLUMNS = ("REASON", "FILE", "PRIORITYCLASS", "REPLICAS")
+"""The columns of the wide table to hide, in this order, until it fits the terminal."""
 
 
 def render_pods(document: PodsDocument, style: Style, *, wide: bool = False) -> str:
@@ -22,9 +24,15 @@ def render_pods(document: PodsDocument, style: Style, *, wide: bool = False) -> 
     if not pods:
         return "No pods found.\n" if style.verbosity >= 0 else ""
     wide = wide or style.verbosity > 0
-    show_cluster = wide or len({pod["cluster"] for pod in pods}) > 1
+    show_cluster = (wide and not style.is_terminal) or len({pod["cluster"] for pod in pods}) > 1
     rows = [_build_cells(pod, show_cluster=show_cluster, wide=wide) for pod in pods]
-    blocks: list[Block] = [Table(list(rows[0]), [list(row.values()) for row in rows])]
+    hidden: list[str] = []
+    if wide and style.is_terminal:
+        for header in _OPTIONAL_COLUMNS:
+            if _build_table(rows, hidden).measure_width() <= style.width:
+                break
+            hidden.append(header)
+    blocks: list[Block] = [_build_table(rows, hidden)]
     if style.verbosity >= 0:
         counts = Counter(pod["qos"] for pod in pods)
         totals = ", ".join(f"{counts[name]} {name}" for name in QOS_VALUES if counts[name])
@@ -32,8 +40,15 @@ def render_pods(document: PodsDocument, style: Style, *, wide: bool = False) -> 
         if any(pod["qos"] == "Burstable" and pod["minOomScoreAdj"] is None for pod in pods):
             hint = "OOM scores of Burstable pods need a matching node, such as --node m6i.2xlarge."
             blocks.append(styled(hint, "faint"))
-    # As in kubectl, wide output is never truncated.
-    return render(blocks, style._replace(is_terminal=False) if wide else style)
+        if hidden:
+            hint = f"No room for {join_with_and(hidden[::-1])}: pipe to `less -S`."
+            blocks.append(styled(hint, "faint"))
+    return render(blocks, style)
+
+
+def _build_table(rows: list[dict[Column, Cell]], hidden: list[str]) -> Table:
+    columns = [column for column in rows[0] if column.header not in hidden]
+    return Table(columns, [[row[column] for column in columns] for row in rows])
 
 
 def _build_cells(pod: PodRow, *, show_cluster: bool, wide: bool) -> dict[Column, Cell]:

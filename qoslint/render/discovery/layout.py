@@ -68,7 +68,7 @@ def _is_policy_test(value: object) -> bool:
 CHART_FILE = "Chart.yaml"
 _CHART_METADATA_FILES = frozenset({CHART_FILE, "requirements.yaml", "values.schema.json"})
 _VALUES_FILE = re.compile(r"(?:.*[-._])?values(?:[-._].*)?\.ya?ml", re.IGNORECASE)
-_CONFIG_FILE = ".qoslint.yaml"
+_CONFIG_FILES = (".qoslint.yaml", ".qoslint.yml")
 
 
 class RepositoryLayout(NamedTuple):
@@ -197,7 +197,7 @@ def _read_kustomization(tree: WorkTree, path: str) -> ParsedFile | None:
 def classify_by_path(path: str, layout: RepositoryLayout) -> UnreadReason | None:
     """Return the role that a file's path implies, or None if only its content matters."""
     name = posixpath.basename(path)
-    if name == _CONFIG_FILE:
+    if name in _CONFIG_FILES:
         return UnreadReason.CONFIG
     if path in layout.references.patches:
         return UnreadReason.PATCH

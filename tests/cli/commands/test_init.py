@@ -88,3 +88,26 @@ def test_untrusted_names_cannot_escape_comments(qoslint, root):
 def test_missing_directory_is_an_error(qoslint):
     result = qoslint("init", "missing")
     assert (result.returncode, result.stderr) == (2, "qoslint: 'missing' does not exist\n")
+
+
+def test_directory_gets_its_own_config_and_each_cluster_its_nodes(qoslint, root):
+    (root / ".git").mkdir()
+    (root / "deploy/nodes").mkdir(parents=True)
+    for name in ("prod", "prod-eu"):
+        (root / "deploy" / name).mkdir()
+        (root / "deploy" / name / "api.yaml").write_text(APP.replace("name: app", f"name: {name}"))
+        profile = "{name: pool, capacity: {memory: 8Gi}}"
+        (root / f"deploy/nodes/{name}-pool.yaml").write_text(profile)
+    assert qoslint("init", "deploy", "--write").returncode == 0
+    assert not (root / ".qoslint.yaml").exists()
+    clusters = load_yaml((root / "deploy/.qoslint.yaml").read_text())["clusters"]
+    assert {cluster["name"]: cluster["nodes"] for cluster in clusters} == {
+        "prod": ["nodes/prod-pool.yaml"],
+        "prod-eu": ["nodes/prod-eu-pool.yaml"],
+    }
+    pods = load_yaml(qoslint("pods", "deploy", "-oyaml").stdout)["pods"]
+    assert [pod["cluster"] for pod in pods] == ["prod", "prod-eu"]
+
+
+def test_file_argument_is_an_error(qoslint, root):
+    assert qoslint("init", "api.yaml").stderr == "qoslint: 'api.yaml' is not a directory\n"

@@ -6,6 +6,8 @@ import json
 import pytest
 
 from qoslint.core.schema import validate_json
+from qoslint.output.commands.pods import render_pods
+from qoslint.output.style import Style
 from qoslint.source.document import load_yaml
 
 
@@ -85,6 +87,28 @@ def test_reason_and_score(qoslint, repository, resources, spec, reason, score):
     assert (pod["reason"], pod["maxOomScoreAdj"]) == (reason, score)
 
 
+@pytest.mark.parametrize(("width", "last"), [(70, "MEMORY"), (120, "FILE"), (300, "REASON")])
+def test_wide_table_fits_the_terminal(qoslint, width, last):
+    document = json.loads(qoslint("pods", "-ojson").stdout)
+    text = render_pods(document, Style(width=width, is_terminal=True), wide=True)
+    assert max(map(len, text.splitlines())) <= width
+    assert text.splitlines()[0].endswith(last)
+    assert ("No room for" in text) == (last != "REASON")
+
+
+@pytest.mark.parametrize("command", ["pods b", "explain lab/web b"])
+def test_context_supplies_limit_ranges(qoslint, repository, command):
+    limit_range = (
+        "apiVersion: v1\nkind: LimitRange\nmetadata: {name: defaults, namespace: lab}\n"
+        "spec: {limits: [{type: Container, default: {cpu: 1, memory: 1Gi}}]}"
+    )
+    repository.write({"live.yaml": limit_range})
+    assert "BestEffort" in qoslint(*command.split()).stdout
+    result = qoslint(*command.split(), "--context", "live.yaml")
+    assert "Guaranteed" in result.stdout
+    assert "BestEffort" not in result.stdout
+
+
 def test_csv_has_no_formulas(qoslint, repository):
     repository.write({"a/db.json": deployment("shop", "=1+1", {})})
     assert ",'=1+1," in qoslint("pods", "-o", "csv").stdout
@@ -119,6 +143,11 @@ def test_explain_accepts_kubectl_names(qoslint, arguments):
     ("arguments", "message"),
     [
         ("pods -n shpo", "did you mean 'shop'?"),
+        ("lint", "did you mean 'check'?"),
+        (".", "did you mean 'check .'?"),
+        ("version", "did you mean '--version'?"),
+        ("check --output out.sarif", "is not FORMAT:FILE"),
+        ("report -o json", "takes a file name"),
         ("pod", "did you mean 'pods'?"),
         ("explain tiny-memroy", "did you mean 'tiny-memory'?"),
         ("rank --node 4cpu-8gi", "/4cpu-8gi'?"),

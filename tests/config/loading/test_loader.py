@@ -98,17 +98,41 @@ def test_chart_uses_kubernetes_version_of_its_cluster(repository):
     assert [kubernetes(file) for file in ("a/Chart.yaml", "b/c/Chart.yaml")] == ["1.34", "1.35"]
 
 
-def test_error_includes_line_of_field(repository):
-    config = repository.load_text("rules:\n  ignore:\n  - QOS999\n")
-    error = config.file.error(("rules", "ignore", 0), "unknown rule 'QOS999'")
-    assert str(error) == ".qoslint.yaml:3: unknown rule 'QOS999'"
+@pytest.mark.parametrize("key", ["select", "extend", "ignore"])
+def test_unknown_rule_is_reported_at_its_line(repository, key):
+    assert repository.load_error(f"rules:\n  {key}:\n  - QOS1033\n") == (
+        f".qoslint.yaml:3: rules.{key}[0] refers to unknown rule 'QOS1033', did you mean 'QOS103'?"
+    )
+
+
+@pytest.mark.parametrize(
+    "entry",
+    [
+        *(f"{key}: [%s]" for key in ("select", "extend", "ignore", "strict")),
+        "severity: {%s: note}",
+        "options: {%s: {floor: 1Mi}}",
+        "exceptions: [{rule: %s, object: a/Pod/b, reason: why}]",
+    ],
+)
+def test_rule_name_is_equivalent_to_code(repository, entry):
+    by_name, by_code = (
+        repository.load_text(f"rules:\n  {entry % rule}").selection
+        for rule in ("tiny-memory", "QOS701")
+    )
+    assert by_name == by_code != repository.load_text("rules: {}").selection
+
+
+def test_misplaced_key_names_its_section(repository):
+    assert repository.load_error("ignore: [QOS103]").endswith("move it under 'rules'")
 
 
 @pytest.mark.parametrize(
     ("options", "message"),
     [
         ("{QOS702: {floor: 1}}", "rules.options.QOS702 has no options"),
-        ("{QOS799: {floor: 1}}", "rules.options.QOS799 is not a rule"),
+        ("{QOS799: {floor: 1}}", "rules.options.QOS799 refers to unknown rule"),
+        ("{QOS7: {floor: 1}}", "rules.options.QOS7 has no options"),
+        ("{QOS701: {}, tiny-memory: {}}", "rules.options.tiny-memory duplicates QOS701"),
         (
             "{QOS701: {flor: 1}}",
             "rules.options.QOS701.flor is not an option of this rule, did you mean 'floor'?",

@@ -20,4 +20,10 @@ def test_unused_nested_config_gives_notice(repository):
     repository.write({"a/.qoslint.yaml": 'kubernetes: "1.31"', "a/b.yaml": "kind: ConfigMap\n"})
     (notice,) = repository.check().notices
     assert notice.file == "a/.qoslint.yaml"
-    assert notice.message == "This configuration file is ignored (in use: none)."
+    assert notice.message == "This configuration file is ignored; to use it, check its directory."
+
+
+def test_config_with_wrong_extension_gives_notice(repository):
+    repository.write({".qoslint.yml": 'kubernetes: "1.31"'})
+    (notice,) = repository.check().notices
+    assert "rename it to .qoslint.yaml" in notice.message

@@ -1,7 +1,8 @@
 # The generally available kinds that kube-apiserver serves by default, under the first version
 # that serves them. Helm charts see them in .Capabilities.APIVersions. Kinds that were already
 # served by Kubernetes 1.25 are listed under "1.0".
-# Source: kubernetes/kubernetes, api/discovery/aggregated_v2.json.
+# Source: kubernetes/typed in kubernetes/client-go, v0.25.0 to v0.36.0. For 1.37,
+# APILifecycleIntroduced in kubernetes/api.
 "1.0":
   v1: [Binding, ComponentStatus, ConfigMap, Endpoints, Event, LimitRange, Namespace, Node,
        PersistentVolume, PersistentVolumeClaim, Pod, PodTemplate, ReplicationController,
@@ -39,3 +40,7 @@
   storage.k8s.io/v1: [VolumeAttributesClass]
 "1.36":
   admissionregistration.k8s.io/v1: [MutatingAdmissionPolicy, MutatingAdmissionPolicyBinding]
+"1.37":
+  certificates.k8s.io/v1: [ClusterTrustBundle, PodCertificateRequest]
+  resource.k8s.io/v1: [DeviceTaintRule]
+  storagemigration.k8s.io/v1: [StorageVersionMigration]

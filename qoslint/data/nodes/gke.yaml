@@ -1,7 +1,7 @@
 # GKE Standard. The ephemeral storage reservation is omitted because it depends on the boot disk.
 name: gke
 product: Google Kubernetes Engine
-versions: 1.31 to 1.36, as of August 2026; 1.37 may reserve less memory
+versions: node pools created with 1.31 to 1.36, as of October 2026; later pools may reserve less
 sources:
   - https://cloud.google.com/kubernetes-engine/docs/concepts/plan-node-sizes
   # Sizes

@@ -211,21 +211,25 @@ def _parse_location(location: object) -> tuple[str, ...]:
 
 
 def _match_assign(spec: Fields, exempt: list[str], request: AdmissionRequest) -> Match:
-    def match_kinds(entries: object, groups_key: str) -> Match:
-        return Match.of(
-            any(
-                match_names(get_strings(entry, groups_key), request.group)
-                and match_names(get_strings(entry, "kinds"), request.kind)
-                and match_operations(get_strings(entry, "operations") or ["*"], request)
-                for _, entry in enumerate_mappings(entries)
-            )
-        )
-
+    """Mirror `pkg/mutation/match` and the default webhook of Gatekeeper (commit dd8507eb97)."""
     fields = as_mapping(spec.get("match"))
+    # Unlike `match.kinds`, `applyTo` has no wildcards, and an empty list matches nothing.
+    applies = (
+        match_operations(get_strings(entry, "operations") or ["*"], request)
+        for _, entry in enumerate_mappings(spec.get("applyTo"))
+        if request.group in get_strings(entry, "groups")
+        and request.kind in get_strings(entry, "kinds")
+        and (request.is_custom or "v1" in get_strings(entry, "versions"))
+    )
+    has_kind = any(
+        {"*", request.group}.intersection(get_strings(entry, "apiGroups") or ["*"])
+        and {"*", request.kind}.intersection(get_strings(entry, "kinds") or ["*"])
+        for _, entry in enumerate_mappings(fields.get("kinds") or [{}])
+    )
     excluded = [*exempt, *get_strings(fields, "excludedNamespaces")]
     return min(
-        match_kinds(spec.get("applyTo"), "groups"),
-        match_kinds(fields.get("kinds") or [{}], "apiGroups"),
+        max(applies, default=Match.NO),
+        Match.of(has_kind),
         Match.of(fields.get("scope") != "Cluster" and fields.get("source") != "Generated"),
         Match.of("admission.gatekeeper.sh/ignore" not in request.namespace_labels),
         match_names(get_strings(fields, "name"), request.name),

@@ -166,6 +166,24 @@ def test_gatekeeper_assign(options, expected, admit):
     assert describe(admit(assign(**options), workload("limits: {cpu: 1}"))) == expected
 
 
+@pytest.mark.parametrize(
+    ("old", "new", "expected"),
+    [
+        ("groups: ['']", "groups: ['*']", UNCHANGED),
+        ("groups: ['']", "groups: []", UNCHANGED),
+        ("kinds: [Pod]", "kinds: ['*']", UNCHANGED),
+        ("versions: [v1]", "versions: ['*']", UNCHANGED),
+        ("versions: [v1]", "versions: [v1beta1, v1]", DEFAULTED),
+        ("kinds: [Pod]", "kinds: [Pod], operations: [UPDATE]", UNCHANGED),
+        ("match: {", "match: {kinds: [{apiGroups: ['*']}]", DEFAULTED),
+        ("match: {", "match: {kinds: [{kinds: ['P*']}]", UNCHANGED),
+    ],
+)
+def test_gatekeeper_kind_matching(old, new, expected, admit):
+    """ApplyTo.Matches and kindsMatch in Gatekeeper's pkg/mutation/match."""
+    assert describe(admit(assign().replace(old, new), workload())) == expected
+
+
 def test_order_dependent_result_is_unknown(admit):
     assert describe(admit(assign(), assign(), workload())) == DEFAULTED
     assert describe(admit(assign(), assign(value="1"), workload())) == UNKNOWN
@@ -255,6 +273,20 @@ def test_admission_policy_and_binding_must_both_match(resource, binding, expecte
         ("Deployment", "requests: {cpu: 1, memory: 64Mi}", UNKNOWN),
         ("Deployment", "requests: {cpu: 0, memory: 64Mi}", UNKNOWN),
         ("Deployment", "requests: {cpu: 1}", UNKNOWN),
+        (
+            "Deployment",
+            "requests: {cpu: 450m, memory: 1Gi}, limits: {cpu: 400m}",
+            "cpu=400m disk=1Gi memory=1Gi / cpu=400m disk=1Gi",
+        ),
+        (
+            "DaemonSet",
+            "requests: {cpu: 1m, memory: 2Mi}",
+            "cpu=1m disk=100Mi memory=2Mi / disk=100Mi",
+        ),
+        ("DaemonSet", "requests: {cpu: 31, memory: 64Gi}", UNKNOWN),
+        ("Deployment", "requests: {ephemeral-storage: 9Mi}", UNKNOWN),
+        ("Deployment", "requests: {ephemeral-storage: 11Gi}", UNKNOWN),
+        ("Deployment", "limits: {nvidia.com/gpu: 1}", UNKNOWN),
     ],
 )
 def test_autopilot_defaults(kind, resources, expected, admit):

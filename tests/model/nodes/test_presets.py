@@ -133,6 +133,8 @@ def test_allocatable_is_close_to_real_nodes(
         ("gke/e2-medium", "amd64", "940m", 110),
         ("gke/c4a-standard-4", "arm64", "3920m", 110),
         ("aks/Standard_D4ps_v5", "arm64", "3860m", 250),
+        ("aks/Standard_D4lds_v7", "amd64", "3860m", 250),
+        ("aks/Standard_L8s_v4", "amd64", "7820m", 250),
     ],
 )
 def test_architecture_cpu_and_pod_limit(name, arch, cpu, pods):

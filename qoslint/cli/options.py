@@ -237,7 +237,7 @@ _LOAD_OPTIONS: dict[str, Callable[[_Callback], _Callback]] = {
         "--preset",
         type=click.Choice(PRESETS),
         metavar="NAME",
-        help="Rule set: default, pedantic or strict. Each includes the previous one.",
+        help="Rule set: default, or pedantic for a few more rules.",
     ),
     "select": _rule_option(
         "--select", "Run only these rules: comma-separated codes, prefixes (QOS1) or names."

@@ -76,7 +76,6 @@ class Output(NamedTuple):
 
 def choose_style(color: str, verbosity: int = 0) -> Style:
     """Choose colors by --color, then NO_COLOR, FORCE_COLOR and terminal detection."""
-
     has_color = _is_color_enabled(color)
     if sys.stdout is not None and sys.stdout.isatty():
         return Style(has_color, shutil.get_terminal_size().columns, verbosity, is_terminal=True)
@@ -93,7 +92,6 @@ def _is_color_enabled(color: str) -> bool:
 
 def dump_json(document: object) -> str:
     """Serialize a document as ASCII JSON with all control characters escaped."""
-
     return json.dumps(document, indent=1).replace("\x7f", "\\u007f") + "\n"
 
 
@@ -102,7 +100,6 @@ def print_text(text: str) -> None:
 
     Use `write_output` for machine-readable documents.
     """
-
     write_output(escape_ci_commands(text))
 
 

@@ -15,7 +15,6 @@ def print_stderr(line: str) -> None:
 
     A terminal gets it wrapped at spaces. Write errors are ignored.
     """
-
     text = escape_hidden(line)
     if sys.stderr is not None and sys.stderr.isatty():
         width = shutil.get_terminal_size().columns

@@ -22,14 +22,9 @@ class AnnotatedLine(NamedTuple):
 
     def __str__(self) -> str:
         """Format the line, collapsing any line breaks in its comment."""
-        column = self.indent
+        column = len(self.text) - len(self.text.lstrip(" "))
         text = self.text if self.enabled else f"{self.text[:column]}# {self.text[column:]}"
         return f"{text} # {sanitize_text(' '.join(self.comment.split()))}"
-
-    @property
-    def indent(self) -> int:
-        """The number of leading spaces."""
-        return len(self.text) - len(self.text.lstrip(" "))
 
 
 def format_flow_value(value: Json) -> str:
@@ -55,8 +50,3 @@ def is_yaml_safe(*texts: str) -> bool:
     except UnsafeEditError:
         return False
     return True
-
-
-def format_file_line(file: str, line: int | None = None) -> str:
-    """Format a location such as `apps/web.yaml:3`."""
-    return file if line is None else f"{file}:{line}"

@@ -7,7 +7,7 @@ import posixpath
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-from qoslint.config.annotated_yaml import AnnotatedLine, format_file_line, format_flow_value
+from qoslint.config.annotated_yaml import AnnotatedLine, format_flow_value
 from qoslint.config.loader import Config
 from qoslint.core.fields import as_mapping
 from qoslint.core.schema import Json
@@ -38,7 +38,7 @@ class _ConfigView(NamedTuple):
     def describe_origin(self, name: str, *paths: FieldPath) -> str:
         """Return the `file:line` and option that set a key, or `default`."""
         file, path = self.config.file, self.find_declared(*paths)
-        origins = [format_file_line(file.name, file.find_line(path))] if file and path else []
+        origins = [f"{file.name}:{file.find_line(path)}"] if file and path else []
         if name in self.options:
             origins.append(self.options[name])
         return " and ".join(origins) or _DEFAULT
@@ -126,31 +126,23 @@ def _dump_clusters(view: _ConfigView) -> Iterator[AnnotatedLine]:
             f"  - name: {format_flow_value(spec.name)}",
             view.describe_origin("", (*field, "name"), (*field, "each")),
         )
-        origin = view.describe_origin("", (*field, "paths"), (*field, "each"))
         if spec.paths:
+            origin = view.describe_origin("", (*field, "paths"), (*field, "each"))
             yield AnnotatedLine(f"    paths: {format_flow_value(spec.paths)}", origin)
-        if spec.destination:
-            origin = view.describe_origin("", (*field, "destination"))
-            yield AnnotatedLine(f"    destination: {format_flow_value(spec.destination)}", origin)
         entry = view.config.file.get_value(field) if view.config.file else {}
-        for key in sorted(entry.keys() & {"labels", "annotations"}):
-            origin = view.describe_origin("", (*field, key))
-            yield AnnotatedLine(f"    {key}: {format_flow_value(entry[key])}", origin)
-        if spec.context:
-            origin = view.describe_origin("", (*field, "context"))
-            yield AnnotatedLine(f"    context: {format_flow_value(spec.context)}", origin)
-        yield AnnotatedLine(
-            f"    autopilot: {format_flow_value(spec.autopilot)}",
-            view.describe_origin("", (*field, "autopilot")),
-        )
-        yield AnnotatedLine(
-            f"    complete: {format_flow_value(spec.complete)}",
-            view.describe_origin("", (*field, "complete")),
-        )
-        yield AnnotatedLine(
-            f"    namespace: {format_flow_value(spec.namespace)}",
-            view.describe_origin("", (*field, "namespace")),
-        )
+        values = {
+            "destination": spec.destination or None,
+            "annotations": entry.get("annotations"),
+            "labels": entry.get("labels"),
+            "context": spec.context or None,
+            "autopilot": spec.autopilot,
+            "complete": spec.complete,
+            "namespace": spec.namespace,
+        }
+        for key, value in values.items():
+            if value is not None:
+                origin = view.describe_origin("", (*field, key))
+                yield AnnotatedLine(f"    {key}: {format_flow_value(value)}", origin)
         yield from _dump_inherited_keys(spec, field, "    ", view)
 
 

@@ -188,9 +188,7 @@ def read_input_text(path: Path, name: str) -> str:
         raise ConfigError(f"{name}: a symbolic link in the path points outside the repository")
     try:
         return decode_text(WorkTree(path.parent).read(path.name))
-    except UnreadableFileError as error:
-        raise ConfigError(f"{name}: the file is {error.reason}") from error
-    except NotTextError as error:
+    except (UnreadableFileError, NotTextError) as error:
         raise ConfigError(f"{name}: the file is {error.reason}") from error
 
 

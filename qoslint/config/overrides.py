@@ -33,7 +33,7 @@ from qoslint.render.records import HelmParameter
 from qoslint.render.remote.options import FetchOptions
 from qoslint.source.exclusion import rebase_pattern
 
-PRESETS = ("default", "pedantic", "strict")
+PRESETS = ("default", "pedantic")
 _MIRROR_URL = re.compile(r"(?:https?|oci)://[^@]+|ssh://.+")
 _ASSIGNMENT = re.compile(r"(?:\\.|=\{[^}]*\}|[^,])+")
 """One item of a --set argument. Escaped commas and those in `{a,b}` do not end it."""

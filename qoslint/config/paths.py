@@ -178,6 +178,5 @@ def _list_names(root: Path, directory: str) -> list[str]:
 
 def format_relative_path(file: str, root: Path) -> str:
     """Return the path relative to `root`, or the absolute path if it is outside."""
-
     path = make_absolute(file)
     return path.relative_to(root).as_posix() if path.is_relative_to(root) else str(path)

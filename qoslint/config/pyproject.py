@@ -17,7 +17,6 @@ _MAX_LENGTH = 1_000_000
 _MAX_DEPTH = 100
 # tomllib takes quadratic time in the number of parts of a dotted key.
 _MAX_SQUARED_DOTS = 10_000_000
-# The integer range that TOML guarantees. Python cannot even print much larger numbers.
 _TABLE = re.compile(r"\s*(?P<open>\[\[?)(?P<name>[^\[\]]+)\]\]?\s*(?:#.*)?")
 _ERROR_LINE = re.compile(
     r"(?P<message>.*) \(at (?:line (?P<line>\d+), column \d+|end of document)\)"
@@ -50,8 +49,6 @@ def parse_tool_table(name: str, text: str) -> Mapping[str, Json] | None:
 
 
 def _parse_toml(name: str, text: str) -> dict[str, Json]:
-    # Imported lazily: most projects have no config in pyproject.toml.
-
     try:
         return tomllib.loads(text)
     except RecursionError:

@@ -48,7 +48,6 @@ def find_closest_match(word: str, known: Iterable[str]) -> str | None:
     Comparison takes quadratic time and the input is untrusted, so the word length and the number of
     candidates are limited.
     """
-
     if len(word) > _MAX_WORD_LENGTH:
         return None
     candidates = sorted(known, key=lambda candidate: abs(len(candidate) - len(word)))[

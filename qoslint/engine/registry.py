@@ -88,7 +88,7 @@ CHECK_SUBJECTS: Mapping[str, object] = {
 }
 """The argument type of each check function. A check module defines exactly one of them."""
 
-_PRESET_LEVELS = {"default": 1, "pedantic": 2, "strict": 3, "opt-in": 4}
+_PRESET_LEVELS = {"default": 1, "pedantic": 2, "opt-in": 3}
 
 
 class Check(NamedTuple):

@@ -141,7 +141,6 @@ _MAX_PAGE_BYTES = 1 << 20
 
 _FILE_NAME = re.compile(r"(?P<code>[A-Z]+[0-9]{3})-(?P<name>[a-z0-9-]+)\.md")
 _PAGE = re.compile(r"---\n(?P<front>.*?\n)---\n(?P<body>.*)", re.DOTALL)
-_TITLE = re.compile(r"^# (?P<title>.+)$", re.MULTILINE)
 _SECTION = re.compile(r"^## (?P<title>.+)$", re.MULTILINE)
 _EXAMPLE = re.compile(r"^### (?P<title>.+)$", re.MULTILINE)
 # An unclosed fence extends to the end of its section, which avoids costly backtracking.
@@ -208,12 +207,11 @@ class RulePage(NamedTuple):
 
     code: str
     name: str
-    title: str
     summary: str
     severity: Severity
     confidence: str
     preset: str
-    """The smallest preset with this rule: `default`, `pedantic`, `strict` or `opt-in`."""
+    """The smallest preset with this rule: `default`, `pedantic` or `opt-in`."""
     check: str
     """The dotted name of the check module; empty if neither page nor pack names one."""
     cites: tuple[str, ...]
@@ -360,13 +358,11 @@ def _parse_page(file: str, text: str, package: str) -> RulePage:
     if not name_match:
         raise PluginError(f"{file}: the file name must have the form CODE-name.md")
     page = _split_front_matter(file, text)
-    title = _TITLE.search(page["body"])
     try:
         front_matter: Any = load_yaml(page["front"])
         return RulePage(
             code=name_match["code"],
             name=name_match["name"],
-            title=title["title"] if title else name_match["name"],
             summary=front_matter["summary"],
             severity=Severity[front_matter["severity"].upper()],
             confidence=front_matter["confidence"],

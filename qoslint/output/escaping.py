@@ -7,7 +7,6 @@ overrides that disguise its content (CVE-2021-42574).
 from __future__ import annotations
 
 import re
-import unicodedata
 from collections.abc import Iterable, Iterator
 from xml.etree import ElementTree as ET
 
@@ -86,17 +85,6 @@ def _escape_character(match: re.Match[str]) -> str:
     if 0xDC80 <= code <= 0xDCFF:
         return f"\\x{code - 0xDC00:02x}"
     return match[0].encode("unicode_escape").decode("ascii")
-
-
-def display_width(text: str) -> int:
-    """Return the width of escaped text in terminal columns."""
-    return len(text) if text.isascii() else sum(map(_character_width, text))
-
-
-def _character_width(char: str) -> int:
-    if unicodedata.combining(char):
-        return 0
-    return 2 if unicodedata.east_asian_width(char) in "WF" else 1
 
 
 def serialize_xml(root: ET.Element) -> str:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from itertools import pairwise
 from typing import Literal, TypedDict
 
@@ -420,10 +420,7 @@ def _serialize_pass(step: KubeletPass, simulation: Simulation) -> KubeletPassJso
         "skippedCritical": list(step.result.reclaims[0].skipped_critical)
         if step.result.reclaims
         else [],
-        "evicted": [
-            *_serialize_storage_evictions(step),
-            *_serialize_pressure_evictions(step, simulation),
-        ],
+        "evicted": list(_serialize_evictions(step, simulation)),
     }
 
 
@@ -480,31 +477,15 @@ def _get_usage_and_request(
     return used, get_signal_request(running.pod, signal, simulation.config.features)
 
 
-def _serialize_storage_evictions(step: KubeletPass) -> Iterator[EvictionJson]:
-    for eviction in step.result.local_storage:
-        yield _serialize_eviction(eviction.victim, eviction.message, ())
-
-
-def _serialize_pressure_evictions(
-    step: KubeletPass, simulation: Simulation
-) -> Iterator[EvictionJson]:
+def _serialize_evictions(step: KubeletPass, simulation: Simulation) -> Iterator[EvictionJson]:
     for reclaim in step.result.reclaims[:1]:
         for victim in reclaim.victims[:1]:
-            others = tuple(tied.pod for tied in reclaim.victims[1:])
-            yield _serialize_eviction(
-                victim, _build_message(victim, reclaim, step, simulation), others
-            )
-
-
-def _serialize_eviction(
-    victim: EvictionVictim, message: str, others: Sequence[int]
-) -> EvictionJson:
-    return {
-        "pod": victim.pod,
-        "gracePeriodSeconds": max(1, victim.grace_period_override),
-        "message": message,
-        "tiesWith": list(others),
-    }
+            yield {
+                "pod": victim.pod,
+                "gracePeriodSeconds": max(1, victim.grace_period_override),
+                "message": _build_message(victim, reclaim, step, simulation),
+                "tiesWith": [tied.pod for tied in reclaim.victims[1:]],
+            }
 
 
 def _build_message(

@@ -140,7 +140,7 @@ def test_missing_key_is_reported_once():
         ({"nodes": [make_profile(pods=[{}])]}, "nodes[0].pods[0] must not be empty"),
         (
             {"rules": {"preset": "x"}},
-            "rules.preset must be 'default', 'pedantic' or 'strict', not 'x'",
+            "rules.preset must be 'default' or 'pedantic', not 'x'",
         ),
         (
             {"rules": {"severity": {"QOS1": "eror"}}},
@@ -292,15 +292,8 @@ def make_front_matter(**changes):
     }
 
 
-@pytest.mark.parametrize(
-    "severity", ["error", {"only-a-limit": "note", "nothing-at-all": "warning"}]
-)
-def test_severity_may_be_single_or_per_case(severity):
-    assert collect_errors(make_front_matter(severity=severity), "rule") == []
-
-
-def test_rejects_unknown_per_case_severity():
-    invalid = make_front_matter(severity={"one": "note", "two": "info"})
-    assert collect_errors(invalid, "rule") == [
-        "severity.two must be 'error', 'warning' or 'note', not 'info'"
-    ]
+def test_rule_has_one_known_severity():
+    assert collect_errors(make_front_matter(severity="error"), "rule") == []
+    for severity in ("fatal", {"a": "note", "b": "warning"}):
+        (message,) = collect_errors(make_front_matter(severity=severity), "rule")
+        assert message.startswith("severity must be 'error', 'warning' or 'note'")

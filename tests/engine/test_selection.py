@@ -18,8 +18,7 @@ def list_preset_codes(*names):
 def test_presets_are_cumulative_and_exclude_opt_in_rules():
     assert select_codes() == list_preset_codes("default")
     assert select_codes(preset="pedantic") == list_preset_codes("default", "pedantic")
-    assert select_codes(preset="strict") == list_preset_codes("default", "pedantic", "strict")
-    assert set(list_preset_codes("opt-in")).isdisjoint(select_codes(preset="strict"))
+    assert set(list_preset_codes("opt-in")).isdisjoint(select_codes(preset="pedantic"))
     assert list_preset_codes("opt-in")
 
 

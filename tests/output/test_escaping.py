@@ -1,6 +1,6 @@
 import pytest
 
-from qoslint.output.escaping import display_width, escape_hidden, sanitize_text
+from qoslint.output.escaping import escape_hidden, sanitize_text
 
 
 @pytest.mark.parametrize(
@@ -20,11 +20,6 @@ from qoslint.output.escaping import display_width, escape_hidden, sanitize_text
 )
 def test_hidden_characters_are_written_as_escapes(text, escaped):
     assert escape_hidden(text) == escaped
-
-
-@pytest.mark.parametrize(("text", "columns"), [("abc", 3), ("日本", 4), ("e\u0301", 1)])
-def test_the_width_counts_terminal_columns(text, columns):
-    assert display_width(text) == columns
 
 
 def test_short_text_is_not_truncated():

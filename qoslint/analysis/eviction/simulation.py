@@ -373,7 +373,6 @@ def _build_eviction_config(kubelet: Kubelet) -> EvictionConfig:
         kubelet.node.filesystems,
         config.eviction_max_pod_grace_period,
         config.eviction_pressure_transition_period,
-        config.local_storage_capacity_isolation,
     )
 
 

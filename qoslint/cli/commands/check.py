@@ -148,7 +148,6 @@ def _detect_hook_request(root: Path) -> HookRequest:
     excludes staged changes. During a commit, Git sets GIT_INDEX_FILE. If that is unset and nothing
     is staged, the hook was run manually (`pre-commit run --all-files`).
     """
-
     git = find_git(root)
     staged_files = list_staged_files(git)
     if since := os.environ.get("PRE_COMMIT_FROM_REF"):
@@ -258,7 +257,6 @@ def command(**params: Any) -> int:  # noqa: ANN401 - click converts each paramet
       qoslint check charts/web -f prod.yaml --node m6i.2xlarge
       helm template web charts/web | qoslint check - platform/
     """
-
     options = CheckOptions(overrides=params.pop("options"), **params)
     for conflict in find_option_conflicts(options):
         raise UsageError(conflict)
@@ -293,7 +291,6 @@ def command(**params: Any) -> int:  # noqa: ANN401 - click converts each paramet
 
 def _run_check(options: CheckOptions, plugins: PluginRegistry) -> tuple[CheckResult, Report] | None:
     """Return the requested result and the full report, or None if nothing relevant is staged."""
-
     since, until = options.since, None
     if options.staged:
         scope, since, until = _detect_hook_request(
@@ -363,7 +360,6 @@ def _decide_exit_status(report: Report, options: CheckOptions) -> int:
 
 def _describe_unmet_requirements(report: Report, options: CheckOptions) -> Iterator[str]:
     """Explain failures caused by options, which not every format shows."""
-
     if report.config_error:
         yield sanitize_text(f"the configuration is invalid {report.config_error}")
     if options.require_complete and (gaps := report.new_gaps):

@@ -39,7 +39,6 @@ def command(directory: str, package: str | None, output: Output) -> int:
     Built-in rules and the workload kinds of installed plugins also apply; other rule packs do not.
     Exits with 1 if an example fails.
     """
-
     if not Path(directory).is_dir():
         raise UsageError(f"{directory!r} is not a directory")
     all_plugins = load_plugins()
@@ -77,7 +76,6 @@ def _render_results(results: list[_ExampleResult], style: Style) -> str:
 
 def _load_pack(directory: Path, package: str | None, plugins: PluginRegistry) -> RulePack:
     """Return the pack in `directory`. It is trusted only if it is installed from there."""
-
     installed_packages = [
         pack.package for pack in plugins.rule_packs if _is_pack_directory(pack, directory)
     ]
@@ -87,7 +85,6 @@ def _load_pack(directory: Path, package: str | None, plugins: PluginRegistry) ->
 
 def _isolate_pack(pack: RulePack, plugins: PluginRegistry) -> PluginRegistry:
     """Keep only `pack` and the built-in rules, so that other packs cannot affect the examples."""
-
     others = (
         other
         for other in load_builtin_plugins().rule_packs

@@ -11,7 +11,6 @@ from qoslint.analysis.eviction.measurements import (
     ClusterMeasurements,
     MeasuredUsage,
     MeasurementNotice,
-    UsageResource,
     build_pod_owner,
     find_usage_above_capacity,
     match_measurements,
@@ -45,43 +44,35 @@ class _UsageFormat(NamedTuple):
     key: str
     """The top-level key that identifies the format."""
     description: str
-    parse: Callable[[ConfigFile, UsageResource | None], Iterable[MeasuredUsage | MeasurementNotice]]
+    parse: Callable[[ConfigFile], Iterable[MeasuredUsage | MeasurementNotice]]
 
 
 _FORMATS = (
-    _UsageFormat(
-        "usage",
-        "a qoslint usage file (YAML with `usage`)",
-        lambda file, _: native.parse_entries(file),
-    ),
+    _UsageFormat("usage", "a qoslint usage file (YAML with `usage`)", native.parse_entries),
     _UsageFormat("data", "a Prometheus query response", prometheus.parse_response),
     _UsageFormat("status", "a Prometheus query response", prometheus.parse_response),
-    _UsageFormat("scans", "KRR JSON (krr simple -f json)", lambda file, _: krr.parse_scans(file)),
-    _UsageFormat(
-        "pods", "a kubelet /stats/summary", lambda file, _: stats_summary.parse_summary(file)
-    ),
+    _UsageFormat("scans", "KRR JSON (krr simple -f json)", krr.parse_scans),
+    _UsageFormat("pods", "a kubelet /stats/summary", stats_summary.parse_summary),
 )
 _KUBECTL_TOP_DESCRIPTION = "`kubectl top pod --containers` output"
 
 
-def read_usage(path: Path, name: str, default_resource: UsageResource | None = None) -> UsageFile:
+def read_usage(path: Path, name: str) -> UsageFile:
     """Read a usage file of at most 20 MiB; `name` identifies it in messages.
-
-    `default_resource` applies to Prometheus series without a metric name.
 
     Raises:
         ConfigError: The file is unreadable, invalid or in an unknown format.
     """
-    return parse_usage(read_input_text(path, name), name, default_resource)
+    return parse_usage(read_input_text(path, name), name)
 
 
-def parse_usage(text: str, name: str, default_resource: UsageResource | None = None) -> UsageFile:
+def parse_usage(text: str, name: str) -> UsageFile:
     """Parse the text of a usage file; see `read_usage`."""
     if kubectl_top.is_table(text):
         usages = tuple(kubectl_top.parse_table(name, text))
         return UsageFile(name, usages, (), _find_table_line)
     file = parse_config_text(text, Path(), name, "")
-    entries = tuple(_detect_format(file).parse(file, default_resource))
+    entries = tuple(_detect_format(file).parse(file))
     return UsageFile(
         name,
         tuple(entry for entry in entries if isinstance(entry, MeasuredUsage)),

@@ -41,13 +41,8 @@ _RESOURCES = " or ".join(UsageResource)
 _RESULT_TYPES = ("vector", "matrix")
 
 
-def parse_response(
-    file: ConfigFile, default_resource: UsageResource | None
-) -> Iterator[MeasuredUsage | MeasurementNotice]:
-    """Yield the usage range of each series; raise ConfigError for invalid input.
-
-    `default_resource` applies to series without a metric name, which most PromQL functions drop.
-    """
+def parse_response(file: ConfigFile) -> Iterator[MeasuredUsage | MeasurementNotice]:
+    """Yield the usage range of each series; raise ConfigError for invalid input."""
     series = _extract_series(file)
     without_pod: list[FieldPath] = []
     for index, entry in enumerate(series):
@@ -58,7 +53,7 @@ def parse_response(
         if not labels.get("pod"):
             without_pod.append(path)
             continue
-        resource = _identify_resource(file, path, labels, default_resource)
+        resource = _identify_resource(file, path, labels)
         lo, hi = _compute_range(file, path, resource)
         ref = file.field_ref(path)
         namespace = labels.get("namespace") or None
@@ -94,10 +89,7 @@ def _extract_series(file: ConfigFile) -> list[Json]:
 
 
 def _identify_resource(
-    file: ConfigFile,
-    path: FieldPath,
-    labels: Mapping[str, str],
-    default_resource: UsageResource | None,
+    file: ConfigFile, path: FieldPath, labels: Mapping[str, str]
 ) -> UsageResource:
     metric = labels.get("__name__")
     if metric in _METRICS:
@@ -112,13 +104,11 @@ def _identify_resource(
         )
     if labels.get("resource") in {*UsageResource}:
         return UsageResource(labels["resource"])
-    if default_resource is None:
-        raise file.field_error(
-            (*path, "metric"),
-            f"has no metric name (PromQL functions drop it); add a `resource` label "
-            f'of {_RESOURCES} with label_replace(…, "resource", "memory", "", "")',
-        )
-    return default_resource
+    raise file.field_error(
+        (*path, "metric"),
+        f"has no metric name (PromQL functions drop it); add a `resource` label "
+        f'of {_RESOURCES} with label_replace(…, "resource", "memory", "", "")',
+    )
 
 
 def _identify_container(labels: Mapping[str, str]) -> str | None:

@@ -28,7 +28,6 @@ from qoslint.k8s.api.admission_outcome import (
     APIWarning,
     UnknownDependency,
 )
-from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.defaults import (
     default_pod_level_resources_late,
     diff_defaulted_resources,
@@ -59,7 +58,6 @@ from qoslint.k8s.api.workloads import (
     CronJob,
     Job,
     WorkloadObject,
-    decode_workload,
 )
 
 _BYTE_RESOURCES = (EPHEMERAL_STORAGE, MEMORY)
@@ -126,23 +124,10 @@ def _read_stored_pod(pod: Pod, scope: AdmissionScope) -> AdmissionOutcome:
     return outcome._replace(qos=qos, validated=outcome.pod)
 
 
-def validate_object(data: object, features: Features) -> tuple[AdmissionRejection, ...]:
-    """Decode and validate a workload object, or the metadata of a Pod.
-
-    Rejection paths start at the object's root. Other kinds give no rejections. Use `admit_pod` for
-    the pods themselves.
-    """
-    try:
-        workload = decode_workload(data)
-    except DecodeError as error:
-        return (AdmissionRejection(AdmissionStage.DECODE, error.message, error.path),)
-    return () if workload is None else validate_workload(workload, features)
-
-
 def validate_workload(
     workload: WorkloadObject, features: Features
 ) -> tuple[AdmissionRejection, ...]:
-    """Validate a decoded workload; see `validate_object`."""
+    """Validate a workload, or the metadata of a Pod. Rejection paths start at the object's root."""
     return tuple(map(_to_rejection, islice(_iter_workload_errors(workload, features), MAX_ERRORS)))
 
 

@@ -2,24 +2,23 @@
 
 Mirrors `pkg/kubelet/eviction/eviction_manager.go synchronize` and the functions it calls in
 `pkg/kubelet/eviction/helpers.go` (v1.31 to v1.36; the grace of soft evictions changes in v1.32).
-Times are nanoseconds, as Go counts them.
+Times are nanoseconds, as Go counts them. Only memory pressure is modeled: local storage limits are
+not enforced, and no garbage is collected.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from enum import StrEnum
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
 from qoslint.k8s.api.features import Features
-from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, Pod, is_critical_pod
-from qoslint.k8s.api.pod_resources import pod_limits
-from qoslint.k8s.api.quantity import NANOS_PER_UNIT, ZERO, Quantity, QuantityFormat, new_quantity
+from qoslint.k8s.api.pod import Pod
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, Quantity
 from qoslint.k8s.eviction.pod_stats import PodStats
 from qoslint.k8s.eviction.ranking import build_rank_input, rank_for_eviction, select_victims
 from qoslint.k8s.gocompat.duration import SECOND
-from qoslint.k8s.gocompat.strconv import go_quote
 from qoslint.k8s.kubelet.thresholds import (
     MEMORY_SIGNALS,
     FilesystemLayout,
@@ -30,77 +29,8 @@ from qoslint.k8s.kubelet.thresholds import (
     signal_to_node_condition,
 )
 
-
-def _check_local_storage_limits(
-    pod: Pod, stats: PodStats | None, filesystems: FilesystemLayout, features: Features
-) -> str | None:
-    """Return the eviction message if the pod exceeds a local storage limit, else None.
-
-    The limits are each emptyDir's `sizeLimit` (also in memory), the sum of the declared container
-    limits, and each container's limit. Critical pods are exempt. Mirrors `eviction_manager.go
-    localStorageEviction`.
-    """
-    if stats is None or is_critical_pod(pod):
-        return None
-    return next(_iter_limit_messages(pod, stats, filesystems, features), None)
-
-
-def _iter_limit_messages(
-    pod: Pod, stats: PodStats, filesystems: FilesystemLayout, features: Features
-) -> Iterator[str]:
-    yield from _check_empty_dir_limits(pod, stats)
-    if not _has_storage_limit(pod):
-        return
-    limit = pod_limits(pod, features).get(EPHEMERAL_STORAGE)
-    if limit is not None and _to_byte_quantity(stats.ephemeral_storage).nanos > limit.nanos:
-        yield (f"Pod ephemeral local storage usage exceeds the total limit of containers {limit}. ")
-    yield from _check_container_limits(pod, stats, filesystems)
-
-
-def _has_storage_limit(pod: Pod) -> bool:
-    """Check cheaply for an ephemeral-storage limit, which most pods lack."""
-    blocks = [item.resources for item in (*pod.containers, *pod.init_containers)]
-    blocks += [pod.resources] if pod.resources is not None else []
-    return any(EPHEMERAL_STORAGE in item.limits for item in blocks)
-
-
-def _check_empty_dir_limits(pod: Pod, stats: PodStats) -> Iterator[str]:
-    used = {volume.name: _to_byte_quantity(volume.fs.used_bytes) for volume in stats.volumes}
-    for volume in pod.volumes:
-        limit = volume.size_limit
-        if limit is None or limit.sign <= 0 or volume.name not in used:
-            continue
-        if used[volume.name].nanos > limit.nanos:
-            name, quoted_limit = go_quote(volume.name), go_quote(str(limit))
-            yield f"Usage of EmptyDir volume {name} exceeds the limit {quoted_limit}. "
-
-
-def _check_container_limits(
-    pod: Pod, stats: PodStats, filesystems: FilesystemLayout
-) -> Iterator[str]:
-    limits = {}
-    for container in pod.containers:
-        limit = container.resources.limits.get(EPHEMERAL_STORAGE, ZERO)
-        if limit.value() != 0:
-            limits[container.name] = limit
-    for container_stats in stats.containers:
-        used = _to_byte_quantity(container_stats.logs.used_bytes)
-        if filesystems is FilesystemLayout.NODEFS:
-            used += _to_byte_quantity(container_stats.rootfs.used_bytes)
-        if container_stats.name in limits and limits[container_stats.name].nanos < used.nanos:
-            limit = limits[container_stats.name]
-            yield (
-                f"Container {container_stats.name} exceeded its local ephemeral storage limit "
-                f"{go_quote(str(limit))}. "
-            )
-
-
-def _to_byte_quantity(used: int | None) -> Quantity:
-    return new_quantity(used or 0, QuantityFormat.BINARY_SI)
-
-
 IMMEDIATE_EVICTION_GRACE_PERIOD_SECONDS = 1
-"""The grace period for hard thresholds and local storage limits."""
+"""The grace period for hard thresholds."""
 
 
 class SignalObservation(NamedTuple):
@@ -133,7 +63,6 @@ class EvictionConfig(NamedTuple):
     filesystems: FilesystemLayout = FilesystemLayout.NODEFS
     max_pod_grace_period_seconds: int = 0
     pressure_transition_period: int = 5 * 60 * SECOND
-    local_storage_capacity_isolation: bool = True
 
 
 class ActivePod(NamedTuple):
@@ -160,23 +89,15 @@ class EvictionVictim(NamedTuple):
     grace_period_override: int
 
 
-class LocalStorageEviction(NamedTuple):
-    """An eviction for exceeding a local storage limit, with the pod's status message."""
-
-    victim: EvictionVictim
-    message: str
-
-
 class ReclaimAction(NamedTuple):
     """The kubelet's response to one threshold.
 
-    Exactly one of `victims` is evicted; there are several only if they tie. It is empty if deleting
-    `garbage` was enough or every pod is critical. `skipped_critical` lists the critical pods ranked
-    before or tied with the victims.
+    Exactly one of `victims` is evicted; there are several only if they tie. It is empty if every
+    pod is critical. `skipped_critical` lists the critical pods ranked before or tied with the
+    victims.
     """
 
     threshold: Threshold
-    garbage: tuple[GarbageKind, ...]
     ranking: tuple[tuple[int, ...], ...]
     skipped_critical: tuple[int, ...]
     victims: tuple[EvictionVictim, ...]
@@ -185,12 +106,11 @@ class ReclaimAction(NamedTuple):
 class SyncResult(NamedTuple):
     """The result of one eviction pass.
 
-    The kubelet performs exactly one of `reclaims`, preferring memory. There are several only if its
-    choice is undefined (an unstable sort of a Go map).
+    The kubelet performs exactly one of `reclaims`. There are several only if its choice is
+    undefined (an unstable sort of a Go map).
     """
 
     conditions: tuple[NodeCondition, ...]
-    local_storage: tuple[LocalStorageEviction, ...]
     reclaims: tuple[ReclaimAction, ...]
     state: EvictionState
 
@@ -201,15 +121,11 @@ def synchronize(
     now: int,
     pods: Sequence[ActivePod],
     observations: SignalObservations,
-    observe_after_gc: Callable[[tuple[GarbageKind, ...]], SignalObservations],
 ) -> SyncResult:
     """Run one eviction pass at time `now`, in nanoseconds.
 
-    `observe_after_gc` returns the observations after deleting the given garbage, and is called only
-    for disk signals. The result identifies pods by their index in `pods`.
+    The result identifies pods by their index in `pods`.
     """
-    if not config.thresholds and not config.local_storage_capacity_isolation:
-        return SyncResult((), (), (), state)
     met = thresholds_met(config.thresholds, observations)
     unresolved = _find_unresolved_thresholds(state.met, observations)
     first_observed = {
@@ -230,16 +146,9 @@ def synchronize(
     next_state = EvictionState(
         due, MappingProxyType(first_observed), MappingProxyType(last_observed), observations
     )
-
-    local_evictions = tuple(_find_local_storage_evictions(config, pods))
-    if local_evictions:
-        return SyncResult(conditions, local_evictions, (), next_state)
     updated = [item for item in due if _has_updated_stats(item, observations, state.observations)]
-    reclaims = tuple(
-        _plan_reclaim(config, threshold, pods, observe_after_gc)
-        for threshold in _prioritize_thresholds(updated)
-    )
-    return SyncResult(conditions, (), reclaims, next_state)
+    reclaims = tuple(_plan_reclaim(config, threshold, pods) for threshold in updated)
+    return SyncResult(conditions, reclaims, next_state)
 
 
 def thresholds_met(
@@ -337,33 +246,11 @@ def _has_updated_stats(
     return observation.time > before.time
 
 
-def _prioritize_thresholds(thresholds: Sequence[Threshold]) -> Sequence[Threshold]:
-    """Return the memory thresholds if there are any, else all (`byEvictionPriority`)."""
-    memory = [threshold for threshold in thresholds if threshold.signal in MEMORY_SIGNALS]
-    return memory or thresholds
-
-
-def _find_local_storage_evictions(
-    config: EvictionConfig, pods: Sequence[ActivePod]
-) -> Iterator[LocalStorageEviction]:
-    if not config.local_storage_capacity_isolation:
-        return
-    for index, (pod, stats) in enumerate(pods):
-        message = _check_local_storage_limits(pod, stats, config.filesystems, config.features)
-        if message is not None:
-            victim = EvictionVictim(index, IMMEDIATE_EVICTION_GRACE_PERIOD_SECONDS)
-            yield LocalStorageEviction(victim, message)
-
-
 def _plan_reclaim(
     config: EvictionConfig,
     threshold: Threshold,
     pods: Sequence[ActivePod],
-    observe_after_gc: Callable[[tuple[GarbageKind, ...]], SignalObservations],
 ) -> ReclaimAction:
-    garbage = get_reclaimable_garbage(threshold.signal, config.filesystems)
-    if garbage and not _find_unresolved_thresholds(config.thresholds, observe_after_gc(garbage)):
-        return ReclaimAction(threshold, garbage, (), (), ())
     candidates = [
         build_rank_input(pod, stats, threshold.signal, config.filesystems, config.features)
         for pod, stats in pods
@@ -373,7 +260,6 @@ def _plan_reclaim(
     victims = select_victims(ranking, critical)
     return ReclaimAction(
         threshold,
-        garbage,
         ranking,
         tuple(_find_skipped_critical(ranking, victims, critical)),
         tuple(

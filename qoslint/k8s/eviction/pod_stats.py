@@ -44,15 +44,10 @@ class VolumeStats(NamedTuple):
 
 
 class PodStats(NamedTuple):
-    """Measured usage of a pod: working set in bytes, processes, containers and volumes.
-
-    `ephemeral_storage` is the kubelet's own sum in bytes: writable layers, logs, local ephemeral
-    volumes, and files it made for the pod.
-    """
+    """Measured usage of a pod: working set in bytes, processes, containers and volumes."""
 
     working_set: int | None = None
     processes: int | None = None
-    ephemeral_storage: int | None = None
     containers: tuple[ContainerStats, ...] = ()
     volumes: tuple[VolumeStats, ...] = ()
 

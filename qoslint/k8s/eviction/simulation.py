@@ -1,4 +1,4 @@
-"""Second-by-second simulation of evictions and OOM kills on a node with changing usage.
+"""Second-by-second simulation of evictions and OOM kills on a node with changing memory usage.
 
 The kubelet runs a pass every 10 s (`pkg/kubelet/kubelet.go evictionMonitoringPeriod`). If memory
 runs out in between, the OOM killer acts and the simulation ends, because the usage of a restarted
@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from enum import StrEnum
-from itertools import accumulate, chain
+from itertools import accumulate
 from typing import NamedTuple, TypeAlias
 
 from qoslint.k8s.api.pod import Pod
@@ -25,7 +25,6 @@ from qoslint.k8s.eviction.manager import (
     EvictionConfig,
     EvictionState,
     EvictionVictim,
-    GarbageKind,
     ReclaimAction,
     SignalObservation,
     SyncResult,
@@ -33,15 +32,11 @@ from qoslint.k8s.eviction.manager import (
 )
 from qoslint.k8s.eviction.pod_stats import (
     ContainerStats,
-    FsStats,
     PodStats,
-    VolumeStats,
-    compute_signal_usage,
-    is_local_volume,
 )
 from qoslint.k8s.gocompat.duration import SECOND
 from qoslint.k8s.kubelet.oom import OOMTask, rank_by_badness
-from qoslint.k8s.kubelet.thresholds import MEMORY_SIGNALS, FilesystemLayout, Signal, Threshold
+from qoslint.k8s.kubelet.thresholds import MEMORY_SIGNALS, Signal, Threshold
 
 
 class UsageRamp(NamedTuple):
@@ -70,34 +65,19 @@ def constant_usage(amount: int) -> UsageRamp:
     return UsageRamp(amount, amount)
 
 
-ZERO_USAGE = constant_usage(0)
-
-
 class SimulatedContainer(NamedTuple):
     """A container's usage over time, modeled as a single process."""
 
     name: str
     oom_score_adj: int
-    memory: UsageRamp = ZERO_USAGE
-    rootfs: UsageRamp = ZERO_USAGE
-    logs: UsageRamp = ZERO_USAGE
+    memory: UsageRamp
 
 
 class SimulatedPod(NamedTuple):
-    """A pod's usage over time; `volumes` pairs volume names with their usage."""
+    """A pod and the usage of its containers over time."""
 
     pod: Pod
     containers: tuple[SimulatedContainer, ...]
-    volumes: tuple[tuple[str, UsageRamp], ...] = ()
-
-
-def _has_changing_usage(pod: SimulatedPod) -> bool:
-    """Return whether any of the pod's usage changes over time."""
-    containers = (
-        (container.memory, container.rootfs, container.logs) for container in pod.containers
-    )
-    ramps = (*chain.from_iterable(containers), *(used for _, used in pod.volumes))
-    return any(ramp.is_changing for ramp in ramps)
 
 
 class SimulatedDaemon(NamedTuple):
@@ -108,26 +88,12 @@ class SimulatedDaemon(NamedTuple):
     oom_score_adj: int = 0
 
 
-class SimulatedDisk(NamedTuple):
-    """A filesystem's capacity and its usage other than by running pods, in bytes."""
-
-    capacity: int
-    other: UsageRamp = ZERO_USAGE
-    dead_containers: int = 0
-    unused_images: int = 0
-
-
 class SimulatedNode(NamedTuple):
-    """A node's memory (MemTotal) and kubepods cgroup limit in bytes, daemons and disks.
-
-    A disk that is None is not observed; `imagefs` only counts where the layout has one.
-    """
+    """A node's memory (MemTotal) and kubepods cgroup limit in bytes, and its daemons."""
 
     memory: int
     kubepods_limit: int | None = None
     daemons: tuple[SimulatedDaemon, ...] = ()
-    nodefs: SimulatedDisk | None = None
-    imagefs: SimulatedDisk | None = None
 
 
 RunningPods: TypeAlias = Mapping[int, SimulatedPod]
@@ -153,13 +119,11 @@ def _sum_memory_load(running: RunningPods) -> MemoryLoad:
 
 
 class NodeSnapshot(NamedTuple):
-    """A node at one second of the simulation, with the garbage collected so far."""
+    """A node at one second of the simulation."""
 
     node: SimulatedNode
-    filesystems: FilesystemLayout
     running: RunningPods
     load: MemoryLoad
-    deleted: frozenset[GarbageKind]
     second: int
 
     def pods_memory(self) -> int:
@@ -174,64 +138,19 @@ class NodeSnapshot(NamedTuple):
 def sample_pod_stats(running: SimulatedPod, second: int) -> PodStats:
     """Return the pod's stats at the given second (`pkg/kubelet/server/stats/summary.go`)."""
     containers = tuple(
-        ContainerStats(
-            item.name,
-            FsStats(item.rootfs.at(second)),
-            FsStats(item.logs.at(second)),
-            item.memory.at(second),
-        )
-        for item in running.containers
+        ContainerStats(item.name, working_set=item.memory.at(second)) for item in running.containers
     )
-    volumes = tuple(VolumeStats(name, FsStats(used.at(second))) for name, used in running.volumes)
-    stats = PodStats(
-        working_set=sum(item.working_set or 0 for item in containers),
-        containers=containers,
-        volumes=volumes,
+    return PodStats(
+        working_set=sum(item.working_set or 0 for item in containers), containers=containers
     )
-    # Unlike the ranking's usage, the kubelet's own sum leaves hostPath volumes out.
-    local = tuple(
-        item for item in running.pod.volumes if is_local_volume(item) and item.source != "hostPath"
-    )
-    ephemeral = running.pod._replace(volumes=local)
-    total = compute_signal_usage(ephemeral, stats, Signal.NODEFS, FilesystemLayout.NODEFS)
-    return stats._replace(ephemeral_storage=total)
 
 
-def _observe_signals(snapshot: NodeSnapshot) -> Mapping[Signal, SignalObservation]:
-    """Observe memory and disk space (`pkg/kubelet/eviction/helpers.go makeSignalObservations`).
-
-    Inodes and PIDs are not simulated. Memory is the working set; availability is at least 0.
-    """
-    return dict(_iter_observations(snapshot))
-
-
-def _iter_observations(snapshot: NodeSnapshot) -> Iterator[tuple[Signal, SignalObservation]]:
+def _observe_memory(snapshot: NodeSnapshot) -> Iterator[tuple[Signal, SignalObservation]]:
+    """Observe the working set (`pkg/kubelet/eviction/helpers.go makeSignalObservations`)."""
     node, pods = snapshot.node, snapshot.pods_memory()
     yield Signal.MEMORY, _build_observation(node.memory, pods + snapshot.daemons_memory())
     if node.kubepods_limit is not None:
         yield Signal.ALLOCATABLE_MEMORY, _build_observation(node.kubepods_limit, pods)
-    is_single_disk = snapshot.filesystems is FilesystemLayout.NODEFS
-    images = node.nodefs if is_single_disk else node.imagefs
-    layers = node.imagefs if snapshot.filesystems is FilesystemLayout.IMAGEFS else node.nodefs
-    disks = ((Signal.NODEFS, node.nodefs), (Signal.IMAGEFS, images), (Signal.CONTAINERFS, layers))
-    for signal, disk in disks:
-        if disk is not None:
-            yield (
-                signal,
-                _build_observation(disk.capacity, _compute_disk_usage(snapshot, disk, signal)),
-            )
-
-
-def _compute_disk_usage(snapshot: NodeSnapshot, disk: SimulatedDisk, signal: Signal) -> int:
-    used = disk.other.at(snapshot.second)
-    if GarbageKind.DEAD_CONTAINERS not in snapshot.deleted:
-        used += disk.dead_containers
-    if GarbageKind.UNUSED_IMAGES not in snapshot.deleted:
-        used += disk.unused_images
-    for running in snapshot.running.values():
-        stats = sample_pod_stats(running, snapshot.second)
-        used += compute_signal_usage(running.pod, stats, signal, snapshot.filesystems)
-    return used
 
 
 def _build_observation(capacity: int, used: int) -> SignalObservation:
@@ -349,16 +268,15 @@ def simulate_node(
     """
     state, next_pass = EvictionState(), 0
     termination_times: dict[int, int] = {}
-    deleted: frozenset[GarbageKind] = frozenset()
     running = dict(enumerate(pods))
     load = _sum_memory_load(running)
     constant_stats = {
         index: sample_pod_stats(pod, 0)
         for index, pod in running.items()
-        if not _has_changing_usage(pod)
+        if not any(container.memory.is_changing for container in pod.containers)
     }
     for second in range(seconds + 1):
-        snapshot = NodeSnapshot(node, config.filesystems, running, load, deleted, second)
+        snapshot = NodeSnapshot(node, running, load, second)
         # Check first: pods still use memory in the last second of their grace period.
         if kills := tuple(_find_oom_kills(snapshot)):
             yield from kills
@@ -376,7 +294,6 @@ def simulate_node(
         step = _run_kubelet_pass(snapshot, config, state, constant_stats)
         yield step
         state = step.result.state
-        deleted |= {item for reclaim in step.result.reclaims[:1] for item in reclaim.garbage}
         grace_periods = {item.pod: max(1, item.grace_period_override) for item in step.evicted}
         termination_times |= {pod: second + grace for pod, grace in grace_periods.items()}
         next_pass = second + max((MONITORING_PERIOD_SECONDS, *grace_periods.values()))
@@ -396,15 +313,10 @@ def _run_kubelet_pass(
         )
         for index, item in running.items()
     ]
-
-    def observe_after_gc(garbage: tuple[GarbageKind, ...]) -> Mapping[Signal, SignalObservation]:
-        return _observe_signals(snapshot._replace(deleted=snapshot.deleted | set(garbage)))
-
-    observations = _observe_signals(snapshot)
-    result = synchronize(config, state, second * SECOND, active, observations, observe_after_gc)
+    observations = dict(_observe_memory(snapshot))
+    result = synchronize(config, state, second * SECOND, active, observations)
     result = _restore_pod_indexes(result, tuple(running))
-    evicted = [item.victim for item in result.local_storage]
-    evicted += [victim for reclaim in result.reclaims[:1] for victim in reclaim.victims[:1]]
+    evicted = [victim for reclaim in result.reclaims[:1] for victim in reclaim.victims[:1]]
     return KubeletPass(second, observations, result, tuple(evicted))
 
 
@@ -421,12 +333,7 @@ def _restore_pod_indexes(result: SyncResult, indexes: tuple[int, ...]) -> SyncRe
             victims=tuple(map(remap_victim, original.victims)),
         )
 
-    return result._replace(
-        local_storage=tuple(
-            e._replace(victim=remap_victim(e.victim)) for e in result.local_storage
-        ),
-        reclaims=tuple(map(remap_reclaim, result.reclaims)),
-    )
+    return result._replace(reclaims=tuple(map(remap_reclaim, result.reclaims)))
 
 
 def _find_oom_kills(snapshot: NodeSnapshot) -> Iterator[OOMKill]:

@@ -45,8 +45,6 @@ class KubeObject:
     namespace: str | None
     name: str
     data: Fields
-    in_template: bool = False
-    """Whether it is in an OpenShift Template, whose values may be `${PARAMETER}`s."""
     is_deployed: bool = False
     """Whether it looks like an export, but the deployment graph reaches it."""
 
@@ -155,7 +153,6 @@ def _flatten_objects(
         namespace=as_str(metadata.get("namespace")) or _get_render_namespace(document),
         name=as_str(metadata.get("name")) or as_str(metadata.get("generateName")),
         data=data,
-        in_template=in_template,
     )
 
 

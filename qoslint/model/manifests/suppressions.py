@@ -86,7 +86,7 @@ class NewSuppression(NamedTuple):
     """Findings that a change newly suppresses, inline or through the baseline or config."""
 
     description: str
-    """A clause that names the mechanism, such as `this comment accepts`."""
+    """A clause that names the mechanism, such as `this comment suppresses`."""
     findings: tuple[Finding, ...]
     """At least one, the most severe first."""
     base: str

@@ -1,5 +1,6 @@
 """Output of `qoslint rules` and `qoslint explain RULE`."""
 
+import json
 import re
 from collections.abc import Iterable
 from typing import NotRequired, TypedDict
@@ -51,8 +52,23 @@ def build_rule_page_document(page: RulePage) -> RulesDocument:
     """Build a rule list with a single rule, including the text of its page."""
     return {
         "schemaVersion": SCHEMA_VERSION,
-        "rules": [{**_serialize_rule(page), "text": page.text}],
+        "rules": [{**_serialize_rule(page), "text": format_rule_markdown(page)}],
     }
+
+
+def format_rule_markdown(page: RulePage) -> str:
+    """Return the text of a page, with the options from its front matter before the examples."""
+    if not page.options:
+        return page.text
+    section = (
+        f"\n## Options\n\nSet these under `rules.options.{page.code}` in the configuration.\n\n"
+    )
+    for name, option in page.options.items():
+        values = ", ".join(f"`{choice}`" for choice in option.choices) or option.type
+        default = "unset" if option.default is None else f"`{json.dumps(option.default)}`"
+        section += f"- `{name}` ({values}): {option.description} Default: {default}.\n"
+    prose, heading, examples = page.text.partition(_EXAMPLES_HEADING)
+    return prose + section + heading + examples
 
 
 def _serialize_rule(page: RulePage) -> RuleJson:
@@ -95,7 +111,7 @@ def render_rule_table(document: RulesDocument, style: Style) -> str:
     ]
     footer = (
         "",
-        "Enable more rules with --preset pedantic, --preset strict or --select CODE.",
+        "Enable more rules with --preset pedantic or --extend CODE.",
         "Full summaries: -v. Documentation: qoslint explain CODE",
     )
     return render([Table(columns, rows), *(footer if style.verbosity == 0 else ())], style)

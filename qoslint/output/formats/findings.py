@@ -29,7 +29,6 @@ def compute_fingerprints(findings: Iterable[Finding]) -> tuple[str, ...]:
     adding an object changes nothing; a finding without objects uses its file. Duplicates are
     numbered in order.
     """
-
     seen: Counter[str] = Counter()
     result = []
     for finding in findings:

@@ -6,12 +6,14 @@ from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
 from typing import NamedTuple
 
+from rich.cells import cell_len
+
 from qoslint.core.findings import Finding, Location, PodSummary, Report
 from qoslint.core.span import Span
 from qoslint.core.text import format_count
 from qoslint.output import console
 from qoslint.output.console import Block, Column, Role, Table, join, styled
-from qoslint.output.escaping import display_width, escape_ci_commands, escape_hidden, sanitize_text
+from qoslint.output.escaping import escape_ci_commands, escape_hidden, sanitize_text
 from qoslint.output.formats.findings import (
     LineLookup,
     format_location,
@@ -54,9 +56,7 @@ def build_excerpt(line: str, span: Span, max_width: int) -> SourceExcerpt:
     before = (_ELLIPSIS if begin else "") + _escape_source(line[begin:first])
     marked = _escape_source(line[first:last])
     after = _escape_source(line[last:end]) + (_ELLIPSIS if end < len(line) else "")
-    return SourceExcerpt(
-        before + marked + after, display_width(before), max(1, display_width(marked))
-    )
+    return SourceExcerpt(before + marked + after, cell_len(before), max(1, cell_len(marked)))
 
 
 def _find_excerpt_start(line: str, first: int, last: int, max_width: int) -> int:
@@ -64,9 +64,9 @@ def _find_excerpt_start(line: str, first: int, last: int, max_width: int) -> int
     # Measure only as much as can be shown: a line may have millions of characters.
     if _count_fitting_chars(line[: max_width + 1], max_width) == len(line):
         return 0
-    if last < max_width and display_width(_escape_source(line[:last])) < max_width:
+    if last < max_width and cell_len(_escape_source(line[:last])) < max_width:
         return 0
-    if first < max_width and display_width(_escape_source(line[:first])) <= max_width // 2:
+    if first < max_width and cell_len(_escape_source(line[:first])) <= max_width // 2:
         return 0
     return first - _count_fitting_chars(
         reversed(line[max(0, first - max_width) : first]), max_width // 3
@@ -94,7 +94,7 @@ def _count_fitting_chars(chars: Iterable[str], max_width: int) -> int:
 
 @lru_cache(maxsize=4096)
 def _measure_char(char: str) -> int:
-    return display_width(_escape_source(char))
+    return cell_len(_escape_source(char))
 
 
 def _escape_source(text: str) -> str:
@@ -142,11 +142,7 @@ def _format_finding(finding: Finding, lines: LineLookup, style: Style) -> Iterat
     affected = f"{objects} ({clusters})".lstrip() if clusters else objects
     # A location is never wrapped, so that terminals and editors can open it.
     pointer = join(styled("  --> ", "faint"), format_location(location), wrap=False)
-    if (
-        affected
-        and style.is_terminal
-        and pointer.cell_len + 2 + display_width(affected) > style.width
-    ):
+    if affected and style.is_terminal and pointer.cell_len + 2 + cell_len(affected) > style.width:
         yield from (pointer, f"      {affected}")
     else:
         yield join(pointer, f"  {affected}", wrap=False)

@@ -65,11 +65,9 @@ def compute_replacements(
     return verified
 
 
-def select_disjoint(
-    groups: Iterable[Sequence[tuple[int, int]]], taken: Sequence[tuple[int, int]] = ()
-) -> Iterator[int]:
-    """Yield the indexes of groups whose ranges touch neither `taken` nor a selected group."""
-    occupied = sorted(taken)
+def select_disjoint(groups: Iterable[Sequence[tuple[int, int]]]) -> Iterator[int]:
+    """Yield the indexes of groups whose ranges touch no previously selected group."""
+    occupied: list[tuple[int, int]] = []
     for index, ranges in enumerate(groups):
         positions = [bisect.bisect_left(occupied, (start, -1)) for start, _ in ranges]
         is_free = all(

@@ -31,7 +31,7 @@ charts:
     environments:
       prod: {set: {a.b: 1, c: "2", d: 1.5, e: true}, release: shop}
 rules:
-  preset: pedantic
+  preset: default
   ignore: [QOS105]
   strict: [QOS201]
   severity: {QOS103: error}
@@ -86,7 +86,7 @@ charts: # deploy/.qoslint.yaml:13
     environments: {prod: {set: {a.b: 1, c: "2", d: 1.5, e: true}, release: shop}} \
 # paths from the root
 rules: # deploy/.qoslint.yaml:19
-  preset: strict # deploy/.qoslint.yaml:20 and --preset
+  preset: pedantic # deploy/.qoslint.yaml:20 and --preset
   extend: [QOS411] # --extend
   ignore: [QOS105, QOS106] # deploy/.qoslint.yaml:21 and --ignore
   strict: [QOS201] # deploy/.qoslint.yaml:22
@@ -97,7 +97,7 @@ expires: "2027-06-30"}] # deploy/.qoslint.yaml:25
 expect: [{pods: {namespace: payments}, qos: Guaranteed}] # deploy/.qoslint.yaml:26
 kinds: [{groups: [example.com], kinds: [Cache]}] # deploy/.qoslint.yaml:33
 """
-OPTIONS = ["--renderer", "none", "--preset", "strict", "--extend", "QOS411", "--ignore", "QOS106"]
+OPTIONS = ["--renderer", "none", "--preset", "pedantic", "--extend", "QOS411", "--ignore", "QOS106"]
 CHART = "apiVersion: v2\nname: x\nversion: 1.0.0\n"
 FILES = {
     ".git/HEAD": "",
@@ -153,11 +153,11 @@ def test_shows_defaults_without_config(qoslint, tmp_path):
 
 
 def test_shows_toml_line_numbers(qoslint, tmp_path):
-    text = '[tool.qoslint]\nkubernetes = "1.35"\n\n[tool.qoslint.rules]\npreset = "strict"\n'
+    text = '[tool.qoslint]\nkubernetes = "1.35"\n\n[tool.qoslint.rules]\npreset = "pedantic"\n'
     (tmp_path / "pyproject.toml").write_text(text, "utf-8")
     output = qoslint("check", "--show-config").stdout
     assert re.search(r'^kubernetes: "1.35" # pyproject.toml:2$', output, re.MULTILINE)
-    assert re.search(r"^  preset: strict # pyproject.toml:5$", output, re.MULTILINE)
+    assert re.search(r"^  preset: pedantic # pyproject.toml:5$", output, re.MULTILINE)
 
 
 def test_invalid_config_is_an_error(qoslint, tmp_path):

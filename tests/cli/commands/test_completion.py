@@ -43,7 +43,6 @@ def test_completes_commands_options_and_presets(complete):
     assert [value for _, value in complete("check", "--preset", "")] == [
         "default",
         "pedantic",
-        "strict",
     ]
 
 

@@ -244,3 +244,10 @@ def test_unparsed_file_is_reported_once(qoslint, shop):
 def test_unparsed_file_without_notice_is_counted(qoslint, shop):
     shop.write({**TEMPLATE, "broken.yaml": "apiVersion: v1\nkind: Pod\nspec: [\n"})
     assert "qoslint: not checked: broken.yaml" in qoslint("explain", "web", "-q").stderr
+
+
+def test_rule_page_lists_options_with_defaults(qoslint):
+    text = " ".join(qoslint("explain", "QOS808").stdout.split())
+    assert "memory-limits (required, equal, ratio): The policy to enforce." in text
+    assert "for the ratio policy. Default: 2." in text
+    assert "rules.options" not in qoslint("explain", "QOS103").stdout

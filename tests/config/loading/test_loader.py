@@ -17,7 +17,7 @@ def test_parses_rule_selection(repository):
     config = repository.load_text(
         """\
         rules:
-          preset: strict
+          preset: pedantic
           select: [QOS1]
           extend: [QOS108]
           ignore: [QOS405]
@@ -29,7 +29,7 @@ def test_parses_rule_selection(repository):
         """
     )
     assert config.selection == RuleSelection(
-        preset="strict",
+        preset="pedantic",
         select=("QOS1",),
         extend=("QOS108",),
         ignore=("QOS405",),

@@ -12,22 +12,22 @@ from qoslint.core.errors import ConfigError
 class UsageParser:
     """A parser that treats each input as a file named `u`."""
 
-    def parse(self, text, default_resource=None):
+    def parse(self, text):
         text = textwrap.dedent(text) if isinstance(text, str) else json.dumps(text, indent=1)
-        return parse_usage(text, "u", default_resource)
+        return parse_usage(text, "u")
 
-    def rows(self, text, default_resource=None):
+    def rows(self, text):
         """Return each measurement as a tuple, without its field reference."""
-        return [tuple(measurement[:7]) for measurement in self.parse(text, default_resource).usages]
+        return [tuple(measurement[:7]) for measurement in self.parse(text).usages]
 
-    def notices(self, text, default_resource=None):
-        file = self.parse(text, default_resource)
+    def notices(self, text):
+        file = self.parse(text)
         notices = map(file.build_notice, file.unused)
         return [f"{notice.line}: {notice.message}" for notice in notices]
 
-    def error(self, text, default_resource=None):
+    def error(self, text):
         with pytest.raises(ConfigError) as raised:
-            self.parse(text, default_resource)
+            self.parse(text)
         return str(raised.value)
 
 

@@ -2,8 +2,6 @@
 
 import pytest
 
-from qoslint.analysis.eviction.measurements import UsageResource
-
 METRIC = "container_memory_working_set_bytes"
 
 
@@ -109,7 +107,7 @@ def test_reports_empty_response(usage):
 def test_series_without_metric_name_needs_resource(usage):
     data = make_vector("1", __name__=None)
     assert usage.error(data).startswith("u:7: data.result[0].metric has no metric name")
-    assert usage.rows(data, UsageResource.PROCESSES)[0][4] == "processes"
+    assert usage.rows(make_vector("1", __name__=None, resource="processes"))[0][4] == "processes"
     assert usage.rows(make_vector("0.25", __name__=None, resource="cpu"))[0][4:] == (
         "cpu",
         250,

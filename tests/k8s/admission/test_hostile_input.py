@@ -7,12 +7,13 @@ from contextlib import suppress
 
 import pytest
 
-from qoslint.k8s.admission.chain import admit_pod, validate_object
+from qoslint.k8s.admission.chain import admit_pod
 from qoslint.k8s.admission.scope import load_scope
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.features import resolve_features
 from qoslint.k8s.api.validation.field import MAX_ERRORS
 from qoslint.k8s.api.workloads import decode_pod_spec
+from tests.k8s.helpers import validate_object
 
 FEATURES = resolve_features("1.36")
 MANY = 5000

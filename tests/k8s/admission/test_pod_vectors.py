@@ -15,7 +15,6 @@ from qoslint.k8s.admission.chain import (
     admit_pod,
     apply_pod_defaults,
     get_admission_warnings,
-    validate_object,
 )
 from qoslint.k8s.admission.limit_ranges import apply_limit_range_defaults, decode_limit_range
 from qoslint.k8s.admission.scope import load_scope
@@ -25,6 +24,7 @@ from qoslint.k8s.api.defaults import set_defaults_pod
 from qoslint.k8s.api.qos import compute_pod_qos
 from qoslint.k8s.api.workloads import decode_pod_spec
 from tests.k8s.admission.test_stored_pod_vectors import evaluate_pod, format_quantities
+from tests.k8s.helpers import validate_object
 
 STAGES = {
     AdmissionStage.DECODE: "decode",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from qoslint.k8s.admission.chain import iter_pod_warnings, validate_object
+from qoslint.k8s.admission.chain import iter_pod_warnings
 from qoslint.k8s.api.admission_outcome import AdmissionStage
 from qoslint.k8s.api.defaults import set_template_defaults
 from qoslint.k8s.api.validation.field import ROOT_FIELD
@@ -16,6 +16,7 @@ from tests.k8s.admission.test_pod_vectors import (
     serialize_scope_objects,
 )
 from tests.k8s.admission.test_stored_pod_vectors import serialize_resources
+from tests.k8s.helpers import validate_object
 
 STAGES = {
     AdmissionStage.DECODE: "decode-workload",

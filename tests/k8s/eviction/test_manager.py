@@ -13,11 +13,13 @@ from qoslint.k8s.eviction.manager import (
     ActivePod,
     EvictionConfig,
     EvictionState,
+    GarbageKind,
     SignalObservation,
+    get_reclaimable_garbage,
     synchronize,
 )
 from qoslint.k8s.eviction.pod_stats import PodStats
-from qoslint.k8s.kubelet.thresholds import Signal, Threshold, ThresholdValue
+from qoslint.k8s.kubelet.thresholds import FilesystemLayout, Signal, Threshold, ThresholdValue
 from tests.k8s.eviction.test_ranking import decode_stored_pod, parse_pod_stats
 
 HOUR = 3600 * 10**9
@@ -40,7 +42,7 @@ def evaluate_vector(row, features):
     observations = {Signal.MEMORY: SignalObservation(memory["available"], capacity)}
     state, passes = EvictionState(), []
     for number in range(inputs["passes"]):
-        sync_result = synchronize(config, state, number * HOUR, pods, observations, lambda _: {})
+        sync_result = synchronize(config, state, number * HOUR, pods, observations)
         passes.append(serialize_pass(sync_result, expected[number].get("evicted")))
         state = sync_result.state
     return {"accepted": True, "passes": passes}
@@ -101,9 +103,7 @@ def run_passes(config, *observed, pods=(LARGE_POD,)):
     state = EvictionState()
     for number, (available, time) in enumerate(observed):
         observations = {Signal.MEMORY: SignalObservation(available, 2**30, time)}
-        sync_result = synchronize(
-            config, state, number * 10 * 10**9, pods, observations, lambda _: {}
-        )
+        sync_result = synchronize(config, state, number * 10 * 10**9, pods, observations)
         state = sync_result.state
         yield sync_result
 
@@ -131,13 +131,21 @@ def test_any_tied_pod_can_be_evicted():
     assert [victim.pod for victim in reclaim.victims] == [0, 2]
 
 
-def test_a_kubelet_without_thresholds_and_limits_does_nothing():
-    config = EvictionConfig((), resolve_features("1.36"), local_storage_capacity_isolation=False)
+def test_a_kubelet_without_thresholds_does_nothing():
+    config = EvictionConfig((), resolve_features("1.36"))
     (sync_result,) = run_passes(config, (0, None))
-    assert sync_result == ((), (), (), EvictionState())
+    assert (sync_result.conditions, sync_result.reclaims) == ((), ())
 
 
 def test_unobserved_signal_meets_no_threshold():
     config = EvictionConfig((HARD,), resolve_features("1.36"))
-    sync_result = synchronize(config, EvictionState(), 0, (LARGE_POD,), {}, lambda _: {})
+    sync_result = synchronize(config, EvictionState(), 0, (LARGE_POD,), {})
     assert (sync_result.conditions, sync_result.reclaims) == ((), ())
+
+
+def test_garbage_frees_nodefs_only_without_an_image_filesystem():
+    assert get_reclaimable_garbage(Signal.NODEFS, FilesystemLayout.NODEFS) == (
+        GarbageKind.DEAD_CONTAINERS,
+        GarbageKind.UNUSED_IMAGES,
+    )
+    assert get_reclaimable_garbage(Signal.NODEFS, FilesystemLayout.IMAGEFS) == ()

@@ -143,7 +143,6 @@ def parse_pod_stats(data):
     return PodStats(
         working_set=data.get("memory", {}).get("workingSetBytes"),
         processes=data.get("process_stats", {}).get("process_count"),
-        ephemeral_storage=data.get("ephemeral-storage", {}).get("usedBytes"),
         containers=tuple(map(parse_container_stats, data.get("containers") or ())),
         volumes=tuple(
             VolumeStats(entry["name"], parse_fs_stats(entry)) for entry in data.get("volume", ())

@@ -5,15 +5,14 @@ from __future__ import annotations
 import pytest
 
 from qoslint.k8s.api.features import resolve_features
-from qoslint.k8s.api.pod import Container, ContainerType, Pod, ResourceList, Resources, Volume
+from qoslint.k8s.api.pod import Container, ContainerType, Pod, ResourceList, Resources
 from qoslint.k8s.api.quantity import parse_quantity
-from qoslint.k8s.eviction.manager import EvictionConfig, GarbageKind
+from qoslint.k8s.eviction.manager import EvictionConfig
 from qoslint.k8s.eviction.simulation import (
     OOMKill,
     OOMScope,
     SimulatedContainer,
     SimulatedDaemon,
-    SimulatedDisk,
     SimulatedNode,
     SimulatedPod,
     UsageRamp,
@@ -23,7 +22,6 @@ from qoslint.k8s.eviction.simulation import (
     simulate_node,
 )
 from qoslint.k8s.kubelet.thresholds import (
-    FilesystemLayout,
     NodeCondition,
     Signal,
     Threshold,
@@ -41,17 +39,12 @@ def make_resource_list(**texts):
     )
 
 
-def make_pod(memory=0, request="0", priority=0, *, adj=500, logs=0, storage=None, volumes=()):
-    """Build a one-container pod; usage is bytes or a ramp, volumes are (name, limit, usage)."""
-    limits = make_resource_list(ephemeral_storage=storage) if storage else make_resource_list()
-    container = Container("c", resources=Resources(make_resource_list(memory=request), limits))
-    declared = tuple(
-        Volume(name, "emptyDir", size_limit=parse_quantity(size)) for name, size, _ in volumes
-    )
+def make_pod(memory=0, request="0", priority=0, *, adj=500):
+    """Build a one-container pod; usage is bytes or a ramp."""
+    container = Container("c", resources=Resources(make_resource_list(memory=request)))
     return SimulatedPod(
-        Pod((container,), priority=priority, volumes=declared, termination_grace_period_seconds=30),
-        (SimulatedContainer("c", adj, to_ramp(memory), logs=to_ramp(logs)),),
-        tuple((name, to_ramp(used)) for name, _, used in volumes),
+        Pod((container,), priority=priority, termination_grace_period_seconds=30),
+        (SimulatedContainer("c", adj, to_ramp(memory)),),
     )
 
 
@@ -88,33 +81,6 @@ def list_evictions(steps):
 
 
 HARD = make_threshold(Signal.MEMORY, "100Mi")
-
-
-def test_local_storage_eviction_ends_the_pass():
-    pods = [
-        make_pod(950 * MI),
-        make_pod(MI, volumes=[("cache", "10Mi", 11 * MI)]),
-        make_pod(MI, storage="20Mi", logs=21 * MI),
-        make_pod(MI, priority=CRITICAL, volumes=[("cache", "10Mi", 11 * MI)]),
-    ]
-    first, second = simulate_node(SimulatedNode(GI), pods, make_config(HARD), 10)
-    assert [item.message for item in first.result.local_storage] == [
-        'Usage of EmptyDir volume "cache" exceeds the limit "10Mi". ',
-        "Pod ephemeral local storage usage exceeds the total limit of containers 20Mi. ",
-    ]
-    assert first.result.conditions == (NodeCondition.MEMORY_PRESSURE,)
-    assert first.result.reclaims == ()
-    assert list_evictions([first, second]) == [(0, 1), (0, 2), (10, 0)]
-
-
-def test_memory_comes_before_disk():
-    node = SimulatedNode(GI, nodefs=SimulatedDisk(GI))
-    pods = [make_pod(MI, logs=960 * MI), make_pod(960 * MI)]
-    disk = make_threshold(Signal.NODEFS, "100Mi")
-    first, second = simulate_node(node, pods, make_config(disk, HARD), 10)
-    assert first.result.conditions == (NodeCondition.DISK_PRESSURE, NodeCondition.MEMORY_PRESSURE)
-    assert [item.threshold for item in first.result.reclaims] == [HARD]
-    assert list_evictions([first, second]) == [(0, 1), (10, 0)]
 
 
 @pytest.mark.parametrize(("reclaim", "expected"), [(None, [(0, 0)]), ("150Mi", [(0, 0), (10, 1)])])
@@ -179,38 +145,10 @@ def test_kubepods_oom_kill_excludes_daemons():
     assert [suspect.pod for suspect in kill.candidates] == [1, 0]
 
 
-def test_sufficient_garbage_collection_prevents_eviction():
-    disk = make_threshold(Signal.NODEFS, "100Mi", reclaim="50Mi")
-    busy = [make_pod(MI, logs=800 * MI)]
-    spared = SimulatedNode(
-        GI, nodefs=SimulatedDisk(GI, dead_containers=50 * MI, unused_images=100 * MI)
-    )
-    first, second = simulate_node(spared, busy, make_config(disk), 10)
-    assert first.result.reclaims[0].garbage == (
-        GarbageKind.DEAD_CONTAINERS,
-        GarbageKind.UNUSED_IMAGES,
-    )
-    assert (list_evictions([first, second]), second.result.reclaims) == ([], ())
-    short = SimulatedNode(
-        GI, nodefs=SimulatedDisk(GI, constant_usage(75 * MI), unused_images=100 * MI)
-    )
-    assert list_evictions(simulate_node(short, busy, make_config(disk), 0)) == [(0, 0)]
-
-
-def test_with_an_image_filesystem_nothing_is_deleted_for_nodefs():
-    disk = make_threshold(Signal.NODEFS, "100Mi")
-    node = SimulatedNode(
-        GI, nodefs=SimulatedDisk(GI), imagefs=SimulatedDisk(GI, unused_images=900 * MI)
-    )
-    layout = make_config(disk, filesystems=FilesystemLayout.IMAGEFS)
-    (step,) = simulate_node(node, [make_pod(MI, logs=1000 * MI)], layout, 0)
-    assert (step.result.reclaims[0].garbage, list_evictions([step])) == ((), [(0, 0)])
-
-
 def test_missing_memory_threshold_leads_to_oom_kill():
     """As on k3s, which sets `imagefs.available` and `nodefs.available` alone."""
     k3s = make_config(make_threshold(Signal.NODEFS, "50Mi"), make_threshold(Signal.IMAGEFS, "50Mi"))
-    node = SimulatedNode(GI, nodefs=SimulatedDisk(GI), daemons=make_daemons(100 * MI))
+    node = SimulatedNode(GI, daemons=make_daemons(100 * MI))
     pods = [make_pod(UsageRamp(100 * MI, GI, 10 * MI), adj=3), make_pod(100 * MI, adj=1000)]
     steps = list(simulate_node(node, pods, k3s, 100))
     assert not any(step.result.conditions for step in steps[:-1])

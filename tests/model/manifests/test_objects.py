@@ -76,7 +76,7 @@ def test_openshift_template_objects_are_marked(parse_objects):
           - {apiVersion: v1, kind: Pod, metadata: {name: "${NAME}"}}
         """
     (obj,) = parse_objects(text)
-    assert (obj.kind, obj.in_template, obj.id.root) == ("Pod", True, ("objects", 0))
+    assert (obj.kind, obj.id.root) == ("Pod", ("objects", 0))
 
 
 def test_template_of_other_group_is_plain_object(parse_objects):

@@ -1,16 +1,16 @@
 import time
 
 import pytest
+from rich.cells import cell_len
 
 from qoslint.core.span import Position, Span
-from qoslint.output.escaping import display_width
 from qoslint.output.formats.text import build_excerpt
 
 
 def underline(line, first, last, max_width=40, last_line=1):
     span = Span(Position(1, first), Position(last_line, last))
     excerpt = build_excerpt(line, span, max_width)
-    assert display_width(excerpt.text) <= max_width
+    assert cell_len(excerpt.text) <= max_width
     return excerpt.text, excerpt.text[excerpt.indent : excerpt.indent + excerpt.carets]
 
 
@@ -67,7 +67,7 @@ def test_exactly_fitting_line_is_not_clipped():
 def test_wide_characters_are_clipped_to_width():
     line = "日" * 300
     excerpt = build_excerpt(line, Span(Position(1, 150), Position(1, 151)), 40)
-    assert display_width(excerpt.text) <= 40
+    assert cell_len(excerpt.text) <= 40
     assert excerpt.carets == 2
 
 

@@ -130,7 +130,7 @@ def test_policy_requires_limit_range_in_selected_namespaces(run_check):
 
 def test_ignores_kinds_that_resemble_limit_range(run_check):
     """aquasecurity/trivy#8635: checks of LimitRanges fired on kinds such as HelmRelease."""
-    config = "rules: {preset: strict}\n"
+    config = "rules: {preset: pedantic}\n"
     text = """
 apiVersion: helm.toolkit.fluxcd.io/v2
 kind: HelmRelease

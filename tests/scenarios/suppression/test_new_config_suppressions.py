@@ -89,7 +89,7 @@ def test_reports_relaxed_rule_at_its_config_line(
     ("file", "before", "after", "line"),
     [
         (".qoslint.yaml", "rules: {extend: [QOS808]}\n", "# none\n", 1),
-        (".qoslint.yaml", "rules: {preset: strict, extend: [QOS808]}\n", "rules: {}\n", 1),
+        (".qoslint.yaml", "rules: {preset: pedantic, extend: [QOS808]}\n", "rules: {}\n", 1),
         (
             "pyproject.toml",
             '[tool.qoslint.rules]\nextend = ["QOS808"]\n',

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from qoslint.k8s.admission.chain import validate_object
 from qoslint.k8s.api.admission_outcome import AdmissionStage
 from qoslint.k8s.api.features import resolve_features
+from tests.k8s.helpers import validate_object
 
 POD = {"containers": [{"name": "c", "image": "i"}]}
 LABELS = {"app": "w"}

@@ -5,6 +5,7 @@ import io
 import json
 import posixpath
 import re
+from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -20,7 +21,9 @@ from rich.text import Text
 import qoslint
 from qoslint.api.plugin_loader import load_builtin_plugins
 from qoslint.cli.main import cli
+from qoslint.core.text import join_with_and
 from qoslint.engine.registry import load_pages
+from qoslint.output.commands.rules import format_rule_markdown
 
 ROOT = Path(__file__).resolve().parents[1]
 RULES = tuple(load_pages(load_builtin_plugins().rule_packs))
@@ -31,10 +34,19 @@ def _describe_commands() -> Iterator[str]:
     yield "# Command line"
     root = click.Context(cli, info_name="qoslint", terminal_width=88, **cli.context_settings)
     yield f"\n```text\n{cli.get_help(root)}\n```"
+    first_command: dict[str, str] = {}
     for name in cli.list_commands(root):
         command = cli.get_command(root, name)
-        context = click.Context(command, root, name)
-        yield f"\n## {name}\n\n```text\n{command.get_help(context)}\n```"
+        own, shared = [], defaultdict(list)
+        for section in command.get_help(click.Context(command, root, name)).split("\n\n"):
+            title = re.match(r"(?!Options)(\w[\w ]*):\n", section)
+            if title and (first := first_command.setdefault(section, name)) != name:
+                shared[first].append(f"*{title[1]}*")
+            else:
+                own.append(section)
+        yield f"\n## {name}\n\n```text\n" + "\n\n".join(own) + "\n```"
+        for first, titles in shared.items():
+            yield f"\nAlso accepts the {join_with_and(titles)} options of [`{first}`](#{first})."
 
 
 def _describe_configuration() -> Iterator[str]:
@@ -69,8 +81,10 @@ def _describe_keys(schema: dict, file: str, path: str) -> Iterator[str]:
         if "description" in value:
             types = [f"`{choice}`" for choice in value.get("enum", ())] or value.get("type", "")
             types = types if isinstance(types, str) else ", ".join(types)
-            yield f"| `{name}` | {types} | {_escape(value['description'])} |"
-        yield from _describe_keys(value, source, name)
+            default = f" Default: `{json.dumps(value['default'])}`." if "default" in value else ""
+            yield f"| `{name}` | {types} | {_escape(value['description'])}{default} |"
+        if (file, name) != ("config.schema.json", "kinds"):  # It has its own section.
+            yield from _describe_keys(value, source, name)
 
 
 def _escape(text: str) -> str:
@@ -124,7 +138,9 @@ def on_files(files: Files, config: MkDocsConfig) -> None:
         if path.read_text("utf-8") != text:
             raise SystemExit(f"{path} is out of date; run `python docs/generate.py`")
     for rule in RULES:
-        files.append(File.generated(config, f"rules/{rule.file}", content=rule.text))
+        files.append(
+            File.generated(config, f"rules/{rule.file}", content=format_rule_markdown(rule))
+        )
     example = ROOT / "examples/pressure"
     report = qoslint.load(example).report(usage=example / "usage.yaml")
     files.append(File.generated(config, "example-report.html", content=report.document))

@@ -9,5 +9,5 @@ apiVersion: scheduling.k8s.io/v1
 kind: PriorityClass
 metadata:
   name: background
-description: What nobody waits for.
+description: Background work.
 value: -100

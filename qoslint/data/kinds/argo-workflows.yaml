@@ -1,4 +1,4 @@
-# Argo Workflows: workflow/controller/workflowpod.go.
+# Argo Workflows: workflow/controller/workflowpod.go and JoinWorkflowSpec in workflow/util/merge.go.
 source: https://github.com/argoproj/argo-workflows
 version: commit f016ad89eb
 kinds:
@@ -11,28 +11,33 @@ kinds:
       executor: =(settings.executor or yaml(configMap.data.executor)).resources
       mainDefaults: =(settings.mainContainer or yaml(configMap.data.mainContainer)).resources
       defaults: =(settings.workflowDefaults or yaml(configMap.data.workflowDefaults)).spec
-      workflow: =spec.workflowSpec if kind == 'CronWorkflow' else spec
+      own: =spec.workflowSpec if kind == 'CronWorkflow' else spec
+      ref: =own.workflowTemplateRef
+      referenced: >-
+        =(lookup('ClusterWorkflowTemplate.argoproj.io', ref.name, True) if ref.clusterScope
+        else lookup('WorkflowTemplate.argoproj.io', ref.name)).spec
+      workflow: =merge(referenced, own)
       base: =merge(defaults.templateDefaults, workflow.templateDefaults)
       template: =merge(base, item)
       main: =template.script if item.script else template.container
       patches: =[workflow.podSpecPatch or defaults.podSpecPatch, template.podSpecPatch]
     roles:
       - name: =item.name
-        for: =[t for t in workflow.templates if t.container or t.script or t.containerSet or t.resource]
+        for: =[t for t in workflow.templates if t.container or t.script or t.containerSet or t.resource or t.data]
         metadata: =merge(defaults.podMetadata, workflow.podMetadata, template.metadata)
         spec:
           $merge:
             - restartPolicy: Never
               resources: =first(template.podResources, workflow.podResources, defaults.podResources)
               priorityClassName: =first(template.priorityClassName, workflow.podPriorityClassName, defaults.podPriorityClassName)
-              nodeSelector: =template.nodeSelector or workflow.nodeSelector or defaults.nodeSelector
+              nodeSelector: =template.nodeSelector or merge(defaults.nodeSelector, workflow.nodeSelector)
               affinity: =template.affinity or workflow.affinity or defaults.affinity
               tolerations: =template.tolerations or workflow.tolerations or defaults.tolerations
               initContainers:
                 - {name: init, resources: =executor}
                 - {$each: =template.initContainers, name: =it.name, resources: =it.resources}
               containers:
-                - name: ='main' if item.resource else 'wait'
+                - name: ='main' if item.resource or item.data else 'wait'
                   resources: =executor
                 - $if: =item.container or item.script
                   name: main
@@ -47,6 +52,15 @@ kinds:
           - $if: =not configMap
             unknown: resources
             reason: default resources come from workflow-controller-configmap, which was not found
-          - $if: =kind in ['WorkflowTemplate', 'ClusterWorkflowTemplate']
-            unknown: resources
+          - $if: =kind == 'WorkflowTemplate'
+            unknown: overrides
             reason: each Workflow can patch the template's pods
+          - $if: =kind == 'ClusterWorkflowTemplate'
+            unknown: resources
+            reason: each Workflow chooses the namespace
+          - $if: =referenced and own.entrypoint and not own.entrypoint in [referenced.entrypoint, item.name]
+            unknown: overrides
+            reason: the entrypoint may not use this template
+      - if: =ref and not referenced
+        spec: {}
+        partial: the referenced workflow template was not found

@@ -8,10 +8,16 @@ kinds:
     priorityClass: [spec.priorityClassName]
   - groups: [grafana.integreatly.org]
     kinds: [Grafana]
-    # spec.deployment.spec.template.spec is a patch of the operator's Deployment, not a template.
-    builtBy: the Grafana operator
-    resources: ["spec.deployment.spec.template.spec.containers[].resources"]
-    priorityClass: [spec.deployment.spec.template.spec.priorityClassName]
+    # controllers/reconcilers/grafana/deployment_reconciler.go in grafana/grafana-operator (commit 60d3ebd2).
+    roles:
+      - if: =not has(spec.external)
+        podName: =f'{metadata.name}-deployment'
+        replicas: =first(spec.deployment.spec.replicas, 1)
+        metadata: {$merge: [{labels: {app: =metadata.name}}, =spec.deployment.spec.template.metadata]}
+        spec:
+          $merge:
+            - containers: [{name: grafana, resources: {requests: {cpu: 100m, memory: 256Mi}, limits: {memory: 1Gi}}}]
+            - =spec.deployment.spec.template.spec
   - groups: [opentelemetry.io]
     kinds: [OpenTelemetryCollector]
     # internal/manifests/{collector,targetallocator} in open-telemetry/opentelemetry-operator (v1beta1).

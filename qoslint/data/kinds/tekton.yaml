@@ -1,60 +1,131 @@
-# Tekton Pipelines: pkg/pod/pod.go and docs/compute-resources.md. The init container
-# working-dir-initializer is omitted: like `prepare`, it has no resources.
+# Tekton Pipelines: pkg/pod/pod.go and pkg/internal/{computeresources,defaultresourcerequirements}.
+# The built-in resources of init containers, which only v1.13 has, are not modeled.
 source: https://github.com/tektoncd/pipeline
 version: commit 3ee1745ae
 kinds:
   - groups: [tekton.dev]
     kinds: [Task, ClusterTask, TaskRun, Pipeline, PipelineRun]
     let:
-      isPipeline: =kind in ['Pipeline', 'PipelineRun']
-      pipeline: =spec if kind == 'Pipeline' else spec.pipelineSpec
+      pipeline: >-
+        =spec if kind == 'Pipeline' else spec.pipelineSpec
+        or (None if spec.pipelineRef.bundle else lookup('Pipeline.tekton.dev', spec.pipelineRef.name).spec)
+      isLocal: =first(item.taskRef.kind, 'Task') == 'Task' and not (item.taskRef.resolver or item.taskRef.bundle)
       task: >-
         =spec if kind in ['Task', 'ClusterTask'] else item.taskSpec
-        or (lookup('Task.tekton.dev', item.taskRef.name).spec if first(item.taskRef.kind, 'Task') == 'Task' else None)
-      run: =[r for r in spec.taskRunSpecs if r.pipelineTaskName == item.name][0] if isPipeline else spec
-      defaults: =config('config-defaults', 'tekton-pipelines')
-      pod: >-
-        =merge(yaml(defaults.data['default-pod-template']), spec.taskRunTemplate.podTemplate,
-        spec.podTemplate, run.taskPodTemplate, run.podTemplate)
+        or (lookup('Task.tekton.dev', item.taskRef.name).spec if isLocal else None)
+      run: =[r for r in spec.taskRunSpecs if r.pipelineTaskName == item.name][0] if pipeline else spec
+
+      configMap: =config('config-defaults', 'tekton-pipelines') or config('config-defaults', 'openshift-pipelines')
+      # The Tekton operator generates the ConfigMap from this object.
+      operator: =lookup('TektonConfig.operator.tekton.dev', 'config', True)
+      options: =None if operator.spec.pipeline.options.disabled else operator.spec.pipeline.options
+      defaults: =merge(configMap.data, operator.spec.pipeline, options.configMaps['config-defaults'].data)
+      flags: >-
+        =merge(config('feature-flags', configMap.metadata.namespace).data, operator.spec.pipeline,
+        options.configMaps['feature-flags'].data)
+      sizes: =yaml(defaults['default-container-resource-requirements'])
+      # The first template that sets a field supplies all of it.
+      pods: >-
+        =[run.podTemplate, run.taskPodTemplate, spec.podTemplate, spec.taskRunTemplate.podTemplate,
+        yaml(defaults['default-pod-template'])]
+
+      # 1. The containers as declared.
+      inits:
+        - name: prepare
+        - {$if: "=[c.script for c in [task.steps, task.sidecars]]", name: place-scripts}
+        - $if: >-
+            =[d for d in [s.workingDir or task.stepTemplate.workingDir for s in task.steps]
+            if d and (startswith(d, '/workspace/') or not startswith(d, '/'))]
+          name: working-dir-initializer
+      declaredSteps:
+        $each: =task.steps
+        name: =dnslabel(f'step-{it.name}' if it.name else f'step-unnamed-{index}')
+        resources: >-
+          =merge(task.stepTemplate.resources, task.stepTemplate.computeResources, it.resources, it.computeResources,
+          named(run.stepOverrides, it.name).resources, named(run.stepSpecs, it.name).computeResources)
+      sidecars:
+        $each: =task.sidecars
+        name: =dnslabel(f'sidecar-{it.name or index}')
+        resources: >-
+          =merge(it.resources, it.computeResources,
+          named(run.sidecarOverrides, it.name).resources, named(run.sidecarSpecs, it.name).computeResources)
+
+      # 2. Resources for the whole task replace those of the steps.
+      total: =run.computeResources
+      dividedSteps:
+        $each: =declaredSteps
+        name: =it.name
+        resources:
+          requests: =divide(total.requests or (None if it.resources.requests else total.limits), len(task.steps))
+          limits: =total.limits
+      declared: =[inits, dividedSteps if total.requests or total.limits else declaredSteps, sidecars]
+
+      # 3. A container without resources gets the default for its name, its prefix, or all containers.
+      unsized: =[c.name for c in declared if not (c.resources.requests or c.resources.limits)]
+      sized:
+        $each: =declared
+        name: =it.name
+        resources: >-
+          =it.resources if not sizes or it.resources.requests or it.resources.limits else
+          [r for r in [sizes[it.name], [sizes[k] for k in keys(sizes) if startswith(f'prefix-{it.name}', f'{k}-')],
+          sizes.default] if r.requests or r.limits][0]
+
+      # 4. The steps share a LimitRange's default request, which the API server derives from its other fields.
+      ranges: =[r for r in [o.spec.limits for o in objects('LimitRange')] if r.type == 'Container']
+      range: =ranges[0] if len(ranges) == 1 and (configMap or operator) else None
+      share: =divide(merge(range.min, range.max, range.default, range.defaultRequest), len(task.steps), range.min)
     roles:
-      # A Pipeline's references to Tasks are checked where each Task is defined.
+      # A Pipeline's references to local Tasks are checked where each Task is defined.
       - for: =[pipeline.tasks, pipeline['finally']] if pipeline else spec
-        if: =kind != 'Pipeline' or item.taskSpec.steps
+        if: =kind != 'Pipeline' or item.taskSpec.steps or item.taskRef.resolver or item.taskRef.bundle
         name: =item.name if pipeline else None
         metadata: {labels: =metadata.labels, annotations: =metadata.annotations}
         spec:
           restartPolicy: Never
-          priorityClassName: =pod.priorityClassName
-          runtimeClassName: =pod.runtimeClassName
-          nodeSelector: =pod.nodeSelector
-          affinity: =pod.affinity
-          tolerations: =pod.tolerations
-          initContainers:
-            - name: prepare
-            - $if: =[step.script for step in [task.steps, task.sidecars]]
-              name: place-scripts
+          priorityClassName: =[p.priorityClassName for p in pods][0]
+          runtimeClassName: =[p.runtimeClassName for p in pods][0]
+          nodeSelector: =[p.nodeSelector for p in pods][0]
+          affinity: =[p.affinity for p in pods][0]
+          tolerations: =[p for p in pods if has(p.tolerations)][0].tolerations
+          initContainers: =[c for c in sized if named(inits, c.name)]
           containers:
-            - $each: =task.steps
-              name: =dnslabel(f'step-{it.name}' if it.name else f'step-unnamed-{index}')
-              resources: >-
-                =None if run.computeResources else merge(
-                task.stepTemplate.resources, task.stepTemplate.computeResources, it.resources, it.computeResources,
-                named(run.stepOverrides, it.name).resources, named(run.stepSpecs, it.name).computeResources)
-            - $each: =task.sidecars
-              name: =dnslabel(f'sidecar-{it.name or index}')
-              resources: >-
-                =merge(it.resources, it.computeResources,
-                named(run.sidecarOverrides, it.name).resources, named(run.sidecarSpecs, it.name).computeResources)
+            $each: =[c for c in sized if not named(inits, c.name)]
+            name: =it.name
+            resources:
+              $merge:
+                - =it.resources
+                - $if: =share and startswith(it.name, 'step-')
+                  requests:
+                    cpu: =quantity(it.resources.requests.cpu) or quantity(share.cpu)
+                    memory: =quantity(it.resources.requests.memory) or quantity(share.memory)
+                    ephemeral-storage: >-
+                      =quantity(it.resources.requests['ephemeral-storage']) or quantity(share['ephemeral-storage'])
         partial:
-          - $if: =not kind in ['TaskRun', 'PipelineRun']
+          - $if: =not task.steps
             unknown: resources
+            reason: the referenced Task or Pipeline was not found
+          - $if: =kind in ['Task', 'Pipeline'] and task.steps
+            unknown: overrides
             reason: each run can set its own resources
-          - $if: =not defaults or defaults.data['default-container-resource-requirements']
+          - $if: =kind == 'ClusterTask'
             unknown: resources
-            reason: Tekton's ConfigMap config-defaults may set default resources
-          - $if: =run.computeResources or objects('LimitRange')
+            reason: each run chooses the namespace
+          - $if: =task.steps and not (configMap or operator or ranges) and len(declared) > len(unsized)
+            unknown: sidecars
+            containers: [=unsized]
+            reason: &missing default resources come from Tekton's ConfigMap config-defaults, which was not found
+          - $if: =task.steps and not (configMap or operator) and (ranges or len(declared) == len(unsized))
             unknown: resources
-            reason: Tekton divides requests among the steps
+            reason: *missing
+          - $if: =len(ranges) > 1
+            unknown: resources
+            reason: Tekton combines the namespace's LimitRanges
+          - $if: >-
+              =(sizes or ranges) and flags['results-from'] == 'sidecar-logs'
+              or sizes and [[s.ref for s in task.steps], [w.mountPath for w in task.workspaces]]
+            unknown: sidecars
+            containers: [working-dir-initializer]
+            reason: Tekton may add containers for results, scripts or working directories
   - groups: [tekton.dev]
     kinds: [StepAction]
   - groups: [operator.tekton.dev]

@@ -93,7 +93,7 @@ def _is_certain(
         for change in outcome.changes
     )
     # An operator that computes amounts, such as KubeVirt, may add the limits that a quota requires.
-    if is_defaulted and (GapExtent.RESOURCES in extents or scope.quotas):
+    if is_defaulted and (extents & {GapExtent.RESOURCES, GapExtent.OVERRIDES} or scope.quotas):
         return False
     return rejection.stage is AdmissionStage.VALIDATION or rejection.message.startswith("maximum")
 

@@ -332,4 +332,5 @@ def _find_unresolved_inputs(workload: Workload, namespace_scope: NamespaceScope)
     if workload.unknown_pods:
         yield f"the operator ({workload.unknown_pods.reason})"
     elif workload.is_custom and not workload.pod_spec.get("containers"):
-        yield "containers added by the controller"
+        reason = workload.built and workload.operator_changes
+        yield f"the operator ({reason})" if reason else "containers added by the controller"

@@ -295,7 +295,7 @@ def _build_cluster(
         obj for obj in scope_objects if not members.is_variant or not _lacks_namespace(obj)
     ]
     checked = sorted((*members.workloads, *members.supporting), key=lambda item: item.sort_key)
-    return Cluster(
+    cluster = Cluster(
         name=members.name,
         features=resolve_features(spec.kubernetes, spec.feature_gates),
         complete=spec.complete,
@@ -316,8 +316,8 @@ def _build_cluster(
         webhooks=policies.webhooks,
         policy_notices=policies.notices,
         expectations=spec.expectations,
-        workloads=tuple(_iter_workloads(members.workloads, spec, members, inventory)),
-        context_workloads=tuple(_iter_workloads(members.context, spec, members, inventory)),
+        workloads=(),
+        context_workloads=(),
         context_paths=PathSet.from_paths(spec.context),
         ownership=ownership,
         objects=tuple(item.object for item in checked),
@@ -345,10 +345,19 @@ def _build_cluster(
         _kustomize_namespaces=inventory.kustomize_namespaces,
         _loader=loader,
     )
+    workloads, context_workloads = (
+        tuple(_iter_workloads(items, cluster, spec, members, inventory))
+        for items in (members.workloads, members.context)
+    )
+    return replace(cluster, workloads=workloads, context_workloads=context_workloads)
 
 
 def _iter_workloads(
-    items: Iterable[InventoryItem], spec: ClusterSpec, members: ClusterMembers, inventory: Inventory
+    items: Iterable[InventoryItem],
+    cluster: Cluster,
+    spec: ClusterSpec,
+    members: ClusterMembers,
+    inventory: Inventory,
 ) -> Iterator[Workload]:
     """Yield the workloads, evaluating operator models with the cluster's other objects."""
 
@@ -357,6 +366,8 @@ def _iter_workloads(
         return [obj for obj in inventory.search(kind, text) if _is_present(spec, members, obj)]
 
     def find_objects(owner: KubeObject, kind: str, text: str, any_namespace: bool) -> list[Fields]:
+        if kind == "LimitRange" and not any_namespace:  # the same ones that admission applies
+            return [obj.data for obj in cluster.get_object_scope(owner).limit_ranges]
         namespace = owner.namespace or spec.namespace
         found = [
             obj

@@ -19,7 +19,13 @@ from typing import Any, NamedTuple, TypeAlias
 from qoslint.core.errors import format_suggestion
 from qoslint.core.schema import Json, SchemaProblem
 from qoslint.core.span import FieldPath
-from qoslint.k8s.api.quantity import QuantityError, quantity_from_json
+from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, MEMORY
+from qoslint.k8s.api.quantity import (
+    Quantity,
+    QuantityError,
+    quantity_from_json,
+    quantity_from_nanos,
+)
 from qoslint.model.manifests.placeholders import has_placeholder
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
@@ -71,6 +77,13 @@ class Value(NamedTuple):
         if isinstance(self.data, bool) or not abs(number) < _MAX_NUMBER:
             raise ModelError("must be a number", self)
         return int(number) if number.is_integer() else number
+
+    def to_quantity(self) -> Quantity:
+        """Return the data as a quantity, or raise ModelError. An unset or empty value is zero."""
+        try:
+            return quantity_from_json(0 if self.data in (None, "") else self.data)
+        except QuantityError as error:
+            raise ModelError("must be a quantity", self) from error
 
     def to_text(self) -> str:
         """Return a scalar as text, or raise ModelError. An unset value is empty."""
@@ -281,6 +294,20 @@ class Interpreter:
         expected = name.to_text()
         return next((v for v in self.list_items(items) if v.get("name").data == expected), Value())
 
+    def call_len(self, items: Value) -> Value:
+        """Return the length of a list."""
+        return Value(len(items.expect(list, "a list") or ()))
+
+    def call_keys(self, mapping: Value) -> Value:
+        """Return the keys of a mapping."""
+        keys = list(mapping.expect(dict, "a mapping") or ())
+        self._spend(len(keys))
+        return Value(keys)
+
+    def call_startswith(self, text: Value, prefix: Value) -> Value:
+        """Return whether a string has a prefix."""
+        return Value(text.to_text().startswith(prefix.to_text()))
+
     def call_max(self, left: Value, right: Value) -> Value:
         """Return the larger number."""
         return max(left, right, key=Value.to_number)
@@ -291,11 +318,19 @@ class Interpreter:
 
     def call_quantity(self, value: Value) -> Value:
         """Validate a quantity. Zero and the empty string count as unset."""
-        try:
-            is_set = value.data not in (None, "") and quantity_from_json(value.data).nanos
-        except QuantityError as error:
-            raise ModelError("must be a quantity", value) from error
-        return value if is_set else Value(None, value.path)
+        return value if value.to_quantity().nanos else Value(None, value.path)
+
+    def call_divide(self, amounts: Value, count: Value, minimums: Value = _UNSET) -> Value:
+        """Divide a resource list, rounding down to bytes or millicores but not below `minimums`."""
+        shares = {}
+        for name in self.call_keys(amounts).data:
+            amount = amounts.get(name)
+            total = amount.to_quantity()
+            unit = 10**9 if name in (MEMORY, EPHEMERAL_STORAGE) else 10**6
+            nanos = -(-total.nanos // unit) // max(int(count.to_number()), 1) * unit
+            nanos = max(nanos, minimums.get(name).to_quantity().nanos)
+            shares[name] = amount._replace(data=str(quantity_from_nanos(nanos, total.format)))
+        return Value(shares or None, amounts.path)
 
     def call_mebibytes(self, value: Value, default_unit: Value = _UNSET) -> Value:
         """Convert a JVM size such as `2g` to MiB, like Spark's `JavaUtils.byteStringAsMb`."""
@@ -341,9 +376,9 @@ class Interpreter:
         """Return the cluster's only object of a kind whose manifest contains `text`."""
         return self._select_unique(self.list_items(self._find(kind, text, any_namespace=True)))
 
-    def call_lookup(self, kind: Value, name: Value) -> Value:
-        """Return the object with a kind and name in the same namespace."""
-        found = self._find(kind, name, any_namespace=False) if name.data else _UNSET
+    def call_lookup(self, kind: Value, name: Value, anywhere: Value = _UNSET) -> Value:
+        """Return the object with a kind and name, in the same namespace unless `anywhere`."""
+        found = self._find(kind, name, any_namespace=bool(anywhere.data)) if name.data else _UNSET
         return self._select_by_metadata(found, name=name)
 
     def call_config(self, name: Value, namespace: Value = _UNSET) -> Value:

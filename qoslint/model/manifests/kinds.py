@@ -41,6 +41,8 @@ class GapExtent(StrEnum):
     """The resources of containers that the operator adds."""
     AMOUNTS = "amounts"
     """An overhead on top of the requests and limits, which does not change the QoS class."""
+    OVERRIDES = "overrides"
+    """The changes that each use of a reusable template can make. The class assumes none."""
     RESOURCES = "resources"
     """Further containers, and every request or limit that is unset."""
 
@@ -107,6 +109,11 @@ class WorkloadKind(NamedTuple):
     def is_relevant(self) -> bool:
         """Whether its objects are checked even without a pod template."""
         return bool(self.targets or self.jvm_sizes or self.resources or self.roles)
+
+    @property
+    def is_opaque(self) -> bool:
+        """Whether the definition says only that the kind creates pods."""
+        return bool(self.built_by) and not (self.templates or self.resources or self.priority_class)
 
     @property
     def is_builtin(self) -> bool:

@@ -29,10 +29,10 @@ def is_custom_resource(obj: KubeObject) -> bool:
 def find_resource_blocks(obj: KubeObject, kind: WorkloadKind | None) -> Iterator[FieldPath]:
     """Yield the paths of the mappings with `requests` and `limits`.
 
-    These are the paths that the kind lists. For an unknown kind or one with roles, they are the
-    blocks at or directly below a key that contains `resource`.
+    These are the paths that the kind lists. For an unknown or opaque kind, or one with roles, they
+    are the blocks at or directly below a key that contains `resource`.
     """
-    if kind is None or kind.roles:
+    if kind is None or kind.is_opaque or kind.roles:
         yield from _search_blocks(obj.data.get("spec"), ("spec",), set())
     else:
         for pattern in kind.resources:

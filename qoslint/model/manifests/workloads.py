@@ -48,7 +48,7 @@ SUPERSEDED = "superseded"
 """Tag: exported objects that this one owns are ranked and counted instead of it."""
 
 UNKNOWN_KIND = "unknown kind"
-"""Tag: an unregistered custom resource with a pod template at a conventional path."""
+"""Tag: a custom resource whose pod template or resources were found by convention."""
 
 # Nearly all controllers keep their pod template at one of these paths.
 _CONVENTIONAL_TEMPLATES = (
@@ -183,7 +183,10 @@ def extract_workloads(obj: KubeObject, kinds: KindRegistry) -> Iterator[Workload
     workloads = list(_extract_at(obj, (), kinds, tags))
     if not workloads and _may_create_pods(obj, kind):
         reason = f"no pod model for {obj.kind}.{obj.group}".rstrip(".")
-        yield _build_unknown_workload(obj, kind, tags if kind else (*tags, UNKNOWN_KIND), reason)
+        is_known = kind is not None and not kind.is_opaque
+        yield _build_unknown_workload(
+            obj, kind, tags if is_known else (*tags, UNKNOWN_KIND), reason
+        )
     for workload in workloads:
         if not (_is_server_side_applied(obj) and _lacks_required_fields(workload)):
             yield workload

@@ -52,6 +52,19 @@ def list_findings(report, severity):
         ("Alertmanager", "{replicas: 0}", {"a": 0}),
         ("Cluster", "{instances: '${COUNT}'}", {"a": None}),
         ("Pooler", "{instances: 2}", {"a": 2}),
+        ("Grafana", "{external: {url: u}}", {}),
+        (
+            "VMCluster",
+            "{vmstorage: {replicaCount: 3}, vmselect: {}}",
+            {"a:vmstorage": 3, "a:vmselect": 1},
+        ),
+        ("VMAgent", "{replicaCount: 2, shardCount: 3}", {"a": 6}),
+        (
+            "ArgoCD",
+            "{ha: {enabled: true}, server: {enabled: false}, repo: {remote: r}, "
+            "controller: {sharding: {enabled: true, replicas: 2}}}",
+            {"a:application-controller": 2, "a:redis-ha-server": 3, "a:redis-ha-haproxy": 3},
+        ),
         ("Kibana", "{count: 2}", {"a": 2}),
         (
             "Kafka",
@@ -89,6 +102,11 @@ def test_roles_and_replicas(repository, kind, spec, replicas):
 
 
 CLASSES = {
+    "unsized mover": (make("ReplicationSource", "{restic: {}}"), "BestEffort"),
+    "default mover limit": (make("ReplicationSource", "{syncthing: {}}"), "Burstable"),
+    "sized mover": (make("ReplicationSource", "{kopia: {moverResources: EQUAL}}"), "Guaranteed"),
+    "no default needed": (make("VMSingle", "{resources: EQUAL}"), "Guaranteed"),
+    "defaults disabled": (make("VMAlert", "{useDefaultResources: false}"), "BestEffort"),
     "default reloader": (PROMETHEUS + OPERATOR, "Guaranteed"),
     "unsized reloader": (PROMETHEUS + CHART_OPERATOR, "Burstable"),
     "unknown reloader": (PROMETHEUS, "Burstable Guaranteed"),
@@ -246,13 +264,19 @@ def test_invalid_field_is_reported_and_other_objects_are_checked(repository, kin
     assert any(problem in item.message for item in report.findings)
 
 
-def test_unknown_kind_is_unchecked_and_gets_only_warnings(repository):
+def test_known_kind_without_resources_is_unchecked(repository):
+    report = check(repository, make("TempoStack", "{}"))
+    assert [group.names for group in report.coverage.unchecked] == [("TempoStack shop/a",)]
+
+
+@pytest.mark.parametrize("kind", ["Cache", "TempoStack"])
+def test_unknown_kind_is_unchecked_and_gets_only_warnings(repository, kind):
     spec = f"\n  a: {{resources: {ABOVE_LIMIT}}}\n  resources: {{b: {{limits: {{memory: 512m}}}}}}"
-    report = check(repository, make("Cache", spec, EXPECT))
+    report = check(repository, make(kind, spec, EXPECT))
     assert list_findings(report, "error") == []
     assert {("QOS201", 6), ("QOS701", 7)} <= set(list_findings(report, "warning"))
     assert any(item.rule == "QOS101" for item in report.findings)
-    assert [group.names for group in report.coverage.unchecked] == [("Cache shop/a",)]
+    assert [group.names for group in report.coverage.unchecked] == [(f"{kind} shop/a",)]
 
 
 def test_unknown_kind_is_not_counted_as_a_pod(repository):

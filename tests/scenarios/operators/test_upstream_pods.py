@@ -177,3 +177,43 @@ def test_opentelemetry(repository):
         limits: {cpu: 100m, memory: 128M}}, targetAllocator: {enabled: true, resources: *size}}"""
     pods = evaluate(repository, make("OpenTelemetryCollector", spec))
     assert [[*get_sizes(pod).values()] for pod in pods.values()] == [["200m/100m 256M/128M"]] * 2
+
+
+def test_grafana(repository):
+    """getResources in controllers/reconcilers/grafana/deployment_reconciler.go."""
+    spec = """{deployment: {spec: {template: {spec: {containers: [
+        {name: grafana, resources: {limits: {cpu: 2}}}, {name: proxy}]}}}}}"""
+    pod = evaluate(repository, make("Grafana", spec))["a"]
+    assert get_sizes(pod) == {"grafana": "100m/2 256Mi/1Gi", "proxy": "-/- -/-"}
+    assert (pod.qos, pod.unknowns) == ("Burstable", ())
+
+
+def test_argocd_operator(repository):
+    """TestReconcileArgoCD_reconcileDeployments_Dex_with_resources, and getArgoServerResources."""
+    spec = """{server: {autoscale: {enabled: true}}, sso: {provider: dex, dex: {resources:
+        {requests: {cpu: 250m, memory: 128Mi}, limits: {cpu: 500m, memory: 256Mi}}}}}"""
+    pods = evaluate(repository, make("ArgoCD", spec), make("ArgoCD", "{}", name="openshift-gitops"))
+    assert get_sizes(pods["a:dex-server"]) == dict.fromkeys(
+        ("copyutil", "dex"), "250m/500m 128Mi/256Mi"
+    )
+    assert get_sizes(pods["a:server"]) == {"argocd-server": "250m/1 64Mi/128Mi"}
+    assert (pods["a:redis"].qos, pods["openshift-gitops:redis"].qos) == ("BestEffort", None)
+
+
+@pytest.mark.parametrize(
+    ("variable", "main", "reloader", "qos"),
+    [
+        ("WATCH_NAMESPACE", "50m/200m -/1Gi", "10m/- 25Mi/-", "Burstable"),
+        ("VM_VMAGENTDEFAULT_RESOURCE_LIMIT_CPU", "-/- -/1Gi", "-/- -/-", None),
+    ],
+)
+def test_victoriametrics(repository, variable, main, reloader, qos):
+    """The defaults in the operator's docs/env.md."""
+    operator = make_prometheus_operator().replace(
+        "image: i", f"image: 'victoriametrics/operator:v0.74.1', env: [{{name: {variable}}}]"
+    )
+    pod = evaluate(repository, make("VMAgent", "{resources: {limits: {memory: 1Gi}}}"), operator)[
+        "a"
+    ]
+    assert get_sizes(pod) == {"config-init": reloader, "vmagent": main, "config-reloader": reloader}
+    assert pod.qos == qos

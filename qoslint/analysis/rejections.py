@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator
 
-from qoslint.core.errors import format_suggestion_sentence
+from qoslint.core.errors import correct_typo, format_suggestion_sentence
 from qoslint.core.findings import OBJECT, Problem, RelatedField, Severity
 from qoslint.k8s.admission.runtime_classes import RUNTIME_CLASS_KIND
 from qoslint.k8s.api.admission_outcome import AdmissionStage
@@ -80,7 +80,11 @@ def report_missing_class(
     else:
         return
     # Suggesting a system class for an application would exempt it from eviction.
-    candidates = [item for item in known if name.startswith("sy") or not item.startswith("system-")]
+    typo = correct_typo(name, known)
+    is_system = name.startswith("system")
+    candidates = [
+        item for item in known if is_system or item == typo or not item.startswith("system-")
+    ]
     suggestion = format_suggestion_sentence(name, candidates).strip()
     yield Problem(
         evaluated.workload.field_ref((field,)), message, severity=severity, help=suggestion

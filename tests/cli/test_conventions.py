@@ -1,4 +1,4 @@
-"""Colors, --fail-on=never and --stdin-filename."""
+"""Colors, exit status, --stdin-filename, configuration precedence and suggestions."""
 
 import os
 
@@ -106,3 +106,15 @@ def test_config_in_current_directory_applies_without_git(qoslint, root):
     assert qoslint("check", "apps").returncode == 1
     (root / ".qoslint.yaml").write_text("rules: {ignore: [QOS201]}")
     assert qoslint("check", "apps").returncode == 0
+
+
+@pytest.mark.parametrize(
+    ("name", "is_suggested"),
+    [("shop-critical", False), ("system-critical", True), ("sytem-node-critical", True)],
+)
+def test_system_class_is_suggested_only_if_it_was_meant(qoslint, root, name, is_suggested):
+    (root / "a.yaml").write_text(
+        "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\n"
+        f"spec: {{priorityClassName: {name}, containers: [{{name: a, image: a}}]}}"
+    )
+    assert ("Did you mean 'system-node-critical'?" in qoslint("check").stdout) == is_suggested

@@ -1,6 +1,5 @@
 """A manifest with two findings, and a comment that suppresses them."""
 
-TINY = "requests: {memory: 400}"
 IGNORE_COMMENT = "# qoslint: ignore[QOS701] the load test wants it"
 CONFIG = {".qoslint.yaml": "rules: {select: [QOS701, QOS903]}\n"}
 

@@ -63,7 +63,6 @@ def outputs(tmp_path_factory):
         ]
     finally:
         os.chdir(previous_cwd)
-    # As the README says.
     assert [entry.return_value for entry in results] == [1, 1], results[0].output
     return json.loads(results[0].stdout), results[1].stdout
 

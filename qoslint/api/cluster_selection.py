@@ -1,6 +1,7 @@
 """The division of a check among CI jobs, for `check --cluster`.
 
 Each deployed cluster is one job. The job `not-deployed` loads everything and reports the rest.
+It runs last, and finds the renders of the other jobs in its cache.
 """
 
 from __future__ import annotations
@@ -16,6 +17,9 @@ from qoslint.render.discovery.result import Discovery
 from qoslint.source.document import Route, Source
 from qoslint.source.paths import is_under_any
 
+NO_CLUSTER = "\0"
+"""A selection that renders only what is needed to find the clusters."""
+
 _CROSS_CLUSTER_CHECKS = frozenset({"check_repository", "check_suppression", "check_changes"})
 
 
@@ -24,7 +28,9 @@ def is_single_cluster(config: Config) -> bool:
     return config.cluster not in ("", NOT_DEPLOYED)
 
 
-def is_route_needed(config: Config, route: Route, graph: DeploymentGraph) -> bool:
+def is_route_needed(
+    paths: Sequence[str], config: Config, route: Route, graph: DeploymentGraph
+) -> bool:
     """Return whether a route may end in the selected cluster, or supply its context."""
     name = config.cluster.removesuffix(" (detected)")
     context = (*config.context_paths, *(path for spec in config.clusters for path in spec.context))
@@ -36,8 +42,13 @@ def is_route_needed(config: Config, route: Route, graph: DeploymentGraph) -> boo
             if spec.paths:
                 is_destination = graph.resolve_destination(route.destination) == name
                 return is_destination or is_under_any(spec.required_paths, route.file)
-    found = graph.find_clusters(route)
-    return config.rendering.ignore_graph or not found or name in found
+    if config.rendering.ignore_graph or not graph.evidence:
+        return True
+    if found := graph.find_clusters(route):
+        return name in found
+    # A target outside the graph joins a cluster only if the user assigns or names it.
+    named = {*paths, *(path for spec in config.clusters for path in spec.required_paths)}
+    return route.variant == name or is_under_any(named - {".", ""}, route.file)
 
 
 def restrict_discovery(

@@ -188,7 +188,8 @@ def _load_measured_requests(
 def _restrict_to_cluster(rule_run: RuleRun, state: ProjectState, config: Config) -> RuleRun:
     name, documents = config.cluster, state.documents
     deployed = {item.cluster.name for item in state.clusters if item.cluster.is_deployed}
-    if name not in (known := sorted({*deployed, NOT_DEPLOYED})):
+    # `clusters --names` may list a cluster that turns out to be empty.
+    if name not in (known := sorted({*deployed, *state.discovery.graph.evidence, NOT_DEPLOYED})):
         hint = format_suggestion(name, known) or "; see `qoslint clusters`"
         raise UsageError(f"unknown cluster {name!r}{hint}")
     is_reported = partial(is_reported_by, name, deployed)

@@ -20,7 +20,7 @@ from qoslint.analysis.eviction.simulation import (
 from qoslint.api.commands import CheckResult, check_state
 from qoslint.api.fetching import Fetcher, FetchResult
 from qoslint.api.plugin_loader import load_plugins
-from qoslint.api.state import ProjectState, load_state, prepare_discovery
+from qoslint.api.state import ProjectState, list_cluster_names, load_state, prepare_discovery
 from qoslint.config.baseline_file import read_baseline
 from qoslint.config.loader import Config
 from qoslint.config.lookup import find_project
@@ -147,6 +147,10 @@ class Project:
         """List the clusters, how each was found, and its rendered and unchecked targets."""
         clusters = [evaluated.cluster for evaluated in self.state.clusters]
         return self._build_result(build_clusters_document(clusters, self.state.discovery.statuses))
+
+    def cluster_names(self) -> list[str]:
+        """List only the names of the clusters, which needs far fewer renders."""
+        return list_cluster_names(self.paths, self.config)
 
     def facts(self) -> Result[FactsDocument]:
         """Describe every pod after admission, with the origin of each value."""

@@ -8,7 +8,12 @@ from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
 
-from qoslint.api.cluster_selection import is_route_needed, is_single_cluster, restrict_discovery
+from qoslint.api.cluster_selection import (
+    NO_CLUSTER,
+    is_route_needed,
+    is_single_cluster,
+    restrict_discovery,
+)
 from qoslint.api.fetching import Discover, discover_with_sources
 from qoslint.config.loader import Config
 from qoslint.core.findings import Coverage, Notice, NoticeKind
@@ -192,10 +197,22 @@ def prepare_discovery(
     )
     all_paths = (*paths, *config.context_paths, *cluster_paths)
     kind_filter = build_kind_filter(config.plugins.kinds, config.clusters)
-    is_needed = partial(is_route_needed, config) if is_single_cluster(config) else None
+    is_needed = partial(is_route_needed, paths, config) if is_single_cluster(config) else None
     return lambda mounts: discover_documents(
         tree, all_paths, kind_filter, config.rendering._replace(mounts=mounts), shared, is_needed
     )
+
+
+def list_cluster_names(paths: Sequence[str], config: Config) -> list[str]:
+    """Return the name of each deployed cluster, rendering only what may declare one."""
+    if config.clusters[-1].declared:
+        return sorted(spec.name for spec in config.clusters)
+    tree = WorkTree(config.root, stdin=config.stdin)
+    discover = prepare_discovery(paths, config._replace(cluster=NO_CLUSTER), tree, SharedRenders())
+    discovery, _ = discover_with_sources(discover, tree, paths, config.rendering.fetch)
+    inventory = Inventory(discovery, config.plugins.kinds)
+    clusters, _ = assemble_clusters(_add_context_files(config, inventory), inventory)
+    return sorted(cluster.name for cluster in clusters if cluster.is_deployed)
 
 
 def load_state(

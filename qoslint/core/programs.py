@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import hashlib
 import os
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
@@ -48,7 +50,19 @@ def find_on_path(
 
 
 def fingerprint_programs(name: str, root: Path, search_path: str) -> str:
-    """Identify the programs called `name` by path, size and mtime, without running them."""
+    """Identify the programs called `name` without running them."""
     found = find_on_path(name, root, search_path)
-    programs = [(path, path.stat()) for path in found if isinstance(path, Path)]
-    return ", ".join(f"{path} {stat.st_size} {stat.st_mtime_ns}" for path, stat in programs)
+    return ", ".join(_fingerprint_program(path) for path in found if isinstance(path, Path))
+
+
+def _fingerprint_program(path: Path) -> str:
+    """Identify a binary by content, because each CI job installs its own copy.
+
+    The start of a Go binary holds its build ID and segment sizes. The content of a script does not
+    show which version it runs.
+    """
+    status = path.stat()
+    with suppress(OSError), path.open("rb") as stream:
+        if not (head := stream.read(64 * 1024)).startswith(b"#!"):
+            return f"{status.st_size} {hashlib.sha256(head).hexdigest()}"
+    return f"{path} {status.st_size} {status.st_mtime_ns}"

@@ -3,11 +3,13 @@
 import json
 import random
 import re
+import shutil
 from unittest import mock
 
 import pytest
 
 from qoslint.core import parallel
+from qoslint.render.discovery.work_list import WorkList
 
 pytestmark = pytest.mark.slow
 
@@ -69,7 +71,49 @@ spec: {{path: {path}, sourceRef: {{kind: GitRepository, name: flux-system}}}}
 
 NAMES = ("dev", "prod")
 ARGO = {f"apps/{name}.yaml": application(f"overlays/{name}", name) for name in NAMES}
+FLUX = {f"clusters/{n}/apps.yaml": flux_kustomization(f"overlays/{n}") for n in NAMES}
+RELEASE = """\
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata: {name: db, namespace: shop}
+spec:
+  chart: {spec: {chart: ./chart, sourceRef: {kind: GitRepository, name: flux-system}}}
+"""
+HUB_CHART = {
+    "hub/Chart.yaml": "{apiVersion: v2, name: hub, version: 1.0.0}\n",
+    "hub/values.yaml": "clusters: [dev, prod]\n",
+    "hub/templates/apps.yaml": "{{- range .Values.clusters }}\n---\n"
+    + application("overlays/{{ . }} ", "{{ . }}")
+    + "{{- end }}\n",
+}
 LAYOUTS = {
+    "helm-app-of-apps": HUB_CHART,
+    "deployed-helm-app-of-apps": HUB_CHART | {"apps/hub.yaml": application("hub", "dev")},
+    "helm-app-of-apps-with-a-missing-path": {
+        **HUB_CHART,
+        "hub/templates/gone.yaml": application("gone", "dev"),
+        "apps/old.yaml": application("old", "prod"),
+    },
+    "kustomize-app-of-apps": {
+        **ARGO,
+        "apps/prod.yaml": application("overlays/prod", "patched"),
+        "apps/kustomization.yaml": "resources: [dev.yaml, prod.yaml]\npatches:\n"
+        "  - target: {name: overlays-prod}\n"
+        "    patch: '- {op: add, path: /spec/destination/name, value: prod}'\n",
+    },
+    "flux-release-from-a-hub": {
+        **FLUX,
+        "overlays/dev/kustomization.yaml": "resources: [../../base, db.yaml]\n",
+        "overlays/dev/db.yaml": RELEASE + "  kubeConfig: {secretRef: {name: prod}}\n",
+    },
+    "flux-values-from-another-cluster": {
+        **FLUX,
+        "overlays/dev/kustomization.yaml": "resources: [../../base]\nconfigMapGenerator:\n"
+        "  - {name: sizes, literals: ['values.yaml=memory: 512m']}\n"
+        "generatorOptions: {disableNameSuffixHash: true}\n",
+        "overlays/prod/kustomization.yaml": "resources: [db.yaml, limits.yaml]\n",
+        "overlays/prod/db.yaml": RELEASE + "  valuesFrom: [{kind: ConfigMap, name: sizes}]\n",
+    },
     "argo": ARGO | {"apps/db.yaml": application("chart", "prod")},
     "deployed-by-another-cluster": {
         **ARGO,
@@ -78,7 +122,7 @@ LAYOUTS = {
         "hub/db.yaml": application("chart", "prod"),
     },
     "broken": ARGO | {"overlays/dev/kustomization.yaml": "resources: [../../base]\nunknown: 1\n"},
-    "flux": {f"clusters/{n}/apps.yaml": flux_kustomization(f"overlays/{n}") for n in NAMES},
+    "flux": FLUX,
     "paths": {
         ".qoslint.yaml": "clusters:\n"
         "  - {name: dev, paths: [overlays/dev]}\n"
@@ -111,14 +155,43 @@ def list_findings(*reports):
 def test_union_of_jobs_equals_single_run(repository, qoslint, check, layout):
     repository.write(SOURCES | LAYOUTS[layout])
     clusters = json.loads(qoslint("clusters", "-o", "json").stdout)["clusters"]
-    jobs = {item["name"]: check("--cluster", item["name"]) for item in clusters}
+    names = json.loads(qoslint("clusters", "--names", "-o", "json").stdout)
+    assert names == [item["name"] for item in clusters]
+    jobs = {name: check("--cluster", name) for name in names}
     whole = check()
     assert list_findings(*jobs.values(), check("--cluster=not-deployed")) == list_findings(whole)
     assert {cluster for *_, cluster in list_findings(jobs["prod"])} == {"prod"}
     assert not jobs["prod"]["coverage"]["unchecked"]
-    assert any(item["rule"] == "QOS901" for item in jobs["dev"]["findings"]) is (layout == "broken")
+    is_broken = layout == "broken" or layout.endswith("missing-path")
+    assert any(item["rule"] == "QOS901" for item in jobs["dev"]["findings"]) is is_broken
     if layout != "inferred":
         assert jobs["dev"]["coverage"]["targets"] < whole["coverage"]["targets"]
+
+
+@pytest.mark.parametrize(("layout", "shared"), [("flux", []), ("helm-app-of-apps", ["hub"])])
+def test_jobs_divide_the_renders(repository, qoslint, tmp_path_factory, layout, shared):
+    # Neither a release of a remote chart nor an unreferenced Secret can affect another cluster.
+    base = {
+        "base/kustomization.yaml": "resources: [pod.yaml, db.yaml]\nsecretGenerator: [{name: s}]\n",
+        "base/db.yaml": RELEASE.replace("./chart", "redis").replace("Git", "Helm"),
+    }
+    repository.write(SOURCES | LAYOUTS[layout] | base)
+    merged = tmp_path_factory.mktemp("merged")
+
+    def list_renders(cache, *arguments):
+        with mock.patch.object(
+            WorkList, "_render_by_kind", autospec=True, side_effect=WorkList._render_by_kind
+        ) as render:
+            assert qoslint(*arguments, "--cache-dir", cache).returncode in (0, 1)
+        return [target.directory for call in render.call_args_list for target in call.args[1]]
+
+    assert {*qoslint("clusters", "--names").stdout.splitlines()} - {"in-cluster"} == {*NAMES}
+    assert list_renders(tmp_path_factory.mktemp("list"), "clusters", "--names") == shared
+    for name in NAMES:
+        cache = tmp_path_factory.mktemp(name)
+        assert list_renders(cache, "check", "--cluster", name) == [*shared, f"overlays/{name}"]
+        shutil.copytree(cache, merged, dirs_exist_ok=True)
+    assert list_renders(merged, "check", "--cluster=not-deployed") == ["chart"]
 
 
 @pytest.mark.parametrize("name", ["dev", "renamed"])

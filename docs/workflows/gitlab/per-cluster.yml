@@ -5,19 +5,35 @@ clusters:
     - pip install git+https://github.com/OWNER/qoslint@v0.1.0
     - apt-get update && apt-get install -y jq
   script:
-    - qoslint clusters --fetch -o json > /tmp/clusters.json
+    - qoslint clusters --names --fetch -o json > /tmp/clusters.json
     - |
       cat > qoslint-jobs.yml << END
-      check:
+      .qoslint:
         image: python:3.13
-        parallel:
-          matrix:
-            - CLUSTER: $(jq -c '[.clusters[].name, "not-deployed"]' /tmp/clusters.json)
-        script:
+        variables: {QOSLINT_CACHE_DIR: /tmp/qoslint}
+        before_script:
           - pip install git+https://github.com/OWNER/qoslint@v0.1.0
-          - qoslint check --fetch --cluster "\$CLUSTER" -o text --output gitlab:code-quality.json
+          - mkdir -p /tmp/qoslint .qoslint-renders
         artifacts:
           reports: {codequality: code-quality.json}
+      check:
+        extends: .qoslint
+        parallel:
+          matrix:
+            - CLUSTER: $(jq -c . /tmp/clusters.json)
+        script:
+          - qoslint check --fetch --cluster "\$CLUSTER" -o text --output gitlab:code-quality.json
+        after_script:
+          - find /tmp/qoslint -maxdepth 1 -name '*.json' -exec cp -t .qoslint-renders {} +
+        artifacts: {paths: [.qoslint-renders], when: always}
+      not-deployed:
+        extends: .qoslint
+        stage: .post # Runs last, with the artifacts of the other jobs.
+        when: always
+        script:
+          - find .qoslint-renders -type f -exec install -t /tmp/qoslint {} +
+          - rm -r .qoslint-renders
+          - qoslint check --fetch --cluster not-deployed -o text --output gitlab:code-quality.json
       END
   artifacts:
     paths: [qoslint-jobs.yml]

@@ -9,18 +9,26 @@ from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import output_options, pass_project
 from qoslint.cli.output import Output
 from qoslint.cli.progress import show_progress
-from qoslint.output.commands.clusters import render_clusters
+from qoslint.output.commands.clusters import render_cluster_names, render_clusters
 
 
 @click.command("clusters", cls=GroupedCommand)
 @pass_project
+@click.option(
+    "--names", is_flag=True, help="Print only the names, for a CI matrix. Skips most rendering."
+)
 @output_options("text", "json")
-def command(project: Project, output: Output) -> int:
+def command(project: Project, output: Output, names: bool) -> int:
     """List the clusters and what is deployed to each.
 
     Clusters come from the configuration, from Argo CD destinations and Flux entry points, or from
     sibling overlays and values files. Use -v to list every target.
     """
+    if names:
+        with show_progress():
+            found = project.cluster_names()
+        output.print(found, render_cluster_names)
+        return 0
     with show_progress():
         document, _, notices = project.clusters()
     output.print_caveats(notices)

@@ -125,6 +125,7 @@ def _collect_by_graph(
             or posixpath.basename(route.file) != "Chart.yaml"
             or route not in inventory.failed_routes
         ]
+    routes += (item.route for item in inventory.targets if item.is_skipped and is_free(item.route))
     # A hub that only deploys to other clusters has nothing to check.
     used = {
         name

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from qoslint.core.text import join_truncated
 from qoslint.output.console import Block, Column, Table, join, render, styled
+from qoslint.output.escaping import sanitize_text
 from qoslint.output.style import Style
 from qoslint.results.clusters import ClusterEntry, ClustersDocument, TargetEntry
 
@@ -24,6 +25,11 @@ def render_clusters(document: ClustersDocument, style: Style) -> str:
     elif style.verbosity == 0 and (gaps := [*_iter_gaps(document)]):
         blocks += ["", *gaps, styled("Use -v to list every target, with reasons.", "faint")]
     return render(blocks, style)
+
+
+def render_cluster_names(names: Sequence[str], _: Style) -> str:
+    """Return one name per line, without wrapping."""
+    return "".join(f"{sanitize_text(name)}\n" for name in names)
 
 
 def _build_row(cluster: ClusterEntry) -> list[str]:

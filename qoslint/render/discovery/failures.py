@@ -91,7 +91,10 @@ def apply_failures(
         for result in _withhold_dependents(batch.results, failed, context)
     ]
     statuses = (
-        *(TargetStatus(r.target.name, r.target.route, _describe_failure(r)) for r in results),
+        *(
+            TargetStatus(r.target.name, r.target.route, _describe_failure(r), r.is_skipped)
+            for r in results
+        ),
         *(TargetStatus(item.name, item.route, item.message) for item in batch.unresolved),
     )
     ignored: list[RenderTarget | UnresolvedTarget] = [

@@ -19,7 +19,13 @@ from qoslint.render.gitops.flux.kustomization import KUSTOMIZATION_GROUP
 from qoslint.render.gitops.flux.references import iter_data_references
 from qoslint.render.gitops.flux.resolver import resolve_flux_targets
 from qoslint.render.gitops.go_templates import GoTemplateEngine
-from qoslint.render.gitops.objects import DATA_KINDS, GITOPS_KINDS, GitOpsObject, TargetResolution
+from qoslint.render.gitops.objects import (
+    DATA_KINDS,
+    GITOPS_KINDS,
+    GitOpsObject,
+    TargetResolution,
+    iter_gitops_objects,
+)
 from qoslint.render.gitops.releases.fleet import resolve_bundle
 from qoslint.render.gitops.releases.helmfile import HELMFILE, HelmfileResolver
 from qoslint.render.gitops.releases.k3s import resolve_k3s_targets
@@ -119,6 +125,10 @@ class GitOpsResolver:
         return frozenset(
             name for document in gitops_documents for name in iter_data_references(document.data)
         )
+
+    def list_objects(self, sources: Sequence[Source]) -> list[GitOpsObject]:
+        """Return the objects in `sources` that have one of the `GITOPS_KINDS`."""
+        return [obj for item in sources for obj in iter_gitops_objects(self._parse_objects(item))]
 
     def list_registered_clusters(self, sources: Sequence[Source]) -> list[ArgoCluster]:
         """Return the clusters that the Argo CD cluster Secrets in `sources` register."""

@@ -122,6 +122,7 @@ class TargetStatus(NamedTuple):
     name: str
     route: Route
     failure: str
+    is_skipped: bool = False
 
 
 class RenderBatch(NamedTuple):

@@ -23,7 +23,7 @@ from qoslint.render.discovery.graph import DeploymentGraph, RouteFilter, build_g
 from qoslint.render.discovery.layout import CHART_FILE, RepositoryLayout
 from qoslint.render.discovery.remote_values import build_values_documents
 from qoslint.render.discovery.result import EMPTY_BATCH, RenderBatch
-from qoslint.render.discovery.skipping import find_leaf_inputs
+from qoslint.render.discovery.skipping import TargetSkipper
 from qoslint.render.gitops.objects import TargetResolution
 from qoslint.render.kustomize.references import (
     KUSTOMIZATION_FILE_NAMES,
@@ -181,8 +181,7 @@ class WorkList:
             shared,
         )
         self._options = options
-        self._is_needed = is_needed
-        self._round_graph = DeploymentGraph()
+        self._skipper = TargetSkipper(checkout, layout.charts, is_needed) if is_needed else None
         self._is_unrestricted = False
         self._custom_apis = CustomApis()
         self._known: dict[str, RenderResult] = {}
@@ -253,13 +252,14 @@ class WorkList:
                 *self._gitops.resolve_targets(sources),
             )
             resolutions = [*_deduplicate_targets(declared)]
-            if self._is_needed:
-                self._round_graph = build_graph(
+            if self._skipper:
+                round_graph = build_graph(
                     [item for item in resolutions if not isinstance(item, Notice)],
                     find_failed_inputs(results, self._checkout).readers,
                     self._gitops.list_registered_clusters(sources),
                     (),
                 )
+                self._skipper.start_round(round_graph, self._gitops.list_objects(sources), results)
             current = self._render_round(resolutions, roots, plain)
             before = _identify_outputs(results)
             if len(roots) < len(self._roots) and (
@@ -367,21 +367,12 @@ class WorkList:
             for item in targets
             if item.id not in known or known[item.id].target != item or known[item.id].is_skipped
         ]
-        skipped = {result.target.id: result for result in self._skip_unneeded(pending)}
+        placeholders = map(self._skipper.skip, pending) if self._skipper else ()
+        skipped = {result.target.id: result for result in placeholders if result}
         known.update(skipped)
         pending = [item for item in pending if item.id not in skipped]
         known.update((result.target.id, result) for result in self._runner.render(pending))
         return [known[target.id] for target in targets]
-
-    def _skip_unneeded(self, targets: Iterable[RenderTarget]) -> Iterator[RenderResult]:
-        """Yield results that only claim their inputs, which would otherwise look undeployed."""
-        for target in targets:
-            if (
-                self._is_needed
-                and not self._is_needed(target.route, self._round_graph)
-                and (inputs := find_leaf_inputs(target, self._checkout))
-            ):
-                yield RenderResult(target, inputs, is_skipped=True)
 
     def _render_standalone(
         self,

@@ -213,6 +213,10 @@ class Checkout:
                         field = ("dependencies", number, "version")
                         yield path, FileLine(file, find_field_line(document, field))
 
+    def resolve(self, file: str) -> str | None:
+        """Return the path behind any symlinks, or None if it is not in the work tree."""
+        return self._tree.resolve(file)
+
     def filter_copied(self, files: Iterable[str]) -> tuple[str, ...]:
         """Return those of `files` that were copied successfully."""
         return tuple(file for file in files if self._added.get(file, False))

@@ -9,8 +9,8 @@ Fields = Mapping[str, object]
 
 def as_mapping(value: object) -> Fields:
     """Return the value if it is a mapping, else an empty mapping."""
-    # Test dict first: the abstract class check is slow.
-    return value if isinstance(value, (dict, Mapping)) else {}
+    # Test None and dict first: the abstract class check is slow.
+    return value if value is not None and isinstance(value, (dict, Mapping)) else {}
 
 
 def as_list(value: object) -> list[object]:
@@ -26,7 +26,9 @@ def as_str(value: object) -> str:
 def get_field(value: object, *path: str) -> object:
     """Return the value at `path`, or None if it is absent."""
     for key in path:
-        value = as_mapping(value).get(key)
+        if value is None or not isinstance(value, (dict, Mapping)):
+            return None
+        value = value.get(key)
     return value
 
 

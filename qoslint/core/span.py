@@ -18,7 +18,7 @@ from qoslint.k8s.api.pod import FieldPath as FieldPath
 def get_at_path(value: object, path: Iterable[str | int]) -> object:
     """Return the value at `path`, or None if it does not exist."""
     for step in path:
-        if isinstance(value, Mapping) and isinstance(step, str):
+        if isinstance(step, str) and value is not None and isinstance(value, (dict, Mapping)):
             value = value.get(step)
         elif isinstance(value, list) and isinstance(step, int) and 0 <= step < len(value):
             value = value[step]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Container
+from collections.abc import Container, Iterable
 from enum import StrEnum
 from typing import NamedTuple
 
@@ -13,8 +13,9 @@ from qoslint.source.document import (
     SkippedDocument,
     Source,
     parse_documents,
+    preload_documents,
 )
-from qoslint.source.encoding import NotTextError, decode_text, is_sops_encrypted
+from qoslint.source.encoding import is_sops_encrypted
 from qoslint.source.loader import AliasBudget
 from qoslint.source.worktree import SkipReason
 
@@ -99,14 +100,9 @@ _MANIFEST_HINT = re.compile(
 )
 
 
-def parse_file_bytes(
-    path: str, content: bytes, kind_filter: KindFilter, alias_budget: AliasBudget | None = None
-) -> ParsedFile:
-    """Decode and parse a file; see `parse_source`."""
-    try:
-        return parse_file_text(path, decode_text(content), kind_filter, alias_budget)
-    except NotTextError as error:
-        return ParsedFile(reason=error.reason)
+def preload_texts(texts: Iterable[str], kind_filter: KindFilter) -> None:
+    """Speed up later `parse_source` calls for these texts; see `preload_documents`."""
+    preload_documents((text for text in texts if "kind" in text), kind_filter.parsed)
 
 
 def parse_file_text(

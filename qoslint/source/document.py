@@ -2,22 +2,30 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Container, Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from enum import StrEnum
 from functools import lru_cache
+from hashlib import sha256
+from itertools import filterfalse, islice
 from typing import NamedTuple, Protocol, TypeAlias
 
 from qoslint.core.findings import FieldPart, Location
+from qoslint.core.parallel import has_worker_processes, map_in_processes
 from qoslint.core.span import FILE_START, FieldPath, Position, Span
 from qoslint.source import loader
-from qoslint.source.loader import AliasBudget, YamlError
+from qoslint.source.loader import AliasBudget, LoadResult, YamlError
 from qoslint.source.paths import PathSet
 from qoslint.source.remote import RemoteSource
-from qoslint.source.stream import DocumentChunk, is_skippable, scan_kind, split_documents
+from qoslint.source.stream import is_skippable, scan_kind, split_documents
 from qoslint.source.worktree import SkipReason
 
 MAX_DOCUMENT_MARKERS = 250_000
+MIN_PARALLEL_CHARACTERS = 500_000
+"""Less YAML than this is not worth starting worker processes for."""
+_MAX_CACHED_TEXTS = 50_000
 
 
 class LocationQuery(NamedTuple):
@@ -121,10 +129,16 @@ class Document:
     source: Source
     number: int
     line: int
-    text: str
     data: object
     """The JSON value. Do not mutate it: aliases and caches share its parts."""
     notices: tuple[ParseWarning, ...] = ()
+    start: int = 0
+    end: int | None = None
+
+    @property
+    def text(self) -> str:
+        """The source text from offset `start` to `end`. It is not stored, to save memory."""
+        return self.source.text[self.start : self.end]
 
 
 class RemoteDependency(NamedTuple):
@@ -180,7 +194,7 @@ def parse_documents(
     """
     alias_budget = AliasBudget() if alias_budget is None else alias_budget
     alias_budget.add_source(source.text)
-    if source.text.count("\n---") + source.text.count("\n...") > MAX_DOCUMENT_MARKERS:
+    if _has_too_many_documents(source.text):
         yield InvalidDocument(
             source,
             0,
@@ -188,51 +202,108 @@ def parse_documents(
             f"more than {MAX_DOCUMENT_MARKERS:,} document markers in one file",
         )
         return
-    for number, (chunk, kind) in enumerate(_split_with_kinds(source.text)):
-        if kind is not None and is_skippable(chunk.text, kind, kinds):
-            yield SkippedDocument(source, number, kind)
+    for number, chunk in enumerate(_index_chunks(source.text)):
+        if chunk.kind and is_skippable(chunk.text, chunk.kind, kinds):
+            yield SkippedDocument(source, number, chunk.kind)
         else:
-            yield _parse_chunk(source, number, chunk, kind, alias_budget)
+            yield _parse_chunk(source, number, chunk, alias_budget)
+
+
+def preload_documents(texts: Iterable[str], kinds: Container[str]) -> None:
+    """Parse large inputs in worker processes, so that `parse_documents` finds them cached.
+
+    Documents with errors or aliases are left to `parse_documents`, because their result depends on
+    the alias budget that the preceding documents leave.
+    """
+    if not has_worker_processes():
+        return
+    copies: defaultdict[bytes, list[_Chunk]] = defaultdict(list)
+    for text in islice(filterfalse(_has_too_many_documents, texts), _MAX_CACHED_TEXTS):
+        for chunk in _index_chunks(text):
+            if not chunk.loaded and not (
+                chunk.kind and is_skippable(chunk.text, chunk.kind, kinds)
+            ):
+                copies[sha256(chunk.text.encode(errors="surrogatepass")).digest()].append(chunk)
+    distinct = [chunks[0] for chunks in copies.values()]
+    if sum(chunk.end - chunk.start for chunk in distinct) < MIN_PARALLEL_CHARACTERS:
+        return
+    results = map_in_processes(_load_without_aliases, distinct)
+    for chunks, loaded in zip(copies.values(), results, strict=True):
+        for chunk in chunks:
+            chunk.loaded = loaded
 
 
 def parse_skipped(skipped: SkippedDocument, containing: str) -> Document | None:
     """Parse a skipped document that contains a text. Returns None for others and if invalid."""
-    chunk, kind = _split_with_kinds(skipped.source.text)[skipped.number]
+    chunk = _index_chunks(skipped.source.text)[skipped.number]
     if containing not in chunk.text:
         return None
-    document = _parse_chunk(skipped.source, skipped.number, chunk, kind, AliasBudget())
+    document = _parse_chunk(skipped.source, skipped.number, chunk, AliasBudget())
     return document if isinstance(document, Document) else None
 
 
+@dataclass(slots=True)
+class _Chunk:
+    """The cache entry for one document of a stream."""
+
+    stream: str
+    start: int
+    end: int
+    line: int
+    kind: str | None
+    loaded: LoadResult | None = None
+    """The result of parsing, once it is known to have no errors or aliases."""
+
+    @property
+    def text(self) -> str:
+        return self.stream[self.start : self.end]
+
+
+def _has_too_many_documents(text: str) -> bool:
+    return text.count("\n---") + text.count("\n...") > MAX_DOCUMENT_MARKERS
+
+
+@lru_cache(maxsize=_MAX_CACHED_TEXTS)
+def _index_chunks(stream: str) -> tuple[_Chunk, ...]:
+    return tuple(
+        _Chunk(stream, start, start + len(text), line, scan_kind(text))
+        for text, line, start in split_documents(stream)
+    )
+
+
+def _load_without_aliases(chunk: _Chunk) -> LoadResult | None:
+    with suppress(YamlError):
+        return loader.load_document(chunk.text, max_aliased=0)
+    return None
+
+
 def _parse_chunk(
-    source: Source, number: int, chunk: DocumentChunk, kind: str | None, alias_budget: AliasBudget
+    source: Source, number: int, chunk: _Chunk, alias_budget: AliasBudget
 ) -> Document | InvalidDocument:
     try:
-        loaded = _load_cached(chunk.text, alias_budget.get_limit(chunk.text))
+        loaded = chunk.loaded or _load_cached(chunk.text, alias_budget.get_limit(chunk.text))
     except YamlError as error:
         span = _get_character_span(chunk, error.position)
         if "{{" in chunk.text or "{%" in chunk.text:
             message = f"a template, not plain YAML: {error.message}"
-            return InvalidDocument(source, number, span, message, kind, SkipReason.TEMPLATE)
-        return InvalidDocument(source, number, span, error.message, kind)
-    alias_budget.spend(loaded.aliased_nodes)
+            return InvalidDocument(source, number, span, message, chunk.kind, SkipReason.TEMPLATE)
+        return InvalidDocument(source, number, span, error.message, chunk.kind)
+    if loaded.aliased_nodes:
+        alias_budget.spend(loaded.aliased_nodes)
+    else:
+        chunk.loaded = loaded
     notices = tuple(
         ParseWarning(_get_character_span(chunk, position), message)
         for position, message in loaded.warnings
     )
-    return Document(source, number, chunk.line, chunk.text, loaded.value, notices)
+    return Document(source, number, chunk.line, loaded.value, notices, chunk.start, chunk.end)
 
 
-# The same text recurs across revisions and across releases of a chart.
+# The same document recurs in different streams, such as the releases of a chart.
 _load_cached = lru_cache(maxsize=10_000)(loader.load_document)
 
 
-@lru_cache(maxsize=10_000)
-def _split_with_kinds(text: str) -> tuple[tuple[DocumentChunk, str | None], ...]:
-    return tuple((chunk, scan_kind(chunk.text)) for chunk in split_documents(text))
-
-
-def _get_character_span(chunk: DocumentChunk, position: Position) -> Span:
+def _get_character_span(chunk: _Chunk, position: Position) -> Span:
     """Convert a position in a chunk to a one-character span in the source."""
     start = Position(position.line + chunk.line - 1, position.column)
     return Span(start, start._replace(column=start.column + 1))

@@ -263,17 +263,6 @@ class _Anchor:
         self.height = 0
 
 
-class _CollectionFrame(NamedTuple):
-    """The counters saved when a collection is opened."""
-
-    nodes: int
-    deepest: int
-    anchor: _Anchor | None
-
-
-_CollectionStart: TypeAlias = MappingStartEvent | SequenceStartEvent
-
-
 class _YamlDecoder:
     """A recursive decoder of the events of one document."""
 
@@ -339,64 +328,69 @@ class _YamlDecoder:
 
     def _read_value(self, event: Event) -> object:
         self._nodes += 1
-        if isinstance(event, ScalarEvent):
+        if type(event) is ScalarEvent:
             if event.ctag is None and event.anchor is None:
-                return event.value if event.style else self._read_plain_scalar(event)
+                value = event.value if event.style else resolve_plain_scalar(event.value)
+                if type(value) is str:
+                    return intern(value)  # Most keys and values recur in many documents.
             return self._read_scalar(event)
-        if isinstance(event, MappingStartEvent):
-            return self._read_mapping(event)
-        if isinstance(event, SequenceStartEvent):
-            return self._read_sequence(event)
+        if type(event) is MappingStartEvent or type(event) is SequenceStartEvent:
+            return self._read_collection(event)
         assert isinstance(event, AliasEvent)
         return self._read_alias(event)
 
-    def _read_plain_scalar(self, event: ScalarEvent) -> object:
-        value = resolve_plain_scalar(event.value)
-        if type(value) is float and not math.isfinite(value):
-            # This is an error only if no later key overrides it.
-            self._non_finite = event.start_mark.index
-        return value
-
     def _read_scalar(self, event: ScalarEvent) -> object:
-        """Decode a scalar that has a tag or an anchor."""
         if event.ctag is not None:
             value: object = _decode_tagged(event)
         else:
             value = event.value if event.style else resolve_plain_scalar(event.value)
         if isinstance(value, float) and not math.isfinite(value):
+            # This is an error only if no later key overrides it.
             self._non_finite = event.start_mark.index
         if event.anchor is not None:
             anchor = self._anchors[event.anchor] = _Anchor(value)
             anchor.nodes = 1
         return value
 
-    def _read_mapping(self, start: MappingStartEvent) -> dict[str, object]:
+    def _read_collection(self, start: MappingStartEvent | SequenceStartEvent) -> object:
+        nodes, deepest, anchor = self._nodes, self._deepest, None
+        if start.anchor is not None:
+            anchor = self._anchors[start.anchor] = _Anchor(None)
+        self._depth += 1
+        self._deepest = self._depth
+        self._check_limits(start)
+        value = self._read_mapping() if type(start) is MappingStartEvent else self._read_sequence()
+        self._depth -= 1
+        if anchor is not None:
+            anchor.value = value
+            anchor.nodes = self._nodes - nodes + 1  # The collection itself was already counted.
+            anchor.height = self._deepest - self._depth
+        self._deepest = max(self._deepest, deepest)
+        return value
+
+    def _read_mapping(self) -> dict[str, object]:
         mapping: dict[str, object] = {}
         # Keys of different types, such as 1 and "1", can become the same JSON key.
         types: dict[str, type] = {}
-        frame = self._open_collection(start, mapping)
         next_event = self._next
         while type(event := next_event()) is not MappingEndEvent:
-            if isinstance(event, ScalarEvent) and is_merge_key(event):
+            if type(event) is ScalarEvent and event.value == "<<" and is_merge_key(event):
                 self._merge(next_event(), mapping)
                 continue
             raw_key = self._read_value(event)
-            key = intern(raw_key) if type(raw_key) is str else _decode_key(raw_key, event)
+            key = raw_key if type(raw_key) is str else _decode_key(raw_key, event)
             if key in mapping:
                 self._warn(_describe_duplicate_key(key, types.get(key, str), type(raw_key)), event)
             if types or type(raw_key) is not str:
                 types[key] = type(raw_key)
             mapping[key] = self._read_value(next_event())
-        self._close_collection(frame)
         return mapping
 
-    def _read_sequence(self, start: SequenceStartEvent) -> list[object]:
+    def _read_sequence(self) -> list[object]:
         items: list[object] = []
-        frame = self._open_collection(start, items)
         next_event = self._next
         while type(event := next_event()) is not SequenceEndEvent:
             items.append(self._read_value(event))
-        self._close_collection(frame)
         return items
 
     def _merge(self, event: Event, target: dict[str, object]) -> None:
@@ -427,24 +421,6 @@ class _YamlDecoder:
         self._deepest = max(self._deepest, self._depth + anchor.height)
         self._check_limits(event)
         return anchor.value
-
-    def _open_collection(self, start: _CollectionStart, value: object) -> _CollectionFrame:
-        frame = _CollectionFrame(self._nodes, self._deepest, None)
-        if start.anchor is not None:
-            anchor = self._anchors[start.anchor] = _Anchor(value)
-            frame = frame._replace(anchor=anchor)
-        self._depth += 1
-        self._deepest = self._depth
-        self._check_limits(start)
-        return frame
-
-    def _close_collection(self, frame: _CollectionFrame) -> None:
-        self._depth -= 1
-        if frame.anchor is not None:
-            # The collection itself was counted before it was opened.
-            frame.anchor.nodes = self._nodes - frame.nodes + 1
-            frame.anchor.height = self._deepest - self._depth
-        self._deepest = max(self._deepest, frame.deepest)
 
     def _check_limits(self, event: Event) -> None:
         if self._deepest > MAX_DEPTH:

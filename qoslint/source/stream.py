@@ -31,10 +31,11 @@ _RESOURCES = re.compile(r"\bresources\b")
 
 
 class DocumentChunk(NamedTuple):
-    """The text of one document, including its markers, and its 1-based start line."""
+    """The text of one document, including its markers, its 1-based line and its offset."""
 
     text: str
     line: int
+    start: int
 
 
 def split_documents(text: str) -> Iterator[DocumentChunk]:
@@ -43,7 +44,7 @@ def split_documents(text: str) -> Iterator[DocumentChunk]:
     for boundary in (*_find_boundaries(text, start), len(text)):
         chunk = text[start:boundary]
         if not _is_empty(chunk):
-            yield DocumentChunk(chunk, line)
+            yield DocumentChunk(chunk, line, start)
         line += _count_line_ends(chunk)
         start = boundary
 

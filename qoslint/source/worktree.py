@@ -213,7 +213,7 @@ def _read_entry(item: os.DirEntry[str], directory_fd: int) -> _DirectoryEntry | 
 
 
 MAX_FILE_BYTES = 20 * 1024 * 1024
-_MAX_CACHE_BYTES = 64 * 1024 * 1024
+_MAX_CACHE_BYTES = 32 * 1024 * 1024
 STDIN = "<stdin>"
 """The pseudo-path of standard input."""
 MAX_DIRECTORY_DEPTH = 128

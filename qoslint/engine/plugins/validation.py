@@ -108,7 +108,7 @@ def _check_front_matter(name: str, front_matter: str) -> None:
     # Account for the opening `---` in line numbers.
     text = f"\n{front_matter}"
     try:
-        document = Document(Source(name, name, text), 0, 1, text, load_yaml(text))
+        document = Document(Source(name, name, text), 0, 1, load_yaml(text))
     except YamlError as error:
         raise PluginError(f"{name}:{error.position.line}: {error.message}") from error
     for problem in schema.validate_json(document.data, "rule"):

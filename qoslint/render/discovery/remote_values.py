@@ -50,4 +50,4 @@ def build_values_documents(unresolved: Iterable[UnresolvedTarget]) -> Iterator[D
                 destination=target.destination,
             )
             key = f"{target.name}: values, {target.file}:{target.line}, {target.route}"
-            yield Document(Source(key, target.files[0], "", render_info), 0, 1, "", values)
+            yield Document(Source(key, target.files[0], "", render_info), 0, 1, values)

@@ -31,10 +31,12 @@ from qoslint.render.parsing import (
     UnreadReason,
     get_kind,
     has_relevant_objects,
-    parse_file_bytes,
+    parse_file_text,
+    preload_texts,
 )
 from qoslint.render.pipeline.runner import SharedRenders
 from qoslint.source.document import Route
+from qoslint.source.encoding import NotTextError, decode_text
 from qoslint.source.exclusion import build_exclude_filter
 from qoslint.source.loader import AliasBudget
 from qoslint.source.paths import PathSet
@@ -101,12 +103,16 @@ def discover_documents(
     alias_budget = AliasBudget()
 
     def parse_entries(items: Iterable[ManifestFile | SkippedFile]) -> dict[str, ParsedFile]:
+        texts = {item.path: _read_entry(tree, item, layout) for item in items}
+        preload_texts((text for text in texts.values() if isinstance(text, str)), kind_filter)
         return {
-            item.path: _parse_entry(tree, item, layout, kind_filter, alias_budget) for item in items
+            path: _parse_entry(path, text, layout, kind_filter, alias_budget)
+            if isinstance(text, str)
+            else text
+            for path, text in texts.items()
         }
 
     def create_work_list() -> WorkList:
-
         return WorkList(
             tree, layout, options, kind_filter, alias_budget, shared, is_needed=is_needed
         )
@@ -204,30 +210,39 @@ def _find_unrendered_directories(
     }
 
 
+def _read_entry(
+    tree: WorkTree, item: ManifestFile | SkippedFile, layout: RepositoryLayout
+) -> str | ParsedFile:
+    """Return the text to parse, or the result for a file that is not parsed."""
+    if isinstance(item, SkippedFile):
+        return ParsedFile(reason=item.reason)
+    if item.path != STDIN and (reason := classify_by_path(item.path, layout)) in _NEVER_PARSED:
+        return ParsedFile(reason=reason)
+    try:
+        return decode_text(tree.read(item.path))
+    except UnreadableFileError as error:
+        return ParsedFile(reason=error.reason)
+    except NotTextError as error:
+        role = None if item.path == STDIN else classify_by_path(item.path, layout)
+        return ParsedFile(reason=role or error.reason)
+
+
 def _parse_entry(
-    tree: WorkTree,
-    item: ManifestFile | SkippedFile,
+    path: str,
+    text: str,
     layout: RepositoryLayout,
     kind_filter: KindFilter,
     alias_budget: AliasBudget,
 ) -> ParsedFile:
-    if isinstance(item, SkippedFile):
-        return ParsedFile(reason=item.reason)
-    if item.path == STDIN:
-        return parse_file_bytes(item.path, tree.read(item.path), kind_filter, alias_budget)
-    reason = classify_by_path(item.path, layout)
-    if reason in _NEVER_PARSED:
-        return ParsedFile(reason=reason)
-    try:
-        content = tree.read(item.path)
-    except UnreadableFileError as error:
-        return ParsedFile(reason=error.reason)
-    parsed_file = parse_file_bytes(item.path, content, kind_filter, alias_budget)
-    if item.path in layout.kustomization_files:
-        return _drop_kustomization(layout.kustomization_files[item.path], parsed_file)
+    parsed_file = parse_file_text(path, text, kind_filter, alias_budget)
+    if path == STDIN:
+        return parsed_file
+    if path in layout.kustomization_files:
+        return _drop_kustomization(layout.kustomization_files[path], parsed_file)
+    reason = classify_by_path(path, layout)
     if reason is not None and not has_relevant_objects(parsed_file, kind_filter.relevant):
         return ParsedFile(reason=reason)
-    if _is_unreferenced(item.path, parsed_file, layout, kind_filter.relevant):
+    if _is_unreferenced(path, parsed_file, layout, kind_filter.relevant):
         return ParsedFile(reason=UnreadReason.UNREFERENCED)
     return parsed_file
 

@@ -231,7 +231,7 @@ def _build_chart_error(
     """Return an error located at a field of Chart.yaml."""
     file = posixpath.join(tree.file, "Chart.yaml")
     text = tree.files["Chart.yaml"].decode(errors="replace")
-    document = Document(Source(file, file, text), 0, 1, text, load_yaml(text))
+    document = Document(Source(file, file, text), 0, 1, load_yaml(text))
     return RenderError(
         message, file, locate_field(document, path)[0].start.line, remote=remote, cacheable=True
     )

@@ -9,6 +9,7 @@ from typing import TypeAlias
 
 from qoslint.core.cache import Cache
 from qoslint.core.findings import Location
+from qoslint.render.parsing import preload_texts
 from qoslint.render.pipeline.context import RenderContext
 from qoslint.render.pipeline.location_cache import CachedSourceMap
 from qoslint.render.pipeline.post_rendering import parse_output
@@ -78,6 +79,16 @@ class RenderRunner:
         for key, _ in keyed:
             if key.is_cacheable and key not in self._entries and (data := self._cache.get(key.id)):
                 self._entries[key] = decode_cache_entry(data)
+        preload_texts(
+            (
+                text
+                for key, target in keyed
+                if key in self._entries
+                for _, text in self._entries[key].texts
+                if target.variables is None or "$" not in text  # Substitution changes the others.
+            ),
+            self.context.kind_filter,
+        )
         fresh = self._render_and_store(
             {key: target for key, target in keyed if key.is_cacheable and key not in self._entries}
         )

@@ -221,7 +221,7 @@ def _is_final(value: object, path: FieldPath) -> bool:
 
 
 def _locate_in_text(text: str, line: int, path: FieldPath, part: FieldPart) -> Span:
-    document = Document(Source("", "", text), 0, line, text, None)
+    document = Document(Source("", "", text), 0, line, None)
     return locate_field(document, path, part)[0]
 
 

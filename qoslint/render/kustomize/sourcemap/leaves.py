@@ -167,7 +167,7 @@ def _iter_template_leaves(checkout: Path, inputs: BuildInputs) -> Iterator[Input
     """Yield the literal `key: value` lines of chart templates."""
     for file in _glob_chart_files(checkout, inputs, "templates/**/*"):
         content = read_checkout_file(checkout, file) or ""
-        template = InputDocument(Document(Source(file, file, content), 0, 1, content, None))
+        template = InputDocument(Document(Source(file, file, content), 0, 1, None))
         for number, line in enumerate(content.split("\n"), 1):
             match = _LITERAL_LINE.fullmatch(line.rstrip("\r"))
             if match is not None:

@@ -74,7 +74,7 @@ class LineIndex:
         """Index the line starts of `text` once."""
         self._text = text
         # An array keeps memory low for millions of lines.
-        self._starts = array("L", [0])
+        self._starts = array("I", [0])
         if "\r" in text:
             self._starts.extend(match.end() for match in LINE_END.finditer(text))
         else:

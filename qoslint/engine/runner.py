@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from itertools import product
+from itertools import chain
 from typing import Any, NamedTuple, TypeAlias
 
 from qoslint.analysis.declared_objects import DeclaredObject, build_declared_object
@@ -20,11 +20,11 @@ from qoslint.core.findings import (
     Severity,
 )
 from qoslint.core.progress import stage
-from qoslint.core.span import FieldPath
 from qoslint.engine.registry import Rule
 from qoslint.k8s.admission.scope import ScopeObjectError
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, iter_namespaces
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.model.clusters.cluster import Cluster
 from qoslint.model.manifests.kinds import WorkloadKind
 from qoslint.model.manifests.objects import KubeObject, truncate_label
 from qoslint.model.manifests.workloads import UNKNOWN_KIND, Workload
@@ -64,10 +64,11 @@ def collect_subjects(
     clusters: Iterable[EvaluatedCluster],
     nodes: Iterable[NodeConfiguration] = (),
     values: Iterable[tuple[DeclaredObject, str]] = (),
-) -> Mapping[str, tuple[CheckSubject, ...]]:
+) -> Mapping[str, Iterable[CheckSubject]]:
     """Return the subjects by check function name, in file and cluster order.
 
-    `values` holds the Helm values of unavailable charts, each with its cluster name.
+    `values` holds the Helm values of unavailable charts, each with its cluster name. Subjects are
+    built on demand, so the result can be passed to `run_checks` only once.
     """
     all_clusters = tuple(clusters)
     return {
@@ -75,16 +76,15 @@ def collect_subjects(
             CheckSubject(document, (AffectedObject(_label_invalid_document(document), ""),))
             for document in invalid_documents
         ),
-        "check_object": (
-            *_collect_object_subjects(all_clusters),
-            *map(_build_values_subject, values),
+        "check_object": chain(
+            _collect_object_subjects(all_clusters), map(_build_values_subject, values)
         ),
         "check_workload": tuple(
             CheckSubject(evaluated, (_build_affected_object(evaluated),))
             for cluster in all_clusters
             for evaluated in cluster.workloads
         ),
-        "check_pod": tuple(
+        "check_pod": (
             CheckSubject(evaluation, tuple(map(_build_affected_object, complete)))
             for cluster in all_clusters
             for evaluation, workloads in cluster.evaluations
@@ -93,7 +93,7 @@ def collect_subjects(
                 complete := [member for member in workloads if not member.workload.operator_changes]
             )
         ),
-        "check_namespace": tuple(
+        "check_namespace": (
             CheckSubject(
                 namespace, (AffectedObject(f"Namespace {namespace.name}", cluster.cluster.name),)
             )
@@ -137,8 +137,8 @@ def _build_affected_object(evaluated: EvaluatedWorkload) -> AffectedObject:
 
 def _collect_object_subjects(clusters: Iterable[EvaluatedCluster]) -> Iterator[CheckSubject]:
     """Yield one subject per object, covering all of its clusters."""
-    affected_by_object: dict[KubeObject, list[AffectedObject]] = {}
-    workloads: dict[KubeObject, dict[FieldPath, Workload]] = {}
+    clusters_by_object: dict[KubeObject, list[Cluster]] = {}
+    workloads: dict[KubeObject, list[Workload]] = {}
     errors: dict[KubeObject, tuple[ScopeObjectError, ...]] = {}
     kinds: dict[KubeObject, WorkloadKind] = {}
     for evaluated in clusters:
@@ -150,12 +150,15 @@ def _collect_object_subjects(clusters: Iterable[EvaluatedCluster]) -> Iterator[C
             if not item.unresolved
         )
         for workload in cluster.workloads:
-            workloads.setdefault(workload.object, {})[workload.spec_path] = workload
+            workloads.setdefault(workload.object, []).append(workload)
         for obj in cluster.objects:
-            label = truncate_label(f"{obj.kind} {cluster.qualified_name(obj)}")
-            affected_by_object.setdefault(obj, []).append(AffectedObject(label, cluster.name))
-    for obj, affected in affected_by_object.items():
-        object_workloads = workloads.get(obj, {}).values()
+            clusters_by_object.setdefault(obj, []).append(cluster)
+    for obj, owners in clusters_by_object.items():
+        affected = (
+            AffectedObject(truncate_label(f"{obj.kind} {owner.qualified_name(obj)}"), owner.name)
+            for owner in owners
+        )
+        object_workloads = {item.spec_path: item for item in workloads.get(obj, ())}.values()
         yield CheckSubject(
             build_declared_object(obj, object_workloads, errors.get(obj, ()), kinds.get(obj)),
             tuple(affected),
@@ -254,15 +257,16 @@ def _call_checks(
     for name in dict.fromkeys(rule.check.name for rule in rules):
         checks = [(rule, rule.check.function) for rule in rules if rule.check.name == name]
         # Run all rules on one subject before the next, so they share derived data.
-        for subject, (rule, check) in product(subjects[name], checks):
-            try:
-                problems = [*check(subject.value)]
-            except Exception as error:
-                label = subject.affected_objects[0].label
-                on_failure(f"{rule.page.code} on {label}: {type(error).__name__}: {error}")
-                continue
-            for problem in problems:
-                yield rule, subject, problem
+        for subject in subjects[name]:
+            for rule, check in checks:
+                try:
+                    problems = [*check(subject.value)]
+                except Exception as error:
+                    label = subject.affected_objects[0].label
+                    on_failure(f"{rule.page.code} on {label}: {type(error).__name__}: {error}")
+                    continue
+                for problem in problems:
+                    yield rule, subject, problem
 
 
 def _bind_problem(problem: Problem, affected: AffectedObject) -> Problem:

@@ -24,7 +24,7 @@ from ruamel.yaml.events import (
 
 from qoslint.core.span import LineIndex, Position, Span
 from qoslint.source.loader import MAX_DEPTH, NextEvent, YamlError, read_events
-from qoslint.source.stream import DocumentChunk, skip_blanks_and_comments, split_documents
+from qoslint.source.stream import skip_blanks_and_comments, split_documents
 
 _OBJECT_KEYS = {"apiVersion", "kind"}
 
@@ -255,7 +255,6 @@ class _FileOutline(NamedTuple):
 
 
 def _build_file_outline(text: str, lines: LineIndex, prefix: str) -> _FileOutline:
-
     starts: list[int] = []
     ends: list[int] = []
     scopes: dict[int, tuple[int, int]] = {}
@@ -265,7 +264,7 @@ def _build_file_outline(text: str, lines: LineIndex, prefix: str) -> _FileOutlin
         previous_has_prefix, has_prefix = has_prefix, prefix in chunk.text
         if not (previous_has_prefix or has_prefix):
             continue
-        offset = _find_chunk_offset(chunk, text, lines)
+        offset = chunk.start
         outline = _build_document_outline(chunk.text)
         starts += (start + offset for start, _ in outline.strings)
         ends += (end + offset for _, end in outline.strings)
@@ -275,8 +274,3 @@ def _build_file_outline(text: str, lines: LineIndex, prefix: str) -> _FileOutlin
             previous = scopes.get(line, (first, last))
             scopes[line] = min(first, previous[0]), max(last, previous[1])
     return _FileOutline(starts, ends, scopes)
-
-
-def _find_chunk_offset(chunk: DocumentChunk, text: str, lines: LineIndex) -> int:
-    start = lines.index(Position(chunk.line, 1))
-    return start + text.startswith("\ufeff", start)

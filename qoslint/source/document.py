@@ -138,7 +138,12 @@ class Document:
     @property
     def text(self) -> str:
         """The source text from offset `start` to `end`. It is not stored, to save memory."""
-        return self.source.text[self.start : self.end]
+        return _slice_document(self)
+
+
+@lru_cache(maxsize=16)  # Every item of a large List may ask for the text.
+def _slice_document(document: Document) -> str:
+    return document.source.text[document.start : document.end]
 
 
 class RemoteDependency(NamedTuple):

@@ -330,9 +330,10 @@ class _YamlDecoder:
         self._nodes += 1
         if type(event) is ScalarEvent:
             if event.ctag is None and event.anchor is None:
-                value = event.value if event.style else resolve_plain_scalar(event.value)
-                if type(value) is str:
-                    return intern(value)  # Most keys and values recur in many documents.
+                if event.style:
+                    return event.value
+                if type(value := resolve_plain_scalar(event.value)) is str:
+                    return intern(value)  # Most keys and names recur in many documents.
             return self._read_scalar(event)
         if type(event) is MappingStartEvent or type(event) is SequenceStartEvent:
             return self._read_collection(event)

@@ -135,7 +135,7 @@ def filter_relevant_changes(
                     *scope_diff.get_records(change), outcomes, scope_diff.after.features
                 ):
                     yield change
-        case _:
+        case CauseKind.QUOTA if _has_rejecting_quota(scope_diff, outcomes):
             for change in scope_diff.changes:
                 if _has_quota_effect(
                     *scope_diff.get_records(change), outcomes, scope_diff.after.features
@@ -180,6 +180,14 @@ def _is_rejected_by_limit_range(
 ) -> bool:
     limit_ranges = () if limit_range is None else (limit_range,)
     return any(True for _ in enforce_limit_ranges(pod, limit_ranges, features))
+
+
+def _has_rejecting_quota(scope_diff: ScopeDiff, outcomes: Sequence[AdmissionOutcome]) -> bool:
+    return any(
+        _is_rejected_by_quota(group.strictest, outcome, scope_diff.after.features)
+        for group in (*scope_diff.before.quota_groups, *scope_diff.after.quota_groups)
+        for outcome in outcomes
+    )
 
 
 def _has_quota_effect(

@@ -39,7 +39,6 @@ from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, MEMORY, NO_RESOURCES, Pod
 from qoslint.k8s.api.priority import (
     admit_priority,
-    find_default_priority_classes,
     set_default_priority_class,
 )
 from qoslint.k8s.api.qos import QOSClass, compute_pod_qos
@@ -115,7 +114,7 @@ def _read_stored_pod(pod: Pod, scope: AdmissionScope) -> AdmissionOutcome:
     """Classify an existing pod. Its PriorityClass matters only if `priority` was stripped."""
     outcome = apply_pod_defaults(pod, scope.features)
     if pod.priority is None:
-        outcome = admit_priority(outcome, scope.priority_classes, complete=False)
+        outcome = admit_priority(outcome, scope.priority_classes_by_name, complete=False)
     qos = compute_pod_qos(outcome.pod, scope.features)
     # Pod-level defaults can be added after the class is set. The kubelet uses the status
     # (`qos.go GetPodQOS`). Without them, a different status means that the export was edited.
@@ -160,14 +159,18 @@ def _run_mutating_plugins(
     draft: AdmissionOutcome, scope: AdmissionScope
 ) -> Iterator[AdmissionOutcome]:
     """Run LimitRanger, Priority and RuntimeClass, yielding a draft per ambiguous choice."""
-    orders, complete = find_distinct_orders(draft.pod, scope.limit_ranges)
+    orders, complete = find_distinct_orders(
+        draft.pod, scope.limit_ranges, scope.conflicting_defaults
+    )
     if not complete:
         draft = draft.with_unknown(UnknownDependency("LimitRange", "order", ()))
     for order in orders:
         for defaulted in _choose_default_class(
             apply_limit_range_defaults(draft, scope.limit_ranges, order), scope
         ):
-            outcome = admit_priority(defaulted, scope.priority_classes, complete=scope.complete)
+            outcome = admit_priority(
+                defaulted, scope.priority_classes_by_name, complete=scope.complete
+            )
             if not outcome.rejections:
                 outcome = admit_runtime_class(
                     outcome, scope.runtime_classes, complete=scope.complete
@@ -222,7 +225,7 @@ def _inject_and_reinvoke(
 def _choose_default_class(
     draft: AdmissionOutcome, scope: AdmissionScope
 ) -> Iterator[AdmissionOutcome]:
-    candidates = find_default_priority_classes(scope.priority_classes)
+    candidates = scope.default_priority_classes
     if draft.pod.priority_class_name or not candidates:
         yield draft
         return
@@ -284,6 +287,11 @@ def _to_rejection(error: FieldError) -> AdmissionRejection:
     return AdmissionRejection(AdmissionStage.VALIDATION, str(error), error.field.path)
 
 
+def _run_limit_ranger(pod: Pod, scope: AdmissionScope) -> Iterator[AdmissionRejection]:
+    if any(enforce_limit_ranges(pod, scope.strictest_limit_ranges, scope.features)):
+        yield from enforce_limit_ranges(pod, scope.limit_ranges, scope.features)
+
+
 def _run_quota_plugin(
     pod: Pod, qos: QOSClass, scope: AdmissionScope
 ) -> Iterator[AdmissionRejection]:
@@ -296,9 +304,9 @@ def _run_validating_plugins(
     checked: AdmissionOutcome, qos: QOSClass, scope: AdmissionScope
 ) -> AdmissionOutcome:
     """Run the validating plugins, stopping after the first that rejects the pod."""
-    pod, features = checked.pod, scope.features
+    pod = checked.pod
     plugins = (
-        enforce_limit_ranges(pod, scope.limit_ranges, features),
+        _run_limit_ranger(pod, scope),
         validate_pod_overhead(pod, scope.runtime_classes),
         _run_quota_plugin(pod, qos, scope),
     )

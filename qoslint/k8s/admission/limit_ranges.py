@@ -33,7 +33,6 @@ from qoslint.k8s.api.pod import (
     CPU,
     MEMORY,
     NO_RESOURCES,
-    Container,
     FieldPath,
     Pod,
     ResourceList,
@@ -287,15 +286,24 @@ class LimitRangeOrders(NamedTuple):
     complete: bool
 
 
-def find_distinct_orders(pod: Pod, limit_ranges: Sequence[LimitRange]) -> LimitRangeOrders:
+ConflictingDefaults: TypeAlias = Mapping[int, _SlotDefaults]
+"""By LimitRange index, the defaults that another LimitRange contradicts."""
+
+
+def find_distinct_orders(
+    pod: Pod, limit_ranges: Sequence[LimitRange], conflicts: ConflictingDefaults
+) -> LimitRangeOrders:
     """Return one LimitRange order for each distinct way of defaulting the pod.
 
     The API server applies LimitRanges in the undefined order of a Go map (`admission.go
     GetLimitRanges`). Only those that disagree about a value that a container lacks are permuted.
     """
-    if len(limit_ranges) < 2:
+    if not conflicts:
         return LimitRangeOrders((tuple(range(len(limit_ranges))),), complete=True)
-    defaults_by_index = _find_conflicting_defaults(pod, limit_ranges)
+    slots = {slot for defaults in conflicts.values() for slot in defaults}
+    defaults_by_index = _select_slots(
+        conflicts, {slot for slot in slots if _is_slot_missing(pod, slot)}
+    )
     orders: list[tuple[int, ...]] = []
     seen: set[frozenset[tuple[_Slot, str]]] = set()
     # Depth first, earlier LimitRanges first, so the scope's own order comes out first.
@@ -335,10 +343,8 @@ def _complete_order(order: tuple[int, ...], all_indexes: Iterable[int]) -> tuple
     return tuple(dict.fromkeys((*order, *all_indexes)))
 
 
-def _find_conflicting_defaults(
-    pod: Pod, limit_ranges: Sequence[LimitRange]
-) -> dict[int, _SlotDefaults]:
-    """Return each LimitRange's defaults that the pod needs and another one contradicts."""
+def find_conflicting_defaults(limit_ranges: Sequence[LimitRange]) -> ConflictingDefaults:
+    """Return each LimitRange's defaults that another one contradicts."""
     defaults_by_index = {
         index: _collect_slot_defaults(limit_range) for index, limit_range in enumerate(limit_ranges)
     }
@@ -347,9 +353,12 @@ def _find_conflicting_defaults(
         for slot, value in defaults.items():
             values.setdefault(slot, set()).add(value)
     ambiguous_slots = {slot for slot, distinct in values.items() if len(distinct) > 1}
-    conflicting = {slot for slot in ambiguous_slots if _is_slot_missing(pod, slot)}
+    return _select_slots(defaults_by_index, ambiguous_slots)
+
+
+def _select_slots(defaults_by_index: ConflictingDefaults, slots: set[_Slot]) -> ConflictingDefaults:
     narrowed = {
-        index: {slot: value for slot, value in defaults.items() if slot in conflicting}
+        index: {slot: value for slot, value in defaults.items() if slot in slots}
         for index, defaults in defaults_by_index.items()
     }
     return {index: defaults for index, defaults in narrowed.items() if defaults}
@@ -384,7 +393,8 @@ class _ResourceDefault(NamedTuple):
     cause: AdmissionCause
 
 
-class LimitRangeDefaults(NamedTuple):
+@dataclass(frozen=True, slots=True, eq=False)
+class LimitRangeDefaults:
     """Default container requests and limits, sorted by resource name."""
 
     requests: Mapping[str, _ResourceDefault]
@@ -429,10 +439,11 @@ def apply_limit_range_defaults(
     """
     defaults = _merge_limit_range_defaults(limit_ranges, order)
     changes: list[AdmissionChange] = []
-    defaulted = [
-        _default_container(container, defaults, path, changes)
-        for path, container in outcome.pod.containers_with_paths()
-    ]
+    defaulted = []
+    for path, container in outcome.pod.containers_with_paths():
+        resources, added = _default_resources(container.resources, defaults, path)
+        defaulted.append(container._replace(resources=resources) if added else container)
+        changes += added
     pod = outcome.pod
     if changes:
         init_count = len(pod.init_containers)
@@ -442,17 +453,15 @@ def apply_limit_range_defaults(
     return outcome._replace(limit_range_order=order, pod=pod, changes=(*outcome.changes, *changes))
 
 
-def _default_container(
-    container: Container,
-    defaults: LimitRangeDefaults,
-    path: FieldPath,
-    changes: list[AdmissionChange],
-) -> Container:
-    resources = container.resources
+@lru_cache(maxsize=4096)  # Many containers have the same resources, or none.
+def _default_resources(
+    resources: Resources, defaults: LimitRangeDefaults, path: FieldPath
+) -> tuple[Resources, tuple[AdmissionChange, ...]]:
     requests = {n: d for n, d in defaults.requests.items() if n not in resources.requests}
     limits = {n: d for n, d in defaults.limits.items() if n not in resources.limits}
     if not requests and not limits:
-        return container
+        return resources, ()
+    changes = []
     for key, missing in (("requests", requests), ("limits", limits)):
         for name, (_, text, cause) in missing.items():
             field_path = (*path, "resources", key, name)
@@ -464,7 +473,29 @@ def _default_container(
         resources.limits.with_items({n: d.quantity for n, d in limits.items()}),
         resources.claims,
     )
-    return container._replace(resources=defaulted)
+    return defaulted, tuple(changes)
+
+
+def merge_constraints(limit_ranges: tuple[LimitRange, ...]) -> tuple[LimitRange, ...]:
+    """Merge several LimitRanges into one with the strictest bounds and no defaults.
+
+    They are returned unchanged if a bound is negative or huge, because the API server then rounds
+    or overflows, and a stricter bound may admit more pods.
+    """
+    if len(limit_ranges) < 2:
+        return limit_ranges
+    merged = []
+    for kind in (LIMIT_TYPE_CONTAINER, LIMIT_TYPE_POD):
+        items = [item for entry in limit_ranges for item in entry.limits if item.type == kind]
+        strictest = {}
+        for field in ("min", "max", "max_limit_request_ratio"):
+            bounds = [bound for item in items for bound in getattr(item, field).items()]
+            if not all(0 <= bound.nanos <= MAX_MILLI_VALUE * NANOS_PER_UNIT for _, bound in bounds):
+                return limit_ranges
+            bounds.sort(key=lambda bound: bound[1].nanos, reverse=field != "min")
+            strictest[field] = ResourceList(bounds)  # The last bound of each resource wins.
+        merged.append(LimitRangeItem(kind, **strictest))
+    return (LimitRange(ObjectMeta(), tuple(merged)),)
 
 
 def enforce_limit_ranges(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import islice
@@ -11,7 +11,14 @@ from typing import NamedTuple, TypeVar
 from qoslint.k8s.admission import limit_ranges as admission_limit_ranges
 from qoslint.k8s.admission import resource_quotas
 from qoslint.k8s.admission import runtime_classes as admission_runtime_classes
-from qoslint.k8s.admission.limit_ranges import LimitRange, decode_limit_range, validate_limit_range
+from qoslint.k8s.admission.limit_ranges import (
+    ConflictingDefaults,
+    LimitRange,
+    decode_limit_range,
+    find_conflicting_defaults,
+    merge_constraints,
+    validate_limit_range,
+)
 from qoslint.k8s.admission.resource_quotas import (
     QuotaGroup,
     ResourceQuota,
@@ -55,6 +62,27 @@ class AdmissionScope:
     def quota_groups(self) -> tuple[QuotaGroup, ...]:
         """The quotas, grouped by their scopes."""
         return tuple(group_quotas(self.quotas))
+
+    @cached_property
+    def strictest_limit_ranges(self) -> tuple[LimitRange, ...]:
+        """As few LimitRanges as possible that admit the same pods."""
+        return merge_constraints(self.limit_ranges)
+
+    @cached_property
+    def conflicting_defaults(self) -> ConflictingDefaults:
+        """The defaults on which the LimitRanges disagree."""
+        return find_conflicting_defaults(self.limit_ranges)
+
+    @cached_property
+    def priority_classes_by_name(self) -> Mapping[str, tuple[int, PriorityClass]]:
+        """The index and class for each name. The first of several with one name applies."""
+        indexed = reversed([*enumerate(self.priority_classes)])
+        return {item.name: (index, item) for index, item in indexed}
+
+    @cached_property
+    def default_priority_classes(self) -> tuple[int, ...]:
+        """The indexes of the possible default classes."""
+        return priority.find_default_priority_classes(self.priority_classes)
 
 
 @dataclass(frozen=True, slots=True)

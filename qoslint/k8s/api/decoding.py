@@ -8,6 +8,7 @@ own, because Go's messages name internal types instead of manifest fields.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from functools import lru_cache
 from typing import TypeAlias, TypeVar
 
 from qoslint.k8s.api.pod import NO_RESOURCES, FieldPath, ResourceList
@@ -180,7 +181,12 @@ def decode_resource_list(
         return NO_RESOURCES
     list_path = (*path, key)
     entries = decode_mapping(value, list_path)
-    return ResourceList({name: decode_quantity(entries, name, list_path) for name in entries})
+    return _intern_resource_list(
+        tuple((name, decode_quantity(entries, name, list_path)) for name in entries)
+    )
+
+
+_intern_resource_list = lru_cache(maxsize=4096)(ResourceList)  # Most lists recur.
 
 
 def decode_quantity(data: Mapping[str, object], key: str, path: FieldPath) -> Quantity:

@@ -6,8 +6,9 @@ Mirrors `pkg/apis/scheduling/validation/validation.go`, `pkg/apis/scheduling/v1/
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 
 from qoslint.k8s.api.admission_outcome import (
     AdmissionCause,
@@ -140,16 +141,6 @@ def find_default_priority_classes(classes: Sequence[PriorityClass]) -> tuple[int
     return tuple(index for index in defaults if classes[index].value == lowest)
 
 
-def _find_priority_class(
-    name: str, classes: Sequence[PriorityClass]
-) -> tuple[int | None, PriorityClass | None]:
-    """Return `(index, class)`; the index is None for a built-in class, both if not found."""
-    for index, priority_class in enumerate(classes):
-        if priority_class.name == name:
-            return index, priority_class
-    return None, SYSTEM_PRIORITY_CLASSES.get(name)
-
-
 def set_default_priority_class(
     outcome: AdmissionOutcome, classes: Sequence[PriorityClass], global_default: int
 ) -> AdmissionOutcome:
@@ -162,17 +153,17 @@ def set_default_priority_class(
 
 
 def admit_priority(
-    outcome: AdmissionOutcome, classes: Sequence[PriorityClass], *, complete: bool
+    outcome: AdmissionOutcome, classes: Mapping[str, tuple[int, PriorityClass]], *, complete: bool
 ) -> AdmissionOutcome:
     """Resolve the pod's class to a priority and preemption policy (`admission.go admitPod`).
 
     A pod without a class gets priority 0. A missing class causes a rejection if `classes` is
-    `complete`, and is recorded as unknown otherwise.
+    `complete`, and is recorded as unknown otherwise. `classes` maps names to (index, class).
     """
     name = outcome.pod.priority_class_name
     if not name:
         return _set_priority(outcome, _NO_CLASS, None)
-    index, priority_class = _find_priority_class(name, classes)
+    index, priority_class = classes.get(name, (None, SYSTEM_PRIORITY_CLASSES.get(name)))
     if priority_class is not None:
         return _set_priority(outcome, priority_class, index)
     path: FieldPath = ("priorityClassName",)
@@ -206,15 +197,16 @@ def _set_priority(
         )
     changes = []
     if pod.priority is None:
-        after, cause = str(priority_class.value), _build_cause(index, "value")
-        changes.append(AdmissionChange(AdmissionStage.PRIORITY, ("priority",), None, after, cause))
+        changes.append(_build_change("priority", str(priority_class.value), index, "value"))
     if pod.preemption_policy is None:
-        cause = _build_cause(index, "preemptionPolicy")
-        changes.append(
-            AdmissionChange(AdmissionStage.PRIORITY, ("preemptionPolicy",), None, policy, cause)
-        )
+        changes.append(_build_change("preemptionPolicy", policy, index, "preemptionPolicy"))
     resolved = pod._replace(priority=priority_class.value, preemption_policy=policy)
     return outcome.with_changes(resolved, changes)
+
+
+@lru_cache(maxsize=256)  # shared by the pods of a class
+def _build_change(field: str, value: str, index: int | None, key: str) -> AdmissionChange:
+    return AdmissionChange(AdmissionStage.PRIORITY, (field,), None, value, _build_cause(index, key))
 
 
 def _build_cause(index: int | None, key: str) -> AdmissionCause | None:

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
-from functools import cache
+from dataclasses import dataclass, field, replace
+from functools import cache, lru_cache
 
 from qoslint.core.fields import as_str
 from qoslint.core.findings import Severity
@@ -52,6 +52,19 @@ from qoslint.model.manifests.workloads import (
     Workload,
 )
 
+# Most workloads are the same at both revisions of a comparison, and often in several clusters.
+_MAX_CACHED_WORKLOADS = 10_000
+_admit_cached = lru_cache(maxsize=_MAX_CACHED_WORKLOADS)(admit_pod)
+
+
+@dataclass(frozen=True, slots=True)
+class _ManifestKey:
+    """A parsed object as a cache key. Documents with the same text share their `data`."""
+
+    address: int
+    data: object = field(compare=False)
+    """Referenced so that `address` is not reused."""
+
 
 def _decode_authored_pod(
     workload: Workload, features: Features, injection: InjectionPlan
@@ -65,7 +78,9 @@ def _decode_authored_pod(
     if REMOVED_API in workload.tags:
         message = f'no matches for kind "{obj.kind}" in version "{obj.api_version}"'
         return None, (AdmissionRejection(AdmissionStage.DECODE, message, ("apiVersion",)),)
-    decoded, all_rejections = _decode_and_validate(workload, features)
+    decoded, all_rejections = _decode_and_validate(
+        _ManifestKey(id(obj.data), obj.data), features, is_exported=EXPORTED in workload.tags
+    )
     rejections = tuple(
         rejection for rejection in all_rejections if not _is_filled_in_later(rejection, workload)
     )
@@ -88,15 +103,16 @@ def _decode_authored_pod(
     return _decode_embedded_pod(workload) if template is None else (template.spec, ())
 
 
+@lru_cache(maxsize=_MAX_CACHED_WORKLOADS)
 def _decode_and_validate(
-    workload: Workload, features: Features
+    manifest: _ManifestKey, features: Features, *, is_exported: bool
 ) -> tuple[WorkloadObject | None, tuple[AdmissionRejection, ...]]:
     """Return the decoded object (None if custom or undecodable) and its rejections."""
     try:
-        decoded = decode_workload(workload.object.data)
+        decoded = decode_workload(manifest.data)
     except DecodeError as error:
         return None, (AdmissionRejection(AdmissionStage.DECODE, error.message, error.path),)
-    if decoded is None or EXPORTED in workload.tags:
+    if decoded is None or is_exported:
         return decoded, ()
     return decoded, validate_workload(decoded, features)
 
@@ -141,6 +157,8 @@ def _fill_names_and_images(pod: Pod) -> Pod:
 
 def _replace_placeholder_names(pod: Pod) -> Pod:
     """Give a valid name to each container that is named like `${APP}`."""
+    if not any(has_placeholder(item.name) for item in (*pod.init_containers, *pod.containers)):
+        return pod
 
     def rename(containers: tuple[Container, ...], kind: str) -> tuple[Container, ...]:
         return tuple(
@@ -241,7 +259,7 @@ def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
         injection: InjectionPlan,
         gaps: tuple[ModelGap, ...],
     ) -> EffectivePod:
-        outcomes = admit_pod(
+        outcomes = _admit_cached(
             authored, namespace_scope.scope, metadata_rejections, injection.injections
         )
         outcomes = tuple(

@@ -57,8 +57,11 @@ class PodEvaluation:
     qos: QOSClass
     kubelets: tuple[Kubelet, ...]
     scores: tuple[tuple[int, ...], ...]
-    obstacles: tuple[GuaranteedObstacle, ...]
-    """The reasons why the pod is not Guaranteed."""
+
+    @property
+    def obstacles(self) -> tuple[GuaranteedObstacle, ...]:
+        """The reasons why the pod is not Guaranteed."""
+        return _find_obstacles(self)
 
     @property
     def authored_obstacles(self) -> tuple[GuaranteedObstacle, ...]:
@@ -131,8 +134,12 @@ def evaluate_pod(effective: EffectivePod, kubelets: tuple[Kubelet, ...]) -> PodE
         qos,
         kubelets,
         tuple(tuple(_compute_oom_scores(effective, qos, kubelet)) for kubelet in kubelets),
-        tuple(find_guaranteed_obstacles(effective.pod, effective.namespace_scope.scope.features)),
     )
+
+
+@lru_cache(maxsize=1)  # several rules call this for the same pod in a row
+def _find_obstacles(evaluation: PodEvaluation) -> tuple[GuaranteedObstacle, ...]:
+    return tuple(find_guaranteed_obstacles(evaluation.effective.pod, evaluation.features))
 
 
 def _compute_oom_scores(effective: EffectivePod, qos: QOSClass, kubelet: Kubelet) -> Iterator[int]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import posixpath
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cache, lru_cache, partial
+from functools import cache, partial
 from itertools import groupby
 from operator import attrgetter, itemgetter
 from typing import NamedTuple
@@ -17,7 +17,6 @@ from qoslint.k8s.api.features import Features, resolve_features
 from qoslint.k8s.api.priority import (
     SYSTEM_PRIORITY_CLASSES,
     PriorityClass,
-    find_default_priority_classes,
 )
 from qoslint.model.clusters.assignment import assign_members
 from qoslint.model.clusters.expectations import ConfiguredExpectations
@@ -487,11 +486,12 @@ def list_priority_class_names(namespace_scope: NamespaceScope) -> tuple[str, ...
     return (*SYSTEM_PRIORITY_CLASSES, *(obj.name for obj in namespace_scope.priority_classes))
 
 
-@lru_cache(maxsize=16)
 def get_default_priority(namespace_scope: NamespaceScope) -> int:
     """Return the priority of a pod without a class (`admission.go getDefaultPriority`)."""
-    classes = namespace_scope.scope.priority_classes
-    return next((classes[index].value for index in find_default_priority_classes(classes)), 0)
+    scope = namespace_scope.scope
+    return next(
+        (scope.priority_classes[index].value for index in scope.default_priority_classes), 0
+    )
 
 
 def locate_priority_values(cluster: Cluster) -> Mapping[str, FieldRef]:

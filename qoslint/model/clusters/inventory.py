@@ -6,6 +6,8 @@ import bisect
 import posixpath
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
+from itertools import groupby
+from operator import attrgetter
 from typing import TypeAlias
 
 from qoslint.core.fields import as_str
@@ -170,7 +172,9 @@ class Inventory:
         This includes documents that discovery did not parse, in which findings cannot be located.
         """
         kind, _, group = qualified_kind.partition(".")
-        yield from (obj for obj in self.by_kind.get((group, kind), ()) if text in obj.document.text)
+        for parsed, objects in groupby(self.by_kind.get((group, kind), ()), attrgetter("document")):
+            if text in parsed.text:
+                yield from objects
         for skipped in self._unparsed.get(kind, ()):
             if document := parse_skipped(skipped, text):
                 yield from (obj for obj in iter_objects(document) if obj.group == group)

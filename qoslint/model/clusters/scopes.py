@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
+from functools import lru_cache
 from typing import NamedTuple
 
 from qoslint.k8s.admission.limit_ranges import LimitRange
@@ -83,6 +84,10 @@ class _ScopeRecords(NamedTuple):
     quotas: tuple[ResourceQuota, ...]
 
 
+# Scopes compare by identity. Reusing them lets clusters and revisions share admission results.
+_intern_scope = lru_cache(maxsize=4096)(AdmissionScope)
+
+
 class ScopeLoader:
     """A cache that decodes each scope object once for all clusters and namespaces."""
 
@@ -101,7 +106,7 @@ class ScopeLoader:
             for obj, decoded in zip(candidates, results, strict=True)
             if not isinstance(decoded, InvalidScopeObject)
         ]
-        scope = AdmissionScope(
+        scope = _intern_scope(
             features,
             tuple(record for _, decoded in valid for record in decoded.limit_ranges),
             tuple(record for _, decoded in valid for record in decoded.priority_classes),

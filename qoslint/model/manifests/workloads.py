@@ -342,11 +342,11 @@ def _build_workload(
         if template_paths.metadata is None
         else bind_wildcards(template_paths.metadata, path, template_paths.spec)
     )
-    template = (*root, *path)
+    template = root + path
     return Workload(
         object=obj,
         spec_path=template,
-        metadata_path=None if metadata is None else (*root, *metadata),
+        metadata_path=None if metadata is None else root + metadata,
         replicas=_count_replicas(get_at_path(obj.data, root), path, template_paths),
         tags=tags,
         gaps=template_paths.gaps,
@@ -395,6 +395,7 @@ def _has_finished(obj: KubeObject) -> bool:
 
 
 def _find_unresolved(obj: KubeObject, template: FieldPath) -> tuple[FieldPath, ...]:
-    if not has_placeholder(obj.document.text):
+    # Searching the text is faster, unless it is that of a whole List.
+    if not obj.id.root and not has_placeholder(obj.document.text):
         return ()
     return tuple(islice(find_pod_placeholders(get_at_path(obj.data, template)), _MAX_UNRESOLVED))

@@ -64,6 +64,9 @@ class GitOpsResolver:
         self._renderers = renderers
         self._parsed: dict[Source, tuple[Document, ...]] = {}
         self._resolved: dict[tuple[Source, ...], tuple[TargetResolution, ...]] = {}
+        self._resolve_argocd = lru_cache(maxsize=1)(
+            lambda documents: tuple(resolve_argocd_targets(documents, self.repository))
+        )
 
     def resolve_targets(self, sources: Sequence[Source]) -> tuple[TargetResolution, ...]:
         """Return the targets that the Argo CD and Flux objects in `sources` deploy."""
@@ -82,9 +85,18 @@ class GitOpsResolver:
                 for cluster in self.list_registered_clusters(sources)
                 if cluster.server
             }
-            for resolve in (resolve_argocd_targets, resolve_flux_targets, resolve_k3s_targets):
-                for resolution in resolve(gitops_documents, self.repository):
-                    yield self._add_cluster_version(resolution, names)
+            # Argo CD reads no ConfigMaps or ordinary Secrets, which most rounds add.
+            argocd_documents = tuple(
+                item
+                for item in gitops_documents
+                if get_kind(item.data) not in DATA_KINDS or read_cluster_secret(item.data)
+            )
+            for resolution in chain(
+                self._resolve_argocd(argocd_documents),
+                resolve_flux_targets(gitops_documents, self.repository),
+                resolve_k3s_targets(gitops_documents, self.repository),
+            ):
+                yield self._add_cluster_version(resolution, names)
 
     def resolve_release_files(self, files: Sequence[str]) -> FileReleases:
         """Resolve helmfiles and `fleet.yaml` files."""

@@ -169,6 +169,8 @@ class UnresolvedTarget(NamedTuple):
     directory: str | None = None
     """The local directory that would have been rendered, if it is known."""
     is_other_revision: bool = False
+    is_error: bool = False
+    """Whether the GitOps controller is certain to fail too."""
 
     @property
     def route(self) -> Route:
@@ -185,6 +187,8 @@ class UnresolvedTarget(NamedTuple):
         """The category of the failure."""
         if self.is_other_revision:
             return UnreadReason.OTHER_REVISION
+        if self.is_error:
+            return UnreadReason.RENDER_FAILED
         return UnreadReason.REMOTE if self.remote else UnreadReason.UNSUPPORTED
 
 

@@ -72,3 +72,11 @@ kinds:
   - groups: [kyverno.io]
     kinds: [ClusterPolicy, Policy]
     # Their patterns and patches only resemble pods.
+  # These install charts or packages that are not rendered, so they are listed as unchecked.
+  - {groups: [application.giantswarm.io], kinds: [App], builtBy: the Giant Swarm app operator}
+  - {groups: [kappctrl.k14s.io], kinds: [App], builtBy: kapp-controller}
+  - {groups: [packaging.carvel.dev], kinds: [PackageInstall], builtBy: kapp-controller}
+  - {groups: [helm.crossplane.io, helm.m.crossplane.io], kinds: [Release], builtBy: Crossplane}
+  - {groups: [addons.cluster.x-k8s.io], kinds: [HelmChartProxy], builtBy: Cluster API}
+  - {groups: [config.projectsveltos.io], kinds: [ClusterProfile, Profile], builtBy: Sveltos}
+  - {groups: [helm.k0sproject.io], kinds: [Chart], builtBy: k0s}

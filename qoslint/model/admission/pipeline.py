@@ -124,6 +124,8 @@ def _is_filled_in_later(rejection: AdmissionRejection, workload: Workload) -> bo
     """
     if rejection.stage is AdmissionStage.VALIDATION and KUSTOMIZED in workload.tags:
         return True
+    if has_placeholder(workload.object.name) and workload.object.name in rejection.message:
+        return True  # A Job's name is copied to its labels.
     value = get_at_path(workload.object.data, rejection.path)
     return next(find_placeholders(value), None) is not None
 
@@ -344,7 +346,7 @@ def _find_unresolved_inputs(workload: Workload, namespace_scope: NamespaceScope)
         if invalid.unresolved and invalid.object.kind in _BLOCKING_SCOPE_KINDS:
             yield f"placeholder in {invalid.object.kind} {invalid.object.name}"
     if PARTIAL_APPLY in workload.tags:
-        yield "the existing object that server-side apply patches"
+        yield "the object that this partial manifest patches"
     if PATCHED in workload.tags:
         yield "resources changed by a Kustomize patch"
     if workload.unknown_pods:

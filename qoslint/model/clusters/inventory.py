@@ -18,6 +18,7 @@ from qoslint.model.manifests.workloads import KUSTOMIZED, PATCHED, Workload, ext
 from qoslint.render.discovery.patches import PatchedObject
 from qoslint.render.discovery.result import Discovery
 from qoslint.source.document import Document, Route, SkippedDocument, parse_skipped
+from qoslint.source.worktree import STDIN
 
 
 class ValueInterner:
@@ -220,7 +221,14 @@ def _is_patched(obj: KubeObject, discovery: Discovery) -> bool:
 
 
 def _iter_marked_objects(document: Document, discovery: Discovery) -> Iterator[KubeObject]:
-    """Yield the objects of a document, marking the exports that GitOps applies again."""
+    """Yield the objects of a document, marking unused ones and exports that GitOps applies."""
     for obj in iter_objects(document):
+        if (
+            not obj.is_rendered
+            and obj.file != STDIN
+            and discovery.graph.is_undeployed(document.source.route)
+        ):
+            yield replace(obj, is_unused=True)
+            continue
         is_deployed = obj.is_exported and discovery.graph.find_clusters(document.source.route)
         yield replace(obj, is_deployed=True) if is_deployed else obj

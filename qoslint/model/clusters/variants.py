@@ -7,7 +7,7 @@ belongs to every variant that has all the labels in its path.
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import groupby, pairwise, product
@@ -129,6 +129,8 @@ def _iter_common_prefix(left: list[str], right: list[str]) -> Iterator[str]:
 
 MAX_ENVIRONMENTS = 8
 """More variants than this are treated as a collection; see `_are_environments`."""
+_MAX_FLEET = 64
+"""The same limit for `_find_fleet`. Shared workloads are evaluated in each cluster."""
 
 
 def infer_variants(
@@ -145,8 +147,10 @@ def infer_variants(
     }
     labels = find_variant_labels(conflicts.values())
     index = LabelIndex(group_by_labels(all_items, _add_sibling_labels(labels, all_items)))
-    environments = _find_maximal_groups(index.groups)
-    if _are_environments(spec, environments, index.groups, conflicts):
+    fleet = _find_fleet(labels, all_items)
+    environments = _find_maximal_groups(index.groups, fleet)
+    is_fleet = fleet and len(environments) <= _MAX_FLEET
+    if is_fleet or _are_environments(spec, environments, index.groups, conflicts):
         variants = list(_split_environments(spec, index, environments))
     else:
         # In a collection, most overlays are unrelated to the conflicts and need no cluster.
@@ -170,6 +174,21 @@ def infer_variants(
     ]
     yield variants[0]._replace(notices=tuple(notices))
     yield from variants[1:]
+
+
+def _find_fleet(labels: VariantLabels, items: Iterable[InventoryItem]) -> set[str]:
+    """Return the overlay names, if only overlays conflict and several applications share them."""
+    overlays = {
+        names[: index + 1]
+        for names in {tuple(item.directory.split("/")) for item in items}
+        for index in range(1, len(names))
+        if names[index - 1] in _ENVIRONMENT_PARENTS
+    }
+    counts = Counter(names[-1] for names in overlays)
+    if not labels <= counts.keys() or sum(counts[label] > 1 for label in labels) <= 1:
+        return set()
+    parents = {names[:-1] for names in overlays if names[-1] in labels}
+    return {names[-1] for names in overlays if names[:-1] in parents}
 
 
 def _select_related(
@@ -218,12 +237,17 @@ def _are_environments(
     return 2 * sum(key in conflicts for key in keys) >= len(keys)
 
 
-def _find_maximal_groups(groups: Iterable[LabelGroup]) -> list[LabelGroup]:
-    """Return the groups with maximal label sets, at most `MAX_ENVIRONMENTS` + 1."""
+def _find_maximal_groups(groups: Iterable[LabelGroup], fleet: set[str]) -> list[LabelGroup]:
+    """Return the groups with maximal label sets, at most one more than the limit."""
+    limit = _MAX_FLEET if fleet else MAX_ENVIRONMENTS
     maximal: list[LabelGroup] = []
-    candidates = (group for group in groups if any(map(_is_cluster_evidence, group.items)))
+    candidates = (
+        group
+        for group in groups
+        if group.labels & fleet or any(map(_is_cluster_evidence, group.items))
+    )
     for group in sorted(candidates, key=lambda group: -len(group.labels)):
-        if len(maximal) > MAX_ENVIRONMENTS:
+        if len(maximal) > limit:
             break
         if not any(group.labels <= other.labels for other in maximal):
             maximal.append(group)
@@ -251,7 +275,8 @@ def _split_collection(spec: ClusterSpec, index: LabelIndex) -> Iterator[ClusterM
         members = _collect_members(spec, group, index)
         group_items = set(group.items)
         assigned = tuple(item for item in members.workloads if item in group_items)
-        yield members._replace(workloads=assigned, is_environment=False)
+        evidence = f"group of {members.evidence}" if group.labels else members.evidence
+        yield members._replace(workloads=assigned, is_environment=False, evidence=evidence)
 
 
 def _is_modeled(item: InventoryItem) -> bool:
@@ -341,9 +366,14 @@ def _report_split(
         return
     key, items = next(iter(conflicts.items()))
     names = [members.name for members in variants]
+    summary = (
+        f"Assuming {len(names)} clusters"
+        if any(members.is_environment for members in variants)
+        else f"No clusters detected. Checking {len(names)} groups of directories separately"
+    )
     yield build_object_notice(
         items[0].object,
-        f"Assuming {len(names)} clusters ({join_truncated(names)}), because "
+        f"{summary} ({join_truncated(names)}), because "
         f"{format_object_key(key)} differs between {format_item_files(items)}. "
         "Set `clusters` in the configuration to override this.",
     )

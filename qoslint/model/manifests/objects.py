@@ -47,6 +47,8 @@ class KubeObject:
     data: Fields
     is_deployed: bool = False
     """Whether it looks like an export, but the deployment graph reaches it."""
+    is_unused: bool = False
+    """Whether it is a plain manifest that the deployment graph does not reach."""
 
     @property
     def group(self) -> str:

@@ -36,7 +36,7 @@ PATCHED = "kustomize patch"
 """Tag: a kustomization changes the resources of the containers."""
 
 PARTIAL_APPLY = "partial apply"
-"""Tag: server-side apply merges the object into one that already exists."""
+"""Tag: the object is an unused patch, or server-side apply merges it into an existing one."""
 
 EXPORTED = "exported"
 """Tag: the object exists in a cluster, so the API server has already accepted it."""
@@ -188,7 +188,9 @@ def extract_workloads(obj: KubeObject, kinds: KindRegistry) -> Iterator[Workload
             obj, kind, tags if is_known else (*tags, UNKNOWN_KIND), reason
         )
     for workload in workloads:
-        if not (_is_server_side_applied(obj) and _lacks_required_fields(workload)):
+        if not (
+            (obj.is_unused or _is_server_side_applied(obj)) and _lacks_required_fields(workload)
+        ):
             yield workload
         elif workload.pod_spec:
             yield replace(workload, tags=(*workload.tags, PARTIAL_APPLY))

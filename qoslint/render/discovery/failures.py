@@ -86,8 +86,13 @@ def apply_failures(
             return False
         return graph.is_undeployed(target.route)
 
+    pinned = {(item.name, item.route) for item in batch.unresolved if item.is_other_revision}
     results = [
-        downgrade_failures(result) if result.target.id in possible_entries else result
+        downgrade_failures(result, ". It deploys another Git revision, which may differ")
+        if (result.target.name, result.target.route) in pinned
+        else downgrade_failures(result)
+        if result.target.id in possible_entries
+        else result
         for result in _withhold_dependents(batch.results, failed, context)
     ]
     statuses = (
@@ -101,7 +106,9 @@ def apply_failures(
         *(result.target for result in results if result.failures and is_optional(result.target)),
         *filter(is_optional, batch.unresolved),
     ]
-    unresolved = tuple(item for item in batch.unresolved if not is_optional(item))
+    unresolved = tuple(
+        item for item in _confirm_errors(batch.unresolved, graph, failed) if not is_optional(item)
+    )
     return batch._replace(
         results=tuple(
             result._replace(
@@ -125,6 +132,17 @@ def apply_failures(
             for file, readers in failed.readers.items()
         },
     )
+
+
+def _confirm_errors(
+    unresolved: Sequence[UnresolvedTarget], graph: DeploymentGraph, failed: FailedInputs
+) -> Iterator[UnresolvedTarget]:
+    """Keep `is_error` only for objects that are deployed as they were read, from this revision."""
+    uncertain = {*failed.patchers, *(i.route.file for i in unresolved if i.is_other_revision)}
+    has_other_content = any(item.deployer == "GitRepository" for item in unresolved)
+    for item in unresolved:
+        is_certain = graph.find_clusters(item.route) and item.route.file not in uncertain
+        yield item if is_certain and not has_other_content else item._replace(is_error=False)
 
 
 def _find_missing_sources(
@@ -218,10 +236,10 @@ def _report_ignored(targets: Sequence[RenderTarget | UnresolvedTarget]) -> Itera
         )
 
 
-def downgrade_failures(result: RenderResult) -> RenderResult:
+def downgrade_failures(result: RenderResult, suffix: str = "") -> RenderResult:
     """Make failures warnings, for a target that may never be rendered in this way."""
     failures = (
-        item._replace(reason=UnreadReason.UNSUPPORTED)
+        item._replace(reason=UnreadReason.UNSUPPORTED, message=item.message + suffix)
         if item.reason is UnreadReason.RENDER_FAILED
         else item
         for item in result.failures

@@ -194,7 +194,30 @@ def _select_active(entries: Mapping[Route, list[_Target]]) -> dict[Route, list[_
         or not any(builders[parent] - {entry.file} for parent in iter_parents(entry.file))
     }
     real = {entry: targets for entry, targets in enabled.items() if not is_sample(entry.file)}
-    return real or enabled
+    return _drop_unused_applications(real or enabled)
+
+
+def _drop_unused_applications(entries: dict[Route, list[_Target]]) -> dict[Route, list[_Target]]:
+    """Drop each `ks.yaml` that only deploys its own directory, if the clusters are elsewhere."""
+    synced = {entry: _find_synced(targets) for entry, targets in entries.items()}
+    names = {
+        entry: {target.name for target in targets if target.deployer == "Kustomization"}
+        for entry, targets in entries.items()
+    }
+    roots = {
+        entry
+        for entry, found in names.items()
+        if _BOOTSTRAP in found or (found and _CLUSTER_DIRECTORY.match(entry.file))
+    }
+    parents = {posixpath.dirname(directory) for entry in roots if (directory := synced[entry])}
+    return {
+        entry: entries[entry]
+        for entry, directory in synced.items()
+        if not (roots and directory)
+        or entry in roots
+        or len(names[entry]) > 1
+        or posixpath.dirname(directory) in parents
+    }
 
 
 def _find_flux_directories(entries: Mapping[Route, list[_Target]]) -> tuple[set[str], set[str]]:

@@ -68,7 +68,7 @@ def _iter_root_overlays(
             for name in sorted(KUSTOMIZATION_FILE_NAMES)
             if posixpath.join(directory, name) in files
         )
-        yield RenderTarget(directory or ".", posixpath.join(directory, name), Overlay(directory))
+        yield RenderTarget(directory or name, posixpath.join(directory, name), Overlay(directory))
 
 
 def _iter_root_charts(
@@ -91,7 +91,7 @@ def _iter_root_charts(
         for environment in environments:
             yield _build_environment_target(environment, chart, file, read)
         if not environments and not _is_subchart(directory, charts):
-            yield RenderTarget(directory or ".", file, chart)
+            yield RenderTarget(directory or file, file, chart)
 
 
 def _derive_release_name(chart: str) -> str:
@@ -102,7 +102,7 @@ def _derive_release_name(chart: str) -> str:
 def _build_environment_target(
     environment: ChartEnvironment, chart: ChartSpec, file: str, read: Callable[[str], str | None]
 ) -> RenderTarget | UnresolvedTarget:
-    name = f"{chart.directory or '.'} ({environment.name})"
+    name = f"{chart.directory or file} ({environment.name})"
     layers = []
     for values in environment.values:
         text = environment.external[values] if values in environment.external else read(values)

@@ -21,7 +21,7 @@ from qoslint.render.remote.references import format_remedy
 from qoslint.render.target import UnresolvedTarget
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
-from qoslint.source.paths import join_under_root
+from qoslint.source.paths import iter_parents, join_under_root
 from qoslint.source.remote import RemoteSource, redact_url, split_mount
 
 ReadText: TypeAlias = Callable[[str], str | None]
@@ -34,6 +34,7 @@ MAX_TARGETS = 20_000
 _MAX_TOP_ENTRIES = 200
 _FLUX_SYNC_FILE = "flux-system/gotk-sync.yaml"
 """The file in which `flux bootstrap` records the repository's own URL."""
+_LITERAL_PATH = re.compile(r"[\w./-]+")
 _REMOTE_SECTION = re.compile(r'\s*\[\s*remote\s+"[^"]*"\s*\]', re.IGNORECASE)
 _URL = re.compile(r"\s*url\s*=\s*(.*?)\s*", re.IGNORECASE)
 
@@ -123,6 +124,19 @@ class LocalRepository(NamedTuple):
     def exists(self, path: str) -> bool:
         """Return whether the path is a file, a directory or the root."""
         return not path or self.is_file(path) or self.is_directory(path)
+
+    def is_certainly_missing(self, url: str, path: str) -> bool:
+        """Return whether `url` is known to be this repository, and cannot contain `path`."""
+        mapped = {normalize_repo_url(key): value for key, value in self.remotes.items()}
+        roots = dict.fromkeys(map(normalize_repo_url, self.origins), ".") | mapped
+        submodules = (self.read(".gitmodules") or "").split()
+        return (
+            roots.get(normalize_repo_url(url)) in ("", ".")
+            and _LITERAL_PATH.fullmatch(path) is not None
+            and not self.is_directory(path)
+            # A symlink that was not followed is listed as a file.
+            and not any(p in submodules or self.is_file(p) for p in (path, *iter_parents(path)))
+        )
 
     def list_files(self, directory: str) -> Sequence[str]:
         """Return the sorted paths of the files under a directory, recursively."""
@@ -289,6 +303,16 @@ def resolve_source_roots(
         )
         for key, root in assumed.items()
     )
+    if not assumed and not any(roots.get(key) == "" for key in paths):
+        # A renamed repository, or a copy of a template, still refers to the old URL.
+        notices = tuple(
+            Notice(
+                f"'{redact_url(url)}' is not a Git remote, but its paths exist here. If it is this "
+                f'repository, add `remotes: {{"{redact_url(url)}": .}}` to the configuration.'
+            )
+            for key, url in original_urls.items()
+            if key not in roots and _guess_root(url, paths[key], repository) == ""
+        )
     return SourceRoots(roots | assumed, notices, repository.find_fetched)
 
 

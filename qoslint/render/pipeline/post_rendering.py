@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 
 from qoslint.core.findings import Location
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.core.span import get_at_path, get_line_span
+from qoslint.core.text import join_truncated
 from qoslint.render.errors import RenderError, RendererUnavailableError
 from qoslint.render.gitops.flux.substitution import (
     SubstitutionError,
@@ -19,7 +21,7 @@ from qoslint.render.kustomize import documents
 from qoslint.render.kustomize.build import build_overlay
 from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.kustomize.renderers import KustomizeRenderer
-from qoslint.render.parsing import parse_source
+from qoslint.render.parsing import ParsedFile, parse_source
 from qoslint.render.pipeline.context import RenderContext
 from qoslint.render.records import BuiltOverlay, Overlay
 from qoslint.render.target import (
@@ -40,6 +42,8 @@ from qoslint.source.document import (
 )
 from qoslint.source.loader import YamlError
 
+_VARIABLE = re.compile(r"(?<!\$)\$\{(\w+)\}")
+
 
 def parse_output(
     target: RenderTarget, output: RenderOutput, context: RenderContext
@@ -52,7 +56,7 @@ def parse_output(
             RenderedText(key, _substitute_in_stream(text, target)) for key, text in output.texts
         ]
     except SubstitutionError as error:
-        return context.fail_at_declaration(target, error)
+        return context.fail(target, _locate_expression(error, target, output, context))
     link_targets = filter(None, map(context.tree.resolve, output.inputs))
     inputs = tuple(dict.fromkeys((*output.inputs, *link_targets)))
     stubbed_documents = output.stubbed_documents
@@ -71,7 +75,10 @@ def parse_output(
         for name, text in substituted
     )
     parsed_files = tuple(
-        parse_source(source, context.kind_filter, context.alias_budget) for source in sources
+        _name_unset_variables(
+            parse_source(source, context.kind_filter, context.alias_budget), original.text, target
+        )
+        for source, original in zip(sources, output.texts, strict=True)
     )
     if output.omitted and not any(
         parsed.documents or parsed.unparsed or parsed.invalid for parsed in parsed_files
@@ -79,6 +86,35 @@ def parse_output(
         return context.fail(target, *output.omitted)
     failures = tuple(context.report_omitted(target, error) for error in output.omitted)
     return RenderResult(target, inputs, parsed_files, failures, sources, output)
+
+
+def _locate_expression(
+    error: SubstitutionError, target: RenderTarget, output: RenderOutput, context: RenderContext
+) -> RenderError:
+    """Point at the input that contains the invalid expression, or else at the Kustomization."""
+    pattern = re.compile(rf"(?<!\$){re.escape(error.excerpt)}")
+    for file in output.inputs if error.excerpt else ():
+        text = context.checkout.read_text(file) or ""
+        if (match := pattern.search(text)) and not _is_exempt(text):
+            message = f"{error}. Write `$${{` if it is not a Flux variable"
+            return RenderError(message, file, text.count("\n", 0, match.start()) + 1)
+    return RenderError(str(error), *(target.declaration or (target.file, target.line)))
+
+
+def _name_unset_variables(parsed: ParsedFile, original: str, target: RenderTarget) -> ParsedFile:
+    """Explain parse errors that substitution caused, as in `image: app:${TAG}` without TAG."""
+    if not parsed.invalid or target.variables is None:
+        return parsed
+    texts = dict(enumerate(item.text for item in documents.split_build_output(original)))
+    invalid = []
+    for item in parsed.invalid:
+        names = dict.fromkeys(_VARIABLE.findall(texts.get(item.number, "")))
+        unset = [name for name in names if name not in target.variables]
+        message = f"{item.message} after Flux variable substitution" if names else item.message
+        if unset and target.all_variables_known:
+            message += f"; {target.name} does not set {join_truncated(unset)}"
+        invalid.append(item._replace(message=message))
+    return parsed._replace(invalid=tuple(invalid))
 
 
 def _substitute_in_stream(text: str, target: RenderTarget) -> str:

@@ -394,3 +394,25 @@ def test_interner_visits_shared_value_once():
     for _ in range(200):
         value = [value, value]
     assert ValueInterner().intern(value) == 201
+
+
+def test_overlay_names_that_applications_share_are_clusters(repository, deployment):
+    names = {f"site{number}" for number in range(MAX_ENVIRONMENTS + 1)}
+    for name in names:
+        repository.write(f"agent/overlays/{name}/a.yaml", deployment("agent"))
+    for cpu in "12":
+        repository.write(f"api/overlays/site{cpu}/a.yaml", deployment(cpu=cpu))
+    namespace = "{apiVersion: v1, kind: Namespace, metadata: {name: a}}"
+    repository.write("agent/overlays/new/a.yaml", namespace)
+    repository.write("operator/overlays/stable/a.yaml", namespace)
+    clusters, _ = repository.assemble()
+    assert set(clusters) == {*names, "new"}
+    assert all(cluster.is_environment for cluster in clusters.values())
+
+
+def test_groups_of_a_collection_are_not_called_clusters(repository, deployment):
+    for number in range(MAX_ENVIRONMENTS + 1):
+        repository.write(f"examples/{number}/a.yaml", deployment(cpu=str(number)))
+    clusters, (notice,) = repository.assemble()
+    assert notice.message.startswith("No clusters detected. Checking 9 groups")
+    assert clusters["1"].evidence.startswith("group of")

@@ -617,3 +617,97 @@ spec:
 """
     report = repository.write({"a/pod.yaml": pod("a"), "set.yaml": application_set}).check()
     assert sum("argocd/s deploys revision" in item.message for item in report.findings) == count
+
+
+def flux_source(branch):
+    return f"""\
+apiVersion: source.toolkit.fluxcd.io/v1
+kind: GitRepository
+metadata: {{name: flux-system, namespace: flux-system}}
+spec: {{url: {URL}, ref: {{branch: {branch}}}}}
+---
+"""
+
+
+@pytest.mark.parametrize(
+    ("files", "is_error"),
+    [
+        ({"x.yaml": app("x", "gone")}, True),
+        ({"clusters/c/x.yaml": flux_source("main") + flux("x", "gone")}, True),
+        ({"clusters/c/x.yaml": flux("x", "gone"), "s.yaml": flux_source("next")}, False),
+        ({"x.yaml": app("x", "gone"), ".qoslint.yaml": "{}"}, False),
+        ({"x.yaml": app("x", "gone", source="targetRevision: v1")}, False),
+        ({"x.yaml": app("x", "envs/<name>")}, False),
+        ({"x.yaml": app("x", "lib/x"), ".gitmodules": '[submodule "l"]\npath = lib'}, False),
+        ({"examples/x.yaml": app("x", "gone")}, False),
+    ],
+)
+def test_missing_directory_is_an_error_only_if_certain(repository, files, is_error):
+    repository.write({**FLEET, ".qoslint.yaml": f'remotes: {{"{URL}": .}}', **files})
+    assert list_rules(repository) == (["QOS901"] if is_error else [])
+
+
+@slow
+@pytest.mark.parametrize(("revision", "errors"), [("main", ["QOS901"]), ("v1", [])])
+def test_failure_says_nothing_about_another_revision(repository, revision, errors):
+    application = app("a", "a", source=f"targetRevision: {revision}")
+    repository.write({"a/kustomization.yaml": BROKEN, "app.yaml": application})
+    assert list_rules(repository) == errors
+
+
+def test_renamed_repository_gets_a_working_remedy(history):
+    history.git("remote", "add", "origin", "https://git.example/renamed")
+    notices = history.repository.write(FLEET).check().notices
+    (config,) = (item.message.split("`")[1] for item in notices if "Git remote" in item.message)
+    assert list_pods(history.repository.write({".qoslint.yaml": config})) == SPLIT
+
+
+@slow
+def test_unused_kustomization_of_its_own_directory_is_not_a_cluster(repository):
+    files = {"clusters/east/all.yaml": flux("a", "a"), "b/ks.yaml": flux("b", "b")}
+    repository.write({**PODS, **files, "b/kustomization.yaml": "resources: [pod.yaml]"})
+    assert list_pods(repository) == {"east": "a", "not-deployed": "b"}
+
+
+@pytest.mark.parametrize(("directory", "errors"), [("old", []), ("a", ["QOS213"])])
+def test_unused_patch_is_not_validated(repository, directory, errors):
+    repository.write({**FLEET, f"{directory}/patch.yaml": pod("x").replace("image: i,", "")})
+    assert list_rules(repository) == errors
+
+
+@pytest.mark.parametrize(
+    ("name", "policy", "errors"),
+    [("a-${app}", "Never", []), ("a-${app}", "Always", ["QOS213"]), ("a b", "Never", ["QOS213"])],
+)
+def test_placeholder_in_job_name(repository, name, policy, errors):
+    spec = {"restartPolicy": policy, "containers": [{"name": "c", "image": "i"}]}
+    job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": name}}
+    repository.write({"job.yaml": json.dumps({**job, "spec": {"template": {"spec": spec}}})})
+    assert list_rules(repository) == errors
+
+
+@slow
+@pytest.mark.parametrize(
+    ("value", "line", "message"),
+    [("${a.b}", 6, "Write `$${`"), ("${A}:${TAG}", 1, "flux-system/a does not set TAG.")],
+)
+def test_substitution_failure_names_its_cause(repository, value, line, message):
+    files = {
+        "clusters/east/all.yaml": flux("a", "a", "postBuild: {substitute: {A: b}}"),
+        "a/pod.yaml": pod("a", spec=f"hostname: {value}"),
+    }
+    (finding,) = repository.write(files).check().findings
+    assert (finding.location.file, finding.location.span.start.line) == ("a/pod.yaml", line)
+    assert message in finding.message
+
+
+@slow
+def test_root_kustomization_is_named_after_its_file(repository):
+    (finding,) = repository.write({"kustomization.yaml": BROKEN}).check().findings
+    assert finding.message.startswith("kustomization.yaml is not rendered")
+
+
+def test_chart_of_another_deployer_is_listed_as_unchecked(repository):
+    text = "apiVersion: application.giantswarm.io/v1alpha1\nkind: App\nmetadata: {name: web}\n"
+    (group,) = repository.write({"app.yaml": text}).check().coverage.unchecked
+    assert group.names == ("App default/web",)

@@ -53,7 +53,7 @@ _MAX_CHARACTERS = 50_000_000
 
 
 _CLUSTERS_ADVICE = (
-    "commit the cluster Secrets, or set `labels` under `clusters` in the configuration"
+    "commit the cluster Secrets, or configure `labels` and `annotations` under `clusters`"
 )
 _ASSUMED_CLUSTER = f"The cluster is a placeholder; {_CLUSTERS_ADVICE}"
 _NAME_FIELDS = ("name", "namespace", "releaseName", "namePrefix", "nameSuffix")

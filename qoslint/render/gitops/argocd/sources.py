@@ -573,7 +573,10 @@ def _locate_source(source: ApplicationSource, context: ArgoContext) -> tuple[str
         source.reject(f"path '{path}' is empty or outside the repository", "path")
     directory = join_under_root(root, relative_path) or ""
     if not context.repository.is_directory(directory):
-        source.reject(f"directory '{path}' does not exist", "path")
+        missing = source.build_unresolved(f"directory '{path}' does not exist", "path")
+        is_exact = not (source.application.object.caveat or PLACEHOLDER_VALUE.search(path))
+        is_error = is_exact and context.repository.is_certainly_missing(url, directory)
+        raise UnresolvedTargetError(missing._replace(is_error=is_error))
     return root, directory
 
 

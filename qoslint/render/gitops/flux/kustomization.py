@@ -29,7 +29,11 @@ from qoslint.render.gitops.flux.references import (
 )
 from qoslint.render.gitops.flux.substitution import is_variable_name
 from qoslint.render.gitops.objects import GitOpsObject
-from qoslint.render.gitops.repository import ReferencedPath, find_patch_origins
+from qoslint.render.gitops.repository import (
+    ReferencedPath,
+    UnresolvedTargetError,
+    find_patch_origins,
+)
 from qoslint.render.kustomize.inputs import collect_build_inputs
 from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
 from qoslint.render.records import Overlay
@@ -96,8 +100,15 @@ def resolve_kustomization(
     directory = artifacts.resolve_source_path(source_ref, path, obj, context, "spec", "sourceRef")
     if "${" in path:
         reject_object(obj, f"path '{path}' contains a variable that is not in Git", "spec", "path")
+    source = find_source(source_ref, obj, context.objects)
     if not context.repository.is_directory(directory):
-        reject_object(obj, f"directory '{path}' does not exist", "spec", "path")
+        missing = obj.build_unresolved(f"directory '{path}' does not exist", "spec", "path")
+        # Other artifacts may contain generated directories.
+        if source and source.kind == "GitRepository" and not obj.caveat:
+            url = get_str(source.data, "spec", "url")
+            is_error = context.repository.is_certainly_missing(url, directory)
+            missing = missing._replace(is_error=is_error)
+        raise UnresolvedTargetError(missing)
     variables = _collect_variables(obj, spec, context)
     for reference in variables.missing:
         yield Notice(
@@ -111,7 +122,6 @@ def resolve_kustomization(
         if rules.is_ignored(file, context):
             message = f"the build needs '{file}', which {source_ref.title} ignores"
             reject_object(obj, message, "spec", "path")
-    source = find_source(source_ref, obj, context.objects)
     if source and get_field(source.data, "spec", "include"):
         obj = obj._replace(assumption=f"The files that {source.title} includes are missing")
     origins = find_patch_origins(obj, ("spec",), context.repository)

@@ -22,6 +22,11 @@ _ESCAPE_OR_EXPRESSION = re.compile(r"\$\$|\$\{")
 class SubstitutionError(Exception):
     """An expression that is invalid or exceeds a limit. The message has no final period."""
 
+    def __init__(self, message: str, excerpt: str = "") -> None:
+        """Store the start of the invalid expression, by which it can be found in a file."""
+        super().__init__(message)
+        self.excerpt = excerpt
+
 
 def is_variable_name(name: str) -> bool:
     """Return whether Flux accepts the name. One invalid name fails the Kustomization."""
@@ -129,7 +134,9 @@ class _Expander:
     def _build_error(self, index: int, reason: str) -> SubstitutionError:
         start = max(self._text.rfind("${", 0, index), index - 40)
         excerpt = self._text[start : index + 20].split("\n")[0]
-        return SubstitutionError(f"'{excerpt}' cannot be substituted: {reason}")
+        return SubstitutionError(
+            f"'{excerpt}' cannot be substituted: {reason}", self._text[start : index + 1]
+        )
 
     def _read_argument(
         self, index: int, stops: str, depth: int, *, escapes: bool = False

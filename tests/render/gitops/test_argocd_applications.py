@@ -310,7 +310,7 @@ def test_remote_chart_is_unresolved_unless_vendored(argo, application):
 
 def test_other_repository_is_reported_at_repo_url(argo, application):
     text = application("path: charts/web").replace("acme/deploy", "acme/other")
-    (unresolved,) = argo({**CHART, "app.yaml": text})
+    _, unresolved = argo({**CHART, "app.yaml": text})
     assert unresolved.remote
     assert unresolved.line == 10
     # Mapping a group maps every repository in it.
@@ -334,13 +334,14 @@ def test_only_matching_url_is_assumed_to_be_this_repository(argo, application):
     assert "'https://github.com/acme/deploy' is assumed to be this repository" in notice.message
     assert target.spec.directory == "charts/web"
     other = application("path: charts/web", name="b").replace("acme/deploy", "acme/fork")
-    resolutions = argo({**files, "other.yaml": other}, origins=())
+    first, second, *resolutions = argo({**files, "other.yaml": other}, origins=())
+    assert all("is not a Git remote" in item.message for item in (first, second))
     assert all(
         isinstance(resolution, UnresolvedTarget) and resolution.remote for resolution in resolutions
     )
     # In a fork, the repository name must match that of a remote.
     assert isinstance(argo(files, origins=("git@github.com:me/deploy.git",))[1], RenderTarget)
-    (unresolved,) = argo(files, origins=("git@github.com:me/elsewhere.git",))
+    _, unresolved = argo(files, origins=("git@github.com:me/elsewhere.git",))
     assert unresolved.remote
     other = application("path: charts/gone", name="b").replace("acme/deploy", "acme/fork")
     _, first, second = argo({**files, "other.yaml": other}, origins=())

@@ -156,7 +156,7 @@ def test_invalid_variable_name_is_rejected(flux, kustomization):
 
 def test_other_repository_is_reported_at_source_ref(flux, kustomization):
     text = kustomization("path: apps").replace("acme/deploy", "acme/other")
-    (unresolved,) = flux({**APPS, "sync.yaml": text})
+    _, unresolved = flux({**APPS, "sync.yaml": text})
     assert unresolved.remote
     assert unresolved.line == 7
     (target,) = flux(

@@ -67,7 +67,15 @@ def _parse_helm_error(prepared: PreparedChart, response: HelmResponse) -> Render
 def _has_quoted_value(message: str, prepared: PreparedChart) -> bool:
     """Return whether a message quotes a value, which may be secret and must not be cached."""
     values = iter_scalars(coalesce_values(prepared.tree, prepared.values))
-    return any(part in message for value in values for part in iter_secret_fragments(value))
+    quoted = {part for value in values for part in iter_secret_fragments(value) if part in message}
+    templates = b"\n".join(
+        content
+        for node in walk_charts(prepared.tree)
+        for name, content in node.files.items()
+        if name.startswith("templates/")
+    )
+    # Most messages name a values key, which the template spells out and so is no secret.
+    return any(part.encode() not in templates for part in quoted)
 
 
 def _locate_error(prepared: PreparedChart, text: str) -> tuple[FileLine, bytes]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Mapping, Sequence
+from functools import lru_cache
 from typing import TypeAlias
 
 from qoslint.core.fields import as_mapping
@@ -16,6 +17,9 @@ from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 
 HelmValues: TypeAlias = Mapping[str, object]
+
+# Releases share values files and chart defaults. The results must not be mutated.
+_load_values = lru_cache(maxsize=256)(load_yaml)
 
 
 def build_release_values(
@@ -52,7 +56,10 @@ def merge_layers(layers: Sequence[ValuesLayer]) -> dict[str, object]:
 
 def _parse_layer(layer: ValuesLayer) -> HelmValues:
     """Return a layer's values, or {} if it is empty. Raise RenderError if it is invalid."""
-    value = get_at_path(_parse_yaml(layer.text, layer), layer.path)
+    if layer.document and layer.document.text == layer.text:
+        value = get_at_path(layer.document.data, layer.path)
+    else:
+        value = get_at_path(_parse_yaml(layer.text, layer), layer.path)
     if isinstance(value, str):
         value = _parse_yaml(value, layer)
     if value is None:
@@ -77,7 +84,7 @@ def _parse_yaml(text: str, layer: ValuesLayer) -> object:
     if not text.strip():
         return None
     try:
-        return load_yaml(text)
+        return _load_values(text)
     except YamlError as error:
         line = layer.line + error.position.line - 1
         raise RenderError(f"cannot parse values: {error.message}", layer.file, line) from error
@@ -105,7 +112,7 @@ def coalesce_values(node: ChartTree, release_values: HelmValues) -> dict[str, ob
 def _load_chart_defaults(node: ChartTree) -> HelmValues:
     """Parse a chart's values.yaml. Return {} if it is invalid, since Helm reports that."""
     try:
-        value = load_yaml(node.files.get("values.yaml", b"").decode())
+        value = _load_values(node.files.get("values.yaml", b"").decode())
     except (YamlError, UnicodeDecodeError):
         return {}
     return value if isinstance(value, dict) else {}

@@ -163,6 +163,7 @@ def _get_remote_base(value: str) -> str:
     return scheme + separator + rest.partition("//")[0]
 
 
+@lru_cache(maxsize=4096)  # A base is visited for each of its overlays.
 def find_value_line(document: Document, field: FieldPath) -> int:
     """Return the line on which a field's value starts."""
     return locate_field(document, field, FieldPart.VALUE)[0].start.line

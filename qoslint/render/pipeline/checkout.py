@@ -17,12 +17,12 @@ from pathlib import Path
 from qoslint.core.errors import raise_if_disk_full
 from qoslint.core.fields import get_str
 from qoslint.core.scratch import ScratchDirectory
-from qoslint.render.errors import FileLine
+from qoslint.render.errors import FileLine, RenderError
 from qoslint.render.helm.charts import MAX_CHARTS, iter_available_dependencies
 from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.kustomize.inputs import BuildInputs, KustomizationLoader, collect_build_inputs
 from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
-from qoslint.render.records import ChartSpec, Overlay
+from qoslint.render.records import BuiltOverlay, ChartSpec, Overlay
 from qoslint.render.target import RenderTarget
 from qoslint.source.encoding import NotTextError, decode_text
 from qoslint.source.locations import find_field_line, locate_query
@@ -59,10 +59,12 @@ class Checkout:
         self._hashed_bytes = 0
         self._listings: dict[str, tuple[str, ...]] = {}
         self._truncated_listings: set[str] = set()
-        self._overlay_inputs: dict[str, BuildInputs] = {}
+        self._overlay_inputs: dict[tuple[str, str], BuildInputs] = {}
         self._kustomizations = KustomizationLoader(self.read_text)
         self._references: dict[str, tuple[RenderTarget, dict[str, FileLine]]] = {}
         """For each target id, the first reference to each remote source."""
+        self.builds: dict[str, BuiltOverlay | RenderError] = {}
+        """The result of each distinct Kustomize build of the copy."""
         self.has_changed_files = False
         """Whether any file changed between being hashed and being copied."""
 
@@ -173,13 +175,12 @@ class Checkout:
 
     def find_inputs(self, overlay: Overlay) -> BuildInputs:
         """Return the inputs of a Kustomize build, without running or copying anything."""
-        if overlay.additions:
-            return collect_build_inputs(overlay.directory, self._kustomizations, overlay.additions)
-        if overlay.directory not in self._overlay_inputs:
-            self._overlay_inputs[overlay.directory] = collect_build_inputs(
-                overlay.directory, self._kustomizations
+        key = overlay.directory, repr(overlay.additions)
+        if key not in self._overlay_inputs:
+            self._overlay_inputs[key] = collect_build_inputs(
+                overlay.directory, self._kustomizations, overlay.additions
             )
-        return self._overlay_inputs[overlay.directory]
+        return self._overlay_inputs[key]
 
     def find_reference(
         self, target: RenderTarget, location: FileLine, *, at_version: bool = False

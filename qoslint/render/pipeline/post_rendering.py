@@ -136,7 +136,7 @@ def _substitute_in_stream(text: str, target: RenderTarget) -> str:
 
 
 def _is_exempt(text: str) -> bool:
-    if "disabled" not in text:
+    if "disabled" not in text or "/substitute" not in text:
         return False
     try:
         return is_substitution_disabled(load_yaml(text))

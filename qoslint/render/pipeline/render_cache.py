@@ -151,12 +151,15 @@ _IDENTITY_FIELDS = frozenset({"apiVersion", "kind", "name", "namespace"})
 _DATA_FIELDS = ("data", "stringData", "binaryData")
 _CACHEABLE_REASONS: frozenset[object] = frozenset({None, UnreadReason.EMPTY, UnreadReason.NO_KIND})
 
+# Overlays of one base produce many identical documents.
+_load = lru_cache(maxsize=1024)(load_yaml)
+
 
 class _UncacheableError(Exception):
     """A text cannot be redacted safely."""
 
 
-def build_cache_entry(result: RenderResult) -> RenderOutput | None:
+def build_cache_entry(result: RenderResult, kind_filter: KindFilter) -> RenderOutput | None:
     """Return the redacted cache entry for a result, or None if it must not be cached.
 
     A result is not cached if it uses `valuesFrom`, was not fully parsed, repeats the value of a
@@ -174,7 +177,7 @@ def build_cache_entry(result: RenderResult) -> RenderOutput | None:
     redacted: list[Fields] = []
     try:
         texts = tuple(
-            RenderedText(name, _redact_text(content, parsed_file, redacted))
+            RenderedText(name, _redact_text(content, parsed_file, kind_filter, redacted))
             for (name, content), parsed_file in zip(
                 result.output.texts, result.parsed_files, strict=True
             )
@@ -234,13 +237,19 @@ def _iter_unread_reasons(result: RenderResult) -> Iterator[object]:
     return (parsed_file.reason for parsed_file in result.parsed_files)
 
 
-def _redact_text(content: str, parsed_file: ParsedFile, redacted: list[Fields]) -> str:
+def _redact_text(
+    content: str, parsed_file: ParsedFile, kind_filter: KindFilter, redacted: list[Fields]
+) -> str:
     """Redact a text, preserving document numbers. Append stripped objects to `redacted`."""
     parsed: Iterable[Document | SkippedDocument] = (*parsed_file.documents, *parsed_file.unparsed)
     by_number = {item.number: item for item in parsed}
     documents = []
     for number, piece in enumerate(split_documents(content)):
-        document = _redact_document(piece.text, by_number.get(number), redacted)
+        item = by_number.get(number)
+        text = (
+            strip_crd_schemas(piece.text) if _has_unused_schema(item, kind_filter) else piece.text
+        )
+        document = _redact_document(text, item, redacted)
         is_separated = number == 0 or document.startswith("---")
         documents.append(document if is_separated else f"---\n{document}")
     joined = "".join(documents)
@@ -249,16 +258,26 @@ def _redact_text(content: str, parsed_file: ParsedFile, redacted: list[Fields]) 
     return joined
 
 
+def _has_unused_schema(item: Document | SkippedDocument | None, kind_filter: KindFilter) -> bool:
+    """Return whether a document is a CRD whose schema, often most of a render, nothing reads."""
+    if not isinstance(item, Document):
+        return item is not None and item.kind == CRD_KIND
+    return (
+        get_kind(item.data) == CRD_KIND
+        and CRD_KIND not in kind_filter.parsed
+        and not item.notices
+        and "qoslint" not in item.text  # a suppression
+    )
+
+
 def _redact_document(
     content: str, item: Document | SkippedDocument | None, redacted: list[Fields]
 ) -> str:
     if item is None:  # not a Kubernetes object
         return "{}\n"
-    if isinstance(item, SkippedDocument) and item.kind == CRD_KIND:
-        content = strip_crd_schemas(content)
-    elif isinstance(item, SkippedDocument) and item.kind not in GITOPS_KINDS:
+    if isinstance(item, SkippedDocument) and item.kind not in (*GITOPS_KINDS, CRD_KIND):
         return f"kind: {item.kind}\n"
-    data = load_yaml(content)
+    data = item.data if isinstance(item, Document) and item.text == content else _load(content)
     data_objects = list(_iter_data_objects(data))
     if not data_objects:
         return content
@@ -319,7 +338,7 @@ def _iter_searchable_texts(texts: Iterable[RenderedText]) -> Iterator[str]:
     for _, content in texts:
         yield content
         for piece in split_documents(content):
-            yield "\n".join(iter_scalars(load_yaml(piece.text)))
+            yield "\n".join(iter_scalars(_load(piece.text)))
 
 
 def _iter_secret_values(data: Fields) -> Iterator[str]:

@@ -66,8 +66,15 @@ def _build_overlays(
         else:
             prepared.append(candidate)
     source_map = OverlaySourceMap(context.checkout, renderer, {})
-    outputs = map_parallel(lambda job: _try_build(job.overlay, renderer, context), prepared)
-    for job, output in zip(prepared, outputs, strict=True):
+    # Clusters often deploy the same directory, and differ only in their Flux variables.
+    builds = context.checkout.builds
+    keys = [repr(job.overlay._replace(addition_origins={})) for job in prepared]
+    new = {key: job for key, job in zip(keys, prepared, strict=True) if key not in builds}
+    outputs = map_parallel(lambda job: _try_build(job.overlay, renderer, context), new.values())
+    for key, job in zip(keys, prepared, strict=True):
+        if key not in builds:
+            builds[key] = next(outputs)
+        output = builds[key]
         if isinstance(output, RenderError):
             # The failure may be due to the omitted objects, so it proves nothing.
             errors = job.omission_errors or (output,)

@@ -51,6 +51,12 @@ def test_failure_that_quotes_value_is_not_cached(repository, run, quoted):
     assert b"no luck" not in cached
 
 
+def test_failure_that_names_a_values_key_is_cached(repository, run):
+    bad = '{{ required "resources.size is required" .Values.resources.size }}\n'
+    repository.write({**CHART, "charts/web/templates/bad.yaml": bad})
+    assert "resources.size is required" in str(_get_messages(assert_second_run_is_cached(run)))
+
+
 def test_failed_kustomization_is_retried_when_input_appears(repository, run):
     overlay = {"over/kustomization.yaml": "resources: [../base, more]\n"}
     repository.write({**OVERLAY, **overlay})

@@ -1,0 +1,49 @@
+"""Work that is not repeated for another target or run."""
+
+import pytest
+
+from tests.render.cache_helpers import CHART, OVERLAY, make_cached_runner
+
+pytestmark = pytest.mark.slow
+
+
+def test_clusters_with_different_variables_share_a_build(repository, tmp_path_factory):
+    def add_cluster(name, memory):
+        kustomization = f"""
+            apiVersion: kustomize.toolkit.fluxcd.io/v1
+            kind: Kustomization
+            metadata: {{name: apps, namespace: flux-system}}
+            spec:
+              path: base
+              sourceRef: {{kind: GitRepository, name: flux-system}}
+              postBuild: {{substitute: {{MEMORY: {memory}}}}}
+            """
+        repository.write({f"clusters/{name}/apps.yaml": kustomization})
+        return make_cached_runner(repository, tmp_path_factory.mktemp("cache"))()
+
+    pod = OVERLAY["base/pod.yaml"].replace("cpu: 100m", 'memory: "${MEMORY}"')
+    repository.write(OVERLAY | {"base/pod.yaml": pod})
+    first, started_for_one = add_cluster("dev", "512Mi")
+    second, started_for_two = add_cluster("prod", "512m")
+    assert started_for_two == started_for_one
+    assert "512m" not in str(first.report.findings)
+    assert "512m" in str(second.report.findings)
+
+
+def test_crd_schema_is_not_cached(repository, tmp_path_factory):
+    crd = """
+        apiVersion: apiextensions.k8s.io/v1
+        kind: CustomResourceDefinition
+        metadata: {name: widgets.example.org}
+        spec:
+          versions:
+            - schema:
+                openAPIV3Schema:
+                  description: The resources of a widget.
+        """
+    repository.write(CHART | {"charts/web/templates/crd.yaml": crd})
+    run = make_cached_runner(repository, tmp_path_factory.mktemp("cache"))
+    run()
+    cached = b"".join(file.read_bytes() for file in run.directory.iterdir())
+    assert b"widgets.example.org" in cached
+    assert b"of a widget" not in cached

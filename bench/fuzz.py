@@ -2,19 +2,30 @@
 
 import argparse
 import faulthandler
+import os
 import random
+import re
 import shutil
 import sys
 import tempfile
-import traceback
+from contextlib import chdir, redirect_stderr, redirect_stdout
 from pathlib import Path
 
-import qoslint
+from run import commit_files
+
+from qoslint.cli.main import run_command
 
 EXAMPLES = [
     Path(__file__).parents[1] / "examples" / name for name in ("gitops", "pressure", "shop")
 ]
 TIMEOUT_SECONDS = 120
+COMMANDS = [
+    *(f"check -o {name}" for name in ("text", "json", "sarif")),
+    *("check --since HEAD", "check --fix --dry-run", "diff", "pods -o wide", "facts", "clusters"),
+    *("rank --node m6i.large", "report -o ../report.html"),
+]
+# An unexpected exception in a command, or in one rule.
+FAILURE = re.compile(r"(Traceback \(most|QOS\d+ on [^\n]*: \w+(Error|Iteration):).*", re.DOTALL)
 VALUES = [
     *(
         "",
@@ -55,23 +66,26 @@ def mutate(text: str, rng: random.Random) -> str:
     return "\n".join(lines) + "\n"
 
 
-def check_mutation(source: Path, rng: random.Random, cache: str) -> str:
-    """Return a description of the failure, or "" if qoslint handles the mutation."""
-    with tempfile.TemporaryDirectory() as directory:
-        copy = shutil.copytree(source, Path(directory, "repo"), copy_function=shutil.copyfile)
-        file = rng.choice(sorted(path for path in copy.rglob("*") if path.is_file()))
-        file.write_text(mutate(file.read_text("utf-8", "replace"), rng), "utf-8")
-        try:
-            project = qoslint.load(copy, cache_dir=cache)
-            if failures := project.check().report.failed_checks:
-                return "\n".join(failures)
-            project.pods()
-            project.rank()
-        except qoslint.QoslintError:
-            pass
-        except Exception:
-            return traceback.format_exc()
-    return ""
+def copy_repository(source: Path, destination: Path) -> list[Path]:
+    """Commit a copy of `source` to a new Git repository, and return its files."""
+    ignore = shutil.ignore_patterns(".git")
+    shutil.copytree(source, destination, ignore=ignore, copy_function=shutil.copyfile)
+    files = sorted(path for path in destination.rglob("*") if path.is_file())
+    commit_files(destination)
+    return files
+
+
+def check_mutation(file: Path, rng: random.Random) -> str:
+    """Run a random command with `file` mutated. Return the failure, or "" if there is none."""
+    original, command = file.read_bytes(), rng.choice(COMMANDS)
+    file.write_text(mutate(original.decode(errors="replace"), rng), "utf-8")
+    with tempfile.TemporaryFile("w+", encoding="utf-8", errors="replace") as output:
+        with redirect_stdout(output), redirect_stderr(output):
+            run_command(command.split())
+        output.seek(0)
+        failure = FAILURE.search(output.read())
+    file.write_bytes(original)
+    return f"{file.name}, {command}:\n{failure[0]}" if failure else ""
 
 
 def main() -> int:
@@ -81,14 +95,19 @@ def main() -> int:
     parser.add_argument("--count", type=int, default=5000)
     options = parser.parse_args()
     failed = 0
-    with tempfile.TemporaryDirectory() as cache:
+    with tempfile.TemporaryDirectory() as root:
+        os.environ["QOSLINT_CACHE_DIR"] = f"{root}/cache"
+        copies = {Path(root, str(n)): source for n, source in enumerate(options.repositories)}
+        files = {copy: copy_repository(source, copy) for copy, source in copies.items()}
         for seed in range(options.seed, options.seed + options.count):
             faulthandler.dump_traceback_later(TIMEOUT_SECONDS, exit=True)
             rng = random.Random(seed)
-            source = rng.choice(options.repositories)
-            if failure := check_mutation(source, rng, cache):
+            copy = rng.choice(list(copies))
+            with chdir(copy):
+                failure = check_mutation(rng.choice(files[copy]), rng)
+            if failure:
                 failed += 1
-                print(f"seed {seed}, {source}:\n{failure}", flush=True)
+                print(f"seed {seed}, {copies[copy]}, {failure}", flush=True)
     print(f"{options.count} mutations, {failed} failures")
     return bool(failed)
 

@@ -69,6 +69,12 @@ def write_files(directory: Path, files: dict[str, str]) -> Path:
     return directory
 
 
+def commit_files(directory: Path) -> None:
+    git = ["git", "-c", "user.name=bench", "-c", "user.email=bench@example.org"]
+    for arguments in (["init", "-q"], ["add", "-A"], ["commit", "-qm", "base"]):
+        subprocess.run([*git, *arguments], cwd=directory, check=True)
+
+
 def bench_plain(root: Path, options: argparse.Namespace) -> Iterator[Row]:
     count = round(10_000 * options.scale)
     small, large = (
@@ -98,9 +104,7 @@ def bench_charts(root: Path, options: argparse.Namespace) -> Iterator[Row]:
 def bench_fleet(root: Path, options: argparse.Namespace) -> Iterator[Row]:
     count = round(100 * options.scale)
     fleet = write_files(root / "fleet", generate_fleet(10 * count, count))
-    git = ["git", "-c", "user.name=bench", "-c", "user.email=bench@example.org"]
-    for arguments in (["init", "-q"], ["add", "-A"], ["commit", "-qm", "fleet"]):
-        subprocess.run([*git, *arguments], cwd=fleet, check=True)
+    commit_files(fleet)
     cold, renderers = measure_check(fleet), measure_renderers(fleet)
     yield (
         f"Fleet of {10 * count:,} overlays and {count} charts, cold",

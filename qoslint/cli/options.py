@@ -254,7 +254,7 @@ _jobs_option = click.option(
     metavar="N",
     envvar="QOSLINT_JOBS",
     show_envvar=True,
-    help="Maximum number of parallel renders. Default: the number of cores, up to 8.",
+    help="Maximum number of parallel processes. Default: the number of cores, up to 8.",
 )
 RENDERER_OPTIONS = ("renderer", "cache_dir", "no_cache")
 PROJECT_OPTIONS = (

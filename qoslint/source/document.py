@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Container, Iterable, Iterator, Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from enum import StrEnum
-from functools import lru_cache
+from functools import lru_cache, partial
 from hashlib import sha256
 from itertools import filterfalse, islice
 from typing import NamedTuple, Protocol, TypeAlias
@@ -26,6 +25,7 @@ MAX_DOCUMENT_MARKERS = 250_000
 MIN_PARALLEL_CHARACTERS = 500_000
 """Less YAML than this is not worth starting worker processes for."""
 _MAX_CACHED_TEXTS = 50_000
+_MAX_SHARED_VALUES = 50_000
 
 
 class LocationQuery(NamedTuple):
@@ -232,7 +232,7 @@ def preload_documents(texts: Iterable[str], kinds: Container[str]) -> None:
     distinct = [chunks[0] for chunks in copies.values()]
     if sum(chunk.end - chunk.start for chunk in distinct) < MIN_PARALLEL_CHARACTERS:
         return
-    results = map_in_processes(_load_without_aliases, distinct)
+    results = map_in_processes(partial(_load_in_worker, table={}), distinct)
     for chunks, loaded in zip(copies.values(), results, strict=True):
         for chunk in chunks:
             chunk.loaded = loaded
@@ -276,10 +276,30 @@ def _index_chunks(stream: str) -> tuple[_Chunk, ...]:
     )
 
 
-def _load_without_aliases(chunk: _Chunk) -> LoadResult | None:
-    with suppress(YamlError):
-        return loader.load_document(chunk.text, max_aliased=0)
-    return None
+def _load_in_worker(chunk: _Chunk, table: dict[object, object]) -> LoadResult | None:
+    try:
+        loaded = loader.load_document(chunk.text, max_aliased=0)
+    except YamlError:
+        return None
+    if len(table) > _MAX_SHARED_VALUES:
+        table.clear()
+    return loaded._replace(value=_share_value(loaded.value, table))
+
+
+def _share_value(value: object, table: dict[object, object]) -> object:
+    """Reuse the parts of a JSON value that `table` already has, such as labels and probes.
+
+    Collections are keyed by the identity of their items, because True, 1 and 1.0 are equal.
+    """
+    if type(value) is str or type(value) is int:
+        return table.setdefault(value, value)
+    if type(value) is dict:
+        entries = {key: _share_value(item, table) for key, item in value.items()}
+        return table.setdefault((dict, *entries, *map(id, entries.values())), entries)
+    if type(value) is list:
+        items = [_share_value(item, table) for item in value]
+        return table.setdefault((list, *map(id, items)), items)
+    return value
 
 
 def _parse_chunk(

@@ -240,18 +240,53 @@ def test_output_is_identical_for_any_number_of_jobs(repository, qoslint, tmp_pat
     assert len(outputs) == 1
 
 
-def test_since_is_identical_with_a_warm_cache_after_random_edits(repository, check):
-    rng = random.Random(1)
-    files = SOURCES | LAYOUTS["argo"]
+def edit_randomly(files, rng):
+    """Change an amount, a destination or a LimitRange's namespace, and move the lines of a file."""
+    amount = (r"\d+(Mi|m)\b", rng.choice(["32Mi", "128Mi", "900Mi", "64m"]))
+    destination = (r"(?<=destination: {name: )\w+", rng.choice(NAMES))
+    namespace = (r"(?<=limits, namespace: )\w+", rng.choice(["shop", "other"]))
+    pattern, value = rng.choice([amount, amount, amount, destination, namespace])
+    name = rng.choice([name for name, text in files.items() if re.search(pattern, text)])
+    files = files | {name: re.sub(pattern, value, files[name])}
+    shifted = rng.choice(sorted(files))
+    return files | {shifted: f"# This moves every line.\n{files[shifted]}"}
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_since_agrees_with_full_runs_after_random_edits(repository, check, qoslint_process, seed):
+    def run_uncached(*arguments):
+        # A new process has no results in memory either.
+        options = ("-o", "json", "--extend", "QOS108", "--no-cache", "--jobs=1")
+        return json.loads(qoslint_process("check", *options, *arguments).stdout)
+
+    def list_problems(report):
+        return {(item["rule"], name) for item in report["findings"] for name in item["clusters"]}
+
+    rng, files, introduced = random.Random(seed), SOURCES | LAYOUTS["argo"], set()
     repository.write(files).commit()
-    seen = {frozenset(list_findings(check("--since=HEAD")))}
-    editable = [name for name, text in files.items() if "Mi" in text]
-    for name in rng.sample(editable, len(editable)):
-        files[name] = re.sub(r"\d+Mi", f"{rng.randrange(100, 999)}Mi", files[name])
-        shifted = rng.choice(sorted(files))
-        files[shifted] = f"# This moves every line.\n{files[shifted]}"
+    base = check()
+    for _ in range(4):
+        files = edit_randomly(edit_randomly(files, rng), rng)
         repository.write(files)
-        warm = check("--since=HEAD")
-        assert warm == check("--since=HEAD", "--no-cache")
-        seen.add(frozenset(list_findings(warm)))
-    assert len(seen) > 1
+        since, full = check("--since=HEAD"), run_uncached()
+        assert since == run_uncached("--since=HEAD")
+        assert all(
+            item in full["findings"] or item["rule"] < "QOS100" for item in since["findings"]
+        )
+        new = list_problems(full) - list_problems(base)
+        assert new <= list_problems(since)
+        introduced |= new
+    assert introduced
+
+
+def test_since_renders_only_the_changed_target(repository, check):
+    repository.write(SOURCES | LAYOUTS["argo"]).commit()
+    check()
+    repository.write({"overlays/prod/limits.yaml": LIMITS.replace("256Mi", "1Gi")})
+    with mock.patch.object(
+        WorkList, "_render_by_kind", autospec=True, side_effect=WorkList._render_by_kind
+    ) as render:
+        check("--since=HEAD")
+    assert {item.directory for call in render.call_args_list for item in call.args[1]} == {
+        "overlays/prod"
+    }

@@ -1,8 +1,12 @@
 """Splitting, skipping and parsing of the documents in a source."""
 
+import sys
+
 import pytest
 
+from qoslint.core.parallel import limit_jobs
 from qoslint.core.span import Position, Span
+from qoslint.source import document
 from qoslint.source.document import (
     MAX_DOCUMENT_MARKERS,
     Document,
@@ -217,3 +221,24 @@ def test_long_names_are_truncated_in_messages():
     assert len(invalid.message) < 200
     (document,) = parse(f"{{{name}: 1, {name}: 2}}")
     assert len(document.notices[0].message) < 200
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="workers are forked only on Linux")
+def test_preloading_does_not_change_the_documents(monkeypatch):
+    bodies = (
+        "a: [{b: 1}, {b: 1}, {b: true}, {b: 1.0}, {b: '1'}, [b, 1], [0.0], [-0.0], [], {}]",
+        "a: [{b: 1, c: 2}, {c: 2, b: 1}, {b: 2, c: 1}]",
+        "a: 1\na: 2",
+        "a: &x [1]\nb: *x",
+        "a: [",
+        "a: " + "[" * 199 + "]" * 199,
+    )
+    text = "".join(f"---\nkind: Pod\n{body}\n" for body in bodies * 2) + "---\nkind: Service\n"
+    expected = repr(parse(text))
+    document._index_chunks.cache_clear()
+    monkeypatch.setattr(document, "MIN_PARALLEL_CHARACTERS", 0)
+    with limit_jobs(2):
+        document.preload_documents([text], KINDS)
+    assert repr(parse(text)) == expected
+    first, second, *_ = parse(text)[0].data["a"]
+    assert first is second

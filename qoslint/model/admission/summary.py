@@ -171,7 +171,10 @@ def get_pod_status(evaluated: EvaluatedWorkload) -> str:
     if evaluated.effective is None or evaluated.rejections:
         return UNKNOWN  # any rejection here is conditional
     classes = evaluated.effective.possible_classes
-    return str(classes[0]) if len(classes) == 1 else UNKNOWN
+    return classes[0].value if len(classes) == 1 else UNKNOWN
+
+
+_NO_SCORES: Mapping[str, tuple[ContainerScore, ...]] = {}
 
 
 def summarize_pods(clusters: Iterable[EvaluatedCluster]) -> Iterator[PodSummary]:
@@ -200,7 +203,9 @@ def _summarize_pod(evaluated: EvaluatedWorkload, evaluation: PodEvaluation | Non
         if effective and status == UNKNOWN
         else (),
         priority=effective.pod.priority if effective and status != REJECTED else None,
-        scores=_group_scores_by_node(evaluation) if evaluation else {},
+        scores=_group_scores_by_node(evaluation)
+        if evaluation and evaluation.kubelets
+        else _NO_SCORES,
     )
 
 

@@ -48,21 +48,13 @@ def find_pod_placeholders(pod_spec: object) -> Iterator[FieldPath]:
 
 
 def find_placeholders(value: object, path: FieldPath = ()) -> Iterator[FieldPath]:
-    """Yield the path of each string in `value` with a placeholder, prefixed by `path`.
-
-    Values shared through YAML aliases are visited once, to bound the work.
-    """
-    return _walk_placeholders(value, path, set())
-
-
-def _walk_placeholders(value: object, path: FieldPath, seen: set[int]) -> Iterator[FieldPath]:
+    """Yield the path of each string in `value` with a placeholder, prefixed by `path`."""
     if isinstance(value, str):
         if has_placeholder(value):
             yield path
-    elif isinstance(value, dict | list) and id(value) not in seen:
-        seen.add(id(value))
+    elif isinstance(value, dict | list):
         for key, item in value.items() if isinstance(value, dict) else enumerate(value):
-            yield from _walk_placeholders(item, (*path, key), seen)
+            yield from find_placeholders(item, (*path, key))
 
 
 def has_placeholder(text: str) -> bool:

@@ -33,16 +33,15 @@ def find_resource_blocks(obj: KubeObject, kind: WorkloadKind | None) -> Iterator
     are the blocks at or directly below a key that contains `resource`.
     """
     if kind is None or kind.is_opaque or kind.roles:
-        yield from _search_blocks(obj.data.get("spec"), ("spec",), set())
+        yield from _search_blocks(obj.data.get("spec"), ("spec",))
     else:
         for pattern in kind.resources:
             yield from (path for path, _ in match_path_pattern(obj.data, pattern))
 
 
-def _search_blocks(value: object, path: FieldPath, seen: set[int]) -> Iterator[FieldPath]:
-    if not isinstance(value, dict | list) or id(value) in seen:
+def _search_blocks(value: object, path: FieldPath) -> Iterator[FieldPath]:
+    if not isinstance(value, dict | list):
         return
-    seen.add(id(value))  # YAML aliases share values
     if any("resource" in str(key).lower() for key in path[-2:]) and any(
         name in as_mapping(as_mapping(value).get(field))
         for field in ("requests", "limits")
@@ -50,4 +49,4 @@ def _search_blocks(value: object, path: FieldPath, seen: set[int]) -> Iterator[F
     ):
         yield path
     for key, child in value.items() if isinstance(value, dict) else enumerate(value):
-        yield from _search_blocks(child, (*path, key), seen)
+        yield from _search_blocks(child, (*path, key))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import copy
 from collections.abc import Mapping, Sequence
 from functools import lru_cache
 from typing import TypeAlias
@@ -30,7 +29,7 @@ def build_release_values(
     Raises:
         RenderError: A layer or parameter is invalid. `directory` is the fallback location.
     """
-    release_values = copy.deepcopy(merge_layers(layers)) if parameters else merge_layers(layers)
+    release_values = {key: _expand_aliases(item) for key, item in merge_layers(layers).items()}
     for parameter in parameters:
         text = parameter.value
         text = strvals.escape_literal(text) if parameter.literal else strvals.escape_commas(text)
@@ -44,6 +43,13 @@ def build_release_values(
                 raise RenderError(message, layers[-1].file if layers else directory) from error
             raise RenderError(message, location.file, location.span.start.line) from error
     return release_values
+
+
+def _expand_aliases(value: object) -> object:
+    """Copy a value. Unlike after `deepcopy`, setting a field does not change its YAML aliases."""
+    if isinstance(value, dict):
+        return {key: _expand_aliases(item) for key, item in value.items()}
+    return [*map(_expand_aliases, value)] if isinstance(value, list) else value
 
 
 def merge_layers(layers: Sequence[ValuesLayer]) -> dict[str, object]:

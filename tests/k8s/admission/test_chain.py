@@ -2,9 +2,16 @@
 
 from __future__ import annotations
 
+import random
+
 import pytest
 
 from qoslint.k8s.admission.chain import admit_pod, get_admission_warnings
+from qoslint.k8s.admission.limit_ranges import (
+    decode_limit_range,
+    enforce_limit_ranges,
+    merge_constraints,
+)
 from qoslint.k8s.admission.scope import AdmissionScope, load_scope
 from qoslint.k8s.api.admission_outcome import (
     AdmissionCause,
@@ -278,3 +285,24 @@ def test_warns_about_fractional_bytes():
         'spec.containers[0].resources.limits[memory]: fractional byte value "400m" is invalid, '
         "must be an integer"
     )
+
+
+def test_merged_limit_ranges_admit_the_same_pods():
+    rng, features, results = random.Random(1), resolve_features("1.36"), set()
+
+    def draw():
+        return {"memory": rng.choice(["-1", "0", "1", "1100m", "1900m", "2", "3", "10P", "9Ei"])}
+
+    def draw_limit_range():
+        field = rng.choice(["min", "max", "maxLimitRequestRatio"])
+        item = {"type": rng.choice(["Pod", "Container"]), field: draw()}
+        return decode_limit_range({"spec": {"limits": [item]}})
+
+    for _ in range(1000):
+        pod = decode_pod_spec(make_pod_spec({"requests": draw(), "limits": draw()}))
+        ranges = draw_limit_range(), draw_limit_range()
+        merged = merge_constraints(ranges)
+        is_rejected = any(enforce_limit_ranges(pod, ranges, features))
+        assert any(enforce_limit_ranges(pod, merged, features)) is is_rejected
+        results.add((len(merged), is_rejected))
+    assert len(results) == 4

@@ -84,13 +84,11 @@ def _join_command(step: object) -> str:
 def _iter_definitions(text: str, *, is_embedded: bool = False) -> Iterator[tuple[str, Fields]]:
     documents = parse_valid_documents("", text) if "generate:" in text else ()
     pending = [("", document.data) for document in documents]
-    visited = set()  # YAML aliases repeat values.
+    parsed = set()  # YAML aliases can repeat a long text.
     while pending:
         name, value = pending.pop()
-        if id(value) in visited:
-            continue
-        visited.add(id(value))
-        if isinstance(value, str) and not is_embedded:
+        if isinstance(value, str) and not is_embedded and value not in parsed:
+            parsed.add(value)
             yield from _iter_definitions(value, is_embedded=True)
         elif isinstance(value, Mapping):
             if "generate" in value:

@@ -6,6 +6,8 @@ import re
 from collections.abc import Container, Iterator
 from typing import NamedTuple
 
+CRD_KIND = "CustomResourceDefinition"
+
 # YAML 1.1 has more line breaks than "\n". They are rare and slow to search for.
 _RARE_BREAKS = ("\r", "\x85", "\u2028", "\u2029")
 _BREAK = "[\n\r\x85\u2028\u2029]"
@@ -60,11 +62,13 @@ def is_skippable(text: str, kind: str, kinds: Container[str]) -> bool:
     """Return whether a document can be skipped without parsing.
 
     Its kind must be unambiguous, not in `kinds` and not a List, and its text must mention neither a
-    pod template nor `resources`.
+    pod template nor `resources`. A CRD may mention them, because its schema creates no pods.
     """
     if kind in kinds or kind.endswith("List"):
         return False
-    if all(fragment in text for fragment in _TEMPLATE_FIELDS) or _RESOURCES.search(text):
+    if kind != CRD_KIND and (
+        all(fragment in text for fragment in _TEMPLATE_FIELDS) or _RESOURCES.search(text)
+    ):
         return False
     return not (_NOT_PLAIN_BLOCK.search(text) or ("\\" in text and _ESCAPED_KEY.search(text)))
 

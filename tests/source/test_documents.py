@@ -242,3 +242,9 @@ def test_preloading_does_not_change_the_documents(monkeypatch):
     assert repr(parse(text)) == expected
     first, second, *_ = parse(text)[0].data["a"]
     assert first is second
+
+
+def test_crd_that_describes_pods_is_skipped():
+    body = "spec:\n  schema: {template: {containers: {resources: {}}}}\n"
+    documents = parse(f"kind: CustomResourceDefinition\n{body}---\nkind: Database\n{body}")
+    assert [type(item) for item in documents] == [SkippedDocument, Document]

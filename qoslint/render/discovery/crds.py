@@ -6,13 +6,13 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 
 from qoslint.render.discovery.graph import DeploymentGraph
-from qoslint.render.helm.capabilities import CRD_KIND, iter_crd_apis, strip_crd_schemas
+from qoslint.render.helm.capabilities import iter_crd_apis, strip_crd_schemas
 from qoslint.render.parsing import ParsedFile, get_kind
 from qoslint.render.records import ChartSpec
 from qoslint.render.target import RenderResult, RenderTarget
 from qoslint.source.document import Route, load_yaml
 from qoslint.source.loader import YamlError
-from qoslint.source.stream import split_documents
+from qoslint.source.stream import CRD_KIND, split_documents
 
 
 class CustomApis:

@@ -14,8 +14,6 @@ from qoslint.render.helm.semver import is_version_in_range
 from qoslint.render.records import ChartSpec
 from qoslint.source.document import load_yaml
 
-CRD_KIND = "CustomResourceDefinition"
-
 _CRD_SCHEMA = re.compile(r"^( ++)openAPIV3Schema:\n(?>(?:\1 .*+\n?|\n)*)", re.MULTILINE)
 _API_TEST = re.compile(rb'APIVersions\.Has\s+\(?"([\w-]++\.[\w.-]++/v\w+(?:/\w+)?)"')
 _API_GROUP = re.compile(rb'"([\w-]++\.[\w.-]++)/v\d')

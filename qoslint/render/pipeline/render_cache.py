@@ -19,7 +19,7 @@ from qoslint.core.findings import Notice, NoticeKind
 from qoslint.render.errors import RenderError
 from qoslint.render.gitops.argocd.clusters import SECRET_TYPE_LABEL
 from qoslint.render.gitops.objects import DATA_KINDS, GITOPS_KINDS
-from qoslint.render.helm.capabilities import CRD_KIND, list_builtin_apis, strip_crd_schemas
+from qoslint.render.helm.capabilities import list_builtin_apis, strip_crd_schemas
 from qoslint.render.parsing import KindFilter, ParsedFile, UnreadReason, get_kind
 from qoslint.render.pipeline.checkout import CopyLimitError
 from qoslint.render.pipeline.context import RenderContext
@@ -29,7 +29,7 @@ from qoslint.render.target import RenderedText, RenderOutput, RenderResult, Rend
 from qoslint.source.document import Document, RemoteDependency, SkippedDocument, load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.remote import RemoteSource
-from qoslint.source.stream import split_documents
+from qoslint.source.stream import CRD_KIND, split_documents
 
 _PACKAGE_ROOT = Path(__file__).parents[2]
 _HASHED_PACKAGES = ("core", "k8s", "render", "source")
@@ -159,7 +159,7 @@ class _UncacheableError(Exception):
     """A text cannot be redacted safely."""
 
 
-def build_cache_entry(result: RenderResult, kind_filter: KindFilter) -> RenderOutput | None:
+def build_cache_entry(result: RenderResult) -> RenderOutput | None:
     """Return the redacted cache entry for a result, or None if it must not be cached.
 
     A result is not cached if it uses `valuesFrom`, was not fully parsed, repeats the value of a
@@ -177,7 +177,7 @@ def build_cache_entry(result: RenderResult, kind_filter: KindFilter) -> RenderOu
     redacted: list[Fields] = []
     try:
         texts = tuple(
-            RenderedText(name, _redact_text(content, parsed_file, kind_filter, redacted))
+            RenderedText(name, _redact_text(content, parsed_file, redacted))
             for (name, content), parsed_file in zip(
                 result.output.texts, result.parsed_files, strict=True
             )
@@ -237,18 +237,15 @@ def _iter_unread_reasons(result: RenderResult) -> Iterator[object]:
     return (parsed_file.reason for parsed_file in result.parsed_files)
 
 
-def _redact_text(
-    content: str, parsed_file: ParsedFile, kind_filter: KindFilter, redacted: list[Fields]
-) -> str:
+def _redact_text(content: str, parsed_file: ParsedFile, redacted: list[Fields]) -> str:
     """Redact a text, preserving document numbers. Append stripped objects to `redacted`."""
     parsed: Iterable[Document | SkippedDocument] = (*parsed_file.documents, *parsed_file.unparsed)
     by_number = {item.number: item for item in parsed}
     documents = []
     for number, piece in enumerate(split_documents(content)):
         item = by_number.get(number)
-        text = (
-            strip_crd_schemas(piece.text) if _has_unused_schema(item, kind_filter) else piece.text
-        )
+        is_crd = isinstance(item, SkippedDocument) and item.kind == CRD_KIND
+        text = strip_crd_schemas(piece.text) if is_crd else piece.text
         document = _redact_document(text, item, redacted)
         is_separated = number == 0 or document.startswith("---")
         documents.append(document if is_separated else f"---\n{document}")
@@ -256,18 +253,6 @@ def _redact_text(
     if [piece.text for piece in split_documents(joined)] != documents:
         raise _UncacheableError
     return joined
-
-
-def _has_unused_schema(item: Document | SkippedDocument | None, kind_filter: KindFilter) -> bool:
-    """Return whether a document is a CRD whose schema, often most of a render, nothing reads."""
-    if not isinstance(item, Document):
-        return item is not None and item.kind == CRD_KIND
-    return (
-        get_kind(item.data) == CRD_KIND
-        and CRD_KIND not in kind_filter.parsed
-        and not item.notices
-        and "qoslint" not in item.text  # a suppression
-    )
 
 
 def _redact_document(

@@ -155,7 +155,7 @@ class RenderRunner:
         return results
 
     def _store(self, key: RenderKey, result: RenderResult) -> None:
-        entry = build_cache_entry(result, self.context.kind_filter)
+        entry = build_cache_entry(result)
         if entry is not None:
             data = encode_cache_entry(entry)
             self._entries[key] = decode_cache_entry(data)

@@ -22,7 +22,7 @@ from qoslint.source.stream import is_skippable, scan_kind, split_documents
 from qoslint.source.worktree import SkipReason
 
 MAX_DOCUMENT_MARKERS = 250_000
-MIN_PARALLEL_CHARACTERS = 500_000
+MIN_PARALLEL_CHARACTERS = 150_000
 """Less YAML than this is not worth starting worker processes for."""
 _MAX_CACHED_TEXTS = 50_000
 _MAX_SHARED_VALUES = 50_000

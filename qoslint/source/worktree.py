@@ -308,6 +308,7 @@ class WorkTree:
         self._stdin = stdin
         self._file_sizes = files
         self._links: dict[str, Symlink | None] = {}
+        self._resolved: dict[str, str | None] = {}
         self._directory_links: dict[str, dict[str, str]] = {}
         """For each walked directory, its links to directories and their resolved targets."""
         self._read_cache: dict[str, bytes | SkipReason] = {}
@@ -448,6 +449,11 @@ class WorkTree:
             mount = self._open_mount(source_id)
             real = mount.resolve(inner) if mount else None
             return None if real is None else f"{MOUNT_ROOT}/{source_id}/{real}".rstrip("/")
+        if path not in self._resolved:
+            self._resolved[path] = self._follow_links(path)
+        return self._resolved[path]
+
+    def _follow_links(self, path: str) -> str | None:
         pending = path.split("/")[::-1] if path else []
         if not {"", ".", ".."}.isdisjoint(pending):
             return None

@@ -20,7 +20,14 @@ from qoslint.render.kustomize.references import (
     is_kustomization,
 )
 from qoslint.render.parsing import ParsedFile, UnreadReason
-from qoslint.source.document import Document, InvalidDocument, Source, load_yaml, parse_documents
+from qoslint.source.document import (
+    Document,
+    InvalidDocument,
+    Source,
+    load_yaml,
+    parse_documents,
+    preload_documents,
+)
 from qoslint.source.encoding import NotTextError, decode_text
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import join_path
@@ -121,7 +128,10 @@ def read_layout(
     kustomizations = {}
     release_files = []
     test_inputs: set[str] = set()
-    for path in dict.fromkeys(candidates):
+    candidates = dict.fromkeys(candidates)
+    files = (path for path in candidates if posixpath.basename(path) in KUSTOMIZATION_FILE_NAMES)
+    preload_documents((_read_text(tree, path) or "" for path in files), KUSTOMIZATION_KINDS)
+    for path in candidates:
         directory, name = posixpath.split(path)
         if name == CHART_FILE:
             if chart := _read_chart_metadata(tree, path):

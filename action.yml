@@ -194,21 +194,37 @@ runs:
         echo "upload=$upload" >> "$GITHUB_OUTPUT"
         if [[ $SARIF == true ]]; then echo "sarif-file=$SCRATCH/qoslint.sarif" >> "$GITHUB_OUTPUT"; fi
 
+        # Pass on the options that `report` and `diff` share with `check`.
+        shared=() for_report=() for_diff=()
+        set -- "${common[@]}"
+        while [[ $# -gt 0 ]]; do
+          if [[ $1 == *=* || $1 == -[fj]?* ]]; then option=("$1"); else option=("${@:1:2}"); fi
+          case ${1%%=*} in
+            --config | --node | --kube-version | --exclude | -f* | --values | --set | --release-namespace \
+              | --renderer | -j* | --jobs | --cache-dir | --mirror) shared+=("${option[@]}") ;;
+            --no-cache) shared+=("$1") ;;
+            --context | --usage) for_report+=("${option[@]}") ;;
+            --allow-exec)
+              for_diff+=("$1")
+              # `report` has no --config-from, so it would run the commands that a change configures.
+              if [[ ! $SINCE && $ARGS != *--config-from* ]]; then for_report+=("$1"); fi
+              ;;
+          esac
+          shift
+        done
+
         if [[ $REPORT == true ]]; then
           echo "::stop-commands::$token"
-          if "$SCRATCH/venv/bin/qoslint" report --output "$SCRATCH/qoslint.html" ${CONFIG:+--config "$CONFIG"} -- "${paths[@]}"; then
+          if "$SCRATCH/venv/bin/qoslint" report --output "$SCRATCH/qoslint.html" "${shared[@]}" "${for_report[@]}" -- "${paths[@]}"; then
             echo "report-file=$SCRATCH/qoslint.html" >> "$GITHUB_OUTPUT"
           fi
           echo "::$token::"
         fi
 
         if [[ $SINCE && $SUMMARY == true ]]; then
-          within=()
-          for item in "${paths[@]}"; do within+=(--path "$item"); done
-          if [[ " ${common[*]} " == *" --allow-exec "* ]]; then within+=(--allow-exec); fi
-          if [[ $CONFIG ]]; then within+=(--config "$CONFIG"); fi
+          for item in "${paths[@]}"; do for_diff+=(--path "$item"); done
           echo "::stop-commands::$token"
-          "$SCRATCH/venv/bin/qoslint" diff --format markdown --config-from "$SINCE" "${within[@]}" -- "$SINCE" \
+          "$SCRATCH/venv/bin/qoslint" diff --format markdown --config-from "$SINCE" "${shared[@]}" "${for_diff[@]}" -- "$SINCE" \
             > "$SCRATCH/changes.md" || different=$?
           echo "::$token::"
           if [[ ${different:-0} -eq 0 ]]; then

@@ -429,3 +429,15 @@ def test_fetches_and_caches_unless_disabled(runner, workspace, enabled):
     assert ("cannot fetch" in " ".join(result.log.split())) is enabled
     assert list(result.caches) == ["actions/cache/restore", "actions/cache/save"] * enabled
     assert all(any(Path(step["path"]).glob("*.json")) for step in result.caches.values())
+
+
+def test_report_and_summary_use_the_input_options(runner, clone):
+    head = {"pod.yaml": POD % "300Mi", "new.yaml": GOOD.replace("web", "skipped-pod")}
+    create_pull_request(runner, clone, {"pod.yaml": GOOD}, head)
+    args = "--ignore QOS1 --exclude=new.yaml --no-cache --node m7g.large -j1"
+    result = runner.run(report="true", args=args)
+    assert not result.failed, result.log
+    page = Path(result.used["actions/upload-artifact"]["path"]).read_text("utf-8")
+    assert "m7g.large" in page
+    assert "shop/web" in result.summary.partition("<!-- qoslint diff -->")[2]
+    assert "skipped-pod" not in page + result.summary

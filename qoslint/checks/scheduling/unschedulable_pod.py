@@ -92,7 +92,7 @@ def _describe_next_shortage(shortage: NodeShortage, first: NodeShortage) -> str:
 def _describe_allocatable(shortage: NodeShortage) -> str:
     kubelet, excess = shortage.kubelet, shortage.excess
     qualifier = ""
-    if kubelet.node.approximate and excess.resource == MEMORY:
+    if kubelet.memory_margin and excess.resource == MEMORY:
         is_maximum = excess.allocatable == kubelet.max_allocatable[MEMORY].nanos
         qualifier = "at most " if is_maximum else "about "
     clause = f"node {kubelet.node.name} has {qualifier}{excess.allocatable_text} allocatable"

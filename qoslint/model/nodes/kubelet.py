@@ -28,6 +28,7 @@ from qoslint.k8s.kubelet.thresholds import (
     Threshold,
     parse_threshold_config,
 )
+from qoslint.model.nodes.presets import compute_uncertain_reservation
 from qoslint.model.nodes.profile import (
     INODES,
     MAX_PODS,
@@ -67,6 +68,12 @@ class Kubelet:
         return self.configuration.cgroups_per_qos and self.has_cgroups(pod)
 
     @property
+    def memory_margin(self) -> int:
+        """The bytes by which the allocatable memory of a real node may exceed the profile's."""
+        reserved = compute_uncertain_reservation(self.node, self.configuration.kube_reserved)
+        return self.node.max_memory_bytes - self.node.memory_bytes + reserved
+
+    @property
     def max_allocatable(self) -> ResourceList:
         """An upper bound on the allocatable resources of the profile's nodes.
 
@@ -76,8 +83,7 @@ class Kubelet:
         allocatable = self.resources.allocatable
         if allocatable is None:
             return NO_RESOURCES
-        extra_bytes = self.node.max_memory_bytes - self.node.memory_bytes
-        if not extra_bytes:
+        if not (extra_bytes := self.memory_margin):
             return allocatable.allocatable
         memory = allocatable.allocatable[MEMORY] + new_quantity(
             extra_bytes, QuantityFormat.BINARY_SI
@@ -95,9 +101,8 @@ class Kubelet:
         allocatable, kubepods = self.resources.allocatable, self.resources.kubepods
         if allocatable is None or kubepods is None or kubepods.memory_max is None:
             return None
-        extra_bytes = self.node.max_memory_bytes - self.node.memory_bytes
         reserve = allocatable.eviction_reserve.get(MEMORY, ZERO).value()
-        return max(0, kubepods.memory_max + extra_bytes - reserve)
+        return max(0, kubepods.memory_max + self.memory_margin - reserve)
 
     @property
     def memory_qos(self) -> MemoryQoSConfig | None:

@@ -17,6 +17,7 @@ from typing import Any, NamedTuple, TypeAlias
 
 from qoslint.core.package_data import find_data_dir
 from qoslint.core.schema import Json
+from qoslint.k8s.api.features import KubernetesVersion
 from qoslint.k8s.api.pod import CPU, MEMORY
 from qoslint.k8s.api.quantity import ZERO
 from qoslint.model.nodes.profile import ARCH_LABEL, INSTANCE_TYPE_LABEL, NodeProfile
@@ -234,6 +235,20 @@ def build_image_defaults(provider: str, node: NodeProfile) -> dict[str, Json]:
     if "pods" in load_provider(provider) and node.max_pods:
         machine = machine._replace(size=machine.size._replace(max_pods=node.max_pods))
     return _build_kubelet_fields(load_provider(provider), machine)
+
+
+def compute_uncertain_reservation(node: NodeProfile, kube_reserved: Mapping[str, str]) -> int:
+    """Return the bytes of `kube_reserved` that the profile's nodes may not really reserve.
+
+    Since 1.37, the GKE formula is only an upper bound. The real amount depends on the node image
+    and on the version that the pool was created with, neither of which a profile records.
+    """
+    if node.version < KubernetesVersion(1, 37):
+        return 0
+    machine = load_instance_types("gke").get(node.labels.get(INSTANCE_TYPE_LABEL, ""))
+    if machine and kube_reserved.get(MEMORY) == compute_gke_reserved(machine.size)[MEMORY]:
+        return int(kube_reserved[MEMORY].removesuffix("Mi")) << 20
+    return 0
 
 
 def _build_kubelet_fields(provider: ProviderData, machine: InstanceType) -> dict[str, Json]:

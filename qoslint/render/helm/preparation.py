@@ -26,6 +26,7 @@ from qoslint.render.helm.charts import (
     parse_dependencies,
     walk_charts,
 )
+from qoslint.render.helm.random_names import pin_random_names
 from qoslint.render.helm.semver import is_version_in_range
 from qoslint.render.helm.strvals import Int64
 from qoslint.render.records import ChartSpec, build_chart_remote
@@ -247,7 +248,9 @@ def is_copy_needed(prepared: PreparedChart) -> bool:
         prepared.missing_subcharts
         or (prepared.chart.skip_schema and _has_schema(prepared.tree))
         or any(
-            node.is_local_dependency or _has_external_schema(node)
+            node.is_local_dependency
+            or _has_external_schema(node)
+            or any(pin_random_names(name, text) != text for name, text in node.files.items())
             for node in walk_charts(prepared.tree)
         )
         or prepared.chart.skip_default_values
@@ -300,7 +303,8 @@ def _write_tree(
             _write_file(directory / name, re.sub(rb"(?m)^/?charts/.*", b"", content))
         elif name != _SCHEMA_FILE or (keep_schema and not _has_external_schema(node)):
             replacement = overrides.get(node.locate_file(name))
-            _write_file(directory / name, content if replacement is None else replacement.encode())
+            text = content if replacement is None else replacement.encode()
+            _write_file(directory / name, pin_random_names(name, text))
     # Aliases share the same files.
     unique = {(subchart.file, subchart.archive_path): subchart for subchart in node.subcharts}
     for index, subchart in enumerate(unique.values()):

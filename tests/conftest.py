@@ -14,6 +14,7 @@ from qoslint.api.plugin_loader import load_builtin_plugins
 from qoslint.api.project import Project
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
+from qoslint.source.git_metadata import CI_REVISION_VARIABLES
 
 settings.register_profile("untimed", deadline=None)
 settings.load_profile("untimed")
@@ -31,7 +32,7 @@ _CACHE_IDS = itertools.count()
 
 @pytest.fixture(autouse=True)
 def scrubbed_environment(monkeypatch, tmp_path_factory):
-    for name in _SCRUBBED_VARIABLES:
+    for name in (*_SCRUBBED_VARIABLES, *CI_REVISION_VARIABLES):
         monkeypatch.delenv(name, raising=False)
     # Without cached bytecode, every child process would compile the package again.
     monkeypatch.delenv("PYTHONDONTWRITEBYTECODE", raising=False)

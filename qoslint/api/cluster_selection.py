@@ -34,7 +34,7 @@ def is_route_needed(
     """Return whether a route may end in the selected cluster, or supply its context."""
     name = config.cluster.removesuffix(" (detected)")
     context = (*config.context_paths, *(path for spec in config.clusters for path in spec.context))
-    if is_under_any(context, route.file):
+    if route in graph.tentative or is_under_any(context, route.file):
         return True
     for spec in config.clusters:
         if spec.declared and spec.name == config.cluster:

@@ -117,6 +117,8 @@ class RenderTarget(NamedTuple):
     application: str = ""
     """The title of the Argo CD Application, if the target is one of its several sources."""
     source_number: int = 0
+    is_other_revision: bool = False
+    """Whether its Flux source follows a revision that the checked files do not represent."""
 
     @property
     def route(self) -> Route:

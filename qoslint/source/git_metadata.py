@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import re
 from contextlib import suppress
 from pathlib import Path
 
@@ -9,6 +11,16 @@ from qoslint.core.errors import UsageError
 from qoslint.source.worktree import UnreadableFileError, WorkTree
 
 _DEFAULT_HEAD = "refs/remotes/origin/HEAD"
+_MERGE_QUEUE_BRANCH = re.compile(r"^gh-readonly-queue/(.+)/pr-[^/]+$")
+CI_REVISION_VARIABLES = (
+    "GITHUB_BASE_REF",
+    "GITHUB_HEAD_REF",
+    "GITHUB_REF_NAME",
+    "CI_COMMIT_REF_NAME",
+    "CI_DEFAULT_BRANCH",
+    "CI_EXTERNAL_PULL_REQUEST_TARGET_BRANCH_NAME",
+    "CI_MERGE_REQUEST_TARGET_BRANCH_NAME",
+)
 
 
 def read_git_metadata(root: Path) -> dict[str, str]:
@@ -34,6 +46,15 @@ def list_head_branches(metadata: dict[str, str]) -> list[str]:
         for name, prefix in prefixes.items()
         if metadata[name].startswith(prefix)
     ]
+
+
+def list_ci_revisions() -> list[str]:
+    """Return the branches and tags that a GitHub or GitLab job builds or merges into.
+
+    The checkout of such a job is often detached, so Git does not name them.
+    """
+    names = filter(None, map(os.environ.get, CI_REVISION_VARIABLES))
+    return [_MERGE_QUEUE_BRANCH.sub(r"\1", name) for name in names]
 
 
 def _read(directory: Path, name: str) -> str:

@@ -89,7 +89,7 @@ def apply_failures(
     pinned = {(item.name, item.route) for item in batch.unresolved if item.is_other_revision}
     results = [
         downgrade_failures(result, ". It deploys another Git revision, which may differ")
-        if (result.target.name, result.target.route) in pinned
+        if result.target.is_other_revision or (result.target.name, result.target.route) in pinned
         else downgrade_failures(result)
         if result.target.id in possible_entries
         else result

@@ -38,7 +38,7 @@ from qoslint.render.pipeline.renderers import Renderers
 from qoslint.render.records import ArgoCluster, ChartSpec
 from qoslint.render.target import RenderResult, RenderTarget
 from qoslint.source.document import Document, Source, parse_documents
-from qoslint.source.git_metadata import list_head_branches, read_git_metadata
+from qoslint.source.git_metadata import list_ci_revisions, list_head_branches, read_git_metadata
 from qoslint.source.remote import MOUNT_ROOT
 from qoslint.source.worktree import WorkTree
 
@@ -184,7 +184,7 @@ class GitOpsResolver:
             remotes=self._options.remotes,
             list_mount=lambda source_id: self._checkout.list_files(f"{MOUNT_ROOT}/{source_id}"),
             origins=parse_remote_urls(git["config"]),
-            revisions=(*self._options.revisions, *list_head_branches(git)),
+            revisions=(*self._options.revisions, *list_head_branches(git), *list_ci_revisions()),
             argo_clusters=self._options.argo_clusters,
             find_plugin_commands=cache(lambda: find_plugin_commands(self.repository)),
             templates=GoTemplateEngine(

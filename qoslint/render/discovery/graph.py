@@ -11,12 +11,14 @@ import posixpath
 import re
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from itertools import chain
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
+from qoslint.render.discovery.environments import find_conflict, name_environments
 from qoslint.render.gitops.destinations import IN_CLUSTER, normalize_destination
 from qoslint.render.records import ArgoCluster, ChartSpec, Overlay
-from qoslint.render.target import RenderTarget, UnresolvedTarget
+from qoslint.render.target import RenderResult, RenderTarget, UnresolvedTarget
 from qoslint.source.document import Route
 from qoslint.source.paths import PathSet, is_under_any, iter_parents
 
@@ -55,6 +57,8 @@ class DeploymentGraph(NamedTuple):
     """Cluster names by normalized server URL."""
     named: PathSet = PathSet(frozenset())
     """The paths that the user named, except those that contain an entry point."""
+    tentative: frozenset[Route] = frozenset()
+    """The routes whose clusters are not known until all of them are rendered."""
 
     def find_clusters(self, route: Route) -> frozenset[str]:
         """Return the names of the clusters that a route ends in."""
@@ -83,11 +87,13 @@ def build_graph(
     failed_readers: Mapping[str, Sequence[RenderTarget]],
     registered: Iterable[ArgoCluster],
     paths: Iterable[str],
+    results: Iterable[RenderResult] = (),
 ) -> DeploymentGraph:
     """Assign each route of `targets` to clusters.
 
     `failed_readers` maps a file to the failed builds that would have read it. `registered` comes
-    from cluster Secrets, and `paths` from the command line and the configuration.
+    from cluster Secrets, and `paths` from the command line and the configuration. Conflicts
+    in `results` split `in-cluster` by environment.
     """
     entries: dict[Route, list[_Target]] = defaultdict(list)
     for target in targets:
@@ -106,7 +112,19 @@ def build_graph(
     bootstrapped, assumed = _find_flux_directories(active)
     flux = _name_flux_clusters({*bootstrapped, *assumed})
     homes = dict(_iter_home_clusters(active, flux, aliases.get(IN_CLUSTER, IN_CLUSTER)))
-    evidence = dict(reversed([*flux.values(), *homes.values()]))
+    local = [entry for entry, cluster in homes.items() if cluster.name == IN_CLUSTER]
+    environments = name_environments(
+        entry for entry in local if not all(target.destination for target in entries[entry])
+    )
+    clusters = {entry: [cluster] for entry, cluster in homes.items()}
+    if conflict := find_conflict(environments, results):
+        split = {
+            name: GraphCluster(name, f"{homes[entry].evidence}; environments differ in {conflict}")
+            for entry, name in reversed(environments.items())
+        }
+        clusters |= {entry: [*split.values()] for entry in local}
+        clusters |= {entry: [split[name]] for entry, name in environments.items()}
+    evidence = dict(reversed([*flux.values(), *chain.from_iterable(clusters.values())]))
     routes: dict[Route, frozenset[str]] = {}
 
     def add_entry(entry: Route, home: frozenset[str]) -> None:
@@ -119,8 +137,8 @@ def build_graph(
             else:
                 routes[target.route] = home
 
-    for entry, cluster in homes.items():
-        add_entry(entry, frozenset([cluster.name]))
+    for entry, group in clusters.items():
+        add_entry(entry, frozenset(cluster.name for cluster in group))
     while reached := [entry for entry, found in parents.items() if routes.keys() & found]:
         for entry in reached:
             add_entry(entry, frozenset(n for r in parents.pop(entry) for n in routes.get(r, ())))
@@ -135,6 +153,7 @@ def build_graph(
         {directory: flux[directory].name for directory in assumed},
         aliases,
         PathSet.from_paths(set(paths) - enclosing),
+        frozenset(route for route in routes if environments and IN_CLUSTER in routes[route]),
     )
 
 

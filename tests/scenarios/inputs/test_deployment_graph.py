@@ -655,6 +655,82 @@ def test_failure_says_nothing_about_another_revision(repository, revision, error
     assert list_rules(repository) == errors
 
 
+RELEASE_FROM_GIT = """\
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata: {name: web, namespace: flux-system}
+spec: {chart: {spec: {chart: ./chart, sourceRef: {kind: GitRepository, name: flux-system}}}}
+"""
+
+
+@slow
+@pytest.mark.parametrize(
+    ("deployer", "files"),
+    [(flux("a", "a"), {"a/kustomization.yaml": BROKEN}), (RELEASE_FROM_GIT, chart("{{ broken }}"))],
+    ids=["Kustomization", "HelmRelease"],
+)
+def test_flux_failure_is_an_error_only_on_its_branch(repository, monkeypatch, deployer, files):
+    repository.write({**files, "clusters/c/all.yaml": flux_source("develop") + deployer})
+    assert list_rules(repository) == []
+    monkeypatch.setenv("GITHUB_BASE_REF", "develop")
+    assert list_rules(repository) == ["QOS901"]
+
+
+@pytest.mark.parametrize(
+    ("variable", "value", "is_checked"),
+    [
+        ("GITHUB_BASE_REF", "env/dev", True),
+        ("GITHUB_REF_NAME", "env/dev", True),
+        ("GITHUB_REF_NAME", "gh-readonly-queue/env/dev/pr-7-0a1b", True),
+        ("GITHUB_REF_NAME", "7/merge", False),
+        ("CI_COMMIT_REF_NAME", "env/dev", True),
+        ("CI_MERGE_REQUEST_TARGET_BRANCH_NAME", "env/dev", True),
+    ],
+)
+def test_ci_names_the_checked_revision(repository, monkeypatch, variable, value, is_checked):
+    monkeypatch.setenv(variable, value)
+    files = {"a/pod.yaml": pod("a"), "app.yaml": app("a", "a", source="targetRevision: env/dev")}
+    assert len(repository.write(files).check().findings) == (0 if is_checked else 1)
+
+
+def environment_roots(pattern="root-{}.yaml", names=("dev", "prod"), memory="512Mi"):
+    files = {**PODS, "a/web.yaml": pod("web", "1Gi"), "b/web.yaml": pod("web", memory)}
+    for name, path in zip(names, "ab", strict=True):
+        files[pattern.format(name)] = app(f"root-{name}", f"apps/{name}")
+        files[f"apps/{name}/web.yaml"] = app(f"web-{name}", path)
+    return files
+
+
+@pytest.mark.parametrize("pattern", ["root-{}.yaml", "bootstrap/{}/root.yaml"])
+def test_conflicting_environments_are_separate_clusters(repository, pattern):
+    shared = {"infra.yaml": app("infra", "c"), "c/pod.yaml": pod("c", "1Gi")}
+    repository.write(environment_roots(pattern) | shared)
+    assert list_pods(repository) == {"dev": "a c web", "prod": "b c web"}
+    assert list_rules(repository) == []
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        environment_roots(memory="1Gi"),
+        environment_roots(names=("devices", "products")),
+        environment_roots() | {"b/web.yaml": pod("web").replace("shop", "other")},
+        environment_roots() | {".qoslint.yaml": "clusters: [{name: in-cluster}]"},
+        environment_roots() | {".qoslint.yaml": "clusters: [{name: x, destination: in-cluster}]"},
+    ],
+)
+def test_roots_share_a_cluster_unless_proven_otherwise(repository, files):
+    assert len(list_pods(repository.write(files))) == 1
+    assert list_rules(repository) == ["QOS203"]
+
+
+@slow
+def test_one_of_the_conflicting_environments_can_be_selected(history):
+    overlays = {f"{path}/kustomization.yaml": "resources: [pod.yaml, web.yaml]" for path in "ab"}
+    history.repository.write(environment_roots(memory="3Gi") | overlays)
+    assert [history.status("check", "--cluster", name) for name in ("dev", "prod")] == [0, 1]
+
+
 def test_renamed_repository_gets_a_working_remedy(history):
     history.git("remote", "add", "origin", "https://git.example/renamed")
     notices = history.repository.write(FLEET).check().notices

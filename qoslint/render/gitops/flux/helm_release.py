@@ -28,6 +28,7 @@ from qoslint.render.gitops.flux.references import (
     DataObject,
     FluxContext,
     FluxSourceRef,
+    check_source_revision,
     find_data_object,
     find_source,
     find_source_url,
@@ -291,10 +292,12 @@ def _resolve_target(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
         "test.filters",
     )
     field_path = chart_ref.field_path if chart_ref.owner is obj else ("spec",)
+    source = find_source(chart_ref.source, chart_ref.owner, context.objects)
     yield obj.build_target(release, *field_path)._replace(
         namespace=release.namespace,
         version_field=_find_version_field(chart_ref, context) if is_mounted(directory) else None,
         post_renderers=tuple(_iter_post_renderers(spec)),
+        is_other_revision=any(check_source_revision(source, context)),
         has_values_from=bool(spec.get("valuesFrom")),
     )
 

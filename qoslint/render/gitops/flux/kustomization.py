@@ -21,6 +21,7 @@ from qoslint.render.gitops.flux import artifacts
 from qoslint.render.gitops.flux.ignore import IgnoreRules, find_ignore_rules
 from qoslint.render.gitops.flux.references import (
     FluxContext,
+    check_source_revision,
     find_data_object,
     find_source,
     find_version_field,
@@ -132,6 +133,7 @@ def resolve_kustomization(
         version_field=find_version_field(source_ref, obj, context.objects)
         if is_mounted(directory)
         else None,
+        is_other_revision=any(check_source_revision(source, context)),
         all_variables_known=not variables.missing,
         use_variable_defaults=bool(variables.missing)
         and all(is_true(item, "optional") for item in variables.missing),

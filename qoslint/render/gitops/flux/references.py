@@ -19,10 +19,12 @@ from qoslint.render.gitops.repository import (
     ScanBudget,
     SourceRoots,
     UnresolvedTargetError,
+    report_revision_mismatch,
 )
 from qoslint.render.kustomize.inputs import KustomizationLoader
 from qoslint.render.remote.references import build_flux_source, find_flux_ref_field
 from qoslint.render.secrets import is_encrypted_value, read_data_entries
+from qoslint.render.target import UnresolvedTarget
 from qoslint.source.document import LocationQuery, RemoteDependency
 from qoslint.source.remote import RemoteSource, strip_credentials
 
@@ -104,6 +106,18 @@ def find_version_field(
     """Return the field that selects the revision of a source, if the object is found."""
     obj = find_source(source_ref, owner, objects)
     return obj.build_query("spec", "ref", find_flux_ref_field(obj.data)) if obj else None
+
+
+def check_source_revision(
+    source: GitOpsObject | None, context: FluxContext
+) -> Iterator[UnresolvedTarget]:
+    """Yield an unresolved target if `source` follows another revision of this repository."""
+    if source and source.kind == "GitRepository":
+        url, ref = get_str(source.data, "spec", "url"), get_field(source.data, "spec", "ref")
+        if context.sources.find_root(url) == "":
+            declared = (get_str(ref, key) for key in ("commit", "name", "semver", "tag", "branch"))
+            name = next(filter(None, declared), "")
+            yield from report_revision_mismatch(source, ("spec", "ref"), name, context.repository)
 
 
 def reject_object(

@@ -10,7 +10,7 @@ from qoslint.core.findings import Notice
 from qoslint.render.gitops.destinations import add_destination
 from qoslint.render.gitops.flux import artifacts, helm_release, kustomization
 from qoslint.render.gitops.flux.kustomization import KUSTOMIZATION_GROUP
-from qoslint.render.gitops.flux.references import SOURCE_GROUP, FluxContext
+from qoslint.render.gitops.flux.references import SOURCE_GROUP, FluxContext, check_source_revision
 from qoslint.render.gitops.flux.resource_set import (
     OPERATOR_GROUP,
     PROVIDER_KIND,
@@ -30,7 +30,6 @@ from qoslint.render.gitops.repository import (
     ScanBudget,
     UnresolvedTargetError,
     limit_targets,
-    report_revision_mismatch,
     resolve_source_roots,
 )
 from qoslint.render.kustomize.inputs import KustomizationLoader
@@ -116,16 +115,12 @@ def _check_git_repositories(
     objects: Sequence[GitOpsObject], context: FluxContext
 ) -> Iterator[TargetResolution]:
     for obj in objects:
-        url, ref = get_str(obj.data, "spec", "url"), get_field(obj.data, "spec", "ref")
+        url = get_str(obj.data, "spec", "url")
         if obj.kind == "GitRepository" and context.sources.find_root(url) == "":
             if get_field(obj.data, "spec", "include"):
                 message = "spec.include is not supported, so the included files are not checked"
                 yield add_destination(obj.build_unresolved(message, "spec", "include"), obj)
-            declared = (get_str(ref, key) for key in ("commit", "name", "semver", "tag", "branch"))
-            revision = next(filter(None, declared), "")
-            for item in report_revision_mismatch(
-                obj, ("spec", "ref"), revision, context.repository
-            ):
+            for item in check_source_revision(obj, context):
                 yield add_destination(item, obj)
 
 

@@ -49,7 +49,7 @@ def kill_run(root: Path, seed: int) -> str:
         with subprocess.Popen(rng.choice(COMMANDS), stdout=subprocess.DEVNULL) as process:
             while process.poll() is None and awaited not in list_children(process.pid):
                 time.sleep(0.01)
-            time.sleep(rng.expovariate(10))
+            time.sleep(rng.choice((0.01, 0.01, 0.5)) * rng.random())
             children = list_children(process.pid)
             process.kill()
         if process.returncode < 0:

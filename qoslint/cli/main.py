@@ -13,8 +13,8 @@ from importlib import import_module
 import click
 
 from qoslint import __version__
-from qoslint.cli.streams import print_stderr
-from qoslint.core.errors import QoslintError, UsageError, format_suggestion
+from qoslint.cli.streams import discard_unwritable_output, print_stderr
+from qoslint.core.errors import EXHAUSTION_MESSAGES, QoslintError, UsageError, format_suggestion
 
 _COMMANDS = (
     "check",
@@ -107,6 +107,7 @@ def main(*arguments: str) -> None:
     remove_abandoned_directories()
     status = run_command(arguments)
     signal.signal(signal.SIGINT, signal.SIG_DFL)  # no traceback during interpreter shutdown
+    discard_unwritable_output()
     gc.freeze()
     sys.exit(status)
 
@@ -123,8 +124,8 @@ def run_command(arguments: Sequence[str]) -> int:
     except QoslintError as error:
         print_stderr(f"qoslint: {error}")
         return 2
-    except Exception:
-        for line in _format_bug_report():
+    except Exception as error:
+        for line in _format_unexpected_error(error):
             print_stderr(line)
         return 2
     return status if isinstance(status, int) else 0
@@ -138,10 +139,13 @@ def _print_usage_error(error: click.ClickException) -> None:
         print_stderr(line)
 
 
-def _format_bug_report() -> Iterator[str]:
+def _format_unexpected_error(error: Exception) -> Iterator[str]:
     import platform
     import traceback
 
+    if isinstance(error, OSError) and error.errno in EXHAUSTION_MESSAGES:
+        yield f"qoslint: cannot continue: {error.strerror}"
+        return
     yield "qoslint: internal error; nothing was checked. Please report this bug:"
     yield f"qoslint {__version__}, Python {platform.python_version()}, {platform.platform()}"
     yield from traceback.format_exc().splitlines()

@@ -114,13 +114,12 @@ def write_output(text: str, file: str = "-") -> None:
         if sys.stdout is None:
             return  # stdout was closed at startup (`>&-`)
         try:
-            sys.stdout.buffer.write(content)
+            while content:  # With PYTHONUNBUFFERED, a write can be partial.
+                content = content[sys.stdout.buffer.write(content) :]
             sys.stdout.buffer.flush()
         except BrokenPipeError:
-            # The reader closed the pipe. Prevent the flush at exit from failing too.
-            os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+            pass  # The reader has seen enough, as in `| head`.
         except OSError as error:
-            os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
             raise UsageError(f"cannot write to standard output: {error.strerror}") from error
         return
     _write_atomically(file, content)

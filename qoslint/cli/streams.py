@@ -1,6 +1,7 @@
 """Writing to standard output and standard error."""
 
 import contextlib
+import os
 import shutil
 import sys
 import textwrap
@@ -23,3 +24,12 @@ def print_stderr(line: str) -> None:
         )
     with contextlib.suppress(OSError):
         click.echo(escape_ci_commands(text), err=True)
+
+
+def discard_unwritable_output() -> None:
+    """Drop what failed writes left buffered, or Python would replace the exit status with 120."""
+    for stream in filter(None, (sys.stdout, sys.stderr)):
+        try:
+            stream.flush()
+        except OSError:
+            os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())

@@ -16,7 +16,9 @@ from qoslint.source.worktree import MAX_FILE_BYTES, STDIN
 
 
 def read_stdin() -> bytes:
-    """Read standard input; raise UsageError if it exceeds the file size limit."""
+    """Read standard input; raise UsageError if it is closed or exceeds the file size limit."""
+    if sys.stdin is None:
+        raise UsageError("standard input is closed")
     content = sys.stdin.buffer.read(MAX_FILE_BYTES + 1)
     if len(content) > MAX_FILE_BYTES:
         raise UsageError(f"standard input is larger than {MAX_FILE_BYTES >> 20} MiB")

@@ -9,6 +9,17 @@ import difflib
 import errno
 from collections.abc import Iterable
 
+EXHAUSTION_MESSAGES = {
+    **dict.fromkeys(
+        (errno.ENOSPC, errno.EDQUOT),
+        "no space left for temporary files; free some space, or set TMPDIR or --cache-dir",
+    ),
+    errno.EFBIG: "a temporary file exceeds the file size limit; raise `ulimit -f`",
+    errno.EMFILE: "too many open files; raise `ulimit -n` or lower --jobs",
+    errno.EAGAIN: "too many processes; raise the process limit or lower --jobs",
+    errno.ENOMEM: "out of memory; lower --jobs",
+}
+
 _MAX_WORD_LENGTH = 64
 _MAX_CANDIDATES = 200
 _MIN_PART_LENGTH = 4
@@ -34,12 +45,10 @@ class ResourceError(QoslintError):
     """A failure of the machine, such as a full disk, after which no result can be trusted."""
 
 
-def raise_if_disk_full(error: BaseException | None) -> None:
-    """Raise ResourceError if `error` is due to a full disk or quota."""
-    if isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT):
-        raise ResourceError(
-            "no space left for temporary files; free some space, or set TMPDIR or --cache-dir"
-        ) from error
+def raise_if_exhausted(error: BaseException | None) -> None:
+    """Raise ResourceError if `error` is due to a full disk or another limit of the machine."""
+    if isinstance(error, OSError) and error.errno in EXHAUSTION_MESSAGES:
+        raise ResourceError(EXHAUSTION_MESSAGES[error.errno]) from error
 
 
 def find_closest_match(word: str, known: Iterable[str]) -> str | None:

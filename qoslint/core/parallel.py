@@ -7,6 +7,7 @@ import os
 import signal
 import sys
 import threading
+import warnings
 from collections.abc import Callable, Collection, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
@@ -66,12 +67,24 @@ def map_in_processes(function: Callable[[_Item], _Result], items: Sequence[_Item
     Workers inherit `function` and `items`, so only the results are pickled. Side effects are lost.
 
     Raises:
-        ResourceError: A worker was killed.
+        ResourceError: A worker was killed or raised an exception.
     """
     if has_worker_processes() and len(items) > 1:
         with suppress(OSError):  # A container may limit the number of processes.
             return _run_workers(function, items)
     return [*map(function, items)]
+
+
+@contextmanager
+def _prepare_fork() -> Iterator[None]:
+    """Block SIGINT, which a worker inherits, so that only its parent handles Ctrl-C."""
+    previous = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
+    try:
+        # Python 3.12 warns about the progress thread, but workers use none of its locks.
+        with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
+            yield
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, previous)
 
 
 def _run_workers(function: Callable[[_Item], _Result], items: Sequence[_Item]) -> list[_Result]:
@@ -89,23 +102,24 @@ def _run_workers(function: Callable[[_Item], _Result], items: Sequence[_Item]) -
     batches: dict[int, list[_Result]] = {}
 
     def work(writer: connection.Connection, assigned: range) -> None:
-        signal.signal(signal.SIGINT, signal.SIG_IGN)
-        for reader in pending:
-            reader.close()
-        with suppress(BrokenPipeError):
+        try:
+            for reader in pending:
+                reader.close()
             for start in assigned:
                 writer.send([*map(function, items[start : start + size])])
-        os._exit(0)  # Flushing stderr could wait for a lock that the progress thread held.
+        finally:
+            # Even after an exception: using stderr could wait for a lock of the progress thread.
+            os._exit(0)
 
     with ExitStack() as stack:
         for number in range(workers):
             reader, writer = connection.Pipe(duplex=False)
             pending[stack.enter_context(reader)] = starts[number::workers]
             process = get_context("fork").Process(target=work, args=(writer, pending[reader]))
-            with writer:
+            with writer, _prepare_fork():
                 process.start()
-            stack.callback(process.join)
-            stack.callback(process.kill)
+                stack.callback(process.join)
+                stack.callback(process.kill)
         while active := [reader for reader, assigned in pending.items() if assigned]:
             ready = connection.wait(active)
             for reader in filter(ready.__contains__, active):

@@ -22,7 +22,7 @@ from enum import StrEnum
 from pathlib import Path
 from typing import IO, NamedTuple
 
-from qoslint.core.errors import ResourceError, raise_if_disk_full
+from qoslint.core.errors import EXHAUSTION_MESSAGES, ResourceError
 from qoslint.core.scratch import ScratchDirectory
 
 MIB = 1 << 20
@@ -31,7 +31,10 @@ _DEAD_PROXY = "http://127.0.0.1:9"
 """A closed port, so that network requests fail immediately."""
 
 _OUT_OF_MEMORY_MARKERS = (b"out of memory", b"MemoryError", b"cannot allocate", b"malloc failed")
-_KILL_SIGNALS = frozenset({signal.SIGKILL, signal.SIGTERM})
+_KILL_SIGNALS = frozenset(
+    {signal.SIGKILL, signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGQUIT}
+)
+"""Signals that come from outside. A crash, in contrast, may be caused by the input."""
 _HAS_MEMFD = hasattr(os, "memfd_create")
 
 
@@ -105,7 +108,7 @@ class RunningProcess:
         """Wait for the process, kill its remaining children and return the result.
 
         Raises:
-            ResourceError: Something else killed the process, or the disk is full.
+            ResourceError: Something else killed the process, or its output may be truncated.
         """
         if self._result is None:
             self._result = self._collect_result()
@@ -126,14 +129,18 @@ class RunningProcess:
         if exceeded is not None:
             # Helm ignores write errors and exits with 0.
             return result._replace(status=result.status or 1, exceeded=exceeded)
-        if -result.status in _KILL_SIGNALS:
+        # The Go runtime handles SIGQUIT by printing its stacks and exiting with 2.
+        number = signal.SIGQUIT if stderr.startswith(b"SIGQUIT: quit\n") else -result.status
+        if number in _KILL_SIGNALS:
             raise ResourceError(
-                f"a child process was killed by {signal.Signals(-result.status).name}; "
+                f"a child process was killed by {signal.Signals(number).name}; "
                 "check that the machine has enough memory, and try again"
             )
+        if {len(stdout), len(stderr)} & {*resource.getrlimit(resource.RLIMIT_FSIZE)}:
+            raise ResourceError(EXHAUSTION_MESSAGES[errno.EFBIG])
         may_be_truncated = not _HAS_MEMFD or b"no space left" in stderr.lower()
         if may_be_truncated and shutil.disk_usage(tempfile.gettempdir()).free < MIB:
-            raise_if_disk_full(OSError(errno.ENOSPC, ""))
+            raise ResourceError(EXHAUSTION_MESSAGES[errno.ENOSPC])
         return result
 
 

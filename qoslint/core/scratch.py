@@ -14,7 +14,7 @@ import weakref
 from contextlib import suppress
 from pathlib import Path
 
-from qoslint.core.errors import ResourceError, raise_if_disk_full
+from qoslint.core.errors import ResourceError, raise_if_exhausted
 
 SHARED_MEMORY = Path("/dev/shm")
 _PREFIX = "qoslint-run-"
@@ -31,7 +31,7 @@ class ScratchDirectory:
             run = _RUN_DIRECTORIES[key] = _RUN_DIRECTORIES.get(key) or _RunDirectory(key[1])
             self.path = Path(tempfile.mkdtemp(dir=run.path))
         except OSError as error:
-            raise_if_disk_full(error)
+            raise_if_exhausted(error)
             raise ResourceError(f"cannot create a temporary directory: {error}") from error
         self._finalizer = weakref.finalize(self, run.remove, self.path)
 
@@ -42,7 +42,7 @@ class ScratchDirectory:
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         """Remove the directory. Raise ResourceError if the block failed on a full disk."""
         self._finalizer()
-        raise_if_disk_full(error)
+        raise_if_exhausted(error)
 
 
 class _RunDirectory:

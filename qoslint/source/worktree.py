@@ -18,7 +18,7 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import NamedTuple
 
-from qoslint.core.errors import UsageError
+from qoslint.core.errors import UsageError, raise_if_exhausted
 from qoslint.source.remote import MOUNT_ROOT, split_mount
 
 GIT_DIRECTORY = ".git"
@@ -528,6 +528,7 @@ class WorkTree:
             parent = self._get_directory_handle(directory)  # this reference keeps it open
             descriptor = os.open(name, _FILE_FLAGS, dir_fd=parent.descriptor)
         except (OSError, ValueError) as error:
+            raise_if_exhausted(error)
             raise UnreadableFileError(path, SkipReason.UNREADABLE) from error
         status = os.fstat(descriptor)
         if not stat.S_ISREG(status.st_mode):

@@ -56,6 +56,24 @@ class TestProcesses:
             map_in_processes(work, [0, 1])
         assert not multiprocessing.active_children()
 
+    def test_failing_worker_does_not_use_stderr(self, capfd):
+        with limit_jobs(2), pytest.raises(ResourceError, match="worker process died"):
+            map_in_processes(mock.Mock(side_effect=MemoryError), "ab")
+        assert capfd.readouterr().err == ""
+
+    def test_only_the_parent_receives_ctrl_c(self):
+        with limit_jobs(2):
+            assert map_in_processes(signal.raise_signal, [signal.SIGINT] * 2) == [None, None]
+        assert signal.SIGINT not in signal.pthread_sigmask(signal.SIG_BLOCK, ())
+
+    def test_progress_thread_causes_no_fork_warning(self, recwarn, request):
+        timer = threading.Timer(600, print)
+        timer.start()
+        request.addfinalizer(timer.cancel)
+        with limit_jobs(2):
+            assert map_in_processes(str.upper, "ab") == ["A", "B"]
+        assert not recwarn.list
+
     @pytest.mark.slow
     def test_workers_do_not_outlive_a_killed_parent(self):
         script = """

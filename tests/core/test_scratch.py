@@ -5,6 +5,7 @@ import os
 import select
 import subprocess
 import sys
+from unittest import mock
 
 import pytest
 
@@ -55,13 +56,42 @@ def test_full_disk_is_fatal(tmp_path, number):
     assert not list(tmp_path.iterdir())
 
 
-@pytest.mark.parametrize("name", ["KILL", "TERM"])
+@pytest.mark.parametrize("name", ["KILL", "TERM", "INT", "HUP", "QUIT"])
 def test_killed_child_is_fatal(tmp_path, name):
+    # A background job inherits ignored signals.
+    reset = "" if name == "KILL" else f"signal(SIG{name}, SIG_DFL)"
+    code = f"from signal import *\n{reset}\nraise_signal(SIG{name})"
     with pytest.raises(ResourceError, match=f"killed by SIG{name}"):
-        run_process(["/bin/sh", "-c", f"kill -{name} $$"], cwd=tmp_path, environment={})
+        run_process([sys.executable, "-Sc", code], cwd=tmp_path, environment={})
 
 
 def test_truncated_output_fails_even_if_the_child_succeeds(tmp_path):
     command = ["/bin/sh", "-c", "trap '' XFSZ; echo 1234567890; exit 0"]
     result = run_process(command, cwd=tmp_path, environment={}, limits=ProcessLimits(output=5))
     assert (result.status, result.exceeded) == (1, ExceededLimit.OUTPUT)
+
+
+def test_go_program_that_handles_sigquit_is_fatal(tmp_path):
+    command = ["/bin/sh", "-c", "echo 'SIGQUIT: quit' >&2; exit 2"]
+    with pytest.raises(ResourceError, match="killed by SIGQUIT"):
+        run_process(command, cwd=tmp_path, environment={})
+
+
+@pytest.mark.parametrize("number", [errno.EAGAIN, errno.EMFILE, errno.ENOMEM])
+def test_lack_of_resources_for_a_child_is_fatal(tmp_path, number):
+    with (
+        mock.patch("subprocess.Popen", side_effect=OSError(number, "")),
+        pytest.raises(ResourceError, match="lower --jobs"),
+    ):
+        run_process(["/bin/sh"], cwd=tmp_path, environment={})
+
+
+def test_output_truncated_by_an_inherited_limit_is_fatal():
+    code = """
+import resource
+from qoslint.core.process import run_process
+resource.setrlimit(resource.RLIMIT_FSIZE, (500, 500))
+run_process(["/bin/sh", "-c", "trap '' XFSZ; printf %600s; exit 0"], cwd="/", environment={})
+"""
+    result = subprocess.run([sys.executable, "-Bc", code], capture_output=True, check=False)
+    assert b"ResourceError: a temporary file exceeds the file size limit" in result.stderr

@@ -7,7 +7,7 @@ import os
 import sys
 from pathlib import Path
 
-from qoslint.core.errors import raise_if_disk_full
+from qoslint.core.errors import raise_if_exhausted
 from qoslint.core.process import MIB, ProcessLimits, run_process
 from qoslint.core.progress import stage
 from qoslint.core.scratch import ScratchDirectory
@@ -50,6 +50,6 @@ def install_renderer(package: RendererPackage, options: FetchOptions) -> str:
             os.utime(program)  # Pruning takes this for the time of the last use.
             program.replace(package.locate(directory))
     except OSError as error:
-        raise_if_disk_full(error)
+        raise_if_exhausted(error)
         return str(error)
     return ""

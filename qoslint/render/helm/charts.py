@@ -15,6 +15,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import NamedTuple
 
+from qoslint.core.errors import raise_if_exhausted
 from qoslint.core.fields import as_list, as_mapping, get_str
 from qoslint.core.span import FieldPath
 from qoslint.render.errors import RenderError
@@ -59,6 +60,7 @@ def read_chart_directory(
     try:
         return _read_directory(checkout, directory, budget)
     except OSError as error:
+        raise_if_exhausted(error)
         message = f"cannot read chart: {error.strerror}"
         raise RenderError(message, posixpath.join(directory, "Chart.yaml")) from error
 

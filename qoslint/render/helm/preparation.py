@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
-from qoslint.core.errors import raise_if_disk_full
+from qoslint.core.errors import raise_if_exhausted
 from qoslint.core.fields import as_mapping
 from qoslint.core.findings import Notice
 from qoslint.core.scratch import ScratchDirectory
@@ -271,7 +271,7 @@ def copy_chart(
         try:
             _write_copy(prepared, directory, overrides, keep_schema)
         except OSError as error:
-            raise_if_disk_full(error)
+            raise_if_exhausted(error)
             # An archive can contain impossible paths: too long, or nested under a file.
             message = f"cannot copy chart {prepared.tree.name}: {error.strerror}"
             raise RenderError(message, prepared.tree.locate_file("Chart.yaml")[0]) from error

@@ -183,7 +183,8 @@ def _run_helm_template(
             stderr[max(f"\n{stderr}".find("\nError: "), 0) :]
             or f"Helm exited with status {result.status}"
         )
-        return HelmResponse({}, reason, seconds=elapsed, cacheable=result.status > 0)
+        # Any other status is a crash, which may not recur.
+        return HelmResponse({}, reason, seconds=elapsed, cacheable=result.status == 1)
     output = result.stdout.decode(errors="replace")
     return HelmResponse(split_by_template(output), seconds=elapsed)
 

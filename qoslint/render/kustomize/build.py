@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from qoslint.core.errors import raise_if_disk_full
+from qoslint.core.errors import raise_if_exhausted
 from qoslint.core.process import DEFAULT_LIMITS, ProcessLimits, ProcessResult
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.render.errors import RenderError
@@ -20,6 +20,7 @@ from qoslint.render.kustomize.documents import parse_valid_documents, read_check
 from qoslint.render.kustomize.helm_command import (
     ChartInflater,
     InflatedTemplate,
+    raise_if_shim_failed,
 )
 from qoslint.render.kustomize.inputs import (
     BuildInputs,
@@ -79,7 +80,7 @@ def _parse_build_error(
     )
     missing = _MISSING_FILE.search(stderr)
     message = f"'{missing[1]}' does not exist" if missing else stderr
-    cacheable = result.status > 0 and "no space left" not in stderr.lower()
+    cacheable = result.status == 1 and "no space left" not in stderr.lower()
     return RenderError(
         " ".join(message.split())[:_MAX_MESSAGE_LENGTH], *position, cacheable=cacheable
     )
@@ -302,10 +303,11 @@ def run_build(
             with inflater.serve(overlay.helm_command) as environment:
                 result = run_kustomize(renderer, arguments, wrapper, limits, environment)
         except OSError as error:
-            raise_if_disk_full(error)
+            raise_if_exhausted(error)
             file = find_kustomization_file(checkout, overlay.directory)
             raise RenderError(f"cannot run {renderer.command[0]}: {error}", file) from error
         if result.status != 0:
+            raise_if_shim_failed(result.stderr)
             failure = _parse_build_error(result, sandbox, overlay)
             failure.cacheable &= inflater.is_reproducible
             raise failure

@@ -8,6 +8,7 @@ passes `template` to a thread of this process, which is much faster than startin
 from __future__ import annotations
 
 import os
+import re
 from argparse import ArgumentParser, Namespace
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -15,6 +16,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import IO, NamedTuple, NoReturn
 
+from qoslint.core.errors import ResourceError, raise_if_exhausted
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.rendering import render_charts, strip_hooks
 from qoslint.render.records import ChartSpec, HelmCommand, HelmRenderer, ValuesLayer
@@ -27,7 +29,7 @@ case "$1 $2" in
   "version -c") echo v3.19.0 ;; # Kustomize before 5.8 passes -c and accepts only Helm 3.
   "version "*) echo v{version} ;;
   "template "*)
-    cd "$QOSLINT_HELM" && printf '%s\0' "$@" > arguments || exit 1
+    cd "$QOSLINT_HELM" && printf '%s\0' "$@" > arguments || exit 2
     echo > request
     read -r status < response
     if [ "$status" = 0 ]; then command -p cat output; else command -p cat output >&2; exit 1; fi
@@ -35,6 +37,8 @@ case "$1 $2" in
   *) echo "the chart is not vendored" >&2; exit 1 ;;
 esac
 """
+_SHIM_FAILURE = re.compile(rb"installed\?\): (signal: [\w ]+|exit status (?!1\b)\d+)\W*\Z")
+"""The end of Kustomize's error if the shim itself fails. Status 1 is an error in the chart."""
 
 
 class InflatedTemplate(NamedTuple):
@@ -51,6 +55,15 @@ def write_helm_command(directory: Path, renderer: HelmRenderer, kubernetes: str)
     script.write_text(_SCRIPT.format(version=renderer.version), "utf-8")
     script.chmod(0o700)
     return HelmCommand(script, renderer, kubernetes)
+
+
+def raise_if_shim_failed(stderr: bytes) -> None:
+    """Raise ResourceError if Kustomize reports that the shim was killed or could not write."""
+    if match := _SHIM_FAILURE.search(stderr):
+        raise ResourceError(
+            f"a child process of Kustomize failed ({match[1].decode()}); "
+            "check that the machine has enough memory and disk space, and try again"
+        )
 
 
 class ChartInflater:
@@ -95,6 +108,7 @@ class ChartInflater:
                 try:
                     status, text = b"0\n", self._inflate(command, _parse_arguments(options[1:-1]))
                 except (ValueError, OSError) as error:
+                    raise_if_exhausted(error)
                     status, text = b"1\n", f"{error}\n"
                 (self._directory / "output").write_text(text, "utf-8", "replace")
                 responses.write(status)

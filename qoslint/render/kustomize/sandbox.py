@@ -14,7 +14,7 @@ from pathlib import Path, PurePosixPath
 from types import MappingProxyType, TracebackType
 from uuid import uuid4
 
-from qoslint.core.errors import raise_if_disk_full
+from qoslint.core.errors import raise_if_exhausted
 from qoslint.core.fields import as_mapping
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.core.span import FieldPath
@@ -157,7 +157,7 @@ def _ignore_invalid_path() -> Iterator[None]:
     try:
         yield
     except (OSError, ValueError) as error:
-        raise_if_disk_full(error)
+        raise_if_exhausted(error)
 
 
 def _replace_in_field(value: object, field: FieldPath, old: str, new: str) -> object:

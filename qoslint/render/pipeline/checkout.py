@@ -14,7 +14,7 @@ from functools import cached_property
 from itertools import islice
 from pathlib import Path
 
-from qoslint.core.errors import raise_if_disk_full
+from qoslint.core.errors import raise_if_exhausted
 from qoslint.core.fields import get_str
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.render.errors import FileLine, RenderError
@@ -100,7 +100,7 @@ class Checkout:
                 copy.parent.mkdir(parents=True, exist_ok=True)
                 copy.write_bytes(content)
             except OSError as error:
-                raise_if_disk_full(error)
+                raise_if_exhausted(error)
                 # The path is too long, or a file became a directory during the run.
                 continue
             self._added[file] = True

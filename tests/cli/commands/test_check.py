@@ -228,18 +228,31 @@ def test_broken_pipe_is_not_an_error(repository):
     [
         ("> /dev/full", "qoslint: cannot write to standard output: No space left on device\n"),
         ("> /dev/full 2> /dev/full", ""),
+        ("--help > /dev/full", "qoslint: cannot continue: No space left on device\n"),
+        ("- <&-", "qoslint: standard input is closed\n"),
     ],
 )
-def test_full_stdout_is_reported_without_traceback(repository, redirection, expected_stderr):
+def test_unusable_stream_is_reported_without_traceback(repository, redirection, expected_stderr):
     repository.write({"a.yaml": CLEAN_POD})
     result = subprocess.run(
-        ["bash", "-c", f"{sys.executable} -m qoslint check . {redirection}"],
+        ["bash", "-c", f"PYTHONUNBUFFERED= {sys.executable} -m qoslint check . {redirection}"],
         cwd=repository.root,
         capture_output=True,
         encoding="utf-8",
         check=False,
     )
     assert (result.returncode, result.stderr) == (2, expected_stderr)
+
+
+@pytest.mark.slow
+def test_partial_write_to_unbuffered_stdout_is_reported(repository):
+    repository.write({"a.yaml": REJECTED_POD})
+    result = subprocess.run(
+        ["bash", "-c", f"ulimit -f 1; {sys.executable} -Bu -m qoslint check . -o sarif > out"],
+        cwd=repository.root, stderr=subprocess.PIPE, text=True, check=False,
+    )  # fmt: skip
+    assert result.returncode == 2
+    assert result.stderr == "qoslint: cannot write to standard output: File too large\n"
 
 
 def test_closed_stdout_preserves_exit_status(repository):

@@ -7,8 +7,10 @@ from pathlib import Path
 
 import pytest
 
+from qoslint.core.errors import ResourceError
 from qoslint.core.findings import FieldPart
 from qoslint.core.span import LineIndex, get_at_path
+from qoslint.render.errors import RenderError
 from qoslint.render.helm.renderers import find_helm_renderer
 from qoslint.render.kustomize.build import build_overlay
 from qoslint.render.kustomize.documents import parse_valid_documents
@@ -308,6 +310,26 @@ def test_controller_additions_map_to_gitops_object(repository, kubectl):
         "app/web.yaml: replicas: 1",
     ]
     assert all(location.exact for location in locations)
+
+
+@pytest.mark.parametrize(
+    ("script", "error"),
+    [("kill -KILL $$", ResourceError), ("exit 137", ResourceError), ("exit 1", RenderError)],
+)
+def test_killed_helm_shim_is_not_blamed_on_the_chart(kubectl, tmp_path, script, error):
+    command = write_helm_command(tmp_path, find_helm_renderer("auto", CHARTS), "1.36")
+    command.script.write_text(command.script.read_text().replace("echo > request", script))
+    with pytest.raises(error):
+        build_overlay(CHARTS, Overlay("prod", helm_command=command), kubectl)
+
+
+@pytest.mark.parametrize(("status", "cacheable"), [(1, True), (2, False)])
+def test_crash_is_not_cacheable(kubectl, tmp_path, status, cacheable):
+    (tmp_path / "kustomization.yaml").write_text("resources: []")
+    renderer = kubectl._replace(command=("/bin/sh", "-c", f"exit {status}"))
+    with pytest.raises(RenderError) as caught:
+        build_overlay(tmp_path, Overlay(""), renderer)
+    assert caught.value.cacheable is cacheable
 
 
 def test_inflated_chart_maps_to_values_templates_and_patches(kubectl, tmp_path):

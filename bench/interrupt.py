@@ -12,6 +12,7 @@ import sys
 import tempfile
 import time
 from collections import Counter
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
@@ -22,40 +23,43 @@ from run import commit_files, write_files
 
 CHECK = [sys.executable, "-m", "qoslint", "check", "--jobs=2", "--format=json", "--fail-on=never"]
 COMMANDS = [CHECK, [*CHECK, "--since=HEAD"]]
-CHILDREN = ["git", "helm", "kustomize", "worker"]
-KILLS_PER_ROUND = 10
+ROUND = ["git", *2 * ["parsing"], *2 * ["helm"], *2 * ["kustomize"], *3 * ["cache writes"]]
+"""The stages in which runs are killed. The order keeps the cache cold for the renderers."""
 
 
-def list_processes(root: Path) -> list[tuple[int, str]]:
-    """Return the parent's id and the name of each process whose TMPDIR is under `root`."""
-    found = []
+def iter_processes(root: Path) -> Iterator[Path]:
+    """Yield the /proc entry of each process whose TMPDIR is under `root`."""
     for process in Path("/proc").glob("[0-9]*"):
         with suppress(OSError):
             if f"TMPDIR={root}".encode() in (process / "environ").read_bytes():
-                name, fields = (process / "stat").read_text().partition("(")[2].rsplit(")", 1)
-                found.append((int(fields.split()[1]), "worker" if "python" in name else name))
-    return found
+                yield process
 
 
-def kill_run(root: Path, seed: int) -> str:
-    """Kill a run shortly after it starts a random kind of child. Return the children it had."""
-    rng = random.Random(seed)
+def iter_stages(pid: int, cache: Path, started: float) -> Iterator[str]:
+    """Yield what a run is doing, based on its children and the cache."""
+    with suppress(OSError):
+        for thread in Path(f"/proc/{pid}/task").iterdir():
+            children = (thread / "children").read_text().split()
+            names = [Path(f"/proc/{child}/comm").read_text().strip() for child in children]
+            yield from names
+            if sum("python" in name for name in names) > 1:  # One may be a renderer before exec.
+                yield "parsing"
+        if any(path.stat().st_mtime > started for path in (cache, *cache.iterdir())):
+            yield "cache writes"
 
-    def list_children(pid: int) -> set[str]:
-        return {name for parent, name in list_processes(root) if parent == pid}
 
-    while True:  # A run finishes if it does not need that child.
-        awaited = rng.choice(CHILDREN)
-        with subprocess.Popen(rng.choice(COMMANDS), stdout=subprocess.DEVNULL) as process:
-            while process.poll() is None and awaited not in list_children(process.pid):
-                time.sleep(0.01)
-            time.sleep(rng.choice((0.01, 0.01, 0.5)) * rng.random())
-            children = list_children(process.pid)
-            process.kill()
-        if process.returncode < 0:
-            return " and ".join(sorted(children)) or "no child"
-        if process.returncode:
-            sys.exit(f"a run that was not killed exited with {process.returncode}")
+def kill_run(cache: Path, stage: str) -> str:
+    """Kill a run at a random time soon after it reaches a stage. Return that stage."""
+    command = COMMANDS[1] if stage == "git" else random.choice(COMMANDS)
+    started = time.time()
+    with subprocess.Popen([*command, f"--cache-dir={cache}"], stdout=subprocess.DEVNULL) as run:
+        while run.poll() is None and stage not in iter_stages(run.pid, cache, started):
+            time.sleep(0.005)
+        time.sleep(10 ** random.uniform(-3, -0.5))
+        run.kill()
+    if run.returncode > 0:
+        sys.exit(f"a run that was not killed exited with {run.returncode}")
+    return stage if run.returncode else kill_run(cache, "parsing")  # Even a warm run parses.
 
 
 def create_repository(directory: Path) -> Path:
@@ -67,26 +71,26 @@ def create_repository(directory: Path) -> Path:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--kills", type=int, default=100, help="number of runs to kill")
-    seeds = range(parser.parse_args().kills)
+    parser.add_argument("--rounds", type=int, default=10, help=f"rounds of {len(ROUND)} kills")
+    options = parser.parse_args()
     kills: Counter[str] = Counter()
-    with tempfile.TemporaryDirectory() as name, ThreadPoolExecutor(2) as pool:
+    with tempfile.TemporaryDirectory() as name, ThreadPoolExecutor(3) as pool:
         root = Path(name).resolve()
         os.chdir(create_repository(root / "repository"))
         (root / "tmp").mkdir()
         os.environ["TMPDIR"] = str(root / "tmp")
         expected = [subprocess.check_output([*command, "--no-cache"]) for command in COMMANDS]
-        for start in seeds[::KILLS_PER_ROUND]:
-            # Each round starts with an empty cache, because a warm run starts no renderer.
-            os.environ["QOSLINT_CACHE_DIR"] = str(root / f"cache-{start}")
-            kills.update(pool.map(partial(kill_run, root), seeds[start:][:KILLS_PER_ROUND]))
-            if [*pool.map(subprocess.check_output, COMMANDS)] != expected:
+        for number in range(options.rounds):
+            cache = root / f"cache-{number}"  # With a warm cache, no renderer would start.
+            kills.update(pool.map(partial(kill_run, cache), ROUND))
+            commands = [[*command, f"--cache-dir={cache}"] for command in COMMANDS]
+            if [*pool.map(subprocess.check_output, commands)] != expected:
                 sys.exit(f"wrong result after {kills.total()} kills")
-            if remaining := [*list_processes(root), *(root / "tmp").iterdir()]:
+            if remaining := [*iter_processes(root), *(root / "tmp").iterdir()]:
                 sys.exit(f"remaining after {kills.total()} kills: {remaining}")
             print(f"{kills.total()} kills: correct results, nothing remains", flush=True)
-    for children, count in kills.most_common():
-        print(f"{count:4} killed with {children} running")
+    for stage, count in kills.most_common():
+        print(f"{count:4} killed after reaching {stage}")
 
 
 if __name__ == "__main__":

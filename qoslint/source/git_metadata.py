@@ -24,7 +24,7 @@ CI_REVISION_VARIABLES = (
 
 
 def read_git_metadata(root: Path) -> dict[str, str]:
-    """Return `config` and the local and remote `HEAD` by name; "" for a missing file.
+    """Return the config files and the local and remote `HEAD` by name; "" for a missing file.
 
     In a linked worktree or a submodule, `.git` is a file that names the Git directory. A commit
     cannot contain that file, so it is safe to follow.
@@ -35,7 +35,13 @@ def read_git_metadata(root: Path) -> dict[str, str]:
             private = root / link.removeprefix("gitdir:").strip()
     common = private / _read(private, "commondir").strip()
     shared = {name: _read(common, name) for name in ("config", _DEFAULT_HEAD)}
-    return {**shared, "HEAD": _read(private, "HEAD")}
+    return shared | {name: _read(private, name) for name in ("HEAD", "config.worktree")}
+
+
+def is_sparse_checkout(metadata: dict[str, str]) -> bool:
+    """Return whether the work tree may lack some committed files."""
+    config = metadata["config"] + metadata["config.worktree"]
+    return "sparsecheckout=true" in config.lower().replace(" ", "")
 
 
 def list_head_branches(metadata: dict[str, str]) -> list[str]:

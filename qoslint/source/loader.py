@@ -38,6 +38,7 @@ from qoslint.source.scalars import (
 
 ALIAS_NODES_PER_DOCUMENT = 10_000
 ALIAS_NODES_PER_RUN = 100_000
+_CHARACTERS_PER_NODE = 100
 
 
 class AliasBudget:
@@ -45,7 +46,8 @@ class AliasBudget:
 
     Aliases may add one node per character of input, plus 10,000 for a document and 100,000 for the
     run. Real repositories need about one per 100 characters. A per-document limit alone would not
-    stop many small alias bombs.
+    stop many small alias bombs. Every 100 characters of an aliased string count as another node, so
+    callers can walk or serialize a value without looking for aliases.
     """
 
     __slots__ = ("_left",)
@@ -255,11 +257,12 @@ class _DecodeError(Exception):
 class _Anchor:
     """An anchored value and its size. `nodes` is None until it has been fully read."""
 
-    __slots__ = ("height", "nodes", "value")
+    __slots__ = ("height", "nodes", "text_nodes", "value")
 
     def __init__(self, value: object) -> None:
         self.value = value
         self.nodes: int | None = None
+        self.text_nodes = 0
         self.height = 0
 
 
@@ -268,6 +271,7 @@ class _YamlDecoder:
 
     __slots__ = (
         "_aliased",
+        "_aliased_text",
         "_anchors",
         "_deepest",
         "_depth",
@@ -276,6 +280,7 @@ class _YamlDecoder:
         "_nodes",
         "_non_finite",
         "_text",
+        "_text_nodes",
         "_warnings",
     )
 
@@ -288,6 +293,9 @@ class _YamlDecoder:
         # Like goyaml's decodeCount, this includes the document node.
         self._nodes = 1
         self._aliased = 0
+        # The extra nodes for long strings, which goyaml does not count; see `AliasBudget`.
+        self._text_nodes = 0
+        self._aliased_text = 0
         self._depth = 0
         self._deepest = 0
         self._non_finite: int | None = None
@@ -309,7 +317,7 @@ class _YamlDecoder:
         end = next_event()
         self._check_limits(end)
         self._check_trailing_content(end)
-        return LoadResult(value, tuple(self._locate_warnings()), self._aliased)
+        return LoadResult(value, tuple(self._locate_warnings()), self._aliased + self._aliased_text)
 
     def _locate_warnings(self) -> Iterator[LoadWarning]:
         if self._warnings:
@@ -329,6 +337,7 @@ class _YamlDecoder:
     def _read_value(self, event: Event) -> object:
         self._nodes += 1
         if type(event) is ScalarEvent:
+            self._text_nodes += len(event.value) // _CHARACTERS_PER_NODE
             if event.ctag is None and event.anchor is None:
                 if event.style:
                     return event.value
@@ -351,10 +360,11 @@ class _YamlDecoder:
         if event.anchor is not None:
             anchor = self._anchors[event.anchor] = _Anchor(value)
             anchor.nodes = 1
+            anchor.text_nodes = len(event.value) // _CHARACTERS_PER_NODE
         return value
 
     def _read_collection(self, start: MappingStartEvent | SequenceStartEvent) -> object:
-        nodes, deepest, anchor = self._nodes, self._deepest, None
+        nodes, text_nodes, deepest, anchor = self._nodes, self._text_nodes, self._deepest, None
         if start.anchor is not None:
             anchor = self._anchors[start.anchor] = _Anchor(None)
         self._depth += 1
@@ -365,6 +375,7 @@ class _YamlDecoder:
         if anchor is not None:
             anchor.value = value
             anchor.nodes = self._nodes - nodes + 1  # The collection itself was already counted.
+            anchor.text_nodes = self._text_nodes - text_nodes
             anchor.height = self._deepest - self._depth
         self._deepest = max(self._deepest, deepest)
         return value
@@ -419,6 +430,8 @@ class _YamlDecoder:
             )
         self._nodes += anchor.nodes
         self._aliased += anchor.nodes
+        self._text_nodes += anchor.text_nodes
+        self._aliased_text += anchor.text_nodes
         self._deepest = max(self._deepest, self._depth + anchor.height)
         self._check_limits(event)
         return anchor.value
@@ -426,13 +439,13 @@ class _YamlDecoder:
     def _check_limits(self, event: Event) -> None:
         if self._deepest > MAX_DEPTH:
             raise _build_decode_error(f"nested deeper than {MAX_DEPTH} levels", event)
-        if self._nodes > MAX_NODES:
+        if self._nodes + self._aliased_text > MAX_NODES:
             raise _build_decode_error(
                 f"more than {MAX_NODES:,} values after expanding aliases", event
             )
         if self._aliased > 100 and self._aliased > self._nodes * _allowed_alias_ratio(self._nodes):
             raise _build_decode_error("document contains excessive aliasing", event)
-        if self._aliased > self._max_aliased:
+        if self._aliased + self._aliased_text > self._max_aliased:
             raise _build_decode_error(
                 f"aliases expand to more than {self._max_aliased:,} values", event
             )

@@ -24,6 +24,7 @@ _KIND_NAME = re.compile(r"([\"']?)([A-Za-z0-9]+)\1[ \t]*\r?(?:[ \t]#.*)?")
 # Such a line may be part of a flow collection, quoted scalar or complex key, in which case the
 # scanned kind is unreliable.
 _NOT_PLAIN_BLOCK = re.compile(r"^(?:---[ \t]+[^#\s]|[\"'?!&*{\[<|>}\]])", re.MULTILINE)
+_UNUSUAL_LINE_START = re.compile("\r(?!\n)|[\x85\u2028\u2029\ufeff]")
 # Every pod template contains both fragments (as in `jobTemplate` and `initContainers`).
 _TEMPLATE_FIELDS = ("emplate", "ontainers")
 # An escaped key could spell any field name.
@@ -61,16 +62,30 @@ def scan_kind(text: str) -> str | None:
 def is_skippable(text: str, kind: str, kinds: Container[str]) -> bool:
     """Return whether a document can be skipped without parsing.
 
-    Its kind must be unambiguous, not in `kinds` and not a List, and its text must mention neither a
-    pod template nor `resources`. A CRD may mention them, because its schema creates no pods.
+    Its kind must be unambiguous and not in `kinds`. It must not be a list, or mention a pod
+    template or `resources`. A CRD may mention them, because its schema creates no pods.
     """
-    if kind in kinds or kind.endswith("List"):
+    if kind in kinds or kind.endswith("List") or "\nitems" in f"\n{text}":
         return False
     if kind != CRD_KIND and (
         all(fragment in text for fragment in _TEMPLATE_FIELDS) or _RESOURCES.search(text)
     ):
         return False
-    return not (_NOT_PLAIN_BLOCK.search(text) or ("\\" in text and _ESCAPED_KEY.search(text)))
+    return not (_may_hide_keys(text) or ("\\" in text and _ESCAPED_KEY.search(text)))
+
+
+def _may_hide_keys(text: str) -> bool:
+    """Return whether a top-level key may be anything but plain text at the start of a line."""
+    start = _skip_matches(_COMMENT_OR_DIRECTIVE, text, 0, len(text))
+    if text.startswith("---", start):
+        start = skip_blanks_and_comments(text, start + 3)
+    is_indented = start > 0 and text[start - 1] != "\n"
+    is_ordinary = text.isascii() and "\r" not in text
+    return bool(
+        is_indented
+        or _NOT_PLAIN_BLOCK.search(text)
+        or (not is_ordinary and _UNUSUAL_LINE_START.search(text))
+    )
 
 
 def _find_boundaries(text: str, start: int) -> Iterator[int]:

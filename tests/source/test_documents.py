@@ -248,3 +248,32 @@ def test_crd_that_describes_pods_is_skipped():
     body = "spec:\n  schema: {template: {containers: {resources: {}}}}\n"
     documents = parse(f"kind: CustomResourceDefinition\n{body}---\nkind: Database\n{body}")
     assert [type(item) for item in documents] == [SkippedDocument, Document]
+
+
+@pytest.mark.parametrize("kind", ["CustomResourceDefinition", "Service"])
+@pytest.mark.parametrize(
+    "template",
+    [
+        *(f"kind: KIND\na: b{end}kind: Pod\n" for end in "\r\x85\u2028\u2029"),
+        ' kind: Pod\n a: "\nkind: KIND\n "\n',
+        '%YAML 1.1\n--- # c\n\n kind: Pod\n a: "\nkind: KIND\n "\n',
+        " {kind: Pod, a: {\nkind: KIND\n }}\n",
+    ],
+)
+def test_decoy_kind_does_not_hide_a_pod(template, kind):
+    (parsed,) = parse(template.replace("KIND", kind))
+    assert parsed.data["kind"] == "Pod"
+
+
+@pytest.mark.parametrize("header", ["", "---\n", "  # é\n--- # b\n\n", "---\r\n"])
+def test_header_does_not_prevent_skipping(header):
+    assert [type(item) for item in parse(f"{header}kind: Service\n")] == [SkippedDocument]
+
+
+@pytest.mark.parametrize(
+    "anchor", ["%s", "[%s]", "{a: %s}", "{? %s : a}", "%s\nc: &c [*a]\nd: &a [*c]"]
+)
+@pytest.mark.parametrize(("copies", "expected"), [(100, Document), (300, InvalidDocument)])
+def test_aliases_of_a_long_string_are_limited(anchor, copies, expected):
+    text = f"a: &a {anchor % ('x' * 20_000)}\nb: [{'*a, ' * copies}]\n"
+    assert [type(item) for item in parse(text)] == [expected]

@@ -132,7 +132,7 @@ def _flatten_objects(
     field = _find_items_field(api_version, kind, data)
     if field and len(root) < 2 * _MAX_NESTING:
         item_type = (
-            ("", "") if kind in ("List", "Template") else (api_version, kind[: -len("List")])
+            ("", "") if kind in ("List", "Template") else (api_version, kind.removesuffix("List"))
         )
         items = (
             _substitute_parameters(data) if field == "objects" and not in_template else data[field]
@@ -195,7 +195,9 @@ def _get_render_namespace(document: Document) -> str | None:
 
 def _find_items_field(api_version: str, kind: str, data: Fields) -> str:
     """Return the field that contains nested objects, or an empty string."""
-    if kind.endswith("List") and isinstance(data.get("items"), list):
+    # kubectl applies the items of any kind (apimachinery `unstructuredJSONScheme.decode`).
+    items = data.get("items")
+    if isinstance(items, list) and (kind.endswith("List") or any(map(as_mapping, items))):
         return "items"
     group = api_version.rpartition("/")[0]
     if kind == "Template" and group in _TEMPLATE_GROUPS and isinstance(data.get("objects"), list):

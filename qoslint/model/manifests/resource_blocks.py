@@ -39,14 +39,17 @@ def find_resource_blocks(obj: KubeObject, kind: WorkloadKind | None) -> Iterator
             yield from (path for path, _ in match_path_pattern(obj.data, pattern))
 
 
-def _search_blocks(value: object, path: FieldPath) -> Iterator[FieldPath]:
+def _search_blocks(
+    value: object, path: FieldPath, *, in_resources: bool = False
+) -> Iterator[FieldPath]:
     if not isinstance(value, dict | list):
         return
-    if any("resource" in str(key).lower() for key in path[-2:]) and any(
+    is_resources = "resource" in str(path[-1]).lower()
+    if (is_resources or in_resources) and any(
         name in as_mapping(as_mapping(value).get(field))
         for field in ("requests", "limits")
         for name in (CPU, MEMORY, EPHEMERAL_STORAGE)
     ):
         yield path
     for key, child in value.items() if isinstance(value, dict) else enumerate(value):
-        yield from _search_blocks(child, (*path, key))
+        yield from _search_blocks(child, (*path, key), in_resources=is_resources)

@@ -87,14 +87,13 @@ def apply_failures(
         return graph.is_undeployed(target.route)
 
     pinned = {(item.name, item.route) for item in batch.unresolved if item.is_other_revision}
-    results = [
-        downgrade_failures(result, ". It deploys another Git revision, which may differ")
-        if result.target.is_other_revision or (result.target.name, result.target.route) in pinned
-        else downgrade_failures(result)
-        if result.target.id in possible_entries
-        else result
-        for result in _withhold_dependents(batch.results, failed, context)
-    ]
+
+    def downgrade_uncertain(result: RenderResult) -> RenderResult:
+        if result.target.is_other_revision or (result.target.name, result.target.route) in pinned:
+            return downgrade_failures(result, ". It deploys another Git revision, which may differ")
+        return downgrade_failures(result) if result.target.id in possible_entries else result
+
+    results = [*map(downgrade_uncertain, _withhold_dependents(batch.results, failed, context))]
     statuses = (
         *(
             TargetStatus(r.target.name, r.target.route, _describe_failure(r), r.is_skipped)

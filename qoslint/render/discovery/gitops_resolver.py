@@ -38,7 +38,12 @@ from qoslint.render.pipeline.renderers import Renderers
 from qoslint.render.records import ArgoCluster, ChartSpec
 from qoslint.render.target import RenderResult, RenderTarget
 from qoslint.source.document import Document, Source, parse_documents
-from qoslint.source.git_metadata import list_ci_revisions, list_head_branches, read_git_metadata
+from qoslint.source.git_metadata import (
+    is_sparse_checkout,
+    list_ci_revisions,
+    list_head_branches,
+    read_git_metadata,
+)
 from qoslint.source.remote import MOUNT_ROOT
 from qoslint.source.worktree import WorkTree
 
@@ -173,12 +178,17 @@ class GitOpsResolver:
     def repository(self) -> LocalRepository:
         """The whole repository, even if only a part is checked."""
         git = read_git_metadata(self._tree.root)
+        paths = [item.path for item in self._tree.walk_through_links("")]
+        unlisted = tuple(filter(_is_directory, paths))
+
+        def may_be_unlisted(path: str) -> bool:
+            # The walk does not follow every link, such as one to a parent directory.
+            is_linked = self._tree.resolve(path) not in (path, None)
+            return is_linked or is_sparse_checkout(git) or f"{path}/".startswith(unlisted)
+
         return LocalRepository(
-            files=sorted(
-                item.path
-                for item in self._tree.walk_through_links("")
-                if not _is_directory(item.path)
-            ),
+            files=sorted(path for path in paths if not _is_directory(path)),
+            may_be_unlisted=may_be_unlisted,
             read=lru_cache(maxsize=1024)(self._checkout.read_text),
             kubernetes="",
             remotes=self._options.remotes,

@@ -98,6 +98,8 @@ class LocalRepository(NamedTuple):
     """The commands of Argo CD's config management plugins, by name."""
     list_mount: Callable[[str], Sequence[str]] = lambda _: ()
     """A function from the id of a remote source to its sorted files, which `files` omits."""
+    may_be_unlisted: Callable[[str], bool] = lambda _: False
+    """Whether Git may have a directory that `files` omits, as in a sparse checkout."""
 
     def find_fetched(self, source: RemoteSource | None) -> str | None:
         """Return the path of a remote source, or None if it has not been fetched."""
@@ -129,11 +131,11 @@ class LocalRepository(NamedTuple):
         """Return whether `url` is known to be this repository, and cannot contain `path`."""
         mapped = {normalize_repo_url(key): value for key, value in self.remotes.items()}
         roots = dict.fromkeys(map(normalize_repo_url, self.origins), ".") | mapped
-        submodules = (self.read(".gitmodules") or "").split()
+        submodules = _LITERAL_PATH.findall(self.read(".gitmodules") or "")
         return (
             roots.get(normalize_repo_url(url)) in ("", ".")
             and _LITERAL_PATH.fullmatch(path) is not None
-            and not self.is_directory(path)
+            and not (self.is_directory(path) or self.may_be_unlisted(path))
             # A symlink that was not followed is listed as a file.
             and not any(p in submodules or self.is_file(p) for p in (path, *iter_parents(path)))
         )

@@ -304,8 +304,8 @@ def _strip_data(value: object) -> object:
         return value
     if get_kind(value).endswith("List") and not any(_iter_data_objects({**value, "items": None})):
         return {**value, "items": [_strip_data(item) for item in as_list(value.get("items"))]}
-    if not _is_data_object(value):
-        # The data is part of another object, such as the values of a HelmRelease.
+    if not _is_data_object(value) or "items" in value:
+        # The data is mixed with other content, such as the values of a HelmRelease.
         raise _UncacheableError
     metadata = {
         key: item

@@ -67,7 +67,7 @@ def test_list_nesting_is_limited(parse_objects):
     assert [obj.kind for obj in parse_objects(text)] == ["List"]
 
 
-def test_openshift_template_objects_are_marked(parse_objects):
+def test_openshift_template_yields_its_objects(parse_objects):
     text = """
         apiVersion: template.openshift.io/v1
         kind: Template

@@ -639,12 +639,30 @@ spec: {{url: {URL}, ref: {{branch: {branch}}}}}
         ({"x.yaml": app("x", "gone", source="targetRevision: v1")}, False),
         ({"x.yaml": app("x", "envs/<name>")}, False),
         ({"x.yaml": app("x", "lib/x"), ".gitmodules": '[submodule "l"]\npath = lib'}, False),
+        ({"x.yaml": app("x", "lib/x"), ".gitmodules": '[submodule "l"]\npath="lib"'}, False),
+        ({"clusters/c/x.yaml": flux_source("main") + flux("x", "gone", "suspend: true")}, False),
         ({"examples/x.yaml": app("x", "gone")}, False),
     ],
 )
 def test_missing_directory_is_an_error_only_if_certain(repository, files, is_error):
     repository.write({**FLEET, ".qoslint.yaml": f'remotes: {{"{URL}": .}}', **files})
     assert list_rules(repository) == (["QOS901"] if is_error else [])
+
+
+def test_directory_outside_a_sparse_checkout_is_not_an_error(history):
+    repository = history.repository.write({**FLEET, "x.yaml": app("x", "gone")})
+    history.git("remote", "add", "origin", URL)
+    history.git("sparse-checkout", "set", "a", "b", "argo")
+    assert list_rules(repository) == []
+    history.git("sparse-checkout", "disable")
+    assert list_rules(repository) == ["QOS901"]
+
+
+def test_directory_behind_a_link_to_its_parent_is_not_an_error(repository):
+    config = f'remotes: {{"{URL}": .}}'
+    repository.write({**FLEET, ".qoslint.yaml": config, "x.yaml": app("x", "top/a")})
+    (repository.root / "top").symlink_to(".")
+    assert list_rules(repository) == []
 
 
 @slow
@@ -729,6 +747,14 @@ def test_one_of_the_conflicting_environments_can_be_selected(history):
     overlays = {f"{path}/kustomization.yaml": "resources: [pod.yaml, web.yaml]" for path in "ab"}
     history.repository.write(environment_roots(memory="3Gi") | overlays)
     assert [history.status("check", "--cluster", name) for name in ("dev", "prod")] == [0, 1]
+
+
+@pytest.mark.parametrize("kind", ["CustomResourceDefinition", "ConfigMap"])
+@pytest.mark.parametrize("is_chart", [False, pytest.param(True, marks=slow)])
+def test_items_of_any_kind_are_checked(repository, kind, is_chart):
+    item = pod("x", "512m").removesuffix("---\n").replace("\n", "\n  ")
+    text = f"apiVersion: v1\nkind: {kind}\ndata: {{a: b}}\nitems:\n- {item}"
+    assert list_rules(repository.write(chart(text) if is_chart else {"a.yaml": text})) == ["QOS701"]
 
 
 def test_renamed_repository_gets_a_working_remedy(history):

@@ -104,8 +104,8 @@ def resolve_kustomization(
     source = find_source(source_ref, obj, context.objects)
     if not context.repository.is_directory(directory):
         missing = obj.build_unresolved(f"directory '{path}' does not exist", "spec", "path")
-        # Other artifacts may contain generated directories.
-        if source and source.kind == "GitRepository" and not obj.caveat:
+        # Other artifacts may contain generated directories, and a suspended object is not built.
+        if source and source.kind == "GitRepository" and not (obj.caveat or spec.get("suspend")):
             url = get_str(source.data, "spec", "url")
             is_error = context.repository.is_certainly_missing(url, directory)
             missing = missing._replace(is_error=is_error)

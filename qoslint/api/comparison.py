@@ -16,8 +16,9 @@ from qoslint.analysis.diff.records import (
     RevisionSide,
     WorkloadChange,
 )
+from qoslint.api.cluster_selection import is_single_cluster
 from qoslint.api.commands import CheckResult, RuleRun, build_report, run_rules
-from qoslint.api.gaps import find_new_gaps, promote_new_assumptions
+from qoslint.api.gaps import find_new_gaps, promote_new_assumptions, promote_new_failures
 from qoslint.api.state import ProjectState, load_state
 from qoslint.api.suppression_audit import (
     AuditBase,
@@ -136,6 +137,9 @@ def check_since(base: RevisionInput, head: RevisionInput) -> ChangeCheckResult:
     compared = _compare_revisions(base, head)
     # The change may have deleted every requested path.
     head_state = compared.head or load_state((), head.config)
+    new_gaps = find_new_gaps(compared.base, head_state)
+    if not is_single_cluster(head.config):
+        head_state = promote_new_failures(compared.base, head_state)
     changes = _build_subjects(compared, base)
     head_run = run_rules(head_state, head.paths, head.config, changes)
     result = build_report(head_run, head_state, head.config)
@@ -173,7 +177,7 @@ def check_since(base: RevisionInput, head: RevisionInput) -> ChangeCheckResult:
     report = result.report._replace(
         findings=findings,
         notices=notices,
-        new_gaps=find_new_gaps(compared.base, head_state),
+        new_gaps=new_gaps,
         config_error=head.config_error,
     )
     full_report = _drop_change_rules(

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Hashable, Iterator
 
 from qoslint.api.state import ProjectState
 from qoslint.core.findings import Notice, NoticeKind
+from qoslint.source.document import InvalidDocument
 
 
 def find_new_gaps(base: ProjectState | None, head: ProjectState) -> tuple[str, ...]:
@@ -18,6 +20,28 @@ def find_new_gaps(base: ProjectState | None, head: ProjectState) -> tuple[str, .
         if known[key] < 0:
             new.append(description)
     return tuple(dict.fromkeys(new))
+
+
+def promote_new_failures(base: ProjectState | None, head: ProjectState) -> ProjectState:
+    """Return `head` with the failures that a change causes in undeployed targets, as warnings."""
+    known = {*map(_identify_failure, base.discovery.undeployed_failures if base else ())}
+    new = tuple(
+        item for item in head.requested.undeployed_failures if _identify_failure(item) not in known
+    )
+    return head._replace(
+        discovery=head.discovery._replace(invalid=head.discovery.invalid + new),
+        requested=head.requested._replace(invalid=head.requested.invalid + new),
+    )
+
+
+def _identify_failure(failure: InvalidDocument) -> Hashable:
+    # Messages may contain line numbers, which an unrelated edit shifts.
+    source = failure.source
+    return (
+        source.path,
+        source.rendered and source.rendered.target,
+        re.sub(r"\d+", "", failure.message),
+    )
 
 
 def promote_new_assumptions(
@@ -53,7 +77,7 @@ def _iter_gaps(state: ProjectState) -> Iterator[tuple[Hashable, str]]:
     tool_files = set(files["needs another tool"])
     for notice in state.notices:
         if notice.kind is NoticeKind.UNCHECKED and notice.file not in tool_files:
-            yield notice.message, notice.message.rstrip(".")
+            yield from ((item, item.rstrip(".")) for item in notice.subjects or [notice.message])
     # A condition that only the cluster can answer may hide the pod that it encloses.
     for notice in discovery.assumptions:
         text = state.read_text(notice.file) if notice.file else None

@@ -56,7 +56,8 @@ class Output(NamedTuple):
     def print_caveats(self, notices: Sequence[Notice], coverage: Coverage | None = None) -> None:
         """Print notices to stderr, then the unchecked input, which --quiet does not hide."""
         verbosity = self.style.verbosity
-        notes = [item for item in notices if item.kind is NoticeKind.INFO]
+        kinds = (NoticeKind.INFO,) if coverage else (NoticeKind.INFO, NoticeKind.UNCHECKED)
+        notes = [item for item in notices if item.kind in kinds]
         assumptions = [item for item in notices if item.kind is NoticeKind.ASSUMPTION]
         if verbosity > 0:
             notes = [item for item in notices if item.kind is not NoticeKind.COVERAGE]

@@ -209,6 +209,8 @@ class Notice(NamedTuple):
     file: str | None = None
     line: int | None = None
     kind: NoticeKind = NoticeKind.INFO
+    subjects: tuple[str, ...] = ()
+    """The items that the message summarizes. `--since` compares these instead of the message."""
 
 
 class RuleInfo(NamedTuple):

@@ -173,6 +173,8 @@ class UnresolvedTarget(NamedTuple):
     is_other_revision: bool = False
     is_error: bool = False
     """Whether the GitOps controller is certain to fail too."""
+    field: LocationQuery | None = None
+    """The field of a rendered object, which a patch or Helm value may set elsewhere than `line`."""
 
     @property
     def route(self) -> Route:

@@ -99,7 +99,7 @@ _TARGET_CAUSES = {
         "Pass --fetch, put helm and kustomize on the PATH, or install qoslint[embedded].",
         "QOS901",
     ),
-    UnreadReason.RENDER_FAILED: ("rendering failed", "Fix the error reported as QOS901.", "QOS901"),
+    UnreadReason.RENDER_FAILED: ("rendering failed", "Fix the cause reported as QOS901.", "QOS901"),
     UnreadReason.UNSUPPORTED: (
         "unsupported feature or missing input",
         "See the QOS901 warning.",

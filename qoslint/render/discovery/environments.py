@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Container, Iterable, Mapping
 
 from qoslint.render.gitops.objects import iter_gitops_objects
 from qoslint.render.target import RenderResult
@@ -16,10 +16,20 @@ _ENVIRONMENT = re.compile(
 )
 
 
-def name_environments(entries: Iterable[Route]) -> dict[Route, str]:
-    """Return the environment in the path of each entry point, unless there are fewer than two."""
+def name_environments(entries: Iterable[Route], taken: Container[str]) -> dict[Route, str]:
+    """Return the environment in the path of each entry point, unless there are fewer than two.
+
+    If another cluster has `taken` the name, the whole directory name is used, as in `public-prod`.
+    """
     names = {entry: found[-1] for entry in entries if (found := _ENVIRONMENT.findall(entry.file))}
-    return names if len({*names.values()}) > 1 else {}
+    if len({*names.values()}) < 2:
+        return {}
+    return names | {
+        entry: directory
+        for entry, name in names.items()
+        for directory in entry.file.split("/")[:-1]
+        if name in taken and name in _ENVIRONMENT.findall(directory)
+    }
 
 
 def find_conflict(environments: Mapping[Route, str], results: Iterable[RenderResult]) -> str:
@@ -30,7 +40,8 @@ def find_conflict(environments: Mapping[Route, str], results: Iterable[RenderRes
     """
     specs: dict[tuple[str, str], dict[str, object]] = defaultdict(dict)
     for result in results:
-        if result.target.deployer and (name := environments.get(result.target.route)):
+        entry = result.target.route._replace(destination="")
+        if result.target.deployer and (name := environments.get(entry)):
             documents = [item for file in result.parsed_files for item in file.documents]
             for obj in iter_gitops_objects(documents):
                 if obj.name and obj.data.get("spec"):

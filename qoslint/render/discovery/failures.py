@@ -119,7 +119,14 @@ def apply_failures(
             if result.inputs or not is_optional(result.target)
         ),
         unresolved=unresolved,
-        failures=tuple(map(context.report_unresolved, unresolved)),
+        failures=tuple(context.report_unresolved(unresolved)),
+        undeployed_failures=tuple(
+            failure
+            for result in batch.results
+            if result.failures and is_optional(result.target)
+            for failure in downgrade_failures(result, ". It is not deployed").failures
+            if failure.reason is UnreadReason.UNSUPPORTED
+        ),
         notices=(*batch.notices, *_report_ignored(ignored)),
         graph=graph,
         statuses=statuses,
@@ -131,6 +138,20 @@ def apply_failures(
             for file, readers in failed.readers.items()
         },
     )
+
+
+def add_undeployed_parse_errors(batch: RenderBatch, plain: Mapping[str, ParsedFile]) -> RenderBatch:
+    """Add the invalid inputs of undeployed targets that failed for another reason first."""
+    renders = (item.source.rendered for item in batch.undeployed_failures)
+    reported = {file for render in renders if render for file in render.inputs}
+    errors = (
+        item._replace(reason=reason)
+        for file, reason in batch.raw_inputs.items()
+        if reason is UnreadReason.UNDEPLOYED and file in plain and file not in reported
+        for item in plain[file].invalid
+        if item.reason is None
+    )
+    return batch._replace(undeployed_failures=(*batch.undeployed_failures, *errors))
 
 
 def _confirm_errors(
@@ -199,9 +220,10 @@ def has_deployer_input(target: RenderTarget, checkout: Checkout) -> bool:
 
 
 def _withhold_dependents(
-    results: Iterable[RenderResult], failed: FailedInputs, context: RenderContext
+    results: Sequence[RenderResult], failed: FailedInputs, context: RenderContext
 ) -> Iterator[RenderResult]:
     """Discard output that was rendered from the raw inputs of a failed build."""
+    errors = {result.target.id: result.errors for result in results}
     for result in results:
         target = result.target
         if target.deployer:
@@ -214,6 +236,10 @@ def _withhold_dependents(
         if parent is None:
             yield result
         elif target.deployer or not result.errors:
+            if all(error.remote for error in errors[parent.id]):
+                # Nothing is broken, and fetching the parent's sources is the remedy for both.
+                yield context.fail(target, errors[parent.id][0])._replace(inputs=result.inputs)
+                continue
             error = RenderError(f"it is part of {parent.name}", target.file, target.line)
             withheld = context.fail(target._replace(caveat="That target did not render"), error)
             yield withheld._replace(inputs=result.inputs)

@@ -88,12 +88,14 @@ def build_graph(
     registered: Iterable[ArgoCluster],
     paths: Iterable[str],
     results: Iterable[RenderResult] = (),
+    *,
+    configured: Collection[str] = (),
 ) -> DeploymentGraph:
     """Assign each route of `targets` to clusters.
 
     `failed_readers` maps a file to the failed builds that would have read it. `registered` comes
     from cluster Secrets, and `paths` from the command line and the configuration. Conflicts
-    in `results` split `in-cluster` by environment.
+    in `results` split Argo CD's own cluster by environment, unless its name is in `configured`.
     """
     entries: dict[Route, list[_Target]] = defaultdict(list)
     for target in targets:
@@ -111,13 +113,18 @@ def build_graph(
     aliases = _index_servers(registered)
     bootstrapped, assumed = _find_flux_directories(active)
     flux = _name_flux_clusters({*bootstrapped, *assumed})
-    homes = dict(_iter_home_clusters(active, flux, aliases.get(IN_CLUSTER, IN_CLUSTER)))
-    local = [entry for entry, cluster in homes.items() if cluster.name == IN_CLUSTER]
+    hub = aliases.get(IN_CLUSTER, IN_CLUSTER)
+    homes = dict(_iter_home_clusters(active, flux, hub))
+    local = [entry for entry, cluster in homes.items() if cluster.name == hub]
     environments = name_environments(
-        entry for entry in local if not all(target.destination for target in entries[entry])
+        (entry for entry in local if any(item.destination in ("", hub) for item in entries[entry])),
+        {cluster.name for cluster in homes.values()},
     )
     clusters = {entry: [cluster] for entry, cluster in homes.items()}
-    if conflict := find_conflict(environments, results):
+    local_results = (item for item in results if item.target.destination in ("", hub))
+    if {hub, IN_CLUSTER}.isdisjoint(configured) and (
+        conflict := find_conflict(environments, local_results)
+    ):
         split = {
             name: GraphCluster(name, f"{homes[entry].evidence}; environments differ in {conflict}")
             for entry, name in reversed(environments.items())
@@ -153,7 +160,7 @@ def build_graph(
         {directory: flux[directory].name for directory in assumed},
         aliases,
         PathSet.from_paths(set(paths) - enclosing),
-        frozenset(route for route in routes if environments and IN_CLUSTER in routes[route]),
+        frozenset(route for route in routes if environments and hub in routes[route]),
     )
 
 

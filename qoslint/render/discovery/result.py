@@ -141,6 +141,7 @@ class RenderBatch(NamedTuple):
     raw_inputs: Mapping[str, UnreadReason] = MappingProxyType({})
     """The inputs of failed targets, with the reason not to check them as plain manifests."""
     missing_sources: Mapping[RemoteSource, FileLine] = MappingProxyType({})
+    undeployed_failures: tuple[InvalidDocument, ...] = ()
 
 
 EMPTY_BATCH = RenderBatch()
@@ -192,6 +193,8 @@ class Discovery(NamedTuple):
     """The variants that come from `values-*.yaml` files or Fleet, by declaring file."""
     missing_sources: Mapping[RemoteSource, FileLine] = MappingProxyType({})
     """The remote sources that any target needs, each with its first reference."""
+    undeployed_failures: tuple[InvalidDocument, ...] = ()
+    """The local failures of undeployed targets, which are reported only if a change adds them."""
 
     def restrict_to(self, paths: Iterable[str]) -> Discovery:
         """Return the part of the result that concerns the given files and directories."""
@@ -209,6 +212,7 @@ class Discovery(NamedTuple):
         return self._replace(
             documents=filter_documents(self.documents),
             invalid=filter_documents(self.invalid),
+            undeployed_failures=filter_documents(self.undeployed_failures),
             unparsed=filter_documents(self.unparsed),
             read=tuple(filter(scope.contains, self.read)),
             skipped=filter_reasons(self.skipped),
@@ -323,6 +327,7 @@ def build_discovery(
         raw_inputs=frozenset(batch.raw_inputs),
         statuses=batch.statuses,
         missing_sources=batch.missing_sources,
+        undeployed_failures=batch.undeployed_failures,
         failed_routes=frozenset(item.target.route for item in failed)
         | {item.route for item in batch.unresolved if not item.remote},
         detected_variants=_index_detected_variants(batch.results),

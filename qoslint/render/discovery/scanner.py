@@ -6,7 +6,7 @@ import posixpath
 from collections.abc import Container, Iterable, Iterator, Mapping
 
 from qoslint.core.progress import stage
-from qoslint.render.discovery.failures import mark_undeployed
+from qoslint.render.discovery.failures import add_undeployed_parse_errors, mark_undeployed
 from qoslint.render.discovery.graph import RouteFilter
 from qoslint.render.discovery.layout import (
     CHART_FILE,
@@ -135,6 +135,7 @@ def discover_documents(
         batch = work_list.render_all(plain, batch)
     if work_list:
         batch = work_list.finish(batch, plain, paths)
+    batch = add_undeployed_parse_errors(batch, plain)
     for file in plain.keys() & batch.raw_inputs.keys():
         if batch.raw_inputs[file] is UnreadReason.UNDEPLOYED or not classify_by_path(file, layout):
             plain[file] = _withhold_objects(plain[file], batch.raw_inputs[file])

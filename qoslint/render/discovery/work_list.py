@@ -24,7 +24,6 @@ from qoslint.render.discovery.layout import CHART_FILE, RepositoryLayout
 from qoslint.render.discovery.remote_values import build_values_documents
 from qoslint.render.discovery.result import EMPTY_BATCH, RenderBatch
 from qoslint.render.discovery.skipping import TargetSkipper
-from qoslint.render.gitops.destinations import IN_CLUSTER
 from qoslint.render.gitops.objects import TargetResolution
 from qoslint.render.kustomize.references import (
     KUSTOMIZATION_FILE_NAMES,
@@ -325,8 +324,8 @@ class WorkList:
             find_failed_inputs(results, self._checkout).readers,
             self._gitops.list_registered_clusters(_collect_gitops_sources(plain, results)),
             paths,
-            # A cluster that the user has configured is never split.
-            () if IN_CLUSTER in self._options.cluster_versions else results,
+            results,
+            configured=self._options.cluster_versions,
         )
 
     def _render_round(

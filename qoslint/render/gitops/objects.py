@@ -125,7 +125,11 @@ class GitOpsObject(NamedTuple):
         if self.caveat and not remote:
             message = f"{message}. {self.caveat}"
         parent_file = "" if file == self.file else self.file
-        return UnresolvedTarget(self.title, file, line, message, remote, parent_file=parent_file)
+        # Tracing renders again, which is not worthwhile for a source that only needs fetching.
+        field = self.build_query(*path) if self.document.source.rendered and not remote else None
+        return UnresolvedTarget(
+            self.title, file, line, message, remote, parent_file=parent_file, field=field
+        )
 
     def report_unsupported(self, root: FieldPath, *fields: str) -> Iterator[Notice]:
         """Yield a notice for each of the dotted `fields` below `root` that is set."""

@@ -34,6 +34,7 @@ from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
 from qoslint.render.kustomize.renderers import KustomizeRenderer, run_kustomize
 from qoslint.render.kustomize.sandbox import BuildSandbox, reject_alias_bombs, reject_symlinks
 from qoslint.render.records import BuiltOverlay, DocumentOrigin, Overlay
+from qoslint.source.document import InvalidDocument, Source, parse_documents
 
 _MAX_MESSAGE_LENGTH = 400
 _RECURSION_CONTEXT = re.compile(r"recursed accumulation of path '([^']*)': ")
@@ -49,7 +50,7 @@ _QUOTED_OBJECT = re.compile(r"map\[string\]interface \{\}\{.*\}", re.DOTALL)
 _QUOTED_HELM_COMMAND = re.compile(r"\s*: unable to run: '.*", re.DOTALL)
 _ACCUMULATION_CONTEXT = re.compile(r"(?:accumulating resources: )+")
 _WORD = re.compile(r"[^\s'\"\[\]():=,`]+")
-_SYNTAX_ERROR = re.compile(r"yaml: line (\d{1,9}): .* in File: (\S+)")
+_SYNTAX_ERROR = re.compile(r"yaml: (?:line (\d{1,9}): )?.* in File: (\S+)")
 _FILE_AND_DIRECTORY_ERROR = re.compile(
     r"accumulation err='(.*?)': must build at directory: .*", re.DOTALL
 )
@@ -127,7 +128,11 @@ def _locate_syntax_error(stderr: str, checkout: Path, file: str) -> tuple[str, i
     )
     if match is None or content is None:
         return None
-    return resource_file, min(int(match[1]), content.count("\n") + 1)
+    # Kustomize counts lines from the start of the document, and does not say which one it is.
+    kinds = set(re.findall(r"kind\W+(\w+)", content))
+    documents = parse_documents(Source(resource_file, resource_file, content), kinds)
+    lines = (item.span.start.line for item in documents if isinstance(item, InvalidDocument))
+    return resource_file, min(next(lines, int(match[1] or 1)), content.rstrip().count("\n") + 1)
 
 
 def _find_error_line(stderr: str, checkout: Path, file: str) -> int:

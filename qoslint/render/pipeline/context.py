@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from types import MappingProxyType
 from typing import NamedTuple
 
@@ -69,20 +69,21 @@ class RenderContext(NamedTuple):
         message, _ = self._describe(error.message, error.remote)
         return invalid._replace(message=f"{OBJECT} is only partly rendered: {message}")
 
-    def report_unresolved(self, unresolved: UnresolvedTarget) -> InvalidDocument:
-        """Represent an unresolved target as an invalid document, for rules to report."""
-        message, remote = self._describe(unresolved.message, unresolved.remote)
-        if unresolved.layers:
-            message += ". Only the quantities and PriorityClass names in its values are checked"
-        location = FileLine(unresolved.file, unresolved.line)
-        invalid = self._build_invalid_document(
-            unresolved,
-            message,
-            location,
-            self._classify(remote) if remote else unresolved.reason,
-            unresolved.files,
-        )
-        return invalid._replace(remote=remote)
+    def report_unresolved(self, targets: Sequence[UnresolvedTarget]) -> Iterator[InvalidDocument]:
+        """Represent each unresolved target as an invalid document, at the line to edit."""
+        fields = [*dict.fromkeys(target.field for target in targets if target.field)]
+        traced = dict(zip(fields, self.source_map.locate(fields), strict=True))
+        for target in targets:
+            message, remote = self._describe(target.message, target.remote)
+            if target.layers:
+                message += ". Only the quantities and PriorityClass names in its values are checked"
+            location = FileLine(target.file, target.line)
+            if target.field and (origin := traced[target.field]).exact:
+                location = FileLine(origin.file, origin.span.start.line)
+            reason = self._classify(remote) if remote else target.reason
+            files = tuple(dict.fromkeys((*target.files, location.file)))
+            invalid = self._build_invalid_document(target, message, location, reason, files)
+            yield invalid._replace(remote=remote)
 
     def _iter_failures(
         self, target: RenderTarget, errors: Iterable[RenderError]

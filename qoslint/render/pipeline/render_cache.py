@@ -211,7 +211,8 @@ def decode_cache_entry(data: CachedJson) -> RenderOutput:
         tuple(data["inputs"]),
         tuple(RenderedText(*text) for text in data["texts"]),
         tuple(
-            Notice(*fields)._replace(kind=NoticeKind(kind)) for *fields, kind in data["assumptions"]
+            Notice(*fields)._replace(kind=NoticeKind(kind))
+            for *fields, kind, _ in data["assumptions"]
         ),
         tuple(map(_decode_error, data["omitted"])),
         frozenset(data["stubbed_documents"]),

@@ -340,7 +340,8 @@ def test_clusters_generator_uses_secrets_or_reports_assumption(argo, secrets, ge
 
 def test_selector_that_matches_no_known_cluster_is_reported(argo):
     text = make_application_set("- clusters: {selector: {matchLabels: {app: other}}}")
-    (notice,) = argo({**CLUSTER_SECRETS, "set.yaml": text})
+    notice, summary = argo({**CLUSTER_SECRETS, "set.yaml": text})
+    assert (summary.kind, "`labels`" in summary.message) == ("info", True)
     assert "produces no Applications" in notice.message
 
 

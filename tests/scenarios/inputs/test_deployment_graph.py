@@ -3,7 +3,9 @@
 import json
 
 import pytest
+from click.testing import CliRunner
 
+from qoslint.cli.main import cli
 from qoslint.core.findings import Severity
 from qoslint.core.schema import validate_json
 
@@ -813,3 +815,148 @@ def test_chart_of_another_deployer_is_listed_as_unchecked(repository):
     text = "apiVersion: application.giantswarm.io/v1alpha1\nkind: App\nmetadata: {name: web}\n"
     (group,) = repository.write({"app.yaml": text}).check().coverage.unchecked
     assert group.names == ("App default/web",)
+
+
+LOCAL_SECRET = secret("local", "https://kubernetes.default.svc")
+REMOTE_BASE = "https://github.com/example/base//x?ref=v1"
+GATE = ("check", "--since", "HEAD", "--require-complete", "-o", "concise")
+
+
+@pytest.fixture
+def qoslint(repository, monkeypatch):
+    monkeypatch.chdir(repository.root)
+    return lambda *arguments: CliRunner().invoke(cli, arguments, standalone_mode=False)
+
+
+def member_sets(*names):
+    text = """\
+apiVersion: argoproj.io/v1alpha1
+kind: ApplicationSet
+metadata: {name: %s}
+spec:
+  generators: [{clusters: {selector: {matchLabels: {role: member}}}}]
+  template:
+    metadata: {name: %s}
+    spec: {source: {repoURL: %s, path: a}, destination: {name: "{{name}}"}}
+---
+"""
+    return {"sets.yaml": LOCAL_SECRET + "".join(text % (name, name, URL) for name in names)}
+
+
+@slow
+def test_application_sets_for_clusters_outside_git_are_one_gap(repository, qoslint):
+    repository.write({**PODS, "root.yaml": app("b", "b"), **member_sets(*"cdefghij")})
+    result = qoslint("check", "--require-complete")
+    (line,) = (line for line in result.stdout.splitlines() if "no Applications" in line)
+    assert result.return_value == 1
+    assert all(part in line for part in ("Not checked:", "8 ApplicationSets", "`labels`"))
+    assert qoslint("clusters").stderr.count("no Applications") == 1
+    repository.commit()
+    repository.write(member_sets(*"de"))
+    assert qoslint(*GATE).return_value == 0
+    repository.write(member_sets(*"cdefghik"))
+    assert "newly unchecked: ApplicationSet k (" in qoslint(*GATE).stderr
+    for cluster in ("name: east, labels: {role: member}", "name: local, labels: {}"):
+        repository.write({".qoslint.yaml": f"clusters: [{{{cluster}}}]"})
+        assert qoslint("check", "--require-complete").return_value == 0
+
+
+@slow
+@pytest.mark.parametrize(
+    ("resources", "file", "addition", "line"),
+    [
+        ("", "c/pod.yaml", "kind: a: b\n", 8),
+        (f"- {REMOTE_BASE}\n", "c/pod.yaml", "kind: a: b\n", 8),
+        ("", "c/pod.yaml", "apiVersion: v1\nkind: Service\na: [\n", 10),
+        ("", "c/kustomization.yaml", "- missing.yaml\n", 3),
+        ("", "chart/templates/all.yaml", "{{ nope }}\n", 8),
+    ],
+)
+def test_change_that_breaks_undeployed_target_is_a_warning(
+    repository, qoslint, *, resources, file, addition, line
+):
+    files = {
+        **FLEET,
+        **chart(pod("d")),
+        "c/pod.yaml": pod("c"),
+        "c/kustomization.yaml": f"resources:\n- pod.yaml\n{resources}",
+    }
+    repository.write(files)
+    repository.commit()
+    repository.write({file: files[file] + addition})
+    result = qoslint(*GATE)
+    (finding,) = (text for text in result.stdout.splitlines() if "QOS901" in text)
+    assert finding.startswith(f"{file}:{line}:")
+    assert (result.return_value, "warning" in finding) == (0, True)
+    repository.commit()
+    repository.write({file: "# A comment\n" + files[file] + addition})
+    assert qoslint(*GATE, "--fail-on", "warning").return_value == 0
+
+
+def patch_path(resources, kind, field):
+    return {
+        "root/kustomization.yaml": f"resources: [{resources}]\n"
+        f"patches: [{{path: patch.yaml, target: {{kind: {kind}}}}}]\n",
+        "root/patch.yaml": f"- op: replace\n  path: {field}\n  value: gone\n",
+    }
+
+
+@slow
+@pytest.mark.parametrize(
+    ("files", "expected"),
+    [
+        (
+            {
+                "root/a.yaml": app("a", "a"),
+                **patch_path("a.yaml", "Application", "/spec/source/path"),
+            },
+            ("root/patch.yaml", 3),
+        ),
+        (
+            {**chart(app("a", "{{ .Values.path }}")), "chart/values.yaml": "a: 1\npath: gone\n"},
+            ("chart/values.yaml", 2),
+        ),
+    ],
+)
+def test_missing_directory_is_reported_where_the_path_is_set(repository, files, expected):
+    repository.write({**PODS, **files, ".qoslint.yaml": f"remotes: {{'{URL}': .}}"})
+    (location,) = (item.location for item in repository.check().findings if item.rule == "QOS901")
+    assert (location.file, location.span.start.line) == expected
+
+
+@slow
+def test_child_of_build_with_remote_base_needs_fetching(repository):
+    files = patch_path("a.yaml", "Application", "/spec/source/path")
+    files["root/kustomization.yaml"] += f"components: ['{REMOTE_BASE}']\n"
+    files[".qoslint.yaml"] = f"remotes: {{'{URL}': .}}"
+    repository.write(
+        {**PODS, **files, "root.yaml": app("root", "root"), "root/a.yaml": app("a", "a")}
+    )
+    report = repository.check()
+    (group,) = report.coverage.unchecked
+    assert (group.cause, len(group.names)) == ("remote source", 2)
+    assert [item.rule for item in report.findings if item.rule.startswith("QOS9")] == ["QOS902"]
+
+
+@pytest.mark.parametrize("destination", [LOCAL, "name: local"])
+@pytest.mark.parametrize(
+    ("extra", "expected"),
+    [
+        ({}, {"prod", "staging"}),
+        ({"clusters/prod/root.yaml": app("c", "a")}, {"prod", "public-prod", "staging"}),
+        ({".qoslint.yaml": "clusters: [{name: local}]"}, {"local"}),
+    ],
+)
+def test_installations_with_the_same_local_secret_are_split(
+    repository, destination, extra, expected
+):
+    repository.write(
+        {
+            "a/pod.yaml": pod("web"),
+            "b/pod.yaml": pod("web", "1Gi"),
+            "public-prod/root.yaml": app("a", "a", destination) + LOCAL_SECRET,
+            "public-staging/root.yaml": app("b", "b", destination) + LOCAL_SECRET,
+            **extra,
+        }
+    )
+    assert set(list_pods(repository)) == expected

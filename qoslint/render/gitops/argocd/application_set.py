@@ -15,9 +15,9 @@ from qoslint.core.fields import (
     iter_mappings,
     iter_strings,
 )
-from qoslint.core.findings import Notice
+from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.span import FieldPath
-from qoslint.core.text import join_truncated
+from qoslint.core.text import format_count, join_truncated
 from qoslint.render.gitops.argocd.application import (
     Application,
     ArgoContext,
@@ -32,7 +32,7 @@ from qoslint.render.gitops.argocd.generators import (
     run_generator,
 )
 from qoslint.render.gitops.argocd.templates import TemplateEvaluator
-from qoslint.render.gitops.destinations import add_destination
+from qoslint.render.gitops.destinations import IN_CLUSTER, add_destination, normalize_destination
 from qoslint.render.gitops.globs import get_literal_prefix
 from qoslint.render.gitops.go_templates import TemplateError, gather
 from qoslint.render.gitops.objects import GitOpsObject, TargetResolution, apply_merge_patch
@@ -71,6 +71,8 @@ def generate_applications(
     expander = _Expander(context)
     for items in context.repository.templates.run(lambda job: expander.expand(*job), generators):
         yield from items
+    if expander.unmatched:
+        yield _summarize_unmatched([obj for _, obj in sorted(expander.unmatched.items())], context)
     if expander.assumed:
         names = join_truncated(expander.assumed)
         yield Notice(
@@ -78,6 +80,22 @@ def generate_applications(
             f"To check the real clusters, {_CLUSTERS_ADVICE}.",
             *next(iter(expander.assumed.values())).locate("spec", "generators"),
         )
+
+
+def _summarize_unmatched(objects: Sequence[GitOpsObject], context: ArgoContext) -> Notice:
+    """Report generators without Applications, as a gap if the clusters seem not to be in Git."""
+    is_gap = not context.repository.argo_clusters and all(
+        normalize_destination(cluster.server) == IN_CLUSTER for cluster in context.clusters
+    )
+    subject = format_count(len(objects), "ApplicationSet") if objects[1:] else objects[0].title
+    known = join_truncated([cluster.name for cluster in context.clusters])
+    return Notice(
+        f"A generator of {subject} produces no Applications for the known clusters ({known}). "
+        f"To check other clusters, {_CLUSTERS_ADVICE}.",
+        *objects[0].locate("spec", "generators"),
+        kind=NoticeKind.UNCHECKED if is_gap else NoticeKind.INFO,
+        subjects=tuple(f"{obj.title} (no known cluster)" for obj in objects),
+    )
 
 
 class _Expander:
@@ -88,6 +106,8 @@ class _Expander:
         self._characters = 0
         self.assumed: dict[str, GitOpsObject] = {}
         """The assumed clusters, each with an ApplicationSet that uses it."""
+        self.unmatched: dict[tuple[str, str], GitOpsObject] = {}
+        """The ApplicationSets that may select clusters that are not in Git, by file and title."""
 
     def expand(
         self, obj: GitOpsObject, number: int, generator: Fields
@@ -124,11 +144,11 @@ class _Expander:
                 return [*applications, *mismatches]
             message = "the generator produces no Applications"
             if not context.assumed:
-                # It may select clusters whose Secrets are not in Git.
-                notice = Notice(
-                    f"{obj.title}: {message} for the known clusters.", *obj.locate(*path)
-                )
-                return [notice] if "clusters" in iter_scalars(generator) else []
+                if not self._context.clusters or "clusters" not in iter_scalars(generator):
+                    return []
+                self.unmatched[obj.locate(*path).file, obj.title] = obj
+                message = f"{obj.title}: {message} for the known clusters."
+                return [Notice(message, *obj.locate(*path), kind=NoticeKind.ASSUMPTION)]
         if context.assumed:
             message = f"{message}. {_ASSUMED_CLUSTER}"
         return [add_destination(obj.build_unresolved(message, *path, remote=remote), obj)]

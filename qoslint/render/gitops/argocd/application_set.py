@@ -106,8 +106,8 @@ class _Expander:
         self._characters = 0
         self.assumed: dict[str, GitOpsObject] = {}
         """The assumed clusters, each with an ApplicationSet that uses it."""
-        self.unmatched: dict[tuple[str, str], GitOpsObject] = {}
-        """The ApplicationSets that may select clusters that are not in Git, by file and title."""
+        self.unmatched: dict[str, GitOpsObject] = {}
+        """The ApplicationSets that may select clusters that are not in Git, by title."""
 
     def expand(
         self, obj: GitOpsObject, number: int, generator: Fields
@@ -146,7 +146,7 @@ class _Expander:
             if not context.assumed:
                 if not self._context.clusters or "clusters" not in iter_scalars(generator):
                     return []
-                self.unmatched[obj.locate(*path).file, obj.title] = obj
+                self.unmatched.setdefault(obj.title, obj)
                 message = f"{obj.title}: {message} for the known clusters."
                 return [Notice(message, *obj.locate(*path), kind=NoticeKind.ASSUMPTION)]
         if context.assumed:

@@ -6,16 +6,20 @@ It runs last, and finds the renders of the other jobs in its cache.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+import posixpath
+from collections import defaultdict
+from collections.abc import Collection, Mapping, Sequence
+from functools import cache
+from itertools import chain
 
 from qoslint.config.loader import Config
 from qoslint.engine.runner import Violation
 from qoslint.model.clusters.assignment import NOT_DEPLOYED
 from qoslint.model.clusters.cluster import Cluster
 from qoslint.render.discovery.graph import DeploymentGraph
-from qoslint.render.discovery.result import Discovery
-from qoslint.source.document import Route, Source
-from qoslint.source.paths import is_under_any
+from qoslint.render.discovery.result import TARGET_INPUT_REASONS, Discovery
+from qoslint.source.document import Route
+from qoslint.source.paths import is_under_any, iter_parents
 
 NO_CLUSTER = "\0"
 """A selection that renders only what is needed to find the clusters."""
@@ -51,43 +55,62 @@ def is_route_needed(
     return route.variant == name or is_under_any(named - {".", ""}, route.file)
 
 
-def restrict_discovery(
-    discovery: Discovery, selected: Cluster, clusters: Sequence[Cluster]
-) -> Discovery:
-    """Drop the documents and failed targets that are not in the selected cluster."""
-    own = {obj.document for obj in selected.objects}
-    foreign = {obj.document for cluster in clusters for obj in cluster.objects}
-    failed = {
-        (item.name, item.route.file)
-        for item in discovery.statuses
-        if item.failure and selected.contains(item.route)
-    }
-    unrendered = tuple(
-        item for item in discovery.unrendered if (item.name, item.files[0]) in failed
-    )
-    # The source of a render failure names its target, but lacks the route.
-    is_selected = {(item.name, item.files[-1]): False for item in discovery.unrendered}
-    is_selected |= {(item.name, item.files[-1]): True for item in unrendered}
+def restrict_discovery(discovery: Discovery, job: str, clusters: Sequence[Cluster]) -> Discovery:
+    """Keep the documents, failed targets, files and notices that a job reports."""
+    is_rest = job == NOT_DEPLOYED
+    owners = [item for item in clusters if (item.is_deployed if is_rest else item.name == job)]
+    is_owned = cache(lambda route: any(item.contains(route) for item in owners))
+    readers, failed = defaultdict(set), defaultdict(set)
+    for status in discovery.statuses:
+        for file in status.files:
+            readers[file].add(status.route)
+    for target in discovery.unrendered:
+        for file in target.files:
+            failed[posixpath.dirname(file)].add(target.route)
+    for reason in TARGET_INPUT_REASONS:
+        for file in discovery.not_understood.get(reason, ()):
+            readers[file].update(*(failed[parent] for parent in ("", *iter_parents(file))))
 
-    def contains(source: Source) -> bool:
-        key = (source.rendered.target if source.rendered else "", source.path)
-        return is_selected.get(key, selected.contains(source.route))
+    def has_route(*routes: Route) -> bool:
+        return any(map(is_owned, routes)) != is_rest
 
+    def has_file(file: str) -> bool:
+        return has_route(*readers.get(file) or [Route(file)])
+
+    def filter_files(groups: Mapping[str, tuple[str, ...]]) -> Mapping[str, tuple[str, ...]]:
+        return {key: kept for key in groups if (kept := tuple(filter(has_file, groups[key])))}
+
+    own = {obj.document for item in clusters if item.name == job for obj in item.objects}
+    assigned = {obj.document for item in clusters for obj in item.objects}
+    not_understood = filter_files(discovery.not_understood)
+    directories = {posixpath.dirname(file) or "." for file in chain(*not_understood.values())}
     return discovery._replace(
         documents=tuple(
             item
             for item in discovery.documents
-            if item in own or (item not in foreign and selected.contains(item.source.route))
+            if item in own or (item not in assigned and has_route(item.source.route))
         ),
-        invalid=tuple(item for item in discovery.invalid if contains(item.source)),
-        unrendered=unrendered,
+        invalid=tuple(
+            item for item in discovery.invalid if has_route(item.route or item.source.route)
+        ),
+        unrendered=tuple(item for item in discovery.unrendered if has_route(item.route)),
+        read=tuple(filter(has_file, discovery.read)),
+        skipped=filter_files(discovery.skipped),
+        not_understood=not_understood,
+        kustomizations=tuple(item for item in discovery.kustomizations if item in directories),
+        # A notice names only one of the files that it is about, so the last job keeps them all.
+        assumptions=tuple(
+            item
+            for item in discovery.assumptions
+            if is_rest or not item.file or has_file(item.file)
+        ),
     )
 
 
 def is_reported_by(job: str, deployed: Collection[str], violation: Violation) -> bool:
     """Return whether a job reports a violation, given the names of the deployed clusters."""
     check, cluster = violation.rule.check.name, violation.affected.cluster
-    if check == "check_document":
+    if check == "check_document" and not cluster:
         return True  # A cluster must not pass if its own input is broken.
     is_shared = check in _CROSS_CLUSTER_CHECKS or cluster not in deployed
     return job == (NOT_DEPLOYED if is_shared else cluster)

@@ -17,14 +17,13 @@ from qoslint.config.loader import Config
 from qoslint.config.usage.loader import load_usage
 from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.findings import Coverage, Finding, Notice, NoticeKind, Report
-from qoslint.engine.deduplication import build_finding_key, build_findings, group_violations
+from qoslint.engine.deduplication import build_findings, group_violations
 from qoslint.engine.fixes import apply_fixes
 from qoslint.engine.locations import annotate_stdin_findings
 from qoslint.engine.registry import Rule, load_pages, select_rules
 from qoslint.engine.rule_pages import RulePack, RulePage
 from qoslint.engine.runner import (
     ChangeSubjects,
-    Violation,
     collect_subjects,
     collect_usage_subjects,
     filter_runnable,
@@ -48,7 +47,7 @@ from qoslint.engine.suppression.filtering import (
 from qoslint.model.admission.node_evaluation import evaluate_node_configurations
 from qoslint.model.admission.summary import summarize_pods
 from qoslint.model.clusters.assignment import NOT_DEPLOYED
-from qoslint.source.document import is_source_under
+from qoslint.source.document import InvalidDocument, is_source_under
 from qoslint.source.edit.rewrite import FileRewrite, prepare_rewrite
 from qoslint.source.locations import locate_refs
 from qoslint.source.paths import PathSet
@@ -122,7 +121,7 @@ def run_rules(
     )
     selection = config.selection
     subjects = {
-        **collect_subjects(state.requested.invalid, state.clusters, nodes, values),
+        **collect_subjects(_assign_invalid(state, config), state.clusters, nodes, values),
         **changes,
     }
     requests, notices = _load_measured_requests(state, config)
@@ -154,7 +153,11 @@ def run_rules(
         partial(locate_project_refs, documents=documents, file=config.file),
     )
     baseline_match = match_baseline(
-        group_violations(filtered.remaining), selection.baseline, selection.strict, documents
+        group_violations(filtered.remaining),
+        selection.baseline,
+        selection.strict,
+        documents,
+        state.cluster_names,
     )
     return RuleRun(
         rules,
@@ -165,6 +168,25 @@ def run_rules(
         run.failures + filtered.failures,
         notices,
     )
+
+
+def _assign_invalid(
+    state: ProjectState, config: Config
+) -> Iterator[tuple[InvalidDocument, list[str]]]:
+    """Yield each invalid document with the names of the clusters that deploy it."""
+    # Inferred clusters are omitted, because they change with the input that is readable.
+    declared = {spec.name for spec in config.clusters if spec.declared}
+    clusters = [
+        item.cluster
+        for item in state.clusters
+        if state.discovery.graph.evidence or item.cluster.name in declared
+    ]
+    for item in state.requested.invalid:
+        owners = () if item in state.requested.undeployed_failures else clusters
+        yield (
+            item,
+            [owner.name for owner in owners if owner.contains(item.route or item.source.route)],
+        )
 
 
 def _load_measured_requests(
@@ -186,7 +208,7 @@ def _load_measured_requests(
 
 
 def _restrict_to_cluster(rule_run: RuleRun, state: ProjectState, config: Config) -> RuleRun:
-    name, documents = config.cluster, state.documents
+    name = config.cluster
     deployed = {item.cluster.name for item in state.clusters if item.cluster.is_deployed}
     # `clusters --names` may list a cluster that turns out to be empty.
     if name not in (known := sorted({*deployed, *state.discovery.graph.evidence, NOT_DEPLOYED})):
@@ -194,22 +216,15 @@ def _restrict_to_cluster(rule_run: RuleRun, state: ProjectState, config: Config)
         raise UsageError(f"unknown cluster {name!r}{hint}")
     is_reported = partial(is_reported_by, name, deployed)
     match, filtered = rule_run.baseline_match, rule_run.filtered
-    # Baseline counts span clusters, so only the job that sees all of them notices an excess.
-    baseline = config.selection.baseline if name == NOT_DEPLOYED else None
-
-    def is_new(item: Violation) -> bool:
-        return is_reported(item) or bool(
-            baseline and build_finding_key(item, documents) in baseline
-        )
-
     new, baselined = (
-        group_violations(item for group in groups for item in group if is_kept(item))
-        for groups, is_kept in ((match.new, is_new), (match.baselined, is_reported))
+        group_violations(item for group in groups for item in group if is_reported(item))
+        for groups in (match.new, match.baselined)
     )
     suppressed = tuple(item for item in filtered.suppressed if is_reported(item[0]))
     return rule_run._replace(
         baseline_match=match._replace(new=new, baselined=baselined),
         filtered=filtered._replace(suppressed=suppressed),
+        coverage=state.coverage,
     )
 
 
@@ -220,6 +235,7 @@ def build_report(rule_run: RuleRun, state: ProjectState, config: Config) -> Chec
         UsageError: The selected cluster does not exist.
     """
     if config.cluster:
+        state = state.restrict_to_job(config.cluster)
         rule_run = _restrict_to_cluster(rule_run, state, config)
     documents = state.documents
     codes = () if rule_run.failed_checks else tuple(rule.page.code for rule in rule_run.rules)
@@ -236,6 +252,7 @@ def build_report(rule_run: RuleRun, state: ProjectState, config: Config) -> Chec
         ),
         failed_checks=rule_run.failed_checks,
         pods=tuple(summarize_pods(state.clusters)),
+        clusters=state.cluster_names - {NOT_DEPLOYED},
         suppressed=tuple(
             build_suppressed_findings(
                 rule_run.filtered.suppressed, rule_run.baseline_match.baselined, documents

@@ -137,7 +137,7 @@ def check_since(base: RevisionInput, head: RevisionInput) -> ChangeCheckResult:
     compared = _compare_revisions(base, head)
     # The change may have deleted every requested path.
     head_state = compared.head or load_state((), head.config)
-    new_gaps = find_new_gaps(compared.base, head_state)
+    new_gaps = find_new_gaps(compared.base, head_state.restrict_to_job(head.config.cluster))
     if not is_single_cluster(head.config):
         head_state = promote_new_failures(compared.base, head_state)
     changes = _build_subjects(compared, base)

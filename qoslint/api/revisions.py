@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from pathlib import Path
@@ -18,7 +18,7 @@ from qoslint.config.overrides import Options, configure, has_chart_values, load_
 from qoslint.config.paths import find_git_root, format_relative_path, is_regular_file, make_absolute
 from qoslint.core.errors import ConfigError, QoslintError, UsageError
 from qoslint.core.fields import as_mapping
-from qoslint.core.findings import FindingKey, Notice
+from qoslint.core.findings import Baseline, Notice
 from qoslint.core.text import join_truncated
 from qoslint.engine.plugins.registry import PluginRegistry
 from qoslint.engine.registry import select_rules
@@ -373,9 +373,7 @@ def _locate_config(
     return project._replace(file=file and file._replace(root=project.root, origin=origin))
 
 
-def _load_baseline(
-    file: str, repo: _RepositoryPaths, config_root: Path | None
-) -> Mapping[FindingKey, int] | None:
+def _load_baseline(file: str, repo: _RepositoryPaths, config_root: Path | None) -> Baseline | None:
     """Load the baseline, or return None if there is none at the config revision."""
 
     resolved = _resolve_file_argument(file, repo, config_root)

@@ -19,6 +19,7 @@ from qoslint.config.loader import Config
 from qoslint.core.findings import Coverage, Notice, NoticeKind
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, evaluate_cluster
 from qoslint.model.admission.summary import compute_coverage
+from qoslint.model.clusters.assignment import NOT_DEPLOYED
 from qoslint.model.clusters.cluster import assemble_clusters
 from qoslint.model.clusters.inventory import Inventory
 from qoslint.model.clusters.spec import ClusterSpec, build_kind_filter
@@ -142,6 +143,31 @@ class ProjectState(NamedTuple):
         """The coverage of the requested paths."""
         return compute_coverage(self.requested, self.inventory, self.clusters)
 
+    @property
+    def cluster_names(self) -> frozenset[str]:
+        """The names of the clusters, including `not-deployed` if there is a deployment graph."""
+        names = frozenset(item.cluster.name for item in self.clusters)
+        return names | {NOT_DEPLOYED} if self.discovery.graph.evidence else names
+
+    def restrict_to_job(self, job: str) -> ProjectState:
+        """Return the part that a `--cluster` job summarizes. Only `not-deployed` loads more."""
+        if job != NOT_DEPLOYED:
+            return self
+        clusters = [item.cluster for item in self.clusters]
+        requested = restrict_discovery(self.requested, job, clusters)
+        replaced = {item for item in self.requested.notices if item.kind is NoticeKind.COVERAGE}
+        return self._replace(
+            requested=requested,
+            clusters=tuple(
+                evaluate_cluster(item.cluster.restrict_to(())) if item.cluster.is_deployed else item
+                for item in self.clusters
+            ),
+            notices=(
+                *(item for item in self.notices if item not in replaced),
+                *(item for item in requested.notices if item.kind is NoticeKind.COVERAGE),
+            ),
+        )
+
     def read_text(self, file: str) -> str | None:
         """Return the text of a file, or None if it is unreadable or binary."""
         with contextlib.suppress(UnreadableFileError, NotTextError):
@@ -235,13 +261,14 @@ def load_state(
         trusted = load_state((), own.as_base(), shared_renders=shared_renders)
         discovery = _replace_context(discovery, trusted, config)
     inventory = Inventory(discovery, config.plugins.kinds)
-    clusters, notices = assemble_clusters(_add_context_files(config, inventory), inventory)
+    job = config.cluster if is_single_cluster(config) else ""
+    clusters, notices = assemble_clusters(_add_context_files(config, inventory), inventory, job)
     requested = discovery.restrict_to(paths)
-    if is_single_cluster(config):
-        selected = next((item for item in clusters if item.name == config.cluster), None)
+    if job:
+        selected = next((item for item in clusters if item.name == job), None)
         if selected is None:  # The cluster may have another name at the base revision.
             return load_state(paths, config._replace(cluster=""), tree, shared_renders)
-        requested = restrict_discovery(requested, selected, clusters)
+        requested = restrict_discovery(requested, job, clusters)
         clusters = tuple(item if item is selected else item.restrict_to(()) for item in clusters)
     evaluated = tuple(
         evaluate_cluster(cluster.restrict_to(paths, config.context_paths)) for cluster in clusters

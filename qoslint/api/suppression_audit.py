@@ -109,12 +109,15 @@ def find_audit_candidates(head: AuditHead, base: AuditBase) -> AuditCandidates:
         else BaseSuppressions({}, ExceptionIndex(), head.renames)
     )
     selection = head.config.selection
-    baseline = base.selection.baseline or {}
-    renamed_baseline = {
-        head.renames.translate_key(entry): count for entry, count in baseline.items()
-    }
+    if baseline := base.selection.baseline:
+        counts = {head.renames.translate_key(key): n for key, n in baseline.counts.items()}
+        baseline = baseline._replace(counts=counts)
     baseline_match = match_baseline(
-        head.rule_run.baseline_match.baselined, renamed_baseline, selection.strict, documents
+        head.rule_run.baseline_match.baselined,
+        baseline,
+        selection.strict,
+        documents,
+        head.state.cluster_names,
     )
     partition = partition_by_base(items, base_suppressions, head.touches, locations)
     return AuditCandidates(*partition, baseline_match.baselined, baseline_match.new, locations)
@@ -173,7 +176,11 @@ def _build_ledger(head: AuditHead, base: AuditBase, rule_run: RuleRun | None) ->
         return SuppressionLedger((), (), {}, head.renames)
     documents, selection = base.state.documents, base.selection
     baseline_match = match_baseline(
-        rule_run.baseline_match.new, selection.baseline, selection.strict, documents
+        rule_run.baseline_match.new,
+        selection.baseline,
+        selection.strict,
+        documents,
+        base.state.cluster_names,
     )
     return SuppressionLedger(
         rule_run.filtered.suppressed, baseline_match.baselined, documents, head.renames

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import os
-from collections import Counter
+from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
@@ -16,13 +16,13 @@ from qoslint.config.file import (
     read_input_text,
 )
 from qoslint.core.errors import UsageError
-from qoslint.core.findings import FindingKey
+from qoslint.core.findings import Baseline, FindingKey
 
 _SCHEMA_VERSION = 1
 
 
-def read_baseline(name: str, path: Path | None = None) -> Mapping[FindingKey, int]:
-    """Read the suppressed count per finding key from `path`, which defaults to `name`.
+def read_baseline(name: str, path: Path | None = None) -> Baseline:
+    """Read a baseline from `path`, which defaults to `name`.
 
     Raises:
         UsageError: The file does not exist.
@@ -36,29 +36,38 @@ def read_baseline(name: str, path: Path | None = None) -> Mapping[FindingKey, in
     file = parse_config_text(text, Path(), name, "")
     check_value_limit(name, file.data)
     file.validate("baseline")
-    return Counter(dict(_parse_entries(file)))
+    return Baseline(dict(_parse_entries(file)), frozenset(file.data.get("clusters", ())))
 
 
 def _parse_entries(file: ConfigFile) -> Iterator[tuple[FindingKey, int]]:
     seen: set[FindingKey] = set()
     for index, entry in enumerate(file.data["findings"]):
-        key = FindingKey(entry["rule"], entry["object"], entry["field"])
-        if key in seen:
-            raise file.error(
-                ("findings", index), "duplicate entry; merge the entries and add their counts"
-            )
-        seen.add(key)
-        yield key, entry.get("count", 1)
+        for cluster in entry.get("clusters", [""]):
+            key = FindingKey(entry["rule"], entry["object"], entry["field"], cluster)
+            if key in seen:
+                raise file.error(
+                    ("findings", index), "duplicate entry; merge the entries and add their counts"
+                )
+            seen.add(key)
+            yield key, entry.get("count", 1)
 
 
-def format_baseline(counts: Mapping[FindingKey, int]) -> str:
+def format_baseline(baseline: Baseline) -> str:
     """Serialize a baseline as sorted JSON, one entry per line for readable diffs."""
-    ordered = sorted(counts.items(), key=lambda item: (item[0].object, item[0]))
-    lines = ",\n".join(f"    {json.dumps(_build_entry(key, count))}" for key, count in ordered)
+    clusters = defaultdict(list)
+    for key, count in sorted(baseline.counts.items(), key=lambda item: (item[0].object, item[0])):
+        clusters[key._replace(cluster=""), count].append(key.cluster)
+    entries = (_build_entry(*entry, names) for entry, names in clusters.items())
+    lines = ",\n".join(f"    {json.dumps(entry)}" for entry in entries)
     findings = f"[\n{lines}\n  ]" if lines else "[]"
-    return f'{{\n  "schemaVersion": {_SCHEMA_VERSION},\n  "findings": {findings}\n}}\n'
+    return (
+        f'{{\n  "schemaVersion": {_SCHEMA_VERSION},\n'
+        f'  "clusters": {json.dumps(sorted(baseline.clusters))},\n  "findings": {findings}\n}}\n'
+    )
 
 
-def _build_entry(key: FindingKey, count: int) -> Mapping[str, object]:
-    entry = {"object": key.object, "rule": key.rule, "field": key.field}
+def _build_entry(key: FindingKey, count: int, clusters: list[str]) -> Mapping[str, object]:
+    entry: dict[str, object] = {"object": key.object, "rule": key.rule, "field": key.field}
+    if any(clusters):
+        entry["clusters"] = clusters
     return {**entry, "count": count} if count > 1 else entry

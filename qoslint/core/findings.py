@@ -141,6 +141,15 @@ class FindingKey(NamedTuple):
     rule: str
     object: str
     field: str
+    cluster: str
+    """Empty outside any cluster."""
+
+
+class Baseline(NamedTuple):
+    """The number of accepted findings per key, and the clusters that existed at the time."""
+
+    counts: Mapping[FindingKey, int]
+    clusters: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
@@ -164,17 +173,12 @@ class Finding:
     """The rule's proposed edits. For rendered objects, only `--fix` turns them into `fixes`."""
     group_key: str = ""
     """The `Problem.group_key` that merged several locations into this finding."""
-    occurrences: tuple[tuple[FindingKey, str], ...] = ()
-    """(key, cluster name) pairs; the name is empty outside any cluster."""
+    occurrences: tuple[FindingKey, ...] = ()
+    """One key per object, field and cluster."""
     help: str = ""
     """A fix specific to this finding; if empty, `RuleInfo.help` applies."""
     fingerprint: str = ""
     """The finding's identity across runs; assigned when a report is formatted."""
-
-    @property
-    def stable_keys(self) -> tuple[FindingKey, ...]:
-        """The distinct keys of the finding, one per object and field."""
-        return tuple(dict.fromkeys(key for key, _ in self.occurrences))
 
 
 class SuppressedFinding(NamedTuple):
@@ -323,6 +327,8 @@ class Report(NamedTuple):
     """One message for each check that raised; any entry causes exit status 2."""
     pods: tuple[PodSummary, ...] = ()
     """Every effective pod, sorted by cluster, namespace, kind and name."""
+    clusters: frozenset[str] = frozenset()
+    """The names of all deployed clusters, even with `--cluster`."""
     category: str = ""
     """The code scanning category, which distinguishes runs on the same commit."""
     suppressed: tuple[SuppressedFinding, ...] = ()

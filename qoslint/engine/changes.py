@@ -48,13 +48,17 @@ def filter_changed_findings(
     Findings are matched by key and cluster. `cluster_renames` maps old names to new ones.
     """
     base_counts = Counter(
-        (key, cluster_renames.get(cluster, cluster))
+        key._replace(cluster=cluster_renames.get(key.cluster, key.cluster))
         for finding in base_findings
-        for key, cluster in finding.occurrences
+        for key in finding.occurrences
     )
     for finding in findings:
-        is_new = any(base_counts[occurrence] <= 0 for occurrence in finding.occurrences)
-        base_counts.subtract(finding.occurrences)
+        # Unreadable input has no cluster at a base revision whose clusters are inferred.
+        keys = {
+            key if key in base_counts else key._replace(cluster="") for key in finding.occurrences
+        }
+        is_new = any(base_counts[key] <= 0 for key in keys)
+        base_counts.subtract(keys)
         if is_new or touches(finding.location.file, finding.location.span):
             yield finding
 

@@ -31,9 +31,8 @@ def build_finding_key(violation: Violation, documents: DocumentIndex) -> Finding
     ref = violation.ref
     document = documents.get((ref.object.source, ref.object.document))
     data = get_at_path(document.data, ref.object.root) if isinstance(document, Document) else None
-    return FindingKey(
-        violation.rule.page.code, violation.affected.label, _format_stable_path(data, ref.path)
-    )
+    affected, field = violation.affected, _format_stable_path(data, ref.path)
+    return FindingKey(violation.rule.page.code, affected.label, field, affected.cluster)
 
 
 def _format_stable_path(data: object, path: FieldPath) -> str:
@@ -78,7 +77,9 @@ def _merge_across_clusters(
     for group in groups:
         first = group[0]
         path = format_field_path(first.ref.path)
-        field = (first.rule.page.code, first.location, path)
+        # Targets that share a declaration can fail for unrelated reasons.
+        cause = first.template if first.rule.check.name == "check_document" else ""
+        field = (first.rule.page.code, first.location, path, cause)
         clusters = {item.affected.cluster for item in group}
         ordinal = max(counts[*field, cluster] for cluster in clusters)
         for cluster in clusters:
@@ -114,11 +115,7 @@ def _build_finding(
         edits=edits if all(item.edits for item in items) else (),
         group_key=first.group_key,
         help=first.help.replace(OBJECT, first.affected.label),
-        occurrences=tuple(
-            dict.fromkeys(
-                (build_finding_key(item, documents), item.affected.cluster) for item in items
-            )
-        ),
+        occurrences=tuple(dict.fromkeys(build_finding_key(item, documents) for item in items)),
     )
 
 

@@ -16,7 +16,7 @@ from qoslint.analysis.diff.impact import ChangeSet
 from qoslint.analysis.diff.records import WorkloadChange
 from qoslint.analysis.eviction.measured_requests import MeasuredRequest
 from qoslint.core.errors import PluginError, UsageError, format_suggestion
-from qoslint.core.findings import FindingKey, Problem, RuleInfo, Severity
+from qoslint.core.findings import Baseline, Problem, RuleInfo, Severity
 from qoslint.engine.rule_pages import RulePack, RulePage, resolve_options
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, EvaluatedNamespace
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
@@ -51,8 +51,7 @@ class RuleSelection(NamedTuple):
     exceptions: tuple[RuleException, ...] = ()
     strict: tuple[str, ...] = ()
     """Rules whose findings cannot be suppressed."""
-    baseline: Mapping[FindingKey, int] | None = None
-    """The number of suppressed findings per key; None without a baseline."""
+    baseline: Baseline | None = None
     baseline_file: str = ""
     """The baseline's file name, for messages."""
 

@@ -60,21 +60,28 @@ ChangeSubjects: TypeAlias = Mapping[str, tuple[CheckSubject, ...]]
 
 
 def collect_subjects(
-    invalid_documents: Iterable[InvalidDocument],
+    invalid_documents: Iterable[tuple[InvalidDocument, Sequence[str]]],
     clusters: Iterable[EvaluatedCluster],
     nodes: Iterable[NodeConfiguration] = (),
     values: Iterable[tuple[DeclaredObject, str]] = (),
 ) -> Mapping[str, Iterable[CheckSubject]]:
     """Return the subjects by check function name, in file and cluster order.
 
+    Each invalid document comes with the names of its clusters, if they are known.
     `values` holds the Helm values of unavailable charts, each with its cluster name. Subjects are
     built on demand, so the result can be passed to `run_checks` only once.
     """
     all_clusters = tuple(clusters)
     return {
         "check_document": tuple(
-            CheckSubject(document, (AffectedObject(_label_invalid_document(document), ""),))
-            for document in invalid_documents
+            CheckSubject(
+                document,
+                tuple(
+                    AffectedObject(_label_invalid_document(document), name)
+                    for name in names or [""]
+                ),
+            )
+            for document, names in invalid_documents
         ),
         "check_object": chain(
             _collect_object_subjects(all_clusters), map(_build_values_subject, values)

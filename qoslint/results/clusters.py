@@ -77,5 +77,5 @@ def build_clusters_document(
 def _list_targets(targets: Iterable[TargetStatus]) -> list[TargetEntry]:
     return [
         {"name": name, "entryPoint": route.file, "rendered": not failure, "reason": failure or None}
-        for name, route, failure, _ in sorted(targets)
+        for name, route, failure, *_ in sorted(targets)
     ]

@@ -171,6 +171,8 @@ class InvalidDocument(NamedTuple):
     kind: str | None = None
     reason: StrEnum | None = None
     remote: RemoteDependency | None = None
+    route: Route | None = None
+    """The route of a failed target, whose `source` is only the file that has the error."""
 
 
 class SkippedDocument(NamedTuple):

@@ -122,6 +122,15 @@ LAYOUTS = {
         "hub/db.yaml": application("chart", "prod"),
     },
     "broken": ARGO | {"overlays/dev/kustomization.yaml": "resources: [../../base]\nunknown: 1\n"},
+    "broken-input": {
+        **ARGO,
+        "overlays/dev/kustomization.yaml": "resources: [pod.yaml, gone.yaml]\n"
+        "patches: [{path: patch.yaml}]\n",
+        "overlays/dev/pod.yaml": SOURCES["base/pod.yaml"],
+        "overlays/dev/patch.yaml": SOURCES["base/pod.yaml"],
+        "base/unlisted.yaml": SOURCES["old/pod.yaml"],
+        "old/kustomization.yaml": "resources: [pod.yaml, gone.yaml]\n",
+    },
     "flux": FLUX,
     "paths": {
         ".qoslint.yaml": "clusters:\n"
@@ -151,6 +160,15 @@ def list_findings(*reports):
     }
 
 
+def list_gaps(*reports):
+    groups = (group for report in reports for group in report["coverage"]["unchecked"])
+    return sorted((group["cause"], name) for group in groups for name in group["names"])
+
+
+def list_fingerprints(*reports):
+    return sorted(item["fingerprint"] for report in reports for item in report["findings"])
+
+
 @pytest.mark.parametrize("layout", LAYOUTS)
 def test_union_of_jobs_equals_single_run(repository, qoslint, check, layout):
     repository.write(SOURCES | LAYOUTS[layout])
@@ -159,10 +177,14 @@ def test_union_of_jobs_equals_single_run(repository, qoslint, check, layout):
     assert names == [item["name"] for item in clusters]
     jobs = {name: check("--cluster", name) for name in names}
     whole = check()
-    assert list_findings(*jobs.values(), check("--cluster=not-deployed")) == list_findings(whole)
+    reports = [*jobs.values(), check("--cluster=not-deployed")]
+    assert list_findings(*reports) == list_findings(whole)
+    assert sum(len(report["pods"]) for report in reports) == len(whole["pods"])
+    assert list_gaps(*reports) == list_gaps(whole)
     assert {cluster for *_, cluster in list_findings(jobs["prod"])} == {"prod"}
     assert not jobs["prod"]["coverage"]["unchecked"]
-    is_broken = layout == "broken" or layout.endswith("missing-path")
+    assert "undeployed" not in str(jobs["prod"]["notices"])
+    is_broken = layout.startswith("broken") or layout.endswith("missing-path")
     assert any(item["rule"] == "QOS901" for item in jobs["dev"]["findings"]) is is_broken
     if layout != "inferred":
         assert jobs["dev"]["coverage"]["targets"] < whole["coverage"]["targets"]
@@ -186,7 +208,9 @@ def test_jobs_divide_the_renders(repository, qoslint, tmp_path_factory, layout, 
         return [target.directory for call in render.call_args_list for target in call.args[1]]
 
     assert {*qoslint("clusters", "--names").stdout.splitlines()} - {"in-cluster"} == {*NAMES}
-    assert list_renders(tmp_path_factory.mktemp("list"), "clusters", "--names") == shared
+    listed = tmp_path_factory.mktemp("list")
+    assert list_renders(listed, "clusters", "--names") == shared
+    assert list_renders(listed, "check", "--cluster=dev") == ["overlays/dev"]
     for name in NAMES:
         cache = tmp_path_factory.mktemp(name)
         assert list_renders(cache, "check", "--cluster", name) == [*shared, f"overlays/{name}"]
@@ -215,6 +239,25 @@ def test_baseline_is_shared_by_the_clusters(repository, check):
     repository.write({"prod/pod.yaml": pod})
     jobs = [check("--baseline=baseline.json", "--cluster", n) for n in (*NAMES, "not-deployed")]
     assert list_findings(*jobs) == list_findings(check("--baseline=baseline.json")) != set()
+
+
+@pytest.mark.parametrize("resource", ["pod.yaml", "gone.yaml"])
+def test_same_finding_in_two_clusters_has_two_identities(repository, check, resource):
+    def write_overlay(name, resource, pod):
+        files = {"kustomization.yaml": f"resources: [{resource}]\n", "pod.yaml": pod}
+        repository.write({f"overlays/{name}/{file}": text for file, text in files.items()})
+
+    write_overlay("dev", "pod.yaml", POD.replace("NAME", "old"))
+    write_overlay("prod", resource, SOURCES["old/pod.yaml"])
+    repository.write(FLUX)
+    check("--write-baseline=baseline.json")
+    repository.commit()
+    write_overlay("dev", resource, SOURCES["old/pod.yaml"])
+    jobs = [check("--cluster", name) for name in (*NAMES, "not-deployed")]
+    assert list_fingerprints(*jobs) == list_fingerprints(check())
+    new = check("--since=HEAD", "--baseline=baseline.json")
+    assert list_findings(new) >= list_findings(jobs[0]) != set()
+    assert not check("--cluster=prod", "--baseline=baseline.json")["findings"]
 
 
 def test_cluster_name_is_validated_and_sets_the_sarif_category(repository, qoslint):

@@ -38,7 +38,7 @@ EXPECTED = {
     # No values key affects this field.
     ("QOS402", "charts/web/templates/_containers.tpl", "resources:", ("central",)),
     # An unrendered chart, whose values are still checked.
-    ("QOS902", "clusters/branch/metrics.yaml", "chart: metrics-agent", ()),
+    ("QOS902", "clusters/branch/metrics.yaml", "chart: metrics-agent", ("branch",)),
     ("QOS907", "clusters/branch/metrics.yaml", "priorityClassName: node-agents", ("branch",)),
     (
         "QOS907",

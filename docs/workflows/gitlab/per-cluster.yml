@@ -5,7 +5,9 @@ clusters:
     - pip install git+https://github.com/OWNER/qoslint@v0.1.0
     - apt-get update && apt-get install -y jq
   script:
-    - qoslint clusters --names --fetch -o json > /tmp/clusters.json
+    - mkdir -p /tmp/qoslint .qoslint-renders
+    - qoslint clusters --names --fetch --cache-dir /tmp/qoslint -o json > /tmp/clusters.json
+    - find /tmp/qoslint -maxdepth 1 -name '*.json' -exec cp -t .qoslint-renders {} +
     - |
       cat > qoslint-jobs.yml << END
       .qoslint:
@@ -14,10 +16,13 @@ clusters:
         before_script:
           - pip install git+https://github.com/OWNER/qoslint@v0.1.0
           - mkdir -p /tmp/qoslint .qoslint-renders
+          - find .qoslint-renders -type f -exec install -t /tmp/qoslint {} +
+          - find .qoslint-renders -mindepth 1 -delete
         artifacts:
           reports: {codequality: code-quality.json}
       check:
         extends: .qoslint
+        needs: [{pipeline: "$CI_PIPELINE_ID", job: clusters}]
         parallel:
           matrix:
             - CLUSTER: $(jq -c . /tmp/clusters.json)
@@ -31,12 +36,10 @@ clusters:
         stage: .post # Runs last, with the artifacts of the other jobs.
         when: always
         script:
-          - find .qoslint-renders -type f -exec install -t /tmp/qoslint {} +
-          - rm -r .qoslint-renders
           - qoslint check --fetch --cluster not-deployed -o text --output gitlab:code-quality.json
       END
   artifacts:
-    paths: [qoslint-jobs.yml]
+    paths: [qoslint-jobs.yml, .qoslint-renders]
 
 qoslint:
   needs: [clusters]

@@ -64,10 +64,10 @@ def _write_baseline(file: str, report: Report, selection: RuleSelection) -> Repo
         print_stderr("qoslint: baseline not written because a rule crashed")
         return report
     if selection.baseline is not None:
-        counts = prune_baseline(selection.baseline, report.stale_baseline)
+        baseline = prune_baseline(selection.baseline, report.stale_baseline)
         remaining = report._replace(stale_baseline={})
     else:
-        counts = build_baseline(report.findings, selection.strict)
+        baseline = build_baseline(report, selection.strict)
         strict = [
             finding for finding in report.findings if finding.rule.startswith(selection.strict)
         ]
@@ -78,8 +78,8 @@ def _write_baseline(file: str, report: Report, selection: RuleSelection) -> Repo
         remaining = report._replace(
             findings=tuple(strict), suppressed=(*report.suppressed, *suppressed)
         )
-    write_output(format_baseline(counts), file)
-    total = format_count(sum(counts.values()), "finding")
+    write_output(format_baseline(baseline), file)
+    total = format_count(sum(baseline.counts.values()), "finding")
     print_stderr(f"qoslint: wrote {total} to baseline {file!r}")
     return remaining
 

@@ -31,7 +31,6 @@ from qoslint.source.locations import DocumentIndex
 ClusterObjectKey: TypeAlias = tuple[str, str]
 """A cluster name and an object label."""
 SuppressedViolations: TypeAlias = "tuple[tuple[Violation, tuple[ScopedSuppression, ...]], ...]"
-_Occurrence: TypeAlias = tuple[FindingKey, str]
 _NO_EXPIRY = datetime.date.max
 
 
@@ -143,22 +142,20 @@ class SuppressionLedger:
     ) -> None:
         """Record the suppressed and baselined violations of the base revision."""
         self._renames = renames
-        self._remaining: defaultdict[_Occurrence, list[datetime.date]] = defaultdict(list)
+        self._remaining: defaultdict[FindingKey, list[datetime.date]] = defaultdict(list)
         for item, expiry in (
             *((item, _find_latest_expiry(matching)) for item, matching in suppressed),
             *((item, _NO_EXPIRY) for group in baselined for item in group),
         ):
-            key, cluster = (
-                build_finding_key(item, documents),
-                item.affected.cluster,
-            )
-            for head_cluster, label in renames.translate_object(cluster, key.object):
-                self._remaining[key._replace(object=label), head_cluster].append(expiry)
+            key = build_finding_key(item, documents)
+            for cluster, label in renames.translate_object(key.cluster, key.object):
+                self._remaining[key._replace(object=label, cluster=cluster)].append(expiry)
 
     def consume(self, item: Violation, expiry: datetime.date, documents: DocumentIndex) -> bool:
         """Use up an entry for `item` that lasts until `expiry`; return whether one existed."""
         cluster = self._renames.resolve_cluster(item.affected.cluster)
-        expiries = self._remaining.get((build_finding_key(item, documents), cluster), [])
+        key = build_finding_key(item, documents)._replace(cluster=cluster)
+        expiries = self._remaining.get(key, [])
         sufficient = sorted(base_expiry for base_expiry in expiries if base_expiry >= expiry)
         if sufficient:
             expiries.remove(sufficient[0])

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from itertools import product
 from typing import NamedTuple
 
 from qoslint.engine.suppression.matching import qualify_label
@@ -40,15 +41,17 @@ class ScanCoverage(NamedTuple):
         return frozenset([*self.texts, *(document.source.id for document in self.rendered)])
 
     @property
-    def checked_labels(self) -> frozenset[str]:
-        """The paths of fully checked files and the labels of fully checked objects."""
+    def checked_labels(self) -> frozenset[tuple[str, str]]:
+        """(cluster, path or label) of the fully checked files and objects; "" is any cluster."""
         labels = (
-            truncate_label(f"{obj.kind} {evaluated.cluster.qualified_name(obj)}")
+            (name, truncate_label(f"{obj.kind} {evaluated.cluster.qualified_name(obj)}"))
             for evaluated in self.clusters
             for obj in evaluated.cluster.objects
             if self.covers_object(obj)
+            for name in (evaluated.cluster.name, "")
         )
-        return self.checked_files.union(labels)
+        names = ("", *(evaluated.cluster.name for evaluated in self.clusters))
+        return frozenset((*product(names, self.checked_files), *labels))
 
     def covers_object(self, obj: KubeObject) -> bool:
         """Return whether every input file of `obj` was fully checked."""

@@ -12,7 +12,7 @@ from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.admission.pod_evaluation import PodEvaluation
 from qoslint.model.clusters.inventory import Inventory
-from qoslint.render.discovery.result import Discovery
+from qoslint.render.discovery.result import TARGET_INPUT_REASONS, Discovery
 from qoslint.render.parsing import REVISION_ADVICE, UnreadReason
 from qoslint.source.paths import PathSet
 from qoslint.source.worktree import SkipReason
@@ -127,14 +127,10 @@ def _group_unread_inputs(discovery: Discovery) -> Iterator[UncheckedGroup]:
     roots = (file for target in discovery.unrendered for file in target.files)
     directories = [posixpath.dirname(file) or "." for file in roots]
     failed = PathSet.from_paths((*directories, *discovery.raw_inputs) if directories else ())
-    inputs = (
-        UnreadReason.CHART_TEMPLATE,
-        UnreadReason.KUSTOMIZATION,
-        UnreadReason.PATCH,
-        UnreadReason.RAW_INPUT,
-    )
     for cause, files in discovery.not_understood.items():
-        names = tuple(file for file in files if not (cause in inputs and failed.contains(file)))
+        names = tuple(
+            file for file in files if not (cause in TARGET_INPUT_REASONS and failed.contains(file))
+        )
         remedy = _FILE_REMEDIES.get(cause, "Fix the file, or skip it with --exclude.")
         yield UncheckedGroup("file", cause, names, remedy)
 

@@ -238,11 +238,11 @@ class Cluster:
 
 
 def assemble_clusters(
-    specs: Sequence[ClusterSpec], inventory: Inventory
+    specs: Sequence[ClusterSpec], inventory: Inventory, selected: str = ""
 ) -> tuple[tuple[Cluster, ...], tuple[Notice, ...]]:
     """Assign the inventory's objects to clusters, and return the clusters and notices.
 
-    An undeclared spec may yield several clusters.
+    An undeclared spec may yield several clusters. `selected` limits the notices to one cluster.
 
     Raises:
         FeatureError: A spec has an unknown Kubernetes version or feature gate.
@@ -254,6 +254,9 @@ def assemble_clusters(
         members = [part for _, part in group]
         built = [_build_cluster(spec, part, inventory, loader) for part in members]
         clusters.extend(built)
+        if selected:
+            members = [part for part in members if part.name == selected]
+            built = [cluster for cluster in built if cluster.name == selected]
         notices.extend(notice for part in members for notice in part.notices)
         notices.extend(dict.fromkeys(n for cluster in built for n in cluster.policy_notices))
         notices.extend(_report_missing_namespaces(built))

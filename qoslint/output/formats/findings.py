@@ -22,19 +22,21 @@ _HASH_MASK = (1 << 64) - 1
 _END_OF_FILE = "\uffff"
 
 
-def compute_fingerprints(findings: Iterable[Finding]) -> tuple[str, ...]:
+def compute_fingerprints(findings: Iterable[Finding], only_cluster: str = "") -> tuple[str, ...]:
     """Return a unique fingerprint per finding, independent of line numbers and wording.
 
     It hashes the rule, the field and the objects. A source shared by the objects replaces them, so
     adding an object changes nothing; a finding without objects uses its file. Duplicates are
-    numbered in order.
+    numbered in order. A finding in exactly one cluster also hashes its name, because CI jobs cannot
+    number each other's duplicates. A project's `only_cluster` is omitted, so it can be renamed.
     """
     seen: Counter[str] = Counter()
     result = []
     for finding in findings:
         owner = [finding.group_key] if finding.group_key else sorted(finding.objects)
         owner = owner or [finding.location.file]
-        identity = json.dumps([finding.rule, owner, finding.field])
+        cluster = {*finding.clusters} - {only_cluster} if len(finding.clusters) == 1 else ()
+        identity = json.dumps([finding.rule, owner, finding.field, *cluster])
         digest = hashlib.sha256(identity.encode("ascii")).hexdigest()[:32]
         seen[digest] += 1
         result.append(f"{digest}:{seen[digest]}")
@@ -138,15 +140,15 @@ def _get_line_prefix(position: Position, lines: LineIndex) -> str | None:
 
 def prepare_findings(report: Report, *, keep_clusters: bool = False) -> tuple[Finding, ...]:
     """Return the sorted findings with fingerprints; a report's only cluster is omitted."""
-    findings, show_clusters = (
-        _sort_findings(report),
-        keep_clusters or _has_multiple_clusters(report),
-    )
+    findings = _sort_findings(report)
+    show_clusters = keep_clusters or _has_multiple_clusters(report)
+    only_cluster = min(report.clusters) if len(report.clusters) == 1 else ""
+    fingerprints = compute_fingerprints(findings, only_cluster)
     return tuple(
         replace(
             finding, fingerprint=fingerprint, clusters=finding.clusters if show_clusters else ()
         )
-        for finding, fingerprint in zip(findings, compute_fingerprints(findings), strict=True)
+        for finding, fingerprint in zip(findings, fingerprints, strict=True)
     )
 
 
@@ -161,8 +163,8 @@ def _sort_findings(report: Report) -> tuple[Finding, ...]:
 
 
 def _has_multiple_clusters(report: Report) -> bool:
-    """Return whether the report's pods belong to more than one cluster."""
-    return len({pod.cluster for pod in report.pods}) > 1
+    """Return whether the project has more than one cluster."""
+    return len(report.clusters | {pod.cluster for pod in report.pods}) > 1
 
 
 def _finding_sort_key(finding: Finding) -> tuple[object, ...]:

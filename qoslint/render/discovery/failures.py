@@ -68,7 +68,12 @@ def find_failed_inputs(results: Iterable[RenderResult], checkout: Checkout) -> F
 
 
 def apply_failures(
-    batch: RenderBatch, graph: DeploymentGraph, failed: FailedInputs, context: RenderContext
+    batch: RenderBatch,
+    graph: DeploymentGraph,
+    failed: FailedInputs,
+    context: RenderContext,
+    *,
+    report_undeployed: bool,
 ) -> RenderBatch:
     """Drop the failures of undeployed targets, and the output that depends on a failed build."""
     possible_entries = {
@@ -94,12 +99,25 @@ def apply_failures(
         return downgrade_failures(result) if result.target.id in possible_entries else result
 
     results = [*map(downgrade_uncertain, _withhold_dependents(batch.results, failed, context))]
+    files = {r.target.id: [r.target.file, *r.inputs, *r.unread] for r in batch.results}
+    for file, readers in failed.readers.items():
+        for reader in readers:
+            files[reader.id].append(file)
     statuses = (
         *(
-            TargetStatus(r.target.name, r.target.route, _describe_failure(r), r.is_skipped)
+            TargetStatus(
+                r.target.name,
+                r.target.route,
+                _describe_failure(r),
+                r.is_skipped,
+                tuple(files[r.target.id]),
+            )
             for r in results
         ),
-        *(TargetStatus(item.name, item.route, item.message) for item in batch.unresolved),
+        *(
+            TargetStatus(item.name, item.route, item.message, files=item.files)
+            for item in batch.unresolved
+        ),
     )
     ignored: list[RenderTarget | UnresolvedTarget] = [
         *(result.target for result in results if result.failures and is_optional(result.target)),
@@ -127,7 +145,7 @@ def apply_failures(
             for failure in downgrade_failures(result, ". It is not deployed").failures
             if failure.reason is UnreadReason.UNSUPPORTED
         ),
-        notices=(*batch.notices, *_report_ignored(ignored)),
+        notices=(*batch.notices, *_report_ignored(ignored if report_undeployed else ())),
         graph=graph,
         statuses=statuses,
         missing_sources=_find_missing_sources(batch, context.checkout),

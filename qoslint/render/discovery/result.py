@@ -92,16 +92,18 @@ _NO_REFERENCES = ReferencedFiles()
 _REMOTE_REASONS = frozenset({UnreadReason.REMOTE, UnreadReason.FETCH_FAILED})
 
 
-# Charts and kustomizations have their own notices, and a parse error is a finding.
-_REPORTED_ELSEWHERE = frozenset(
+TARGET_INPUT_REASONS = frozenset(
     {
         UnreadReason.CHART_TEMPLATE,
         UnreadReason.KUSTOMIZATION,
         UnreadReason.PATCH,
         UnreadReason.RAW_INPUT,
-        UnreadReason.INVALID,
     }
 )
+"""The reasons for files that are unchecked only because their target did not render."""
+
+# Charts and kustomizations have their own notices, and a parse error is a finding.
+_REPORTED_ELSEWHERE = TARGET_INPUT_REASONS | {UnreadReason.INVALID}
 
 
 _Item = TypeVar("_Item", Document, InvalidDocument, SkippedDocument)
@@ -114,6 +116,7 @@ class UnrenderedTarget(NamedTuple):
     files: tuple[str, ...]
     """The affected files. The target is reported at the last one."""
     reason: UnreadReason
+    route: Route
 
 
 class TargetStatus(NamedTuple):
@@ -123,6 +126,8 @@ class TargetStatus(NamedTuple):
     route: Route
     failure: str
     is_skipped: bool = False
+    files: tuple[str, ...] = ()
+    """The files that declare the target, and those that it reads or would have read."""
 
 
 class RenderBatch(NamedTuple):
@@ -239,10 +244,11 @@ class Discovery(NamedTuple):
     @property
     def notices(self) -> tuple[Notice, ...]:
         """Notices about assumptions and unchecked input."""
+        has_targets = self.target_count or any(item.is_skipped for item in self.statuses)
         return (
             *self.assumptions,
             *(item._replace(kind=NoticeKind.COVERAGE) for item in _iter_coverage_notices(self)),
-            *(() if self.target_count else _iter_gitops_notices(self.documents)),
+            *(() if has_targets else _iter_gitops_notices(self.documents)),
             *report_unsupported_tools({*self.tool_files} - self.command_inputs),
         )
 
@@ -285,7 +291,17 @@ def build_discovery(
         *(parsed_file for result in batch.results for parsed_file in result.parsed_files),
     ]
     failed = [result for result in batch.results if result.failures]
-    failures = (*(item for result in failed for item in result.failures), *batch.failures)
+    failures = (
+        *(
+            item._replace(route=result.target.route)
+            for result in failed
+            for item in result.failures
+        ),
+        *(
+            item._replace(route=target.route)
+            for target, item in zip(batch.unresolved, batch.failures, strict=True)
+        ),
+    )
     return Discovery(
         documents=tuple(item for parsed_file in all_parsed for item in parsed_file.documents),
         invalid=(*(item for parsed_file in all_parsed for item in parsed_file.invalid), *failures),
@@ -306,11 +322,18 @@ def build_discovery(
         ),
         unrendered=(
             *(
-                UnrenderedTarget(item.target.name, (item.target.file,), _classify_failure(item))
+                UnrenderedTarget(
+                    item.target.name,
+                    (item.target.file,),
+                    _classify_failure(item),
+                    item.target.route,
+                )
                 for item in failed
             ),
             *(
-                UnrenderedTarget(item.name, item.files, UnreadReason(failure.reason or item.reason))
+                UnrenderedTarget(
+                    item.name, item.files, UnreadReason(failure.reason or item.reason), item.route
+                )
                 for item, failure in zip(batch.unresolved, batch.failures, strict=True)
             ),
         ),

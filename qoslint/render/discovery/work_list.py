@@ -301,7 +301,9 @@ class WorkList:
         if graph.evidence and self._options.ignore_graph:
             graph = DeploymentGraph()
             batch = batch._replace(notices=(*batch.notices, Notice(_GRAPH_IGNORED)))
-        return apply_failures(batch, graph, failed, self._runner.context)
+        return apply_failures(
+            batch, graph, failed, self._runner.context, report_undeployed=not self._skipper
+        )
 
     def _collect_notices(self, results: Iterable[RenderResult]) -> Iterable[Notice]:
         """Return each notice once, even if many releases use the remote chart that it is about."""

@@ -127,7 +127,7 @@ def test_deployed_release_is_reported_in_its_source_file(repository):
         ("QOS702", "apps/release.yaml", "resources: {limits: {cpu: 2Q}}"),
     }
     clusters_by_rule = {finding.rule: finding.clusters for finding in repository.check().findings}
-    assert clusters_by_rule == {"QOS902": (), "QOS907": ("prod",), "QOS702": ("prod",)}
+    assert clusters_by_rule == {"QOS902": ("prod",), "QOS907": ("prod",), "QOS702": ("prod",)}
     (repository.root / ".git").mkdir()
     for path in ("clusters", "apps/release.yaml"):
         report = repository.check(path)

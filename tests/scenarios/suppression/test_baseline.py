@@ -62,7 +62,9 @@ def read_baseline(repository):
         data = json.loads((repository.root / BASELINE).read_text("utf-8"))
         assert list(validate_json(data, "baseline")) == []
         return {
-            (entry["object"], entry["field"]): entry.get("count", 1) for entry in data["findings"]
+            (entry["object"], entry["field"]): entry.get("count", 1)
+            * len(entry.get("clusters", [""]))
+            for entry in data["findings"]
         }
 
     return read
@@ -90,10 +92,10 @@ def test_baseline_is_sorted_with_one_line_per_entry(run_check, repository):
         {"0.yaml": make_manifest("z", ("v", "u")), "a.yaml": "\n"}, "--write-baseline", BASELINE
     )
     assert (repository.root / BASELINE).read_text("utf-8") == text
-    assert text.splitlines()[3:] == [
+    assert text.splitlines()[4:] == [
         *(
             f'    {{"object": "Deployment shop/{name}", "rule": "QOS701", '
-            f'"field": "{memory_field(entry)}"}}{comma}'
+            f'"field": "{memory_field(entry)}", "clusters": ["default"]}}{comma}'
             for name, entry, comma in (
                 ("b", "agent", ","),
                 ("b", "app", ","),
@@ -119,6 +121,42 @@ def test_baseline_is_sorted_with_one_line_per_entry(run_check, repository):
 def test_baseline_survives_unrelated_edits(run_check, files, deleted):
     run_check({"a.yaml": make_manifest()}, "--write-baseline", BASELINE)
     assert run_check(files, "--baseline", BASELINE, deleted=deleted) == (0, [], "")
+
+
+BAD, GOOD = (make_manifest(containers=("app",), memory=value) for value in ("400", "4Gi"))
+
+
+def declare_clusters(**paths):
+    clusters = [{"name": name, "paths": [path]} for name, path in paths.items()]
+    return {".qoslint.yaml": f"{CONFIG['.qoslint.yaml']}clusters: {json.dumps(clusters)}\n"}
+
+
+@pytest.mark.parametrize("prod", [BAD, GOOD], ids=["unchanged", "fixed"])
+@pytest.mark.parametrize("name", ["prod", "renamed"])
+def test_entry_applies_only_to_its_cluster(run_check, name, prod):
+    files = {"a/x.yaml": GOOD, "b/x.yaml": BAD}
+    run_check(files | declare_clusters(dev="a", prod="b"), "--write-baseline", BASELINE)
+    files = {"a/x.yaml": BAD, "b/x.yaml": prod} | declare_clusters(dev="a", **{name: "b"})
+    status, locations, notices = run_check(files, "--baseline", BASELINE)
+    assert (status, locations) == (1, ["a/x.yaml:12"])
+    assert (f"{memory_field('app')} in prod." in notices) is (prod == GOOD)
+    for job, expected in (("dev", ["a/x.yaml:12"]), (name, []), ("not-deployed", [])):
+        assert run_check(files, "--baseline", BASELINE, "--cluster", job)[1] == expected
+
+
+def test_partial_run_uses_the_entries_of_its_own_cluster(run_check):
+    run_check({"dev/x.yaml": GOOD, "prod/x.yaml": BAD}, "--write-baseline", BASELINE)
+    for path in ("dev", "prod"):
+        assert run_check({}, path, "--baseline", BASELINE, "--require-current-baseline")[0] == 0
+    assert run_check({"dev/x.yaml": BAD}, "dev", "--baseline", BASELINE)[1] == ["dev/x.yaml:12"]
+
+
+def test_added_cluster_uses_only_entries_without_clusters(run_check, repository):
+    run_check({"a/x.yaml": BAD} | declare_clusters(dev="a"), "--write-baseline", BASELINE)
+    files = {"b/x.yaml": BAD} | declare_clusters(dev="a", prod="b")
+    assert run_check(files, "--baseline", BASELINE)[1] == ["b/x.yaml:12"]
+    text = (repository.root / BASELINE).read_text("utf-8").replace(', "clusters": ["dev"]', "")
+    assert run_check(files | {BASELINE: text}, "--baseline", BASELINE) == (0, [], "")
 
 
 def test_renamed_workload_is_new(run_check):

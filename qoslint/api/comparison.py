@@ -18,7 +18,12 @@ from qoslint.analysis.diff.records import (
 )
 from qoslint.api.cluster_selection import is_single_cluster
 from qoslint.api.commands import CheckResult, RuleRun, build_report, run_rules
-from qoslint.api.gaps import find_new_gaps, promote_new_assumptions, promote_new_failures
+from qoslint.api.gaps import (
+    find_new_gaps,
+    find_reassigned_entries,
+    promote_new_assumptions,
+    promote_new_failures,
+)
 from qoslint.api.state import ProjectState, load_state
 from qoslint.api.suppression_audit import (
     AuditBase,
@@ -139,6 +144,7 @@ def check_since(base: RevisionInput, head: RevisionInput) -> ChangeCheckResult:
     head_state = compared.head or load_state((), head.config)
     new_gaps = find_new_gaps(compared.base, head_state.restrict_to_job(head.config.cluster))
     if not is_single_cluster(head.config):
+        new_gaps += tuple(dict.fromkeys(find_reassigned_entries(compared.base, head_state)))
         head_state = promote_new_failures(compared.base, head_state)
     changes = _build_subjects(compared, base)
     head_run = run_rules(head_state, head.paths, head.config, changes)

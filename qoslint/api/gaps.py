@@ -22,6 +22,24 @@ def find_new_gaps(base: ProjectState | None, head: ProjectState) -> tuple[str, .
     return tuple(dict.fromkeys(new))
 
 
+def find_reassigned_entries(base: ProjectState | None, head: ProjectState) -> Iterator[str]:
+    """Describe each entry point that still exists, but has left a cluster of `base`.
+
+    Clusters are detected from all files, so adding one could otherwise separate existing pods from
+    their LimitRanges, quotas and configured nodes.
+    """
+    graph = head.discovery.graph
+    for route, before in base.discovery.graph.routes.items() if base else ():
+        if route in graph.routes:
+            routes = [route]
+        elif route.destination or route.variant:
+            continue
+        else:  # Either it was deleted, or another entry point now deploys it.
+            routes = [item.route for item in head.discovery.statuses if route.file in item.files]
+        if routes and (lost := before.difference(*map(graph.find_clusters, routes))):
+            yield f"{route.file} (no longer in cluster {min(lost)})"
+
+
 def promote_new_failures(base: ProjectState | None, head: ProjectState) -> ProjectState:
     """Return `head` with the failures that a change causes in undeployed targets, as warnings."""
     known = {*map(_identify_failure, base.discovery.undeployed_failures if base else ())}

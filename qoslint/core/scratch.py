@@ -40,7 +40,7 @@ class ScratchDirectory:
         return self.path
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        """Remove the directory. Raise ResourceError if the block failed on a full disk."""
+        """Remove the directory. Raise ResourceError if the block hit a limit of the machine."""
         self._finalizer()
         raise_if_exhausted(error)
 

@@ -12,15 +12,13 @@ from qoslint.source.worktree import UnreadableFileError, WorkTree
 
 _DEFAULT_HEAD = "refs/remotes/origin/HEAD"
 _MERGE_QUEUE_BRANCH = re.compile(r"^gh-readonly-queue/(.+)/pr-[^/]+$")
-CI_REVISION_VARIABLES = (
+_TARGET_VARIABLES = (
     "GITHUB_BASE_REF",
-    "GITHUB_HEAD_REF",
-    "GITHUB_REF_NAME",
-    "CI_COMMIT_REF_NAME",
-    "CI_DEFAULT_BRANCH",
     "CI_EXTERNAL_PULL_REQUEST_TARGET_BRANCH_NAME",
     "CI_MERGE_REQUEST_TARGET_BRANCH_NAME",
 )
+_BUILD_VARIABLES = ("GITHUB_REF_NAME", "CI_COMMIT_REF_NAME")
+CI_REVISION_VARIABLES = (*_TARGET_VARIABLES, *_BUILD_VARIABLES, "CI_DEFAULT_BRANCH")
 
 
 def read_git_metadata(root: Path) -> dict[str, str]:
@@ -44,23 +42,22 @@ def is_sparse_checkout(metadata: dict[str, str]) -> bool:
     return "sparsecheckout=true" in config.lower().replace(" ", "")
 
 
-def list_head_branches(metadata: dict[str, str]) -> list[str]:
-    """Return the checked-out branch and the default branch of `origin`, where known."""
-    prefixes = {"HEAD": "ref: refs/heads/", _DEFAULT_HEAD: "ref: refs/remotes/origin/"}
-    return [
-        metadata[name].removeprefix(prefix).strip()
-        for name, prefix in prefixes.items()
-        if metadata[name].startswith(prefix)
-    ]
+def list_checked_revisions(metadata: dict[str, str]) -> list[str]:
+    """Return the current branch or tag and the default branch, from Git and CI variables.
 
-
-def list_ci_revisions() -> list[str]:
-    """Return the branches and tags that a GitHub or GitLab job builds or merges into.
-
-    The checkout of such a job is often detached, so Git does not name them.
+    For a pull request, its target replaces the current branch, which its author could name after
+    any revision to make that count as checked.
     """
-    names = filter(None, map(os.environ.get, CI_REVISION_VARIABLES))
-    return [_MERGE_QUEUE_BRANCH.sub(r"\1", name) for name in names]
+
+    def read_ref(name: str, prefix: str) -> str:
+        text = metadata[name].strip()
+        return text.removeprefix(prefix) if text.startswith(prefix) else ""
+
+    targets = [*filter(None, map(os.getenv, _TARGET_VARIABLES))]
+    current = [read_ref("HEAD", "ref: refs/heads/"), *map(os.getenv, _BUILD_VARIABLES)]
+    default = [read_ref(_DEFAULT_HEAD, "ref: refs/remotes/origin/"), os.getenv("CI_DEFAULT_BRANCH")]
+    names = (*(targets or current), *default)
+    return [_MERGE_QUEUE_BRANCH.sub(r"\1", name) for name in names if name]
 
 
 def _read(directory: Path, name: str) -> str:

@@ -1,6 +1,6 @@
 """Remotes and branches of linked worktrees."""
 
-from qoslint.source.git_metadata import list_head_branches, read_git_metadata
+from qoslint.source.git_metadata import list_checked_revisions, read_git_metadata
 
 
 def test_linked_worktree_shares_remotes_but_has_its_own_branch(repository):
@@ -15,4 +15,4 @@ def test_linked_worktree_shares_remotes_but_has_its_own_branch(repository):
     )
     metadata = read_git_metadata(repository.root / "w")
     assert metadata["config"] == "[core]\n"
-    assert list_head_branches(metadata) == ["fix/a", "trunk"]
+    assert list_checked_revisions(metadata) == ["fix/a", "trunk"]

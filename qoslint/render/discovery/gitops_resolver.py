@@ -40,8 +40,7 @@ from qoslint.render.target import RenderResult, RenderTarget
 from qoslint.source.document import Document, Source, parse_documents
 from qoslint.source.git_metadata import (
     is_sparse_checkout,
-    list_ci_revisions,
-    list_head_branches,
+    list_checked_revisions,
     read_git_metadata,
 )
 from qoslint.source.remote import MOUNT_ROOT
@@ -194,7 +193,7 @@ class GitOpsResolver:
             remotes=self._options.remotes,
             list_mount=lambda source_id: self._checkout.list_files(f"{MOUNT_ROOT}/{source_id}"),
             origins=parse_remote_urls(git["config"]),
-            revisions=(*self._options.revisions, *list_head_branches(git), *list_ci_revisions()),
+            revisions=(*self._options.revisions, *list_checked_revisions(git)),
             argo_clusters=self._options.argo_clusters,
             find_plugin_commands=cache(lambda: find_plugin_commands(self.repository)),
             templates=GoTemplateEngine(

@@ -713,6 +713,17 @@ def test_ci_names_the_checked_revision(repository, monkeypatch, variable, value,
     assert len(repository.write(files).check().findings) == (0 if is_checked else 1)
 
 
+@pytest.mark.parametrize("target", ["GITHUB_BASE_REF", "CI_MERGE_REQUEST_TARGET_BRANCH_NAME"])
+def test_branch_name_of_a_pull_request_is_not_trusted(history, monkeypatch, target):
+    history.git("checkout", "-b", "v2")
+    monkeypatch.setenv(target, "main")
+    for variable in ("GITHUB_HEAD_REF", "CI_COMMIT_REF_NAME"):
+        monkeypatch.setenv(variable, "v2")
+    files = {"a/pod.yaml": pod("a"), "app.yaml": app("a", "a", source="targetRevision: v2")}
+    (finding,) = history.repository.write(files).check().findings
+    assert "revision 'v2'" in finding.message
+
+
 def environment_roots(pattern="root-{}.yaml", names=("dev", "prod"), memory="512Mi"):
     files = {**PODS, "a/web.yaml": pod("web", "1Gi"), "b/web.yaml": pod("web", memory)}
     for name, path in zip(names, "ab", strict=True):
@@ -891,6 +902,41 @@ def test_change_that_breaks_undeployed_target_is_a_warning(
     repository.commit()
     repository.write({file: "# A comment\n" + files[file] + addition})
     assert qoslint(*GATE, "--fail-on", "warning").return_value == 0
+
+
+@slow
+@pytest.mark.parametrize(
+    ("change", "is_gap"),
+    [
+        ({"a/web.yaml": pod("web"), "b/web.yaml": pod("web", "1Gi")}, True),
+        ({"other/root.yaml": app("a", "c")}, True),
+        ({"clusters/x/root.yaml": app("x", "dev")}, True),
+        ({"root.yaml": app("x", "dev")}, False),
+        ({"clusters/x/root.yaml": app("c", "c")}, False),
+        ({"dev/root.yaml": app("a", "a", "name: east")}, False),
+        ({"dev/root.yaml": ""}, False),
+    ],
+)
+def test_change_that_reassigns_an_entry_point_is_a_gap(repository, qoslint, change, is_gap):
+    roots = {"dev/root.yaml": app("a", "a"), "prod/root.yaml": app("b", "b")}
+    repository.write({**PODS, **roots, "a/pod.yaml": pod("a", "1Gi"), "c/pod.yaml": pod("c")})
+    repository.commit()
+    repository.write(change)
+    result = qoslint(*GATE)
+    assert result.return_value == int(is_gap)
+    assert ("dev/root.yaml (no longer in cluster in-cluster)" in result.stderr) is is_gap
+
+
+@slow
+def test_last_job_reports_broken_undeployed_targets_and_unmatched_sets(repository, qoslint):
+    repository.write({**environment_roots(), **chart(pod("d")), **member_sets("c")})
+    repository.commit()
+    repository.write({**chart("{{ nope }}"), **member_sets("c", "d")})
+    whole, last = qoslint(*GATE), qoslint(*GATE, "--cluster=not-deployed")
+    assert "QOS901" in whole.stdout
+    assert whole.stdout in last.stdout
+    assert all("newly unchecked: ApplicationSet d (" in run.stderr for run in (whole, last))
+    assert "QOS901" not in qoslint(*GATE, "--cluster=dev").stdout
 
 
 def patch_path(resources, kind, field):

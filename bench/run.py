@@ -131,11 +131,12 @@ def bench_corpus(root: Path, options: argparse.Namespace) -> Iterator[Row]:
 
 
 SUITES = {
-    "plain": bench_plain,
     "quotas": bench_quotas,
     "charts": bench_charts,
     "fleet": bench_fleet,
     "corpus": bench_corpus,
+    # Last, because generating its input raises this process's peak memory, which children inherit.
+    "plain": bench_plain,
 }
 
 
@@ -147,7 +148,7 @@ def main() -> None:
     parser.add_argument("--checkov", action="store_true", help="compare with checkov (slow)")
     options = parser.parse_args()
     print("| Input | qoslint | Compared with | Ratio |\n| --- | --- | --- | --- |")
-    for suite in options.only:
+    for suite in (name for name in SUITES if name in options.only):
         with tempfile.TemporaryDirectory() as root:
             for name, run, reference_name, reference in SUITES[suite](Path(root), options):
                 ratio = run.seconds / reference.seconds

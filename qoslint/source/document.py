@@ -191,6 +191,12 @@ def load_yaml(text: str) -> object:
     return loader.load_document(text).value
 
 
+@lru_cache(maxsize=1024)
+def load_yaml_cached(text: str) -> object:
+    """Like `load_yaml`, for texts that recur, such as chart values. Do not mutate the result."""
+    return load_yaml(text)
+
+
 def parse_documents(
     source: Source, kinds: Container[str], alias_budget: AliasBudget | None = None
 ) -> Iterator[AnyDocument]:

@@ -19,7 +19,7 @@ from qoslint.core.package_data import find_data_dir
 from qoslint.core.schema import Json
 from qoslint.k8s.api.features import KubernetesVersion
 from qoslint.k8s.api.pod import CPU, MEMORY
-from qoslint.k8s.api.quantity import ZERO
+from qoslint.k8s.api.quantity import ZERO, parse_quantity
 from qoslint.model.nodes.profile import ARCH_LABEL, INSTANCE_TYPE_LABEL, NodeProfile
 from qoslint.source.document import load_yaml
 
@@ -247,7 +247,7 @@ def compute_uncertain_reservation(node: NodeProfile, kube_reserved: Mapping[str,
         return 0
     machine = load_instance_types("gke").get(node.labels.get(INSTANCE_TYPE_LABEL, ""))
     if machine and kube_reserved.get(MEMORY) == compute_gke_reserved(machine.size)[MEMORY]:
-        return int(kube_reserved[MEMORY].removesuffix("Mi")) << 20
+        return parse_quantity(kube_reserved[MEMORY]).value()
     return 0
 
 

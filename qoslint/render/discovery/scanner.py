@@ -217,15 +217,15 @@ def _read_entry(
     """Return the text to parse, or the result for a file that is not parsed."""
     if isinstance(item, SkippedFile):
         return ParsedFile(reason=item.reason)
-    if item.path != STDIN and (reason := classify_by_path(item.path, layout)) in _NEVER_PARSED:
+    reason = None if item.path == STDIN else classify_by_path(item.path, layout)
+    if reason in _NEVER_PARSED:
         return ParsedFile(reason=reason)
     try:
         return decode_text(tree.read(item.path))
     except UnreadableFileError as error:
         return ParsedFile(reason=error.reason)
     except NotTextError as error:
-        role = None if item.path == STDIN else classify_by_path(item.path, layout)
-        return ParsedFile(reason=role or error.reason)
+        return ParsedFile(reason=reason or error.reason)
 
 
 def _parse_entry(

@@ -11,7 +11,6 @@ import tarfile
 import zlib
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from functools import lru_cache
 from pathlib import Path
 from typing import NamedTuple
 
@@ -21,7 +20,7 @@ from qoslint.core.span import FieldPath
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.semver import is_version_in_range
 from qoslint.render.remote.references import build_chart_source
-from qoslint.source.document import load_yaml
+from qoslint.source.document import load_yaml_cached
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import join_under_root
 from qoslint.source.remote import RemoteSource
@@ -239,7 +238,7 @@ def iter_available_dependencies(
     for name in ("Chart", "requirements"):
         stem = posixpath.join(directory, name)
         with suppress(YamlError):  # reported when the chart is loaded
-            metadata = as_mapping(_load_cached(read(f"{stem}.yaml") or "{}"))
+            metadata = as_mapping(load_yaml_cached(read(f"{stem}.yaml") or "{}"))
             dependencies = parse_dependencies(_apply_lock(metadata, read(f"{stem}.lock") or ""))
             for number, dependency in enumerate(dependencies):
                 path = dependency.resolve_directory(directory)
@@ -250,7 +249,7 @@ def iter_available_dependencies(
 def _apply_lock(metadata: Mapping[str, object], lock: str) -> Mapping[str, object]:
     """Add the locked version to each dependency. Helm lists them in the same order."""
     try:
-        pins = list(as_list(as_mapping(_load_cached(lock or "{}")).get("dependencies")))
+        pins = list(as_list(as_mapping(load_yaml_cached(lock or "{}")).get("dependencies")))
     except YamlError:
         pins = []
     entries = list(as_list(metadata.get("dependencies")))
@@ -384,7 +383,7 @@ def _parse_metadata_file(content: bytes | None, display_path: str) -> Mapping[st
     if content is None:
         raise RenderError("Chart.yaml is missing", display_path)
     try:
-        value = _load_cached(content.decode("utf-8-sig"))
+        value = load_yaml_cached(content.decode("utf-8-sig"))
     except YamlError as error:
         raise RenderError(
             f"cannot parse Chart.yaml: {error.message}", display_path, error.position.line
@@ -395,9 +394,6 @@ def _parse_metadata_file(content: bytes | None, display_path: str) -> Mapping[st
         raise RenderError("Chart.yaml is not a mapping", display_path)
     return value
 
-
-# Every alias of a chart parses the same Chart.yaml.
-_load_cached = lru_cache(maxsize=64)(load_yaml)
 
 _SubchartFiles = tuple[str, str | None, Mapping[str, bytes]]
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from functools import lru_cache
 from typing import TypeAlias
 
 from qoslint.core.fields import as_mapping
@@ -12,13 +11,10 @@ from qoslint.render.errors import RenderError
 from qoslint.render.helm import strvals
 from qoslint.render.helm.charts import ChartDependency, ChartTree
 from qoslint.render.records import HelmParameter, ValuesLayer
-from qoslint.source.document import load_yaml
+from qoslint.source.document import load_yaml_cached
 from qoslint.source.loader import YamlError
 
 HelmValues: TypeAlias = Mapping[str, object]
-
-# Releases share values files and chart defaults. The results must not be mutated.
-_load_values = lru_cache(maxsize=256)(load_yaml)
 
 
 def build_release_values(
@@ -90,7 +86,7 @@ def _parse_yaml(text: str, layer: ValuesLayer) -> object:
     if not text.strip():
         return None
     try:
-        return _load_values(text)
+        return load_yaml_cached(text)
     except YamlError as error:
         line = layer.line + error.position.line - 1
         raise RenderError(f"cannot parse values: {error.message}", layer.file, line) from error
@@ -118,7 +114,7 @@ def coalesce_values(node: ChartTree, release_values: HelmValues) -> dict[str, ob
 def _load_chart_defaults(node: ChartTree) -> HelmValues:
     """Parse a chart's values.yaml. Return {} if it is invalid, since Helm reports that."""
     try:
-        value = _load_values(node.files.get("values.yaml", b"").decode())
+        value = load_yaml_cached(node.files.get("values.yaml", b"").decode())
     except (YamlError, UnicodeDecodeError):
         return {}
     return value if isinstance(value, dict) else {}

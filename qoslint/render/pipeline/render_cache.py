@@ -26,7 +26,13 @@ from qoslint.render.pipeline.context import RenderContext
 from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.render.secrets import iter_scalars, iter_secret_fragments
 from qoslint.render.target import RenderedText, RenderOutput, RenderResult, RenderTarget
-from qoslint.source.document import Document, RemoteDependency, SkippedDocument, load_yaml
+from qoslint.source.document import (
+    Document,
+    RemoteDependency,
+    SkippedDocument,
+    load_yaml,
+    load_yaml_cached,
+)
 from qoslint.source.loader import YamlError
 from qoslint.source.remote import RemoteSource
 from qoslint.source.stream import CRD_KIND, split_documents
@@ -151,9 +157,6 @@ _IDENTITY_FIELDS = frozenset({"apiVersion", "kind", "name", "namespace"})
 _DATA_FIELDS = ("data", "stringData", "binaryData")
 _CACHEABLE_REASONS: frozenset[object] = frozenset({None, UnreadReason.EMPTY, UnreadReason.NO_KIND})
 
-# Overlays of one base produce many identical documents.
-_load = lru_cache(maxsize=1024)(load_yaml)
-
 
 class _UncacheableError(Exception):
     """A text cannot be redacted safely."""
@@ -263,7 +266,11 @@ def _redact_document(
         return "{}\n"
     if isinstance(item, SkippedDocument) and item.kind not in (*GITOPS_KINDS, CRD_KIND):
         return f"kind: {item.kind}\n"
-    data = item.data if isinstance(item, Document) and item.text == content else _load(content)
+    data = (
+        item.data
+        if isinstance(item, Document) and item.text == content
+        else load_yaml_cached(content)
+    )
     data_objects = list(_iter_data_objects(data))
     if not data_objects:
         return content
@@ -324,7 +331,7 @@ def _iter_searchable_texts(texts: Iterable[RenderedText]) -> Iterator[str]:
     for _, content in texts:
         yield content
         for piece in split_documents(content):
-            yield "\n".join(iter_scalars(_load(piece.text)))
+            yield "\n".join(iter_scalars(load_yaml_cached(piece.text)))
 
 
 def _iter_secret_values(data: Fields) -> Iterator[str]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from functools import lru_cache
 from typing import NamedTuple
 
 from qoslint.core.findings import FieldPart, Location
@@ -12,7 +11,7 @@ from qoslint.render.helm import strvals
 from qoslint.render.helm.charts import ChartTree, parse_dependencies
 from qoslint.render.helm.preparation import PreparedChart
 from qoslint.render.records import HelmParameter, ValuesLayer
-from qoslint.source.document import Document, Source, load_yaml
+from qoslint.source.document import Document, Source, load_yaml_cached
 from qoslint.source.loader import YamlError
 from qoslint.source.locations import locate_field
 
@@ -133,7 +132,7 @@ def _search_imported_values(
 
 def _search_layer(layer: ValuesLayer, key: FieldPath, highlight: _Highlight) -> _KeyMatch:
     try:
-        value = _load_cached(layer.text)
+        value = load_yaml_cached(layer.text)
     except YamlError:
         return _KeyMatch(0, _locate_file_start(layer.file))
     layer_depth = _count_existing_steps(value, layer.path)
@@ -156,7 +155,7 @@ def _search_embedded_yaml(
 ) -> _KeyMatch:
     """Search YAML inside a string, such as an Application's `values: |`."""
     try:
-        value = _load_cached(text)
+        value = load_yaml_cached(text)
     except YamlError:
         value = None
     depth = _count_existing_steps(value, key)
@@ -207,9 +206,6 @@ def _map_block_span(layer: ValuesLayer, text: str, span: Span) -> Span | None:
             for position in span
         )
     )
-
-
-_load_cached = lru_cache(maxsize=64)(load_yaml)
 
 
 def _is_final(value: object, path: FieldPath) -> bool:

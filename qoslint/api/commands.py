@@ -50,7 +50,7 @@ from qoslint.engine.suppression.filtering import (
 )
 from qoslint.model.admission.node_evaluation import evaluate_node_configurations
 from qoslint.model.admission.summary import summarize_pods
-from qoslint.source.document import InvalidDocument
+from qoslint.source.document import Document, InvalidDocument
 from qoslint.source.locations import locate_refs
 from qoslint.source.worktree import WorkTree
 
@@ -108,9 +108,10 @@ def run_rules(
     if any(rule.check.name == "check_unread_value" for rule in rules):  # This may render again.
         subjects["check_unread_value"], failed_probes = _collect_unread_values(checked)
         notices += failed_probes
-    run = run_checks(rules, subjects, partial(locate_refs, documents=documents))
-
     scanned = _scan_for_suppressions(checked)
+    needs_lines = partial(_needs_lines, state, scanned.commented_sources)
+    run = run_checks(rules, subjects, partial(locate_refs, documents=documents), needs_lines)
+
     config_name = config.file.name if config.file else ""
     filtered = apply_suppressions(
         run.violations,
@@ -127,6 +128,20 @@ def run_rules(
     return _keep_selected(
         RuleRun(rules, scanned, filtered, match, failures, notices, requests), state
     )
+
+
+def _needs_lines(state: ProjectState, commented: frozenset[str], document: Document) -> bool:
+    """Return whether the output or a filter can depend on the line of a summarized finding.
+
+    A comment suppresses by line, a change selects by line, and a baseline counts distinct lines.
+    """
+    selection, source = state.selection, document.source
+    if not selection.is_brief or state.config.selection.baseline:
+        return True
+    if selection.change and selection.change.has_source_of(document):
+        return True
+    inputs = source.rendered.inputs if source.rendered else ()
+    return not commented.isdisjoint((source.id, *inputs))
 
 
 def _collect_subjects(state: ProjectState) -> Mapping[str, Iterable[CheckSubject]]:

@@ -142,7 +142,12 @@ def _compare_revisions(before: ProjectState, after: ProjectState) -> ComparedRev
 
 
 def check_since(
-    base: RevisionInput, head: RevisionInput, cluster: str = "", *, is_full: bool = False
+    base: RevisionInput,
+    head: RevisionInput,
+    cluster: str = "",
+    *,
+    is_full: bool = False,
+    is_brief: bool = False,
 ) -> ChangeCheckResult:
     """Report the findings that a change introduces or whose lines it touches.
 
@@ -153,8 +158,10 @@ def check_since(
     rule selection of `head` applies to both, but each uses its own exceptions.
 
     Only what the change can affect is evaluated, unless `is_full` asks for the `full_report`.
+    For `is_brief`, see `Selection`.
     """
-    compared = _compare_revisions(*_load_revisions(base, head, cluster, is_full=is_full))
+    states = _load_revisions(base, head, cluster, is_full=is_full, is_brief=is_brief)
+    compared = _compare_revisions(*states)
     head_state = promote_new_failures(compared.base, compared.head)
 
     changes = _build_subjects(compared, base)
@@ -316,13 +323,20 @@ def _read_chart_metadata(state: ProjectState, file: str) -> Fields:
 
 
 def _load_revisions(
-    base: RevisionInput, head: RevisionInput, cluster: str = "", *, is_full: bool = True
+    base: RevisionInput,
+    head: RevisionInput,
+    cluster: str = "",
+    *,
+    is_full: bool = True,
+    is_brief: bool = False,
 ) -> tuple[ProjectState, ProjectState]:
     """Load both revisions. Unless `is_full`, select only what the change can affect."""
     shared = SharedRenders()
     is_narrowed = not is_full and can_select_change(base.config, head.config)
-    old_selection = Selection(base.paths, cluster, is_ranked=is_full)
-    new_selection = Selection(head.paths, cluster, is_ranked=is_full)
+    # Without a `Change`, any finding may be on a changed line.
+    is_brief = is_brief and is_narrowed
+    old_selection = Selection(base.paths, cluster, is_ranked=is_full, is_brief=is_brief)
+    new_selection = replace(old_selection, paths=head.paths)
     old = discover_project(
         old_selection, base.config, base.tree, shared, is_narrowed_later=is_narrowed
     )

@@ -15,7 +15,7 @@ from qoslint.model.clusters.spec import (
 )
 from qoslint.render.discovery.result import Discovery, TargetStatus
 from qoslint.render.parsing import get_kind
-from qoslint.render.summary import ANY, GITOPS_KEYWORDS, TargetSummary, summarize_document
+from qoslint.render.summary import ANY, TargetSummary, summarize_document
 from qoslint.source.document import Document, Route, SkippedDocument
 from qoslint.source.paths import PathSet
 
@@ -59,9 +59,7 @@ class FootprintReader:
         self.graph, self.router = discovery.graph, router
         self._discovery, self._config = discovery, config
         self._keywords = build_kind_filter(config.plugins.kinds, config.clusters).keywords
-        self._operator_keywords = (
-            self._keywords - GITOPS_KEYWORDS - {PRIORITY_KEYWORD, EXPECTATION_KEYWORD}
-        )
+        self._operator_keywords = config.plugins.kinds.lookup_keywords
         self._wide_kinds = {"PriorityClass", "RuntimeClass", *list_mutator_kinds(config.clusters)}
         self._default_namespaces = {spec.namespace for spec in config.clusters}
 

@@ -120,13 +120,17 @@ class Project:
     """The cluster or variant to report; "" for all."""
     is_ranked: bool = True
     """Whether to load all pods of the selected clusters, which `rank` needs and `check` may not."""
+    is_brief: bool = False
+    """Whether the result of `check` is only printed as the default text; see `Selection`."""
     loaded: ProjectState | None = None
     """The state, if a comparison has loaded it already."""
 
     @property
     def selection(self) -> Selection:
         """The part of the project that the methods report."""
-        return Selection(tuple(self.paths), self.cluster, is_ranked=self.is_ranked)
+        return Selection(
+            tuple(self.paths), self.cluster, is_ranked=self.is_ranked, is_brief=self.is_brief
+        )
 
     @cached_property
     def state(self) -> ProjectState:

@@ -77,6 +77,8 @@ class Selection:
     change: Change | None = None
     is_ranked: bool = field(default=False, compare=False)
     """Whether the selected pods may be ranked, which needs the other pods of their clusters."""
+    is_brief: bool = field(default=False, compare=False)
+    """Whether the output only counts the notes on chart defaults, so that they need no lines."""
 
 
 class Selector:

@@ -73,6 +73,14 @@ class CheckOptions(NamedTuple):
         return self.staged or self.since is not None
 
     @property
+    def is_brief(self) -> bool:
+        """Whether the findings are only printed as text, without details, and not counted."""
+        if self.fix or self.write_baseline or self.statistics or self.fail_on == "note":
+            return False
+        formats = {output.format_name for output in self.list_outputs()}
+        return formats == {"text"} and self.output.style.verbosity <= 0
+
+    @property
     def sarif_category(self) -> str:
         """The code scanning category, which keeps the alerts of per-cluster jobs apart."""
         return f"qoslint-{self.cluster}" if self.cluster else ""

@@ -212,7 +212,7 @@ class Finding:
     targets: tuple[str, ...] = ()
     """The names of the releases and other targets that render the affected objects."""
     is_chart_default: bool = False
-    """Whether it only says that a published chart leaves its resources to its users."""
+    """Whether it is a note that a published chart leaves its resources to its users."""
     fingerprint: str = ""
     """The finding's identity across runs; assigned when a report is formatted."""
 

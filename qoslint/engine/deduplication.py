@@ -21,6 +21,7 @@ from qoslint.core.findings import (
     Location,
     RelatedLocation,
     Replacement,
+    Severity,
 )
 from qoslint.core.span import FieldPath, Span, format_field_path, get_at_path
 from qoslint.engine.advice import is_left_to_chart_users
@@ -125,10 +126,13 @@ def _build_finding(
         help=first.help.replace(OBJECT, first.affected.label),
         occurrences=tuple(dict.fromkeys(build_finding_key(item, documents) for item in items)),
         targets=_list_targets(items, documents),
-        is_chart_default=all(
-            is_left_to_chart_users(item.rule.page, item.affected.evaluated) for item in items
-        ),
+        is_chart_default=all(map(_is_chart_default, items)),
     )
+
+
+def _is_chart_default(item: Violation) -> bool:
+    is_note = item.severity is Severity.NOTE
+    return is_note and is_left_to_chart_users(item.rule.page, item.affected.evaluated)
 
 
 def _collect_related(items: Sequence[Violation], primary: Violation) -> tuple[RelatedLocation, ...]:

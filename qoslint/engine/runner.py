@@ -33,8 +33,8 @@ from qoslint.core.findings import (
     SuggestedSize,
 )
 from qoslint.core.progress import stage
-from qoslint.core.span import format_field_path
-from qoslint.engine.advice import is_minor_advice
+from qoslint.core.span import FILE_START, format_field_path
+from qoslint.engine.advice import is_left_to_chart_users, is_minor_advice
 from qoslint.engine.registry import Rule
 from qoslint.engine.rule_pages import RuleTrait
 from qoslint.k8s.admission.scope import ScopeObjectError
@@ -46,7 +46,7 @@ from qoslint.model.manifests.kinds import WorkloadKind
 from qoslint.model.manifests.objects import KubeObject, truncate_label
 from qoslint.model.manifests.workloads import UNKNOWN_KIND, Workload
 from qoslint.model.nodes.configuration import NodeConfiguration
-from qoslint.source.document import InvalidDocument
+from qoslint.source.document import Document, InvalidDocument
 from qoslint.views.pods import PodView
 from qoslint.views.workloads import NamespaceView, WorkloadView
 
@@ -264,18 +264,23 @@ def filter_runnable(rules: Iterable[Rule], subjects: Collection[str]) -> tuple[R
 
 @stage("running rules")
 def run_checks(
-    rules: Sequence[Rule], subjects: Mapping[str, Iterable[CheckSubject]], locate: RefLocator
+    rules: Sequence[Rule],
+    subjects: Mapping[str, Iterable[CheckSubject]],
+    locate: RefLocator,
+    needs_lines: Callable[[Document], bool] = lambda _: True,
 ) -> CheckRun:
     """Run each rule on its subjects, which are keyed by check function name.
 
     An exception in a check is recorded, and the run continues. `locate` is called once for all
-    fields, because it may render again.
+    fields, because it may render again. It is not asked about a note on a chart's defaults, unless
+    `needs_lines` holds for the document.
     """
     failures: list[str] = []
     workloads = [subject.value.workload for subject in subjects.get("check_workload", ())]
     problems = _call_checks(rules, subjects, failures.append)
     bound = _bind_to_objects(problems, workloads)
-    pending = list(_adapt_to_operators(bound, workloads))
+    adapted = _adapt_to_operators(bound, workloads)
+    pending = [_place_at_chart(violation, needs_lines) for violation in adapted]
     locations = locate(_iter_refs(pending))
     return CheckRun(tuple(_build_violation(*args, locations) for args in pending), tuple(failures))
 
@@ -293,6 +298,22 @@ def _bind_to_objects(
             # A Helm test runs for just a moment, so it only has to be admitted.
             if bound.ref.object not in test_hooks or RuleTrait.ADMISSION in rule.page.traits:
                 yield rule, bound, affected, subject.origin or bound.ref
+
+
+def _place_at_chart(
+    pending: _PendingViolation, needs_lines: Callable[[Document], bool]
+) -> _PendingViolation:
+    """Put a note on a chart's defaults at its Chart.yaml, if the output only counts such notes."""
+    rule, problem, affected, _ = pending
+    evaluated = affected.evaluated
+    if evaluated is None or problem.edits or not is_left_to_chart_users(rule.page, evaluated):
+        return pending
+    document = evaluated.workload.object.document
+    chart = Location(document.source.path, FILE_START, exact=False)
+    is_note = _resolve_severity(rule, problem, affected, chart) is Severity.NOTE
+    if needs_lines(document) or not is_note:
+        return pending
+    return rule, replace(problem, related=()), affected, chart
 
 
 def _iter_refs(pending: Iterable[_PendingViolation]) -> Iterator[FieldRef]:

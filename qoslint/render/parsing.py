@@ -7,7 +7,9 @@ from collections.abc import Container, Iterable
 from enum import StrEnum
 from typing import NamedTuple
 
+from qoslint.core.fields import get_str
 from qoslint.source.document import (
+    AnyDocument,
     Document,
     InvalidDocument,
     SkippedDocument,
@@ -98,6 +100,10 @@ class ParsedFile(NamedTuple):
 
 # Lists and OpenShift templates contain other objects.
 _WRAPPER_KIND_SUFFIXES = ("List", "Template")
+_ACCESS_RULE_KINDS = frozenset(
+    {"Role", "ClusterRole", "ValidatingAdmissionPolicy", "ValidatingWebhookConfiguration"}
+)
+_ACCESS_RULE_GROUPS = ("rbac.authorization.k8s.io/", "admissionregistration.k8s.io/")
 _OBJECT_FIELDS = frozenset({"apiVersion", "metadata", "spec", "items"})
 
 # An invalid file without `apiVersion` or a top-level `kind` is not a manifest, but a values file, a
@@ -129,7 +135,10 @@ def parse_source(
     text = source.text
     if "kind" not in text:
         return ParsedFile(reason=UnreadReason.NO_KIND if text.strip() else UnreadReason.EMPTY)
-    items = list(parse_documents(source, kind_filter.parsed, alias_budget))
+    items = [
+        _skip_access_rules(item, kind_filter)
+        for item in parse_documents(source, kind_filter.parsed, alias_budget)
+    ]
     parsed = tuple(item for item in items if isinstance(item, Document) and _is_object(item.data))
     unparsed = tuple(item for item in items if isinstance(item, SkippedDocument))
     invalid = tuple(item for item in items if isinstance(item, InvalidDocument))
@@ -150,6 +159,20 @@ def parse_source(
     if parsed or unparsed:
         return ParsedFile(parsed, unparsed=unparsed)
     return ParsedFile(reason=UnreadReason.NO_KIND)
+
+
+def _skip_access_rules(item: AnyDocument, kind_filter: KindFilter) -> AnyDocument:
+    """Leave out an object such as a Role, which was parsed only because it says `resources`.
+
+    These are half of the documents of a typical fleet. A cache entry keeps only their kind.
+    """
+    if not isinstance(item, Document):
+        return item
+    kind = get_kind(item.data)
+    if kind not in _ACCESS_RULE_KINDS or kind in kind_filter.parsed:
+        return item
+    is_built_in = get_str(item.data, "apiVersion").startswith(_ACCESS_RULE_GROUPS)
+    return SkippedDocument(item.source, item.number, kind) if is_built_in else item
 
 
 def has_any_kind(parsed_file: ParsedFile, kinds: Container[str]) -> bool:

@@ -103,10 +103,7 @@ def summarize_document(
     _, kind, namespace, name = get_resource_id(data)
     if kind == "Namespace":
         namespace = name
-    # Nearly every target has a ClusterRole, which must not put them all into one namespace.
-    is_cluster_scoped = not namespace and (
-        kind == "ClusterRole" or kind.endswith(("Class", "WebhookConfiguration"))
-    )
+    is_cluster_scoped = not namespace and kind.endswith(("Class", "WebhookConfiguration"))
     namespaces = () if is_cluster_scoped else (namespace,)
     return TargetSummary(frozenset([kind]), frozenset(namespaces), _find_keywords(text, keywords))
 

@@ -146,8 +146,12 @@ class RenderTarget(NamedTuple):
     @property
     def id(self) -> str:
         """An identifier that is unique in a run. Names can repeat across clusters."""
-        cluster = (self.variant, self.destination) if self.deployer else ()
-        return ", ".join((self.name, f"{self.file}:{self.line}", *filter(None, cluster)))
+        text = f"{self.name}, {self.file}:{self.line}"
+        if self.deployer and self.variant:
+            text += f", {self.variant}"
+        if self.deployer and self.destination:
+            text += f", {self.destination}"
+        return text
 
     def get_source_id(self, name: str) -> str:
         """Return the `Source.id` of the rendered text with this name."""

@@ -117,6 +117,10 @@ class Source(NamedTuple):
     is_template: bool = False
     """Whether expressions such as `{{ image }}` in the text are placeholders."""
 
+    def __hash__(self) -> int:
+        """Leave out `rendered`, which can list thousands of files."""
+        return hash(self.id)
+
     @property
     def route(self) -> Route:
         """The route by which the objects in the text reach a cluster."""
@@ -202,7 +206,7 @@ class InvalidDocument:
 
 
 class SkippedDocument(NamedTuple):
-    """A document that was not parsed because it cannot contain pods."""
+    """A document that is left out, usually without parsing, because it cannot contain pods."""
 
     source: Source
     number: int
@@ -233,8 +237,8 @@ def parse_documents(
 ) -> Iterator[AnyDocument]:
     """Yield the nonempty documents of a source, numbered from 0.
 
-    Documents that `is_skippable` accepts for `kinds` are not parsed. Share one `alias_budget`
-    between calls to limit alias expansion across sources.
+    Documents that `is_skippable` accepts are not parsed, unless they have one of the `kinds`. Share
+    one `alias_budget` between calls to limit alias expansion across sources.
     """
     alias_budget = AliasBudget() if alias_budget is None else alias_budget
     alias_budget.add_source(source.text)
@@ -247,7 +251,7 @@ def parse_documents(
         )
         return
     for number, chunk in enumerate(_index_chunks(source.text)):
-        if chunk.kind and is_skippable(chunk.text, chunk.kind, kinds):
+        if chunk.kind and chunk.can_skip(kinds):
             yield SkippedDocument(source, number, chunk.kind)
         else:
             yield _parse_chunk(source, number, chunk, alias_budget)
@@ -264,9 +268,7 @@ def preload_documents(texts: Iterable[str], kinds: Container[str]) -> None:
     copies: defaultdict[bytes, list[_Chunk]] = defaultdict(list)
     for text in islice(filterfalse(_has_too_many_documents, texts), _MAX_CACHED_TEXTS):
         for chunk in _index_chunks(text):
-            if not chunk.loaded and not (
-                chunk.kind and is_skippable(chunk.text, chunk.kind, kinds)
-            ):
+            if not chunk.loaded and not chunk.can_skip(kinds):
                 copies[sha256(chunk.text.encode(errors="surrogatepass")).digest()].append(chunk)
     distinct = [chunks[0] for chunks in copies.values()]
     if sum(chunk.end - chunk.start for chunk in distinct) < MIN_PARALLEL_CHARACTERS:
@@ -297,10 +299,19 @@ class _Chunk:
     kind: str | None
     loaded: LoadResult | None = None
     """The result of parsing, once it is known to have no errors or aliases."""
+    is_skippable: bool | None = None
+    """None until it is needed."""
 
     @property
     def text(self) -> str:
         return self.stream[self.start : self.end]
+
+    def can_skip(self, kinds: Container[str]) -> bool:
+        if not self.kind or self.kind in kinds:
+            return False
+        if self.is_skippable is None:
+            self.is_skippable = is_skippable(self.text, self.kind)
+        return self.is_skippable
 
 
 def _has_too_many_documents(text: str) -> bool:

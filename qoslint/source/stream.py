@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Container, Iterator
+from collections.abc import Iterator
 from typing import NamedTuple
 
 CRD_KIND = "CustomResourceDefinition"
@@ -23,14 +23,14 @@ _KIND = re.compile(r"\nkind[ \t]*:(?:[ \t]+([^\n]*))?(?=\n|\Z)")
 _KIND_NAME = re.compile(r"([\"']?)([A-Za-z0-9]+)\1[ \t]*\r?(?:[ \t]#.*)?")
 # Such a line may be part of a flow collection, quoted scalar or complex key, in which case the
 # scanned kind is unreliable.
-_NOT_PLAIN_BLOCK = re.compile(r"^(?:---[ \t]+[^#\s]|[\"'?!&*{\[<|>}\]])", re.MULTILINE)
+_NOT_PLAIN_BLOCK = re.compile(r"\n(?:---[ \t]+[^#\s]|[\"'?!&*{\[<|>}\]])")
 _UNUSUAL_LINE_START = re.compile("\r(?!\n)|[\x85\u2028\u2029\ufeff]")
 # Every pod template contains both fragments (as in `jobTemplate` and `initContainers`).
 _TEMPLATE_FIELDS = ("emplate", "ontainers")
 # An escaped key could spell any field name.
 _ESCAPED_KEY = re.compile(r'"[^"\\\n]*+\\[^"\n]*+"[ \t]*+:')
-# Container resources can also appear outside pod templates.
-_RESOURCES = re.compile(r"\bresources\b")
+# Container resources can also appear outside pod templates. A leading `\b` would be much slower.
+_RESOURCES = re.compile(r"resources\b(?<!\wresources)")
 
 
 class DocumentChunk(NamedTuple):
@@ -59,13 +59,13 @@ def scan_kind(text: str) -> str | None:
     return name[2] if name is not None else None
 
 
-def is_skippable(text: str, kind: str, kinds: Container[str]) -> bool:
-    """Return whether a document can be skipped without parsing.
+def is_skippable(text: str, kind: str) -> bool:
+    """Return whether a document can be skipped without parsing, unless its kind is needed.
 
-    Its kind must be unambiguous and not in `kinds`. It must not be a list, or mention a pod
-    template or `resources`. A CRD may mention them, because its schema creates no pods.
+    Its kind must be unambiguous. It must not be a list, or mention a pod template or `resources`.
+    A CRD may mention them, because its schema creates no pods.
     """
-    if kind in kinds or kind.endswith("List") or "\nitems" in f"\n{text}":
+    if kind.endswith("List") or "\nitems" in f"\n{text}":
         return False
     if kind != CRD_KIND and (
         all(fragment in text for fragment in _TEMPLATE_FIELDS) or _RESOURCES.search(text)
@@ -83,7 +83,7 @@ def _may_hide_keys(text: str) -> bool:
     is_ordinary = text.isascii() and "\r" not in text
     return bool(
         is_indented
-        or _NOT_PLAIN_BLOCK.search(text)
+        or _NOT_PLAIN_BLOCK.search(f"\n{text}")
         or (not is_ordinary and _UNUSUAL_LINE_START.search(text))
     )
 

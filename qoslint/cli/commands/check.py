@@ -219,13 +219,14 @@ def _check_change(
         base, head = click.get_current_context().with_resource(checkouts)
         options.check_baseline_option(head.own_config or head.config)
         is_full = is_full or options.require_current_baseline
-        change = check_since(base, head, cluster, is_full=is_full)
+        change = check_since(base, head, cluster, is_full=is_full, is_brief=options.is_brief)
     project = Project(head.paths, head.config, cluster, loaded=change.compared.head)
     return CheckRun(change.result, project, change)
 
 
 def _check_working_tree(options: CheckOptions, is_full: bool) -> CheckRun:
-    project = replace(options.load_project(), is_ranked=is_full)
+    is_brief = options.is_brief and not is_full
+    project = replace(options.load_project(), is_ranked=is_full, is_brief=is_brief)
     config = project.config
     options.check_baseline_option(config)
     edited = dict.fromkeys(project.paths, read_stdin()) if options.stdin_filename else {}

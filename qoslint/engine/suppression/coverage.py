@@ -85,11 +85,9 @@ def compute_scan_coverage(
         text = plain[file] if file in plain else read(file)
         if text is not None and COMMENT_MARKER in text:
             texts[file] = text
-    rendered = (
-        document
-        for document in requested.documents
-        if document.source.rendered is not None and COMMENT_MARKER in document.source.text
-    )
+    sources = {document.source for document in requested.documents}
+    commented = {source for source in sources if source.rendered and COMMENT_MARKER in source.text}
+    rendered = (document for document in requested.documents if document.source in commented)
     unchecked = {*unassigned_files, *_list_unchecked_files(requested)}
     unknown = list(_iter_unknown_workloads(clusters))
     requested_paths = PathSet.from_paths(paths)

@@ -61,10 +61,11 @@ class ClusterRouter:
             if spec.declared and spec.paths:
                 for path in (*spec.paths, *spec.charts, STDIN):
                     self._by_path[path].append(spec)
+        self.find_names = cache(self._find_names)
         self.find_configured = cache(self._find_configured)
         self.find_detected = cache(self._find_detected)
 
-    def find_names(self, route: Route) -> frozenset[str]:
+    def _find_names(self, route: Route) -> frozenset[str]:
         """Return the names under which the objects of a route are reported."""
         names = self.find_configured(route) | {*map(self.name_cluster, self.find_detected(route))}
         return names or frozenset([self.name_variant(self._graph.variants.find(route))])

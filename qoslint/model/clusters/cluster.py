@@ -329,6 +329,9 @@ class _ObjectFinder:
     inventory: Inventory
     members: ClusterMembers
     context_paths: PathSet
+    _present: dict[tuple[tuple[str, str], ...], tuple[KubeObject, ...]] = field(
+        default_factory=dict
+    )
 
     def is_shared(self, obj: KubeObject) -> bool:
         return self.members.is_shared(obj) or obj.is_under(self.context_paths)
@@ -337,8 +340,10 @@ class _ObjectFinder:
         return self.members.contains(obj.route) or self.is_shared(obj)
 
     def list_present(self, *kinds: tuple[str, str]) -> tuple[KubeObject, ...]:
-        objects = chain(*(self.inventory.by_kind.get(kind, ()) for kind in kinds))
-        return tuple(filter(self.is_present, objects))
+        if kinds not in self._present:
+            objects = chain(*(self.inventory.by_kind.get(kind, ()) for kind in kinds))
+            self._present[kinds] = tuple(filter(self.is_present, objects))
+        return self._present[kinds]
 
     def list_visible(
         self, target: TargetKey | None, kind: tuple[str, str]

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import json
-import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from types import MappingProxyType
 from typing import NamedTuple
 
@@ -23,8 +21,6 @@ from qoslint.render.summary import GITOPS_KEYWORDS
 
 PRIORITY_KEYWORD = "priorityClassName"
 EXPECTATION_KEYWORD = "qoslint.dev/expect-"
-_OPERATOR_LOOKUP = re.compile(r"(?:config\(|search\('[^']*', )'([^':]+)|lookup\('(\w+)[^)]*True\)")
-"""Matches the text by which an operator model finds an object in any namespace."""
 
 
 class ClusterSpec(NamedTuple):
@@ -82,8 +78,7 @@ def build_kind_filter(kinds: KindRegistry, clusters: Iterable[ClusterSpec]) -> K
     injectors, so that a source without sizes can be distinguished from a missing one.
     """
     names = kinds.names | NODE_KINDS
-    keywords = GITOPS_KEYWORDS | {PRIORITY_KEYWORD, EXPECTATION_KEYWORD}
-    keywords |= frozenset(_iter_operator_keywords(kinds))
+    keywords = GITOPS_KEYWORDS | kinds.lookup_keywords | {PRIORITY_KEYWORD, EXPECTATION_KEYWORD}
     return KindFilter(names, names | DEPLOYING_KINDS | list_mutator_kinds(clusters), keywords)
 
 
@@ -92,11 +87,3 @@ def list_mutator_kinds(clusters: Iterable[ClusterSpec]) -> frozenset[str]:
     injectors = (injector for spec in clusters for injector in spec.injectors)
     size_kinds = {source.kind for injector in injectors for source in injector.size_sources}
     return frozenset(kind for _, kind in POLICY_KINDS) | size_kinds
-
-
-def _iter_operator_keywords(kinds: KindRegistry) -> Iterator[str]:
-    for kind in kinds.table.values():
-        for text, kind_name in _OPERATOR_LOOKUP.findall(
-            json.dumps([kind.roles, dict(kind.variables)])
-        ):
-            yield text or kind_name

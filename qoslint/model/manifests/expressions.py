@@ -110,8 +110,17 @@ class ModelError(Exception):
         self.problem, self.value = problem, value
 
 
-Scope: TypeAlias = Mapping[str, Callable[[], Value]]
-"""Variables, which are evaluated on first use."""
+class Scope:
+    """Variables, which are evaluated on first use. They may refer to each other."""
+
+    __slots__ = ("parent", "templates", "values")
+
+    def __init__(self, templates: Mapping[str, Json], parent: Scope | None = None) -> None:
+        """Define a variable for each template. They hide those of `parent` with the same name."""
+        self.templates = templates
+        self.parent = parent
+        self.values: dict[str, Value] = {}
+
 
 ObjectFinder: TypeAlias = Callable[[str, str, bool], list[Json]]
 """Finds other objects by kind, by text that they contain, and by whether any namespace counts."""
@@ -140,13 +149,15 @@ class Interpreter:
         self._find_objects = find_objects
         self._steps = 0
 
-    def bind(self, scope: Scope, templates: Mapping[str, Json]) -> Scope:
-        """Return `scope` with a variable for each template. They may refer to each other."""
-        self._spend(len(scope) // 10 + len(templates))
-        inner = dict(scope)
-        for name, template in templates.items():
-            inner[name] = functools.cache(functools.partial(self.render, template, inner))
-        return inner
+    def look_up(self, name: str, scope: Scope) -> Value:
+        """Return the value of a variable, which is unset if no scope defines it."""
+        while name not in scope.templates:
+            if scope.parent is None:
+                return _UNSET
+            scope = scope.parent
+        if name not in scope.values:
+            scope.values[name] = self.render(scope.templates[name], scope)
+        return scope.values[name]
 
     def render(self, template: Json, scope: Scope) -> Value:
         """Evaluate a template. Within a list, nested lists are spliced and unset items dropped."""
@@ -170,7 +181,7 @@ class Interpreter:
 
     def _render_each(self, source: Value, body: Json, scope: Scope) -> Iterator[Value]:
         for index, item in enumerate(self.list_items(source)):
-            inner = self.bind(scope, {"it": item, "index": index})
+            inner = Scope({"it": item, "index": index}, scope)
             yield _locate(self.render(body, inner), item)
 
     def list_items(self, value: Value) -> list[Value]:
@@ -218,7 +229,7 @@ class Interpreter:
             case ast.Constant(data):
                 result = Value(data)
             case ast.Name(name):
-                result = scope.get(name, Value)()
+                result = self.look_up(name, scope)
             case ast.Attribute(owner, name):
                 result = evaluate(owner).get(name)
             case ast.Subscript(owner, index):
@@ -233,7 +244,7 @@ class Interpreter:
             case ast.ListComp(body, [ast.comprehension(ast.Name(name), source, tests)]):
                 selected = []
                 for item in self.list_items(evaluate(source)):
-                    inner = self.bind(scope, {name: item})
+                    inner = Scope({name: item}, scope)
                     if all(self._evaluate(test, inner).data for test in tests):
                         selected.append(self._evaluate(body, inner))
                 result = self._splice(selected)

@@ -12,7 +12,10 @@ Paths are patterns, and the wildcards of one match carry over to the template's 
 from __future__ import annotations
 
 import functools
+import json
+import re
 from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
 from enum import StrEnum
 from types import MappingProxyType
 from typing import Any, NamedTuple, TypeAlias
@@ -36,6 +39,7 @@ ANY_KEY = "*"
 SCOPE_KINDS = frozenset({"LimitRange", "ResourceQuota", "PriorityClass", "RuntimeClass"})
 """The kinds that affect the admission of other objects' pods."""
 
+_LOOKUP = re.compile(r"(?:config\(|search\('[^']*', )'([^':]+)|lookup\('(\w+)[^)]*True\)")
 _OTHER_KINDS = frozenset({"Namespace", "PodDisruptionBudget", *(kind for _, kind in SCALER_KINDS)})
 """Further kinds that rules inspect."""
 
@@ -134,7 +138,8 @@ class WorkloadKind(NamedTuple):
         return self.served_versions is not None
 
 
-class KindRegistry(NamedTuple):
+@dataclass(frozen=True)
+class KindRegistry:
     """Workload kinds by API group and kind."""
 
     table: Mapping[tuple[str, str], WorkloadKind]
@@ -143,7 +148,7 @@ class KindRegistry(NamedTuple):
         """Return the definition of a kind, or None if it is unknown."""
         return self.table.get((group, kind))
 
-    @property
+    @functools.cached_property
     def names(self) -> frozenset[str]:
         """The names of all kinds relevant to a cluster.
 
@@ -152,6 +157,12 @@ class KindRegistry(NamedTuple):
         """
         workloads = frozenset(kind for _, kind in self.table)
         return workloads | SCOPE_KINDS | _OTHER_KINDS
+
+    @functools.cached_property
+    def lookup_keywords(self) -> frozenset[str]:
+        """The texts by which operator models find objects in any namespace."""
+        models = [[kind.roles, dict(kind.variables)] for kind in self.table.values()]
+        return frozenset(text or kind for text, kind in _LOOKUP.findall(json.dumps(models)))
 
 
 @functools.cache

@@ -63,10 +63,10 @@ def build_pods(obj: KubeObject, kind: WorkloadKind, find_objects: ObjectFinder) 
     try:
         for role in kind.roles:
             variables = {**fields, **kind.variables, **role.get("let", {})}
-            source = interpreter.render(role.get("for", "=spec"), interpreter.bind({}, variables))
+            source = interpreter.render(role.get("for", "=spec"), Scope(variables))
             is_list = "for" in role and isinstance(source.data, list)
             for item in interpreter.list_items(source) if is_list else [source]:
-                scope = interpreter.bind({}, {**variables, "item": item})
+                scope = Scope({**variables, "item": item})
                 if item.data is not None and interpreter.render(role.get("if", True), scope).data:
                     pods.append(_build_pod(interpreter, role, scope))
         interpreter.call_required(fields["spec"])
@@ -88,7 +88,7 @@ def _build_pod(interpreter: Interpreter, role: Json, scope: Scope) -> BuiltPod:
         template=fields,
         origins=origins,
         pod_name=interpreter.render(role.get("podName"), scope).to_text(),
-        anchor=scope["item"]().path or ("spec",),
+        anchor=interpreter.look_up("item", scope).path or ("spec",),
         replicas=_count_replicas(interpreter, role.get("replicas"), scope),
         gaps=parse_gaps(
             interpreter.to_json(interpreter.render(role.get("partial"), scope), (), {})

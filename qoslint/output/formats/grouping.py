@@ -67,7 +67,7 @@ def group_findings(report: Report, *, fold_notes: bool = True) -> list[Finding |
     for finding in prepare_findings_by_severity(report):
         if finding.severity is Severity.ERROR:
             items.append(finding)
-        elif finding.severity is Severity.NOTE and finding.is_chart_default:
+        elif finding.is_chart_default:
             chart_defaults.append(finding)
         else:
             by_rule[finding.severity, finding.rule].append(finding)

@@ -183,6 +183,9 @@ def _count_severities(findings: Iterable[Finding]) -> list[str]:
 
 def _format_conclusion(report: Report, style: Style) -> Cell:
     shown = omit_summarized_findings(report, style).findings
+    if style.verbosity <= 0:  # The notes on chart defaults are printed as one.
+        defaults = [item for item in shown if item.is_chart_default]
+        shown = (*(item for item in shown if not item.is_chart_default), *defaults[:1])
     text = ", ".join(_count_severities(shown))
     role = SEVERITY_ROLES[max((item.severity for item in shown), default=Severity.WARNING)]
     if not _count_checked_pods(report):

@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from functools import lru_cache
 
 from qoslint.render.discovery.graph import DeploymentGraph
 from qoslint.render.helm.capabilities import iter_crd_apis, strip_crd_schemas
 from qoslint.render.parsing import ParsedFile, get_kind
 from qoslint.render.records import ChartSpec
 from qoslint.render.target import RenderResult, RenderTarget
-from qoslint.source.document import Route, load_yaml
+from qoslint.source.document import Route, SkippedDocument, load_yaml
 from qoslint.source.loader import YamlError
-from qoslint.source.stream import CRD_KIND, split_documents
+from qoslint.source.stream import CRD_KIND
 
 
 class CustomApis:
@@ -82,8 +82,14 @@ def _iter_apis(parsed_file: ParsedFile) -> Iterator[str]:
     for document in parsed_file.documents:
         if get_kind(document.data) == CRD_KIND:
             yield from iter_crd_apis(document.data)
-    skipped = [item for item in parsed_file.unparsed if item.kind == CRD_KIND]
-    chunks = list(split_documents(skipped[0].source.text)) if skipped else []
-    for item in skipped:
-        with suppress(YamlError):
-            yield from iter_crd_apis(load_yaml(strip_crd_schemas(chunks[item.number].text)))
+    for skipped in parsed_file.unparsed:
+        if skipped.kind == CRD_KIND:
+            yield from _read_skipped_apis(skipped)
+
+
+@lru_cache(maxsize=4096)  # Discovery asks whenever its targets have settled.
+def _read_skipped_apis(crd: SkippedDocument) -> tuple[str, ...]:
+    try:
+        return tuple(iter_crd_apis(load_yaml(strip_crd_schemas(crd.text))))
+    except YamlError:
+        return ()

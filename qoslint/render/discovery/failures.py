@@ -23,6 +23,7 @@ from qoslint.core.fields import get_field
 from qoslint.render.discovery.graph import DeploymentGraph, FailedInputs, is_sample
 from qoslint.render.discovery.result import RenderBatch
 from qoslint.render.errors import FileLine, RenderError
+from qoslint.render.kustomize.kustomization import InputRole
 from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
 from qoslint.render.parsing import ParsedFile, UnreadReason
 from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
@@ -278,8 +279,11 @@ def mark_unreached(parsed: ParsedFile) -> ParsedFile:
 
 def find_deployers(target: RenderTarget, checkout: Checkout) -> set[str]:
     """Return the kinds of deploying objects that a chart or kustomization appears to contain."""
-    texts = (checkout.read_text(file) or "" for file in list_target_inputs(target, checkout))
-    return {kind for text in texts for kind in _scan_deployers(text)}
+    files = list_target_inputs(target, checkout)
+    if isinstance(target.spec, Overlay):  # A patch or its selector only mentions a kind.
+        roles = checkout.find_inputs(target.spec).files
+        files = [file for file in files if roles[file] is InputRole.BASE]
+    return {kind for file in files for kind in _scan_deployers(checkout.read_text(file) or "")}
 
 
 @lru_cache(maxsize=8192)  # Many targets share their inputs.

@@ -59,6 +59,16 @@ class FileReleases(NamedTuple):
     templated_charts: frozenset[str] = frozenset()
 
 
+class _SourceObjects(NamedTuple):
+    """The objects of the `GITOPS_KINDS` in one text, and what every round needs from them."""
+
+    documents: tuple[Document, ...]
+    argocd_documents: tuple[Document, ...]
+    """Without ConfigMaps and ordinary Secrets, which Argo CD does not read."""
+    clusters: tuple[ArgoCluster, ...]
+    data_references: frozenset[tuple[str, str]]
+
+
 class GitOpsResolver:
     """A resolver for the GitOps objects of a run, against the whole repository."""
 
@@ -75,7 +85,7 @@ class GitOpsResolver:
         self._checkout = checkout
         self._options = options
         self._renderers = renderers
-        self._parsed: dict[Source, tuple[Document, ...]] = {}
+        self._parsed: dict[Source, _SourceObjects] = {}
         self._resolved: dict[tuple[Source, ...], tuple[TargetResolution, ...]] = {}
         expansions = ExpansionCache(shared.generator_outputs)
         self._resolve_argocd = lru_cache(maxsize=1)(
@@ -90,21 +100,15 @@ class GitOpsResolver:
         return self._resolved[key]
 
     def _iter_targets(self, sources: Sequence[Source]) -> Iterator[TargetResolution]:
-        gitops_documents = [
-            document for source in sources for document in self._parse_objects(source)
-        ]
+        objects = [*map(self._find_objects, sources)]
+        gitops_documents = [document for item in objects for document in item.documents]
         if any(get_kind(document.data) not in DATA_KINDS for document in gitops_documents):
             names = {
                 normalize_destination(cluster.server): cluster.name
                 for cluster in self.list_registered_clusters(sources)
                 if cluster.server
             }
-            # Argo CD reads no ConfigMaps or ordinary Secrets, which most rounds add.
-            argocd_documents = tuple(
-                item
-                for item in gitops_documents
-                if get_kind(item.data) not in DATA_KINDS or read_cluster_secret(item.data)
-            )
+            argocd_documents = tuple(chain.from_iterable(item.argocd_documents for item in objects))
             for resolution in chain(
                 self._resolve_argocd(argocd_documents),
                 resolve_flux_targets(gitops_documents, self.repository),
@@ -146,29 +150,16 @@ class GitOpsResolver:
 
     def find_data_references(self, sources: Sequence[Source]) -> frozenset[tuple[str, str]]:
         """Return (kind, name) of the ConfigMaps and Secrets that Flux objects read."""
-
-        gitops_documents = (
-            document for source in sources for document in self._parse_objects(source)
-        )
-        return frozenset(
-            name for document in gitops_documents for name in iter_data_references(document.data)
-        )
+        references = (self._find_objects(source).data_references for source in sources)
+        return frozenset().union(*references)
 
     def list_registered_clusters(self, sources: Sequence[Source]) -> list[ArgoCluster]:
         """Return the clusters that the Argo CD cluster Secrets in `sources` register."""
-        documents = (document for source in sources for document in self._parse_objects(source))
-        return [cluster for item in documents if (cluster := read_cluster_secret(item.data))]
+        return [cluster for source in sources for cluster in self._find_objects(source).clusters]
 
-    def _parse_objects(self, source: Source) -> tuple[Document, ...]:
+    def _find_objects(self, source: Source) -> _SourceObjects:
         if source not in self._parsed:
-            stubbed = source.rendered.stubbed_documents if source.rendered else frozenset()
-            self._parsed[source] = tuple(
-                item
-                for item in parse_documents(source, GITOPS_KINDS)
-                if isinstance(item, Document) and get_kind(item.data) in GITOPS_KINDS
-                # Treat an object generated from missing files as absent.
-                if item.number not in stubbed
-            )
+            self._parsed[source] = _parse_objects(source)
         return self._parsed[source]
 
     @cached_property
@@ -211,6 +202,29 @@ class GitOpsResolver:
             ),
             has_load_restrictor_none=cache(lambda: has_load_restrictor_none(self.repository)),
         )
+
+
+def _parse_objects(source: Source) -> _SourceObjects:
+    # Treat an object generated from missing files as absent.
+    stubbed = source.rendered.stubbed_documents if source.rendered else frozenset()
+    documents, argocd_documents, clusters = [], [], []
+    references: set[tuple[str, str]] = set()
+    for document in parse_documents(source, GITOPS_KINDS):
+        if not isinstance(document, Document) or document.number in stubbed:
+            continue
+        kind = get_kind(document.data)
+        if kind not in GITOPS_KINDS:
+            continue
+        documents.append(document)
+        if kind not in DATA_KINDS:
+            argocd_documents.append(document)
+            references.update(iter_data_references(document.data))
+        elif cluster := read_cluster_secret(document.data):
+            argocd_documents.append(document)
+            clusters.append(cluster)
+    return _SourceObjects(
+        tuple(documents), tuple(argocd_documents), tuple(clusters), frozenset(references)
+    )
 
 
 def has_gitops_object(parsed_file: ParsedFile) -> bool:

@@ -16,6 +16,7 @@ import posixpath
 import re
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from itertools import chain
 from typing import TYPE_CHECKING, TypeAlias
 
 from qoslint.core.fields import get_field
@@ -354,9 +355,11 @@ def _withhold_objects(parsed_file: ParsedFile, reason: UnreadReason) -> ParsedFi
 
 def _collect_render_inputs(batch: RenderBatch) -> Mapping[str, ParsedFile]:
     """Return an empty ParsedFile for each render input, whose documents are in the output."""
-    inputs = {file: ParsedFile() for result in batch.results for file in result.inputs}
+    files = chain.from_iterable(result.inputs for result in batch.results)
+    inputs = dict.fromkeys(files, ParsedFile())
     for result in batch.results:
-        inputs |= {file: ParsedFile(reason=reason) for file, reason in result.unread.items()}
+        for file, reason in result.unread.items():
+            inputs[file] = ParsedFile(reason=reason)
     inputs.pop(STDIN, None)
     return inputs
 

@@ -7,6 +7,7 @@ the selection needs.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from typing import NamedTuple
 
 from qoslint.render.gitops.objects import DATA_KINDS, GITOPS_KINDS
 from qoslint.render.options import RenderOptions
@@ -21,6 +22,15 @@ from qoslint.source.stream import CRD_KIND
 _DEPLOYER_KINDS = GITOPS_KINDS - DATA_KINDS - {"Kustomization"}
 
 
+class DiscoveryNeeds(NamedTuple):
+    """The objects, apart from GitOps objects, that other targets are known to depend on."""
+
+    has_api_tests: bool = False
+    """Whether a chart looks for CRDs."""
+    data_names: frozenset[str] = frozenset()
+    """The names of the ConfigMaps and Secrets that Flux reads."""
+
+
 class TargetSkipper:
     """The decision whether the summary of a target is enough."""
 
@@ -29,8 +39,7 @@ class TargetSkipper:
         self._checkout = checkout
         self._is_fetching = options.fetch.enabled
         self._required: set[str] = set()
-        self._referenced: set[str] = set()
-        self._needs_crds = False
+        self.needs = DiscoveryNeeds()
 
     def require(self, targets: Iterable[RenderTarget]) -> None:
         """Stop skipping these targets."""
@@ -40,8 +49,10 @@ class TargetSkipper:
         self, results: Sequence[RenderResult], references: Iterable[tuple[str, str]]
     ) -> None:
         """Record what the previous round needs: CRDs, and ConfigMaps or Secrets by (kind, name)."""
-        self._needs_crds |= any(result.output.tested_groups for result in results)
-        self._referenced.update(name for _, name in references)
+        self.needs = DiscoveryNeeds(
+            self.needs.has_api_tests or any(result.output.tested_groups for result in results),
+            self.needs.data_names.union(name for _, name in references),
+        )
 
     def can_skip(self, result: RenderResult) -> bool:
         """Return whether a summarized target can stay unrendered."""
@@ -50,25 +61,23 @@ class TargetSkipper:
             return False
         if summary.has_any_kind(_DEPLOYER_KINDS) or summary.keywords & GITOPS_KEYWORDS:
             return False
-        if self._needs_crds and CRD_KIND in summary.kinds and not target.is_standalone_chart:
+        needs = self.needs
+        if needs.has_api_tests and CRD_KIND in summary.kinds and not target.is_standalone_chart:
             return False
-        if (
-            self._referenced
-            and summary.has_any_kind(DATA_KINDS)
-            and self._may_be_referenced(result)
-        ):
+        has_data = summary.has_any_kind(DATA_KINDS)
+        if needs.data_names and has_data and self._may_be_referenced(result):
             return False
         return not (self._is_fetching and self._may_lack_sources(result))
 
     def _may_be_referenced(self, result: RenderResult) -> bool:
-        spec = result.target.spec
+        spec, names = result.target.spec, self.needs.data_names
         if not isinstance(spec, ChartSpec):
             return True
-        if any(name.startswith(spec.release) for name in self._referenced):
+        if any(name.startswith(spec.release) for name in names):
             return True
         texts = [self._checkout.read_text(file) or "" for file in result.inputs]
         texts += (layer.text for layer in spec.layers)
-        return any(name in text for text in texts for name in self._referenced)
+        return any(name in text for text in texts for name in names)
 
     def _may_lack_sources(self, result: RenderResult) -> bool:
         """Return whether a render may name a source to fetch, whose content is not summarized."""

@@ -3,11 +3,10 @@
 A *root* is a chart or kustomization that no other includes. Whether it is deployed, and with which
 values, is not known in advance, because a rendered Application can name more targets. Each round
 resolves the GitOps objects found so far, renders their targets, and then renders as *standalone*
-the roots that those do not cover. The loop ends with a round that changes nothing:
+the roots that those do not cover. The loop ends when another round would only repeat the last:
 
     round 1   root.yaml deploys argocd/, which renders to Application web
     round 2   Application web deploys charts/web, so that chart is not standalone
-    round 3   nothing is new
 
 A round starts from scratch, reusing only renders: `argocd/web.yaml` looks like an entry point until
 it turns out to be an input of the root.
@@ -21,6 +20,7 @@ from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import chain
+from typing import NamedTuple
 
 from qoslint.core.cache import Cache
 from qoslint.core.findings import Notice
@@ -37,7 +37,7 @@ from qoslint.render.discovery.graph import DeploymentGraph, build_graph
 from qoslint.render.discovery.layout import CHART_FILE, RepositoryLayout
 from qoslint.render.discovery.remote_values import build_values_documents
 from qoslint.render.discovery.result import Discovery, RenderBatch, TargetStatus, UnreadValue
-from qoslint.render.discovery.skipping import TargetSkipper
+from qoslint.render.discovery.skipping import DiscoveryNeeds, TargetSkipper
 from qoslint.render.discovery.unread_values import UnreadValueSearch
 from qoslint.render.discovery.variants import VariantIndex
 from qoslint.render.gitops.objects import TargetResolution
@@ -161,6 +161,14 @@ def _is_subchart(directory: str, charts: Container[str]) -> bool:
     return False
 
 
+class _RoundPlan(NamedTuple):
+    """All that a round takes from the previous one."""
+
+    resolutions: list[TargetResolution]
+    """What the configuration, the release files and the known GitOps objects deploy."""
+    needs: DiscoveryNeeds
+
+
 class WorkList:
     """The targets to render in a run."""
 
@@ -259,25 +267,29 @@ class WorkList:
         previous: list[RenderResult],
         history: list[list[RenderResult]],
     ) -> tuple[list[RenderResult], list[TargetResolution]]:
-        """Run rounds until one changes nothing. `history` collects those that change something."""
+        """Run rounds until the next would repeat the last. `history` collects their results."""
         # Targets that nest without end would go deeper with every call.
         rounds_left = 0 if self._is_too_deep else _MAX_ROUNDS
+        plan = self._plan_round(plain, previous)
         while True:
-            resolutions = self._resolve_targets(plain, previous)
-            current = self._render_round(resolutions, roots, plain)
+            current = self._render_round(plan.resolutions, roots, plain)
+            next_plan = self._plan_round(plain, current)
 
-            if _identify_outputs(current) != _identify_outputs(previous):
-                current = _merge_cycle(current, history)
-            elif not self._update_custom_apis(current, resolutions, plain):
-                return current, resolutions
+            # In a cycle, the order of the targets can keep changing.
+            if next_plan == plan or _identify_outputs(current) == _identify_outputs(previous):
+                if not self._update_custom_apis(current, plan.resolutions, plain):
+                    history.append(current)
+                    return current, plan.resolutions
+            elif merged := _merge_cycle(current, history):
+                current, next_plan = merged, self._plan_round(plain, merged)
 
             if rounds_left == 0:
                 self._is_too_deep = True
                 last = (current or previous)[-1].target
-                return current, [*resolutions, Notice(_TOO_DEEP, last.file, last.line)]
+                return current, [*plan.resolutions, Notice(_TOO_DEEP, last.file, last.line)]
             rounds_left -= 1
             history.append(current)
-            previous = current
+            previous, plan = current, next_plan
 
     def _update_custom_apis(
         self,
@@ -290,15 +302,16 @@ class WorkList:
             results, plain, lambda: self._build_graph(results, resolutions, plain)
         )
 
-    def _resolve_targets(
+    def _plan_round(
         self, plain: Mapping[str, ParsedFile], results: Sequence[RenderResult]
-    ) -> list[TargetResolution]:
-        """Return what the configuration, release files and known GitOps objects deploy."""
+    ) -> _RoundPlan:
+        """Plan the round that follows the one with these results."""
         sources = _collect_gitops_sources(plain, results)
         if self._options.is_lazy:
             self._skipper.start_round(results, self._gitops.find_data_references(sources))
         deployed = self._gitops.resolve_targets(sources)
-        return [*_deduplicate_targets((*self._commands, *self._releases.resolutions, *deployed))]
+        resolutions = (*self._commands, *self._releases.resolutions, *deployed)
+        return _RoundPlan([*_deduplicate_targets(resolutions)], self._skipper.needs)
 
     def _build_batch(
         self, results: Sequence[RenderResult], resolutions: Sequence[TargetResolution]
@@ -390,16 +403,17 @@ class WorkList:
         """Return the result or summary of each target, reusing those of earlier rounds."""
         targets = [*map(self._custom_apis.apply, targets)]
         pending = []
-        for target in targets:
-            result = self._known.get(target.id)
+        ids = [target.id for target in targets]
+        for target_id, target in zip(ids, targets, strict=True):
+            result = self._known.get(target_id)
             if result is None or result.target != target:
                 result = self._runner.summarize(target) if self._options.is_lazy else None
             if result is None or (result.summary and not self._skipper.can_skip(result)):
                 pending.append(target)
             else:
-                self._known[target.id] = result
+                self._known[target_id] = result
         self._remember(self._runner.render(pending))
-        return [self._known[target.id] for target in targets]
+        return [self._known[target_id] for target_id in ids]
 
     def _render_standalone(
         self,
@@ -561,7 +575,7 @@ def _find_sole_origins(
 
 
 def _collect_inputs(results: Iterable[RenderResult]) -> set[str]:
-    return {file for result in results for file in result.inputs}
+    return set().union(*(result.inputs for result in results))
 
 
 def _iter_possible_values(plain: Mapping[str, ParsedFile], used: Container[str]) -> Iterator[str]:
@@ -606,7 +620,7 @@ def _deduplicate_targets(resolutions: Iterable[TargetResolution]) -> Iterator[Ta
 def _merge_cycle(
     current: list[RenderResult], history: Sequence[list[RenderResult]]
 ) -> list[RenderResult]:
-    """Return `current` or, if the rounds repeat, their results without redundant entry points.
+    """If the rounds repeat, return their results without redundant entry points, else nothing.
 
     Suppose that a/app.yaml deploys b/, and b/app.yaml deploys a/. A file stops being an entry point
     once a target reads it, so the rounds alternate:
@@ -618,8 +632,6 @@ def _merge_cycle(
     Over the cycle, either file leads to both Applications, so one entry point is enough.
     """
     cycle = _find_repeated_rounds(current, history)
-    if not cycle:
-        return current
     by_entry: dict[str, dict[str, RenderResult]] = defaultdict(dict)
     for result in chain.from_iterable(cycle):
         by_entry[result.target.file][result.target.id] = result
@@ -636,7 +648,7 @@ def _merge_cycle(
         if not deployments <= reached:
             reached |= deployments
             merged += results
-    return merged or current
+    return merged
 
 
 def _find_repeated_rounds(

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import hashlib
 import re
+from functools import lru_cache
 from itertools import count
 from string import ascii_lowercase, digits
 
@@ -16,6 +17,7 @@ _NAME_LINE = re.compile(rb"(?:\bname:|(?:name|suffix) *:=).*", re.IGNORECASE)
 _REPEATED = re.compile(rb"\{\{-?\s*(?:range|define|block)\b")
 
 
+@lru_cache(maxsize=4096)  # Each render and probe of a chart asks about the same files.
 def pin_random_names(file: str, content: bytes) -> bytes:
     """Return a chart file with a different constant for each call. Line numbers are preserved."""
     if not file.startswith("templates/") or not (b"rand" in content or b"now" in content):

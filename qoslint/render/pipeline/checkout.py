@@ -38,6 +38,7 @@ _CHART_PATHS = (
     *("Chart.yaml", "Chart.lock", "requirements.yaml", "requirements.lock"),
     *("values.yaml", "values.schema.json", "templates/", "crds/", "charts/"),
 )
+_REWRITTEN_FILES = (*DEPENDENCY_FILES, *KUSTOMIZATION_FILE_NAMES)
 
 
 class CopyLimitError(Exception):
@@ -234,6 +235,8 @@ class Checkout:
 
     def _read(self, file: str) -> bytes:
         content = self._tree.read(file)
+        if not file.endswith(_REWRITTEN_FILES):
+            return content
         directory, name = posixpath.split(file)
         if self._remotes and name in DEPENDENCY_FILES:
             text = redirect_dependencies(file, self._remotes, partial(read_text, self._tree))

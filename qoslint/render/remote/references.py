@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from functools import lru_cache
 from urllib.parse import parse_qs
 
 from qoslint.core.fields import get_field, get_str
@@ -97,6 +98,7 @@ def build_flux_source(data: object, chart: str = "", version: str = "") -> Remot
     return source._replace(ref=value or source.ref)
 
 
+@lru_cache(maxsize=1024)  # A base is visited for each of its overlays.
 def parse_kustomize_url(url: str, *, can_be_directory: bool) -> tuple[RemoteSource, str]:
     """Return the source of a Kustomize URL and the mounted path that the URL refers to.
 

@@ -628,10 +628,13 @@ def _locate_chart(source: ApplicationSource, context: ArgoContext) -> str:
 
 
 def _locate_repository(source: ApplicationSource, context: ArgoContext) -> str:
-    url, remote = get_str(source.data, "repoURL"), _build_remote(source)
+    url = get_str(source.data, "repoURL")
     if not url:
         source.reject("repoURL is not set")
-    root = context.sources.find_root(url, remote)
+    if (local := context.sources.find_root(url)) is not None:
+        return local
+    remote = _build_remote(source)
+    root = context.sources.find_fetched(remote)
     if root is None:
         if PLACEHOLDER_VALUE.search(url):
             source.reject("repoURL depends on the labels or annotations of the cluster", "repoURL")

@@ -171,7 +171,7 @@ def _find_similar_keys(value: object, path: FieldPath) -> Iterator[tuple[FieldPa
         name = _match_field_name(key) if isinstance(key, str) else None
         if name and isinstance(child, dict) == (name in _MAPPING_FIELDS):
             yield (*path, key), name
-        elif isinstance(child, dict | list):
+        elif isinstance(child, (dict, list)):
             yield from _find_similar_keys(child, (*path, key))
 
 

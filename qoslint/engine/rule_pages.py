@@ -138,6 +138,7 @@ def _extract_diff_side(prefix: str, lines: list[str]) -> str:
 BUILT_IN_CHECKS = "qoslint.checks"
 """The package of the built-in checks, which pages of any rule pack may use."""
 
+_USUAL_PAGE_BYTES = 16 << 10
 _MAX_PAGE_BYTES = 1 << 20
 
 _FILE_NAME = re.compile(r"(?P<code>[A-Z]+[0-9]{3})-(?P<name>[a-z0-9-]+)\.md")
@@ -357,7 +358,9 @@ def _read_bounded(file: Traversable) -> str:
     if not file.is_file():
         raise ValueError("not a regular file")
     with file.open("rb") as stream:
-        content = stream.read(_MAX_PAGE_BYTES + 1)
+        content = stream.read(_USUAL_PAGE_BYTES)  # read(n) allocates n bytes up front.
+        if len(content) == _USUAL_PAGE_BYTES:
+            content += stream.read(_MAX_PAGE_BYTES)
     if len(content) > _MAX_PAGE_BYTES:
         raise ValueError(f"it is larger than {_MAX_PAGE_BYTES >> 20} MiB")
     return content.decode("utf-8").replace("\r\n", "\n")

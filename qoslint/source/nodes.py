@@ -9,6 +9,7 @@ from typing import NamedTuple, TypeAlias
 
 from ruamel.yaml.events import (
     AliasEvent,
+    CollectionEndEvent,
     CollectionStartEvent,
     Event,
     MappingEndEvent,
@@ -125,11 +126,22 @@ class _NodeReader:
     def _read_collection(
         self, node: YamlNode, start: CollectionStartEvent, steps: _PathTrie | None
     ) -> None:
-        read = self._read_mapping if isinstance(start, MappingStartEvent) else self._read_sequence
-        end = read(node, steps).end_mark.index
+        if steps == {}:
+            end_event = self._skip_children(node)
+        elif isinstance(start, MappingStartEvent):
+            end_event = self._read_mapping(node, steps)
+        else:
+            end_event = self._read_sequence(node, steps)
+        end = end_event.end_mark.index
         # The end mark of a block collection is at the next token, so only use it for flow style.
         if start.flow_style and self._text[end - 1 : end] in ("}", "]"):
             node.end = end
+
+    def _skip_children(self, node: YamlNode) -> Event:
+        """Find the end of a collection that no path enters, and record the anchors in it."""
+        while not isinstance(event := self._next(), CollectionEndEvent):
+            node.end = max(node.end, self.read_node(event, {}).end)
+        return event
 
     def _read_mapping(self, node: YamlNode, steps: _PathTrie | None) -> Event:
         entries: list[MappingEntry] = []
@@ -140,24 +152,20 @@ class _NodeReader:
             # Merged keys belong to this mapping, so the same steps apply.
             child_steps = steps if key is None or steps is None else steps.get(key, {})
             value = self.read_node(self._next(), child_steps)
-            if steps != {}:
-                entries.append(MappingEntry(key, key_node.start, key_node.end, value))
+            entries.append(MappingEntry(key, key_node.start, key_node.end, value))
             node.end = max(key_node.end, value.end)
         return event
 
     def _read_sequence(self, node: YamlNode, steps: _PathTrie | None) -> Event:
         items: list[YamlNode] = []
         node.items = items
-        index = 0
         # The list may be merged into a mapping, so key steps also apply to its items.
         key_steps = {} if steps is None else _select_key_steps(steps)
         while not isinstance(event := self._next(), SequenceEndEvent):
-            child_steps = None if steps is None else key_steps | steps.get(index, {})
+            child_steps = None if steps is None else key_steps | steps.get(len(items), {})
             item = self.read_node(event, child_steps)
-            if steps != {}:
-                items.append(item)
+            items.append(item)
             node.end = max(node.end, item.end)
-            index += 1
         return event
 
     def _find_value_start(self, event: NodeEvent) -> int:

@@ -39,7 +39,7 @@ ANY_KEY = "*"
 SCOPE_KINDS = frozenset({"LimitRange", "ResourceQuota", "PriorityClass", "RuntimeClass"})
 """The kinds that affect the admission of other objects' pods."""
 
-_LOOKUP = re.compile(r"(?:config\(|search\('[^']*', )'([^':]+)|lookup\('(\w+)[^)]*True\)")
+_LOOKUPS = (r"config\('([^':]+)", r"search\('[^']*', '([^':]+)", r"lookup\('(\w+)[^)]*True\)")
 _OTHER_KINDS = frozenset({"Namespace", "PodDisruptionBudget", *(kind for _, kind in SCALER_KINDS)})
 """Further kinds that rules inspect."""
 
@@ -161,8 +161,8 @@ class KindRegistry:
     @functools.cached_property
     def lookup_keywords(self) -> frozenset[str]:
         """The texts by which operator models find objects in any namespace."""
-        models = [[kind.roles, dict(kind.variables)] for kind in self.table.values()]
-        return frozenset(text or kind for text, kind in _LOOKUP.findall(json.dumps(models)))
+        models = json.dumps([[kind.roles, dict(kind.variables)] for kind in self.table.values()])
+        return frozenset(text for pattern in _LOOKUPS for text in re.findall(pattern, models))
 
 
 @functools.cache

@@ -6,7 +6,6 @@ Documents are untrusted, so no field is assumed to have the right type.
 from __future__ import annotations
 
 import json
-import posixpath
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -101,7 +100,7 @@ class KubeObject:
         """The chart release, kustomization or directory that the object is applied with."""
         if rendered := self.document.source.rendered:
             return TargetKey(self.file, rendered.target)
-        return TargetKey(posixpath.dirname(self.file))
+        return TargetKey(self.file.rpartition("/")[0])
 
     @property
     def is_rendered(self) -> bool:

@@ -89,6 +89,7 @@ def summarize_output(parsed_file: ParsedFile, keywords: frozenset[str]) -> Targe
     return merge_summaries(summarize_document(item, keywords) for item in documents)
 
 
+@lru_cache(maxsize=16_384)  # Each step of loading a selection asks about every document.
 def summarize_document(
     document: Document | SkippedDocument, keywords: frozenset[str]
 ) -> TargetSummary:

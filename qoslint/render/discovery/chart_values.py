@@ -131,7 +131,7 @@ class StandaloneCharts:
             taken.update(paths, self._checkout.list_chart_files(chart.directory))
 
         for path in unused_files:
-            if path in taken:
+            if path in taken or by_chart.keys().isdisjoint(self._matcher.list_candidates(path)):
                 continue
             file = self._matcher.match(path)
             if file and file.chart in by_chart:

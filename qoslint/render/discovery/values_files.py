@@ -76,16 +76,23 @@ class ChartMatcher:
         self._list_known_keys = cache(self._read_known_keys)
         self.match = cache(self._match)
 
+    def list_candidates(self, path: str) -> Sequence[str]:
+        """Return the charts that are nearest to a file, without reading it."""
+        home = self._find_home(path)
+        if home is None:
+            return ()
+        return [home] if home in self._charts else self._charts_under[home]
+
+    def _find_home(self, path: str) -> str | None:
+        """Return the nearest parent directory that is a chart or contains one."""
+        for directory in iter_parents(path):
+            if directory in self._charts or directory in self._charts_under:
+                return directory
+        return None
+
     def _match(self, path: str) -> ValuesFile | None:
         """Describe a file, or return None if it does not hold the values of a local chart."""
-        home = next(
-            (
-                item
-                for item in iter_parents(path)
-                if item in self._charts or item in self._charts_under
-            ),
-            None,
-        )
+        home = self._find_home(path)
         if home is None:
             return None
         relative = path.removeprefix(f"{home}/")
@@ -96,7 +103,7 @@ class ChartMatcher:
         is_unnamed = not _is_values_path(relative)
         if is_unnamed and not (is_in_chart and self._is_top_level_sizing(path, relative)):
             return None
-        nearest = [home] if is_in_chart else self._charts_under[home]
+        nearest = self.list_candidates(path)
         named = self._find_named_charts(nearest, relative)
         keys = self._read_keys(path)
         scores = {chart: len(keys & self._list_known_keys(chart)) for chart in named or nearest}

@@ -217,7 +217,8 @@ def _replace_in_field(value: object, field: FieldPath, old: str, new: str) -> ob
     return [visit(*pair) for pair in enumerate(value)] if isinstance(value, list) else value
 
 
-_ALIAS = re.compile(r"(?:^|[\s\[{,:-])\*[^\s,\[\]{}*]", re.MULTILINE)
+_ANCHOR = re.compile(r"&([\w-]+|\S)", re.ASCII)
+_ALIAS = re.compile(r"\*([\w-]+|\S)", re.ASCII)
 
 
 _UNCHECKED_ROLES = (InputRole.DATA, InputRole.VALUES)
@@ -252,7 +253,7 @@ def reject_alias_bombs(checkout: Path, inputs: BuildInputs) -> None:
     """
     for file, role in inputs.files.items():
         content = read_checkout_file(checkout, file) if role not in _UNCHECKED_ROLES else None
-        if content is None or "&" not in content or not _ALIAS.search(content):
+        if content is None or set(_ANCHOR.findall(content)).isdisjoint(_ALIAS.findall(content)):
             continue
         for document in parse_all_documents(file, content):
             # Kustomize may accept documents that fail here for other reasons.

@@ -63,6 +63,8 @@ class Checkout:
         self._hashed_bytes = 0
         self._listings: dict[str, tuple[str, ...]] = {}
         self._truncated_listings: set[str] = set()
+        self._chart_directories: dict[str, list[str]] = {}
+        self._chart_files: dict[str, tuple[str, ...]] = {}
         self._overlay_inputs: dict[tuple[str, str], BuildInputs] = {}
         self._kustomizations = KustomizationLoader(self.read_text)
         self._references: dict[str, tuple[RenderTarget, dict[str, FileLine]]] = {}
@@ -119,12 +121,14 @@ class Checkout:
 
     def list_chart_files(self, directory: str) -> tuple[str, ...]:
         """Return the metadata, values and templates of a chart and its dependencies."""
-        return tuple(
-            file
-            for chart in self._find_chart_directories(directory)
-            for file in self.list_files(chart)
-            if file.removeprefix(f"{chart}/").startswith(_CHART_PATHS)
-        )
+        if directory not in self._chart_files:
+            self._chart_files[directory] = tuple(
+                file
+                for chart in self._find_chart_directories(directory)
+                for file in self.list_files(chart)
+                if file.removeprefix(f"{chart}/").startswith(_CHART_PATHS)
+            )
+        return self._chart_files[directory]
 
     def list_chart_inputs(self, directory: str) -> list[str]:
         """Return all files under a chart and under its dependencies.
@@ -139,10 +143,13 @@ class Checkout:
         return files
 
     def _find_chart_directories(self, directory: str) -> list[str]:
+        if directory in self._chart_directories:
+            return self._chart_directories[directory]
         directories = [directory]
         for chart in islice(directories, MAX_CHARTS):
             found = (item.directory for item in iter_available_dependencies(chart, self.read_text))
             directories += [path for path in dict.fromkeys(found) if path not in directories]
+        self._chart_directories[directory] = directories
         return directories
 
     def list_files(self, directory: str) -> tuple[str, ...]:

@@ -137,12 +137,9 @@ class CachedSourceMap:
             translated = result and _translate_query(query, name, result)
             if result is None or result.source_map is None or translated is None:
                 # The cached render can no longer be reproduced.
-                location = Location(target.file, FILE_START, exact=False)
-                self._load_locations(query)[self._build_field_key(query, precision)] = location
+                self._record(query, precision, Location(target.file, FILE_START, exact=False))
             else:
                 by_source_map[result.source_map].append((query, translated))
-            if key.is_cacheable:
-                self._dirty_keys.add(key)
         for source_map, pairs in by_source_map.items():
             queries = [item for _, item in pairs]
             locations = (
@@ -151,7 +148,13 @@ class CachedSourceMap:
                 else map(source_map.guess_location, queries)
             )
             for (query, _), location in zip(pairs, locations, strict=True):
-                self._load_locations(query)[self._build_field_key(query, precision)] = location
+                self._record(query, precision, location)
+
+    def _record(self, query: LocationQuery, precision: _Precision, location: Location) -> None:
+        self._load_locations(query)[self._build_field_key(query, precision)] = location
+        key = self.get_text_ref(query.document).key
+        if key.is_cacheable:
+            self._dirty_keys.add(key)
 
 
 def _translate_query(query: LocationQuery, name: str, result: RenderResult) -> LocationQuery | None:

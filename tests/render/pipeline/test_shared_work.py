@@ -1,8 +1,17 @@
 """Work that is not repeated for another target or run."""
 
+from unittest import mock
+
 import pytest
 
-from tests.render.cache_helpers import CHART, OVERLAY, make_cached_runner
+from qoslint.render.gitops.argocd import application_set as sets
+from tests.render.cache_helpers import (
+    CHART,
+    OVERLAY,
+    assert_second_run_is_cached,
+    make_application,
+    make_cached_runner,
+)
 
 pytestmark = pytest.mark.slow
 
@@ -47,3 +56,71 @@ def test_crd_schema_is_not_cached(repository, tmp_path_factory):
     cached = b"".join(file.read_bytes() for file in run.directory.iterdir())
     assert b"widgets.example.org" in cached
     assert b"of a widget" not in cached
+
+
+def test_location_in_an_app_of_apps_is_cached(repository, tmp_path_factory):
+    application = """
+        apiVersion: argoproj.io/v1alpha1
+        kind: Application
+        metadata: {name: web, namespace: argocd}
+        spec:
+          destination: {namespace: shop}
+          source:
+            repoURL: https://github.com/acme/fleet
+            path: charts/web
+            helm: {valuesObject: {{ toJson .Values.web }}}
+        """
+    parent = {
+        "apps/Chart.yaml": "{apiVersion: v2, name: apps, version: 1.0.0}",
+        "apps/values.yaml": "web:\n  resources:\n    requests:\n      memory: 100m\n",
+        "apps/templates/web.yaml": application,
+    }
+    repository.write(CHART | parent)
+    checked = assert_second_run_is_cached(
+        make_cached_runner(repository, tmp_path_factory.mktemp("cache"))
+    )
+    locations = [finding.location for finding in checked.report.findings]
+    assert ("apps/values.yaml", 4) in [(item.file, item.span.start.line) for item in locations]
+
+
+def test_role_is_counted_but_not_cached(repository, tmp_path_factory):
+    role = """
+        apiVersion: rbac.authorization.k8s.io/v1
+        kind: Role
+        metadata: {name: reader}
+        rules: [{apiGroups: [""], resources: [widgets], verbs: [get]}]
+        """
+    repository.write(CHART | {"charts/web/templates/role.yaml": role})
+    run = make_cached_runner(repository, tmp_path_factory.mktemp("cache"))
+    assert assert_second_run_is_cached(run).report.coverage.other_kinds["Role"] == 1
+    assert not any(b"widgets" in file.read_bytes() for file in run.directory.iterdir())
+
+
+def test_deployed_application_set_is_expanded_once(repository):
+    application_set = """
+        apiVersion: argoproj.io/v1alpha1
+        kind: ApplicationSet
+        metadata: {name: all, namespace: argocd}
+        spec:
+          generators: [{list: {elements: [{name: a}]}}]
+          template:
+            metadata: {name: "{{name}}"}
+            spec:
+              source: {repoURL: https://github.com/acme/fleet, path: base}
+              destination: {namespace: shop}
+        """
+    # The selector mentions the kind, but the root itself has no ApplicationSet.
+    root = """
+        resources: [root.yaml]
+        patches: [{target: {kind: ApplicationSet}, patch: '- {op: remove, path: /spec}'}]
+        """
+    files = {
+        "root/kustomization.yaml": root,
+        "root/root.yaml": make_application("root", "sets"),
+        "sets/kustomization.yaml": "resources: [all.yaml]",
+        "sets/all.yaml": application_set,
+    }
+    repository.write(OVERLAY | files)
+    with mock.patch.object(sets, "resolve_application", wraps=sets.resolve_application) as resolve:
+        assert [pod.name for pod in repository.check().pods] == ["p"]
+    assert resolve.call_count == 1

@@ -7,6 +7,7 @@ loads the targets of prod that have:
 - an object that acts on all namespaces: a PriorityClass, a webhook, an operator's configuration.
 
 If pods are compared across namespaces, as on a node, it loads all of prod. It never loads staging.
+For the charts of a collection, see `api.footprint`.
 """
 
 from __future__ import annotations
@@ -126,11 +127,13 @@ def _build_demand(selector: Selector, config: Config) -> _Demand:
     reader, selected = selector.reader, selector.restrict_discovery()
     clusters: set[str] = set()
     namespaces: set[str] = set()
+    has_only_charts = True
     routes = set()
     for document in (*selected.documents, *selected.values):
         footprint = reader.read_document(document)
         clusters |= footprint.clusters
         namespaces |= footprint.namespaces
+        has_only_charts &= footprint.is_standalone_chart
         routes.add(document.source.route)
     is_cluster_wide = selector.selection.is_ranked or reader.has_related_pods
 
@@ -138,7 +141,7 @@ def _build_demand(selector: Selector, config: Config) -> _Demand:
     variants = frozenset(split_variant(reader.graph.variants.find(route)) for route in standalone)
     return _Demand(
         reader,
-        Footprint(frozenset(clusters), frozenset(namespaces), is_cluster_wide),
+        Footprint(frozenset(clusters), frozenset(namespaces), is_cluster_wide, has_only_charts),
         variants,
         collect_context_paths(config),
     )

@@ -1,9 +1,15 @@
-"""Footprints: the clusters and namespaces in which an object or target has an effect."""
+"""Footprints: the clusters and namespaces in which an object or target has an effect.
+
+Standalone charts are all rendered into `default`, yet nothing that one puts there reaches another.
+They do not count as sharing it, so checking one chart of a collection does not render the rest.
+Only a quota makes their pods depend on each other.
+"""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import cached_property
+from itertools import chain
 
 from qoslint.config.loader import Config
 from qoslint.model.clusters.assignment import ClusterRouter
@@ -13,12 +19,17 @@ from qoslint.model.clusters.spec import (
     build_kind_filter,
     list_mutator_kinds,
 )
+from qoslint.model.injection.generation import GENERATOR_KINDS
+from qoslint.model.manifests.autoscalers import VPA_KIND
 from qoslint.render.discovery.result import Discovery, TargetStatus
 from qoslint.render.parsing import get_kind
 from qoslint.render.summary import ANY, TargetSummary, summarize_document
-from qoslint.source.document import Document, Route, SkippedDocument
+from qoslint.render.target import RenderTarget
+from qoslint.source.document import Document, RenderInfo, Route, SkippedDocument
 from qoslint.source.paths import PathSet
 
+_CHART_NAMESPACES = frozenset({"default"})
+_QUOTA_KINDS = frozenset({"ResourceQuota", *(kind for _, kind in GENERATOR_KINDS)})
 _BATCH_KINDS = ("Job", "CronJob")
 
 
@@ -30,12 +41,17 @@ class Footprint:
     namespaces: frozenset[str]
     is_cluster_wide: bool
     """Whether it also concerns the other namespaces of those clusters."""
+    is_standalone_chart: bool = False
+    """Whether its objects in `default` are hidden from other standalone charts."""
 
     def shares_namespace(self, other: Footprint) -> bool:
         """Return whether both may have an object in the same namespace."""
-        if ANY in self.namespaces or ANY in other.namespaces:
-            return True
-        return not self.namespaces.isdisjoint(other.namespaces)
+        own, others = self.namespaces, other.namespaces
+        if self.is_standalone_chart and other.is_standalone_chart:
+            own, others = own - _CHART_NAMESPACES, others - _CHART_NAMESPACES
+            if not own or not others:
+                return False
+        return ANY in own or ANY in others or not own.isdisjoint(others)
 
     def affects(self, other: Footprint) -> bool:
         """Return whether a change with this footprint can alter the results in `other`."""
@@ -60,19 +76,19 @@ class FootprintReader:
         self._discovery, self._config = discovery, config
         self._keywords = build_kind_filter(config.plugins.kinds, config.clusters).keywords
         self._operator_keywords = config.plugins.kinds.lookup_keywords
-        self._wide_kinds = {"PriorityClass", "RuntimeClass", *list_mutator_kinds(config.clusters)}
+        mutator_kinds = list_mutator_kinds(config.clusters) - {VPA_KIND}
+        self._wide_kinds = {"PriorityClass", "RuntimeClass", *mutator_kinds}
         self._default_namespaces = {spec.namespace for spec in config.clusters}
 
     def read_document(self, document: Document | SkippedDocument) -> Footprint:
         """Return the footprint of a document."""
         source = document.source
-        namespace = source.rendered.namespace if source.rendered else None
-        return self._build(summarize_document(document, self._keywords), source.route, namespace)
+        summary = summarize_document(document, self._keywords)
+        return self._build(summary, source.route, source.rendered)
 
     def read_target(self, target: TargetStatus, summary: TargetSummary) -> Footprint:
         """Return the footprint of a skipped target."""
-        namespace = target.definition.namespace if target.definition else None
-        return self._build(summary, target.route, namespace)
+        return self._build(summary, target.route, target.definition)
 
     def relates_pods(self, summary: TargetSummary) -> bool:
         """Return whether a target may make `has_related_pods` true."""
@@ -98,14 +114,38 @@ class FootprintReader:
             if get_kind(item.data).endswith(("Job", "List")) or EXPECTATION_KEYWORD in item.text
         )
 
-    def _build(self, summary: TargetSummary, route: Route, namespace: str | None) -> Footprint:
+    @cached_property
+    def _are_charts_independent(self) -> bool:
+        """Whether the pods that standalone charts create in `default` share no quota."""
+        config, discovery = self._config, self._discovery
+        has_context = collect_context_paths(config).paths or config.remote_context
+        if has_context or self._default_namespaces != _CHART_NAMESPACES:
+            return False
+        summaries = chain(
+            (target.summary for target in discovery.statuses if target.summary),
+            (summarize_document(item, self._keywords) for item in discovery.documents),
+        )
+        return not any(summary.has_any_kind(_QUOTA_KINDS) for summary in summaries)
+
+    def _is_independent_chart(
+        self, summary: TargetSummary, route: Route, target: RenderTarget | RenderInfo | None
+    ) -> bool:
+        if target is None or not target.is_standalone_chart or summary.has_any_kind(["Namespace"]):
+            return False
+        return self.router.is_standalone(route) and self._are_charts_independent
+
+    def _build(
+        self, summary: TargetSummary, route: Route, target: RenderTarget | RenderInfo | None
+    ) -> Footprint:
         is_wide = summary.has_any_kind(self._wide_kinds) or bool(
             summary.keywords & self._operator_keywords
         )
-        namespaces = summary.namespaces
+        namespace, namespaces = target.namespace if target else None, summary.namespaces
+        is_chart = self._is_independent_chart(summary, route, target)
         if "" in namespaces:  # Some objects state none.
             defaults = {namespace} if namespace else self._default_namespaces
             namespaces = (namespaces - {""}) | defaults
             # Without a namespace, these may apply in any.
-            is_wide |= not namespace and summary.has_any_kind(("LimitRange", "ResourceQuota"))
-        return Footprint(self.router.find_names(route), namespaces, is_wide)
+            has_policy = summary.has_any_kind(("LimitRange", "ResourceQuota"))
+            is_wide |= has_policy and not namespace and not is_chart
+        return Footprint(self.router.find_names(route), namespaces, is_wide, is_chart)

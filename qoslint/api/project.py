@@ -347,9 +347,11 @@ class Project:
         from qoslint.output.html.page import render_html
         from qoslint.results.explorer import build_explorer_document
 
-        measured = self._load_usage(self.state.clusters, usage)
-        clusters = self._add_generic_nodes(self.state.clusters)
-        document = build_explorer_document(clusters, measured.for_cluster)
+        listed = {workload for item in self.state.clusters for workload in item.workloads}
+        clusters = [include_context(item) for item in self.state.clusters]
+        measured = self._load_usage(clusters, usage)
+        clusters_with_nodes = self._add_generic_nodes(clusters)
+        document = build_explorer_document(clusters_with_nodes, measured.for_cluster, listed)
         title = ", ".join((self.config.root / path).name for path in self.paths[:3])
         checked = self.check()
         page = render_html(document, checked.report, checked.texts, title, shlex.join(self.paths))

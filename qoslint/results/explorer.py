@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
 from typing import TypedDict
 
 from qoslint.analysis.eviction.generic_node import build_generic_kubelet
@@ -84,6 +84,8 @@ class ExplorerWorkload(TypedDict):
     namespace: str
     kind: str
     name: str
+    isListed: bool
+    """False if it only shares the nodes: it is not selected, or belongs to another variant."""
     status: str
     reason: str
     priority: int | None
@@ -133,7 +135,7 @@ class ExplorerDocument(TypedDict):
     """The workloads and node profiles of all clusters."""
 
     clusters: list[str]
-    """The names, that with the most workloads first."""
+    """The names, that with the most listed workloads first."""
     workloads: list[ExplorerWorkload]
     nodes: list[ExplorerNode]
 
@@ -141,9 +143,13 @@ class ExplorerDocument(TypedDict):
 def build_explorer_document(
     clusters: Sequence[EvaluatedCluster],
     get_usage: Callable[[EvaluatedCluster], ClusterMeasurements],
+    listed: Set[EvaluatedWorkload],
 ) -> ExplorerDocument:
-    """Collect the inputs of the report's overview and node explorer."""
-    by_size = sorted(clusters, key=lambda cluster: -len(cluster.modeled_workloads))
+    """Collect the inputs of the report's overview and node explorer.
+
+    The nodes run all workloads of `clusters`. The overview shows only the `listed` ones.
+    """
+    by_size = sorted(clusters, key=lambda cluster: -len(listed & set(cluster.modeled_workloads)))
     document: ExplorerDocument = {
         "clusters": [cluster.cluster.name for cluster in by_size],
         "workloads": [],
@@ -152,7 +158,7 @@ def build_explorer_document(
     for cluster in clusters:
         usage, offset = get_usage(cluster), len(document["workloads"])
         indexes = {item: index for index, item in enumerate(cluster.modeled_workloads, offset)}
-        document["workloads"] += _serialize_workloads(cluster, usage)
+        document["workloads"] += _serialize_workloads(cluster, usage, listed)
         for kubelet in cluster.kubelets:
             if kubelet.node.os == "linux":
                 document["nodes"].append(_serialize_node(cluster, kubelet, usage, indexes))
@@ -201,7 +207,7 @@ def _iter_sources(effective: EffectivePod) -> Iterator[tuple[FieldPath, str, str
 
 
 def _serialize_workloads(
-    cluster: EvaluatedCluster, usage: ClusterMeasurements
+    cluster: EvaluatedCluster, usage: ClusterMeasurements, listed: Set[EvaluatedWorkload]
 ) -> Iterator[ExplorerWorkload]:
     pods: dict[EvaluatedWorkload, ExplorerPod] = {}
     for evaluation, workloads in cluster.evaluations:
@@ -216,6 +222,7 @@ def _serialize_workloads(
             "namespace": row["namespace"],
             "kind": row["kind"],
             "name": row["name"],
+            "isListed": workload in listed,
             "status": row["qos"],
             "reason": row["reason"],
             "priority": row["priority"],

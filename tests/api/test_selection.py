@@ -7,6 +7,7 @@ import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
+from tests.fetch.manifests import chart_files
 from tests.scenarios.inputs.test_deployment_graph import LIMITS, RELEASE_FROM_GIT, chart, flux, pod
 
 pytestmark = pytest.mark.slow
@@ -49,6 +50,47 @@ def test_unrelated_target_is_not_rendered(repository, check, selection):
     assert "skipped other" in result.stderr
     assert "cache miss for other" not in result.stderr
     assert "cache miss for platform" in result.stderr
+
+
+NAMES = ("web", "api")
+CHARTS = chart_files(name="web") | chart_files(name="api")
+QUOTA = """
+    apiVersion: v1
+    kind: ResourceQuota
+    metadata: {name: pods, namespace: default}
+    spec: {hard: {pods: 1}}
+    """
+
+
+@pytest.mark.parametrize("selection", ["web", "--since=HEAD"])
+def test_other_charts_of_a_collection_are_not_rendered(repository, check, selection):
+    repository.write(CHARTS).commit()
+    repository.write(chart_files(name="web", resources="{requests: {memory: 1Gi}}"))
+    result = check(selection, "--debug")
+    assert "1 pod: 1 Burstable" in result.stdout
+    assert "skipped api" in result.stderr
+
+
+@pytest.mark.parametrize("files", [{"quota.yaml": QUOTA}, overlay("platform", QUOTA)])
+def test_charts_of_a_collection_share_a_quota(repository, check, files):
+    pods = {f"{name}/templates/pod.yaml": pod(name).replace("shop", "default") for name in NAMES}
+    repository.write(CHARTS | pods | files).commit()
+    assert "QOS803" in check("web", "--no-cache").stdout
+    repository.write({"web/templates/pod.yaml": pod("web", "1Gi").replace("shop", "default")})
+    assert "2 pods" in check("--since=HEAD", "--no-cache").stdout
+
+
+@pytest.mark.parametrize(("chart_name", "is_reported"), [("web", True), ("api", False)])
+def test_autoscaler_stays_in_its_chart(repository, check, chart_name, is_reported):
+    autoscaler = """
+        apiVersion: autoscaling.k8s.io/v1
+        kind: VerticalPodAutoscaler
+        metadata: {name: web}
+        spec: {targetRef: {kind: Pod, name: web-web}}
+        """
+    repository.write(CHARTS | {f"{chart_name}/templates/vpa.yaml": autoscaler}).commit()
+    assert ("QOS806" in check().stdout) is is_reported
+    assert ("QOS806" in check(chart_name).stdout) is is_reported
 
 
 @pytest.mark.parametrize(("text", "is_context"), [(LIMITS, True), (pod("x"), False)])

@@ -41,7 +41,9 @@ def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
         for evaluation, evaluated in pods.get(
             (cluster.cluster.resolve_namespace(obj), kind, name), ()
         ):
-            if autoscaler.updates_pods and group in ("", evaluated.workload.object.group):
+            workload = evaluated.workload.object
+            is_target = group in ("", workload.group) and cluster.cluster.can_affect(obj, workload)
+            if autoscaler.updates_pods and is_target:
                 problems.extend(_check_qos_change(autoscaler, evaluation, evaluated))
         for problem in problems:
             yield replace(problem, object_label=about)

@@ -28,6 +28,8 @@ from qoslint.model.manifests.placeholders import find_placeholders, has_placehol
 PROFILE_KIND = ("kubeflow.org", "Profile")
 GENERATING_POLICY_KIND = ("policies.kyverno.io", "GeneratingPolicy")
 
+GENERATOR_KINDS = (*KYVERNO_KINDS, GENERATING_POLICY_KIND, PROFILE_KIND)
+"""The API group and kind of the objects that can generate LimitRanges and quotas."""
 _KINDS = ("LimitRange", "ResourceQuota")
 _TRIGGER_NAME = re.compile(r"\{\{ *request\.(object\.metadata\.)?name *\}\}")
 _MAX_RULES = 100

@@ -200,3 +200,17 @@ def test_priority_outside_int32_is_rejected(explorer):
 def test_pod_filter_ignores_case(explorer):
     explorer.get_by_label("Filter pods").fill("Redis ")
     assert explorer.inner_text("#members .checks").strip() == "shop/redis-cache"
+
+
+def test_node_runs_the_pods_outside_the_path(open_report, repository):
+    repository.write({f"{name}/pod.yaml": pod(name) for name in ("web", "db")}).commit()
+    page = open_report(repository.root / "web")
+    assert page.locator("#workloads td .link").all_inner_texts() == ["web"]
+    page.get_by_role("button", name="Node explorer").click()
+    assert page.inner_text("#members .checks").split() == ["default/db", "default/web"]
+
+
+def test_node_of_a_variant_runs_the_pods_without_one(open_report, repository):
+    repository.write({"prod/pod.yaml": pod("web"), "platform/pod.yaml": pod("agent")})
+    page = open_report(repository.root, "view=nodes", cluster="prod")
+    assert page.inner_text("#members .checks").split() == ["default/agent", "default/web"]

@@ -287,7 +287,7 @@ def test_report_ranks_the_pod_after_an_unknown_kind(repository):
     text = make("Cache", "{resources: EQUAL}") + OPERATOR
     repository.write({"a.yaml": text, ".qoslint.yaml": COMPLETE})
     clusters = load(repository.root).state.clusters
-    document = build_explorer_document(clusters, lambda _: ClusterMeasurements({}, {}, ()))
+    document = build_explorer_document(clusters, lambda _: ClusterMeasurements({}, {}, ()), set())
     assert [row["name"] for row in document["workloads"]] == ["operator"]
     assert [pod[0] for pod in document["nodes"][0]["members"]] == [0]
 

@@ -8,7 +8,8 @@ import { formatCount, hasClusters, isError, selectFindings } from "qoslint/widge
 
 const VIEWS = { overview: "Overview", nodes: "Node explorer" };
 
-const clusterSizes = Map.groupBy(data.workloads, (workload) => workload.cluster);
+const listed = data.workloads.filter((workload) => workload.isListed);
+const clusterSizes = Map.groupBy(listed, (workload) => workload.cluster);
 const CLUSTER_LABELS = data.clusters.map((name) => {
   const counts = [formatCount(clusterSizes.get(name)?.length ?? 0, "workload")];
   const errors = selectFindings(name).filter(isError).length;

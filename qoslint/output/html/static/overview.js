@@ -3,7 +3,7 @@
 import { html } from "lit-html";
 import { renderGroupBadge, renderGroups } from "qoslint/groups";
 import { classifyResource, getQosBlocks, RESOURCES } from "qoslint/kubelet";
-import { bind, data, getCluster, state, update } from "qoslint/state";
+import { bind, data, getCluster, isListed, state, update } from "qoslint/state";
 import {
   formatBlock,
   formatBytes,
@@ -31,7 +31,7 @@ const COLUMNS = [
 
 export function renderOverview() {
   const cluster = getCluster();
-  const workloads = data.workloads.filter((workload) => workload.cluster === cluster);
+  const workloads = data.workloads.filter((workload) => isListed(workload, cluster));
   const findings = selectFindings(cluster);
   const errors = findings.filter(isError);
   const others = findings.filter((finding) => !isError(finding));
@@ -124,7 +124,7 @@ function renderWorkloads(cluster) {
   const words = search.toLowerCase().split(/[\s/]+/);
   const matches = [...data.workloads.entries()].filter(([, workload]) => {
     const text = COLUMNS.map(([, getValue]) => getValue(workload)).join(" ");
-    return workload.cluster === cluster && words.every((word) => text.toLowerCase().includes(word));
+    return isListed(workload, cluster) && words.every((word) => text.toLowerCase().includes(word));
   });
   const getKey = COLUMNS[Math.abs(sort) - 1]?.[1];
   if (getKey) {

@@ -30,6 +30,15 @@ export function getCluster() {
 }
 
 /**
+ * Return whether the overview of a cluster shows a workload. The others only share its nodes.
+ * @param {Workload} workload
+ * @param {string} cluster
+ */
+export function isListed(workload, cluster) {
+  return workload.isListed && workload.cluster === cluster;
+}
+
+/**
  * Forget all choices except for the view and the cluster, then apply `changes`.
  * @param {Record<string, string | number>} changes
  */

@@ -31,6 +31,7 @@ interface Workload {
   namespace: string;
   kind: string;
   name: string;
+  isListed: boolean;
   status: string;
   reason: string;
   priority: number | null;

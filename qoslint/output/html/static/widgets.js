@@ -46,13 +46,15 @@ const quoteForShell = (word) =>
  * @param {Workload} workload
  * @param {string[]} assignments Values for `--what-if`.
  */
-export function formatExplainCommand({ cluster, namespace, kind, name }, assignments = []) {
+export function formatExplainCommand(workload, assignments = []) {
+  const { cluster, namespace, kind, name } = workload;
   const words = [
     `${namespace}/${kind}/${name}`,
     ...(hasClusters ? ["--cluster", cluster] : []),
     ...assignments.flatMap((assignment) => ["--what-if", assignment]),
   ];
-  return `qoslint explain ${words.map(quoteForShell).join(" ")} ${data.arguments}`;
+  const command = `qoslint explain ${words.map(quoteForShell).join(" ")}`;
+  return workload.isListed ? `${command} ${data.arguments}` : command;
 }
 
 /** @param {string} status A QoS class, pod status or severity. */

@@ -139,6 +139,12 @@ class RenderTarget(NamedTuple):
         return isinstance(self.spec, ChartSpec) and not (self.deployer or self.is_configured)
 
     @property
+    def values_documents(self) -> list[Document]:
+        """The documents that hold its Helm values, and are the output of another target."""
+        layers = self.spec.layers if isinstance(self.spec, ChartSpec) else ()
+        return [layer.document for layer in layers if layer.document]
+
+    @property
     def route(self) -> Route:
         """The route by which the output reaches a cluster."""
         return Route(self.file, self.variant, self.destination)

@@ -27,6 +27,8 @@ def read_skipped_values(
     for file, parsed in files.items():
         if parsed.reason not in _SKIPPED_REASONS or file in layers or file.endswith(".json"):
             continue
+        if tree.resolve(file) != file:
+            continue  # The file that it links to is rendered, or read here under its own name.
         text = read_text(tree, file) or ""
         if _RESOURCE_LIST.search(text):
             for document in parse_documents(Source(file, file, text), (), alias_budget):

@@ -93,19 +93,19 @@ class CachedSourceMap:
                 field: _encode_location(location)
                 for field, location in self._locations[key].items()
             }
-            self._cache.put(f"{key.id} locations", encoded)
+            self._cache.put(_name_entry(key), encoded)
         self._dirty_keys.clear()
 
     def _look_up(self, queries: Sequence[LocationQuery], precision: _Precision) -> list[Location]:
         missing = [
             query
             for query in queries
-            if self._build_field_key(query, precision) not in self._load_locations(query)
+            if self._build_field_key(query, precision) not in self._load_locations(query, precision)
         ]
         if missing:
             self._locate_missing(missing, precision)
         locations = [
-            self._load_locations(query)[self._build_field_key(query, precision)]
+            self._load_locations(query, precision)[self._build_field_key(query, precision)]
             for query in queries
         ]
         return [
@@ -113,10 +113,15 @@ class CachedSourceMap:
             for (document, _, part), location in zip(queries, locations, strict=True)
         ]
 
-    def _load_locations(self, query: LocationQuery) -> dict[str, Location]:
+    def _get_key(self, query: LocationQuery, precision: _Precision) -> RenderKey:
         key = self.get_text_ref(query.document).key
+        # A guess points at a template, wherever the values come from.
+        return key._replace(origin="") if precision == "likely" else key
+
+    def _load_locations(self, query: LocationQuery, precision: _Precision) -> dict[str, Location]:
+        key = self._get_key(query, precision)
         if key not in self._locations:
-            cached = self._cache.get(f"{key.id} locations") if key.is_cacheable else None
+            cached = self._cache.get(_name_entry(key)) if key.is_cacheable else None
             self._locations[key] = {
                 field: _decode_location(data) for field, data in (cached or {}).items()
             }
@@ -151,10 +156,14 @@ class CachedSourceMap:
                 self._record(query, precision, location)
 
     def _record(self, query: LocationQuery, precision: _Precision, location: Location) -> None:
-        self._load_locations(query)[self._build_field_key(query, precision)] = location
-        key = self.get_text_ref(query.document).key
+        self._load_locations(query, precision)[self._build_field_key(query, precision)] = location
+        key = self._get_key(query, precision)
         if key.is_cacheable:
             self._dirty_keys.add(key)
+
+
+def _name_entry(key: RenderKey) -> str:
+    return f"{key.id} {key.origin} locations"
 
 
 def _translate_query(query: LocationQuery, name: str, result: RenderResult) -> LocationQuery | None:

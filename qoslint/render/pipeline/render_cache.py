@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import hashlib
 import json
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import astuple
 from functools import cache, lru_cache
 from pathlib import Path
@@ -50,19 +50,14 @@ _HASHED_PACKAGES = ("core", "k8s", "render", "source")
 """All qoslint code that rendering imports."""
 
 
-IdentifyDocument = Callable[[Document], str]
-"""A function that identifies a rendered document across runs."""
-
-
-def compute_cache_key(
-    target: RenderTarget, context: RenderContext, identify: IdentifyDocument
-) -> str | None:
+def compute_cache_key(target: RenderTarget, context: RenderContext) -> str | None:
     """Hash everything that affects the target's output. Return None if uncacheable.
 
     The target's name and declaration count only if they affect the result, so that targets can
     share a render.
     """
     spec = target.spec
+    spec_parts: list[object]
     try:
         match spec:
             case ChartSpec():
@@ -70,7 +65,7 @@ def compute_cache_key(
                     "chart",
                     list_builtin_apis(spec.kubernetes),
                     spec._replace(layers=()),
-                    [_identify_layer(item, identify) for item in spec.layers],
+                    [_identify_layer(item) for item in spec.layers],
                     context.renderers.helm_fingerprint,
                     _hash_files(
                         (
@@ -127,11 +122,9 @@ def _iter_values_files(chart: ChartSpec) -> Iterable[str]:
     return (layer.file for layer in chart.layers if layer.document is None)
 
 
-def _identify_layer(layer: ValuesLayer, identify: IdentifyDocument) -> object:
-    if layer.document is None:
-        return layer
-    # The line is unstable, because redaction shortens the preceding documents.
-    return layer._replace(file="", line=0, document=None), identify(layer.document)
+def _identify_layer(layer: ValuesLayer) -> ValuesLayer:
+    """Leave out where a rendered layer comes from; see `RenderKey.origin`."""
+    return layer._replace(file="", line=0, document=None) if layer.document else layer
 
 
 def _hash_files(files: Iterable[str], context: RenderContext) -> Mapping[str, str | bool]:

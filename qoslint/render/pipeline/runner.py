@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import hashlib
+import json
 import logging
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TypeAlias
@@ -68,42 +70,49 @@ class RenderRunner:
         link_targets = filter(None, map(self.context.tree.resolve, files))
         inputs = tuple(dict.fromkeys((*files, *link_targets)))
         return RenderResult(
-            target, inputs, summary=self._summaries.find(key, target), digest=key.id
+            target, inputs, summary=self._summaries.find(key.id, target), digest=key.id
         )
 
     def render(self, targets: Sequence[RenderTarget]) -> list[RenderResult]:
         """Return the result of each target, in order. ConfigMaps and Secrets may be redacted."""
         keyed = [(self.compute_key(target), target) for target in targets]
-        for key, _ in keyed:
-            if key.is_cacheable and key not in self._entries and (data := self._cache.get(key.id)):
-                self._entries[key] = decode_cache_entry(data, self.context.checkout.read_text)
-        preload_texts(
-            (
-                text
-                for key, target in keyed
-                if key in self._entries
-                for _, text in self._entries[key].texts
-                if target.variables is None or "$" not in text  # Substitution changes the others.
-            ),
-            self.context.kind_filter,
-        )
-        fresh = self._render_and_store(
-            {key: target for key, target in keyed if key.is_cacheable and key not in self._entries}
-        )
+        missing = self._load_cached(keyed)
+        fresh = self._render_and_store(missing)
         # An uncacheable failure may be located at its target, so it is not shared either.
         unshared = [
-            target for key, target in keyed if key not in self._entries and target.id not in fresh
+            target
+            for key, target in keyed
+            if key.id not in self._entries and target.id not in fresh
         ]
         fresh |= {result.target.id: result for result in self._render(unshared, self.context)}
         results = []
         for key, target in keyed:
-            if key in self._entries:
-                result = parse_output(target, self._entries[key], self.context)
+            if key.id in self._entries:
+                result = parse_output(target, self._entries[key.id], self.context)
             else:
                 result = self._results[key] = fresh[target.id]
             self._source_map.register(key, result)
             results.append(result._replace(digest=key.id) if key.is_cacheable else result)
         return results
+
+    def _load_cached(
+        self, keyed: Iterable[tuple[RenderKey, RenderTarget]]
+    ) -> dict[RenderKey, RenderTarget]:
+        """Read the entries that the cache has, and return the cacheable targets without one."""
+        missing, texts = {}, []
+        for key, target in keyed:
+            if not key.is_cacheable:
+                continue
+            if key.id not in self._entries and (data := self._cache.get(key.id)):
+                self._entries[key.id] = decode_cache_entry(data, self.context.checkout.read_text)
+            if key.id not in self._entries:
+                missing[key] = target
+                continue
+            for _, text in self._entries[key.id].texts:
+                if target.variables is None or "$" not in text:  # Substitution changes the others.
+                    texts.append(text)
+        preload_texts(texts, self.context.kind_filter)
+        return missing
 
     def render_unredacted(self, targets: Sequence[RenderTarget]) -> list[RenderResult]:
         """Return the results of already rendered targets with their ConfigMap and Secret data."""
@@ -143,14 +152,18 @@ class RenderRunner:
 
     def compute_key(self, target: RenderTarget) -> RenderKey:
         """Return the identity of a target's render."""
-        digest = compute_cache_key(target, self.context, self._identify_document)
-        return RenderKey(digest or str(next(self._key_counter)), is_cacheable=digest is not None)
+        digest = compute_cache_key(target, self.context)
+        if digest is None:
+            return RenderKey(str(next(self._key_counter)), is_cacheable=False)
+        documents = [self._identify_document(item) for item in target.values_documents]
+        origin = hashlib.sha256(json.dumps(documents).encode()).hexdigest() if documents else ""
+        return RenderKey(digest, is_cacheable=True, origin=origin)
 
     def _identify_document(self, document: Document) -> str:
         key, _, name = self._source_map.get_text_ref(document)
         if not key.is_cacheable:
             return f"{document.source.id} {document.source.text}"
-        return f"{key.id} {name} {document.number}"
+        return f"{key.id} {key.origin} {name} {document.number}"
 
     def _render_and_store(
         self, targets: Mapping[RenderKey, RenderTarget]
@@ -159,7 +172,7 @@ class RenderRunner:
         for key, target in targets.items():
             reason = (
                 "its source map or Secret data is needed"
-                if key in self._entries
+                if key.id in self._entries
                 else "no entry has these inputs"
             )
             _LOGGER.debug("cache miss for %s: %s", target.name, reason)
@@ -170,16 +183,16 @@ class RenderRunner:
         }
         for key, target in targets.items():
             self._results[key] = results[target.id]
-            if key.is_cacheable and key not in self._entries:
+            if key.is_cacheable and key.id not in self._entries:
                 self._store(key, results[target.id])
         return results
 
     def _store(self, key: RenderKey, result: RenderResult) -> None:
         entry = build_cache_entry(result, self.context.checkout.read_text)
-        self._summaries.record(key, result)
+        self._summaries.record(key.id, result)
         if entry is not None:
             data = encode_cache_entry(entry)
-            self._entries[key] = decode_cache_entry(data, self.context.checkout.read_text)
+            self._entries[key.id] = decode_cache_entry(data, self.context.checkout.read_text)
             # The copied files may be newer than those that the key was computed from.
             if not self.context.checkout.has_changed_files:
                 self._cache.put(key.id, data)
@@ -187,4 +200,4 @@ class RenderRunner:
         reason = "the failure may not recur" if result.errors else "it may contain secret data"
         _LOGGER.debug("not caching %s: %s", result.target.name, reason)
         if not result.errors:
-            self._entries[key] = result.output
+            self._entries[key.id] = result.output

@@ -20,6 +20,12 @@ class RenderKey(NamedTuple):
 
     id: str
     is_cacheable: bool
+    origin: str = ""
+    """For values that were rendered themselves, a digest of the renders that they come from.
+
+    It affects source locations, but not the output. So an edit to the values of an app-of-apps
+    chart invalidates only the output of the Applications that it changes.
+    """
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -31,11 +37,11 @@ class SharedRenders:
 
     results: dict[RenderKey, RenderResult] = field(default_factory=dict)
     """The unredacted results of this process, by cache key."""
-    entries: dict[RenderKey, RenderOutput] = field(default_factory=dict)
-    """The outputs that the rules read: redacted, unless they cannot be cached."""
+    entries: dict[str, RenderOutput] = field(default_factory=dict)
+    """The outputs that the rules read, by `RenderKey.id`. Cacheable ones are redacted."""
     locations: dict[RenderKey, dict[str, Location]] = field(default_factory=dict)
     """Source locations by cache key and then by field."""
-    summaries: dict[RenderKey, TargetSummary] = field(default_factory=dict)
+    summaries: dict[str, TargetSummary] = field(default_factory=dict)
     key_counter: Iterator[int] = field(default_factory=count)
     """The source of unique keys for uncacheable renders."""
     generator_outputs: dict[Hashable, GeneratorOutput] = field(default_factory=dict)

@@ -10,7 +10,6 @@ from qoslint.core.cache import Cache
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.values import merge_layers
 from qoslint.render.pipeline.context import RenderContext
-from qoslint.render.pipeline.shared_renders import RenderKey
 from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.summary import (
     UNKNOWN_CONTENT,
@@ -23,10 +22,10 @@ from qoslint.render.target import RenderResult, RenderTarget
 
 
 class SummaryStore:
-    """The summaries of a run, by the cache key of the render."""
+    """The summaries of a run, by the `RenderKey.id` of the render."""
 
     def __init__(
-        self, context: RenderContext, cache: Cache, known: dict[RenderKey, TargetSummary]
+        self, context: RenderContext, cache: Cache, known: dict[str, TargetSummary]
     ) -> None:
         """Store the arguments. `known` is shared between the revisions of a comparison."""
         self._checkout = context.checkout
@@ -34,16 +33,16 @@ class SummaryStore:
         self._cache = cache
         self._known = known
 
-    def find(self, key: RenderKey, target: RenderTarget) -> TargetSummary:
+    def find(self, key: str, target: RenderTarget) -> TargetSummary:
         """Return the summary of a target without rendering it."""
         if key not in self._known:
-            if data := self._cache.get(f"{key.id} summary"):
+            if data := self._cache.get(f"{key} summary"):
                 self._known[key] = TargetSummary.decode(data)
             else:
                 self._store(key, merge_summaries(self._iter_estimates(target)))
         return self._known[key]
 
-    def record(self, key: RenderKey, result: RenderResult) -> None:
+    def record(self, key: str, result: RenderResult) -> None:
         """Replace any estimate by the summary of a successful render."""
         if not result.errors:
             self._store(
@@ -67,10 +66,10 @@ class SummaryStore:
             files += (layer.file for layer in spec.layers if not (layer.path or layer.is_generated))
         return [file for file in files if checkout.hash_file(file)]
 
-    def _store(self, key: RenderKey, summary: TargetSummary) -> None:
+    def _store(self, key: str, summary: TargetSummary) -> None:
         self._known[key] = summary
         if not self._checkout.has_changed_files:
-            self._cache.put(f"{key.id} summary", summary.encode())
+            self._cache.put(f"{key} summary", summary.encode())
 
     def _iter_estimates(self, target: RenderTarget) -> Iterator[TargetSummary]:
         checkout = self._checkout

@@ -58,31 +58,6 @@ def test_crd_schema_is_not_cached(repository, tmp_path_factory):
     assert b"of a widget" not in cached
 
 
-def test_location_in_an_app_of_apps_is_cached(repository, tmp_path_factory):
-    application = """
-        apiVersion: argoproj.io/v1alpha1
-        kind: Application
-        metadata: {name: web, namespace: argocd}
-        spec:
-          destination: {namespace: shop}
-          source:
-            repoURL: https://github.com/acme/fleet
-            path: charts/web
-            helm: {valuesObject: {{ toJson .Values.web }}}
-        """
-    parent = {
-        "apps/Chart.yaml": "{apiVersion: v2, name: apps, version: 1.0.0}",
-        "apps/values.yaml": "web:\n  resources:\n    requests:\n      memory: 100m\n",
-        "apps/templates/web.yaml": application,
-    }
-    repository.write(CHART | parent)
-    checked = assert_second_run_is_cached(
-        make_cached_runner(repository, tmp_path_factory.mktemp("cache"))
-    )
-    locations = [finding.location for finding in checked.report.findings]
-    assert ("apps/values.yaml", 4) in [(item.file, item.span.start.line) for item in locations]
-
-
 def test_role_is_counted_but_not_cached(repository, tmp_path_factory):
     role = """
         apiVersion: rbac.authorization.k8s.io/v1

@@ -142,3 +142,11 @@ def test_message_mentions_partial_check(repository):
         assert finding.message.endswith("PriorityClass names in its values are checked.") is (
             expected
         )
+
+
+def test_link_to_a_values_file_is_not_reported_again(repository):
+    values = "resources: {requests: {memory: 2Gi}, limits: {memory: 1Gi}}"
+    repository.write({"deploy/values.yaml": values})
+    (repository.root / "deploy/values-ci.yaml").symlink_to("values.yaml")
+    findings = [item for item in repository.check().findings if item.rule == "QOS907"]
+    assert [item.location.file for item in findings] == ["deploy/values.yaml"]

@@ -18,7 +18,6 @@ from qoslint.api.selection import Change, Selector
 from qoslint.api.state import DiscoveredProject
 from qoslint.config.loader import Config
 from qoslint.core.progress import stage
-from qoslint.model.manifests.suppressions import COMMENT_MARKER
 from qoslint.render.parsing import UnreadReason
 from qoslint.render.summary import ANY
 from qoslint.source.document import Document, Route, SkippedDocument
@@ -60,32 +59,10 @@ def _load_changed_targets(
     """Load the targets that differ at both revisions, and return their names and routes."""
     while True:  # A chart that fails is tried with other values, as another target.
         targets = frozenset(_iter_differences(_index_targets(before), _index_targets(after)))
-        for revision in (before, after):
-            targets |= _find_suppressible_releases(revision, targets)
         has_loaded_before = _load_targets(before, targets)
         has_loaded_after = _load_targets(after, targets)
         if not has_loaded_before and not has_loaded_after:
             return targets
-
-
-def _find_suppressible_releases(
-    revision: DiscoveredProject, changed: frozenset[tuple[str, Route]]
-) -> set[tuple[str, Route]]:
-    """Return the releases with rendered values, if a changed source of values has a comment.
-
-    Removing `# qoslint: ignore` from the values of an app-of-apps chart changes no output, but
-    brings back a finding in one of its Applications.
-    """
-    releases = set()
-    files: set[str] = set()
-    for target in revision.discovery.statuses:
-        for document in target.definition.values_documents if target.definition else ():
-            releases.add((target.name, target.route))
-            parent = document.source.rendered
-            if parent and (parent.target, document.source.route) in changed:
-                files.update(parent.inputs)
-    has_comment = any(COMMENT_MARKER in (read_text(revision.tree, file) or "") for file in files)
-    return releases if has_comment else set()
 
 
 def _widen_to_clusters(

@@ -36,7 +36,15 @@ from qoslint.api.suppression_audit import AuditedChange, report_new_suppressions
 from qoslint.api.upgrades import attribute_upgrades
 from qoslint.config.loader import Config
 from qoslint.core.fields import Fields, as_mapping, as_str
-from qoslint.core.findings import Coverage, FieldRef, Finding, Location, Notice, Report
+from qoslint.core.findings import (
+    Coverage,
+    FieldRef,
+    Finding,
+    Location,
+    Notice,
+    Report,
+    fold_chart_defaults,
+)
 from qoslint.core.text import format_count
 from qoslint.engine.changes import (
     ChangedLineIndex,
@@ -172,7 +180,7 @@ def check_since(
     touches = _index_changed_lines(compared).touches
     findings = _select_changed_findings(result.report.findings, compared, base, head, touches)
     notices = (
-        *_report_omitted_findings(len(result.report.findings) - len(findings), base),
+        *_report_omitted_findings(result.report.findings, findings, base),
         *promote_new_assumptions(result.report.notices, compared.base, head_state),
     )
     report = replace(
@@ -252,10 +260,13 @@ def _collect_revision_texts(state: ProjectState) -> RevisionTexts:
     return RevisionTexts(state.read_text, plain)
 
 
-def _report_omitted_findings(count: int, base: RevisionInput) -> Iterator[Notice]:
-    if count:
-        findings = format_count(count, "existing finding")
-        yield Notice(f"{findings} hidden (unchanged since {base.revision.label}).")
+def _report_omitted_findings(
+    findings: Sequence[Finding], shown: Sequence[Finding], base: RevisionInput
+) -> Iterator[Notice]:
+    omitted = len(fold_chart_defaults(findings)) - len(fold_chart_defaults(shown))
+    if omitted:
+        count = format_count(omitted, "existing finding")
+        yield Notice(f"{count} hidden (unchanged since {base.revision.label}).")
 
 
 def _build_subjects(compared: ComparedRevisions, base: RevisionInput) -> ChangeSubjects:

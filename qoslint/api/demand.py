@@ -133,7 +133,7 @@ def _build_demand(selector: Selector, config: Config) -> _Demand:
         footprint = reader.read_document(document)
         clusters |= footprint.clusters
         namespaces |= footprint.namespaces
-        has_only_charts &= footprint.is_standalone_chart
+        has_only_charts &= footprint.is_independent_chart
         routes.add(document.source.route)
     is_cluster_wide = selector.selection.is_ranked or reader.has_related_pods
 

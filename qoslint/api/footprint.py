@@ -12,6 +12,7 @@ from functools import cached_property
 from itertools import chain
 
 from qoslint.config.loader import Config
+from qoslint.engine.registry import select_rules
 from qoslint.model.clusters.assignment import ClusterRouter
 from qoslint.model.clusters.spec import (
     EXPECTATION_KEYWORD,
@@ -41,13 +42,13 @@ class Footprint:
     namespaces: frozenset[str]
     is_cluster_wide: bool
     """Whether it also concerns the other namespaces of those clusters."""
-    is_standalone_chart: bool = False
+    is_independent_chart: bool = False
     """Whether its objects in `default` are hidden from other standalone charts."""
 
     def shares_namespace(self, other: Footprint) -> bool:
         """Return whether both may have an object in the same namespace."""
         own, others = self.namespaces, other.namespaces
-        if self.is_standalone_chart and other.is_standalone_chart:
+        if self.is_independent_chart and other.is_independent_chart:
             own, others = own - _CHART_NAMESPACES, others - _CHART_NAMESPACES
             if not own or not others:
                 return False
@@ -116,11 +117,14 @@ class FootprintReader:
 
     @cached_property
     def _are_charts_independent(self) -> bool:
-        """Whether the pods that standalone charts create in `default` share no quota."""
+        """Whether nothing adds up the pods that standalone charts create in `default`."""
         config, discovery = self._config, self._discovery
-        has_context = collect_context_paths(config).paths or config.remote_context
+        has_context = bool(collect_context_paths(config).paths or config.remote_context)
         if has_context or self._default_namespaces != _CHART_NAMESPACES:
             return False
+        for rule in select_rules(config.selection, config.plugins.rule_packs):
+            if rule.check.name == "check_namespace" and not rule.page.code.startswith("QOS"):
+                return False  # A plugin may add up the pods of a namespace.
         summaries = chain(
             (target.summary for target in discovery.statuses if target.summary),
             (summarize_document(item, self._keywords) for item in discovery.documents),
@@ -141,11 +145,11 @@ class FootprintReader:
             summary.keywords & self._operator_keywords
         )
         namespace, namespaces = target.namespace if target else None, summary.namespaces
-        is_chart = self._is_independent_chart(summary, route, target)
+        is_independent = self._is_independent_chart(summary, route, target)
         if "" in namespaces:  # Some objects state none.
             defaults = {namespace} if namespace else self._default_namespaces
             namespaces = (namespaces - {""}) | defaults
             # Without a namespace, these may apply in any.
             has_policy = summary.has_any_kind(("LimitRange", "ResourceQuota"))
-            is_wide |= has_policy and not namespace and not is_chart
-        return Footprint(self.router.find_names(route), namespaces, is_wide, is_chart)
+            is_wide |= has_policy and not namespace and not is_independent
+        return Footprint(self.router.find_names(route), namespaces, is_wide, is_independent)

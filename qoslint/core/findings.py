@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from enum import IntEnum, StrEnum
 from typing import NamedTuple, TypeAlias
@@ -388,3 +388,9 @@ class Report:
     """The unchecked items that a change adds; None if no revisions were compared."""
     config_error: str = ""
     """The error in a change's own configuration, if another revision's was used instead."""
+
+
+def fold_chart_defaults(findings: Sequence[Finding]) -> tuple[Finding, ...]:
+    """Keep only one of the notes on chart defaults, because text output prints them as one."""
+    defaults = [finding for finding in findings if finding.is_chart_default]
+    return (*(finding for finding in findings if not finding.is_chart_default), *defaults[:1])

@@ -89,7 +89,6 @@ def summarize_output(parsed_file: ParsedFile, keywords: frozenset[str]) -> Targe
     return merge_summaries(summarize_document(item, keywords) for item in documents)
 
 
-@lru_cache(maxsize=16_384)  # Each step of loading a selection asks about every document.
 def summarize_document(
     document: Document | SkippedDocument, keywords: frozenset[str]
 ) -> TargetSummary:
@@ -149,5 +148,6 @@ def _is_copied_namespace(value: str) -> bool:
 
 
 @lru_cache(maxsize=8192)  # Each revision and cluster has its own copy of a rendered document.
+@lru_cache(maxsize=16_384)  # Each step of loading a selection asks about every document.
 def _find_keywords(text: str, keywords: frozenset[str]) -> frozenset[str]:
     return frozenset(word for word in keywords if word in text)

@@ -251,7 +251,7 @@ def parse_documents(
         )
         return
     for number, chunk in enumerate(_index_chunks(source.text)):
-        if chunk.kind and chunk.can_skip(kinds):
+        if chunk.kind and chunk.is_skipped_for(kinds):
             yield SkippedDocument(source, number, chunk.kind)
         else:
             yield _parse_chunk(source, number, chunk, alias_budget)
@@ -268,7 +268,7 @@ def preload_documents(texts: Iterable[str], kinds: Container[str]) -> None:
     copies: defaultdict[bytes, list[_Chunk]] = defaultdict(list)
     for text in islice(filterfalse(_has_too_many_documents, texts), _MAX_CACHED_TEXTS):
         for chunk in _index_chunks(text):
-            if not chunk.loaded and not chunk.can_skip(kinds):
+            if not chunk.loaded and not chunk.is_skipped_for(kinds):
                 copies[sha256(chunk.text.encode(errors="surrogatepass")).digest()].append(chunk)
     distinct = [chunks[0] for chunks in copies.values()]
     if sum(chunk.end - chunk.start for chunk in distinct) < MIN_PARALLEL_CHARACTERS:
@@ -306,7 +306,7 @@ class _Chunk:
     def text(self) -> str:
         return self.stream[self.start : self.end]
 
-    def can_skip(self, kinds: Container[str]) -> bool:
+    def is_skipped_for(self, kinds: Container[str]) -> bool:
         if not self.kind or self.kind in kinds:
             return False
         if self.is_skippable is None:

@@ -52,7 +52,6 @@ def test_unrelated_target_is_not_rendered(repository, check, selection):
     assert "cache miss for platform" in result.stderr
 
 
-NAMES = ("web", "api")
 CHARTS = chart_files(name="web") | chart_files(name="api")
 QUOTA = """
     apiVersion: v1
@@ -73,7 +72,10 @@ def test_other_charts_of_a_collection_are_not_rendered(repository, check, select
 
 @pytest.mark.parametrize("files", [{"quota.yaml": QUOTA}, overlay("platform", QUOTA)])
 def test_charts_of_a_collection_share_a_quota(repository, check, files):
-    pods = {f"{name}/templates/pod.yaml": pod(name).replace("shop", "default") for name in NAMES}
+    pods = {
+        f"{name}/templates/pod.yaml": pod(name).replace("shop", "default")
+        for name in ("web", "api")
+    }
     repository.write(CHARTS | pods | files).commit()
     assert "QOS803" in check("web", "--no-cache").stdout
     repository.write({"web/templates/pod.yaml": pod("web", "1Gi").replace("shop", "default")})
@@ -90,7 +92,7 @@ def test_autoscaler_stays_in_its_chart(repository, check, chart_name, is_reporte
         """
     repository.write(CHARTS | {f"{chart_name}/templates/vpa.yaml": autoscaler}).commit()
     assert ("QOS806" in check().stdout) is is_reported
-    assert ("QOS806" in check(chart_name).stdout) is is_reported
+    assert ("QOS806" in check("web").stdout) is is_reported
 
 
 @pytest.mark.parametrize(("text", "is_context"), [(LIMITS, True), (pod("x"), False)])

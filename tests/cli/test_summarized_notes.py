@@ -65,3 +65,15 @@ def test_change_reports_the_note_on_its_line(check, repository):
     output, probed = check("--since", "HEAD")
     assert output.startswith(SUMMARY.format("1 pod of 1 chart"))
     assert probed == {"web"}
+
+
+def test_counts_do_not_depend_on_the_lines(check, repository):
+    """Both charts get a second pod from one template, so their notes share a line."""
+    dependency = "dependencies: [{name: lib, version: 1.0.0, repository: 'file://../lib'}]"
+    for name in ("web", "api"):
+        metadata = f"apiVersion: v2\nname: {name}\nversion: 1.0.0\n{dependency}"
+        repository.write({f"{name}/Chart.yaml": metadata})
+    repository.write(chart_files(name="lib"))
+    output, _ = check()
+    assert output.startswith(SUMMARY.format("5 pods of 3 charts"))
+    assert output == check("--fail-on", "note")[0]

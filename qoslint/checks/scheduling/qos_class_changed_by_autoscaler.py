@@ -42,7 +42,9 @@ def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
             (cluster.cluster.resolve_namespace(obj), kind, name), ()
         ):
             workload = evaluated.workload.object
-            is_target = group in ("", workload.group) and cluster.cluster.can_affect(obj, workload)
+            is_target = group in ("", workload.group) and cluster.cluster.is_applied_with(
+                obj, workload
+            )
             if autoscaler.updates_pods and is_target:
                 problems.extend(_check_qos_change(autoscaler, evaluation, evaluated))
         for problem in problems:

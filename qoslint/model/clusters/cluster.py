@@ -172,7 +172,7 @@ class Cluster:
             return Reach((*reach.added, *established), reach.removed, possible)
         return reach
 
-    def can_affect(self, obj: KubeObject, workload: KubeObject) -> bool:
+    def is_applied_with(self, obj: KubeObject, workload: KubeObject) -> bool:
         """Return whether an object, such as an autoscaler, is applied wherever a workload is."""
         return obj.target == workload.target or self._finder.is_shared(obj)
 
@@ -458,7 +458,7 @@ def _iter_workloads(
         found = []
         for obj in search(kind, text):
             is_in_namespace = any_namespace or cluster.resolve_namespace(obj) == namespace
-            if is_in_namespace and cluster.can_affect(obj, owner):
+            if is_in_namespace and cluster.is_applied_with(obj, owner):
                 found.append(obj)
         # Collections of examples reuse names in every file.
         nearby = [obj for obj in found if obj.id.source == owner.id.source]

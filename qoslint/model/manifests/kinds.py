@@ -39,7 +39,12 @@ ANY_KEY = "*"
 SCOPE_KINDS = frozenset({"LimitRange", "ResourceQuota", "PriorityClass", "RuntimeClass"})
 """The kinds that affect the admission of other objects' pods."""
 
-_LOOKUPS = (r"config\('([^':]+)", r"search\('[^']*', '([^':]+)", r"lookup\('(\w+)[^)]*True\)")
+_LOOKUP_PATTERNS = (
+    r"config\('([^':]+)",
+    r"search\('[^']*', '([^':]+)",
+    r"lookup\('(\w+)[^)]*True\)",
+)
+"""Match the texts by which an operator model finds an object in any namespace."""
 _OTHER_KINDS = frozenset({"Namespace", "PodDisruptionBudget", *(kind for _, kind in SCALER_KINDS)})
 """Further kinds that rules inspect."""
 
@@ -162,7 +167,9 @@ class KindRegistry:
     def lookup_keywords(self) -> frozenset[str]:
         """The texts by which operator models find objects in any namespace."""
         models = json.dumps([[kind.roles, dict(kind.variables)] for kind in self.table.values()])
-        return frozenset(text for pattern in _LOOKUPS for text in re.findall(pattern, models))
+        return frozenset(
+            text for pattern in _LOOKUP_PATTERNS for text in re.findall(pattern, models)
+        )
 
 
 @functools.cache

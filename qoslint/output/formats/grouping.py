@@ -178,7 +178,7 @@ def describe_other_objects(finding: Finding, *, is_brief: bool = True) -> str:
 
 
 def _summarize_chart_defaults(findings: Sequence[Finding]) -> FindingGroup:
-    charts = {min(finding.targets) for finding in findings}
+    charts = {target for finding in findings for target in finding.targets}
     pods = format_count(len({name for finding in findings for name in finding.objects}), "pod")
     title = (
         f"BestEffort with default values: {pods} of {format_count(len(charts), 'chart')} (list: -v)"

@@ -14,6 +14,7 @@ from qoslint.core.findings import (
     Report,
     Severity,
     UncheckedGroup,
+    fold_chart_defaults,
 )
 from qoslint.core.text import format_count, join_with_and
 from qoslint.output.console import Cell, Role, join, styled
@@ -183,9 +184,8 @@ def _count_severities(findings: Iterable[Finding]) -> list[str]:
 
 def _format_conclusion(report: Report, style: Style) -> Cell:
     shown = omit_summarized_findings(report, style).findings
-    if style.verbosity <= 0:  # The notes on chart defaults are printed as one.
-        defaults = [item for item in shown if item.is_chart_default]
-        shown = (*(item for item in shown if not item.is_chart_default), *defaults[:1])
+    if style.verbosity <= 0:
+        shown = fold_chart_defaults(shown)
     text = ", ".join(_count_severities(shown))
     role = SEVERITY_ROLES[max((item.severity for item in shown), default=Severity.WARNING)]
     if not _count_checked_pods(report):

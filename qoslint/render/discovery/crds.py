@@ -10,7 +10,7 @@ from qoslint.render.helm.capabilities import iter_crd_apis, strip_crd_schemas
 from qoslint.render.parsing import ParsedFile, get_kind
 from qoslint.render.records import ChartSpec
 from qoslint.render.target import RenderResult, RenderTarget
-from qoslint.source.document import Route, SkippedDocument, load_yaml
+from qoslint.source.document import Route, load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.stream import CRD_KIND
 
@@ -84,12 +84,12 @@ def _iter_apis(parsed_file: ParsedFile) -> Iterator[str]:
             yield from iter_crd_apis(document.data)
     for skipped in parsed_file.unparsed:
         if skipped.kind == CRD_KIND:
-            yield from _read_skipped_apis(skipped)
+            yield from _read_apis(skipped.text)
 
 
 @lru_cache(maxsize=4096)  # Discovery asks whenever its targets have settled.
-def _read_skipped_apis(crd: SkippedDocument) -> tuple[str, ...]:
+def _read_apis(crd: str) -> tuple[str, ...]:
     try:
-        return tuple(iter_crd_apis(load_yaml(strip_crd_schemas(crd.text))))
+        return tuple(iter_crd_apis(load_yaml(strip_crd_schemas(crd))))
     except YamlError:
         return ()

@@ -100,15 +100,17 @@ class GitOpsResolver:
         return self._resolved[key]
 
     def _iter_targets(self, sources: Sequence[Source]) -> Iterator[TargetResolution]:
-        objects = [*map(self._find_objects, sources)]
-        gitops_documents = [document for item in objects for document in item.documents]
+        by_source = [*map(self._get_objects, sources)]
+        gitops_documents = [document for item in by_source for document in item.documents]
         if any(get_kind(document.data) not in DATA_KINDS for document in gitops_documents):
             names = {
                 normalize_destination(cluster.server): cluster.name
                 for cluster in self.list_registered_clusters(sources)
                 if cluster.server
             }
-            argocd_documents = tuple(chain.from_iterable(item.argocd_documents for item in objects))
+            argocd_documents = tuple(
+                chain.from_iterable(item.argocd_documents for item in by_source)
+            )
             for resolution in chain(
                 self._resolve_argocd(argocd_documents),
                 resolve_flux_targets(gitops_documents, self.repository),
@@ -150,14 +152,14 @@ class GitOpsResolver:
 
     def find_data_references(self, sources: Sequence[Source]) -> frozenset[tuple[str, str]]:
         """Return (kind, name) of the ConfigMaps and Secrets that Flux objects read."""
-        references = (self._find_objects(source).data_references for source in sources)
+        references = (self._get_objects(source).data_references for source in sources)
         return frozenset().union(*references)
 
     def list_registered_clusters(self, sources: Sequence[Source]) -> list[ArgoCluster]:
         """Return the clusters that the Argo CD cluster Secrets in `sources` register."""
-        return [cluster for source in sources for cluster in self._find_objects(source).clusters]
+        return [cluster for source in sources for cluster in self._get_objects(source).clusters]
 
-    def _find_objects(self, source: Source) -> _SourceObjects:
+    def _get_objects(self, source: Source) -> _SourceObjects:
         if source not in self._parsed:
             self._parsed[source] = _parse_objects(source)
         return self._parsed[source]

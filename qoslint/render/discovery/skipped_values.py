@@ -23,12 +23,14 @@ def read_skipped_values(
     """Yield the documents of the skipped YAML files that have requests or limits."""
     # These are checked after they are merged.
     layers = {layer.file for target in batch.unresolved for layer in target.layers}
+    inputs = {file for result in batch.results for file in result.inputs}
     alias_budget = AliasBudget()
     for file, parsed in files.items():
         if parsed.reason not in _SKIPPED_REASONS or file in layers or file.endswith(".json"):
             continue
-        if tree.resolve(file) != file:
-            continue  # The file that it links to is rendered, or read here under its own name.
+        real_file = tree.resolve(file)
+        if real_file != file and real_file in inputs:
+            continue  # It only links to values that are rendered.
         text = read_text(tree, file) or ""
         if _RESOURCE_LIST.search(text):
             for document in parse_documents(Source(file, file, text), (), alias_budget):

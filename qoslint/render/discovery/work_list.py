@@ -276,7 +276,8 @@ class WorkList:
             next_plan = self._plan_round(plain, current)
 
             # In a cycle, the order of the targets can keep changing.
-            if next_plan == plan or _identify_outputs(current) == _identify_outputs(previous):
+            has_same_outputs = _identify_outputs(current) == _identify_outputs(previous)
+            if next_plan == plan or has_same_outputs:
                 if not self._update_custom_apis(current, plan.resolutions, plain):
                     history.append(current)
                     return current, plan.resolutions
@@ -632,6 +633,8 @@ def _merge_cycle(
     Over the cycle, either file leads to both Applications, so one entry point is enough.
     """
     cycle = _find_repeated_rounds(current, history)
+    if not cycle:
+        return []
     by_entry: dict[str, dict[str, RenderResult]] = defaultdict(dict)
     for result in chain.from_iterable(cycle):
         by_entry[result.target.file][result.target.id] = result

@@ -253,9 +253,13 @@ def reject_alias_bombs(checkout: Path, inputs: BuildInputs) -> None:
     """
     for file, role in inputs.files.items():
         content = read_checkout_file(checkout, file) if role not in _UNCHECKED_ROLES else None
-        if content is None or set(_ANCHOR.findall(content)).isdisjoint(_ALIAS.findall(content)):
+        if content is None or not _has_alias_to_anchor(content):
             continue
         for document in parse_all_documents(file, content):
             # Kustomize may accept documents that fail here for other reasons.
             if isinstance(document, InvalidDocument) and "alias" in document.message:
                 raise RenderError(document.message, file, document.span.start.line)
+
+
+def _has_alias_to_anchor(content: str) -> bool:
+    return not set(_ANCHOR.findall(content)).isdisjoint(_ALIAS.findall(content))

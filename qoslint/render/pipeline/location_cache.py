@@ -93,7 +93,7 @@ class CachedSourceMap:
                 field: _encode_location(location)
                 for field, location in self._locations[key].items()
             }
-            self._cache.put(_name_entry(key), encoded)
+            self._cache.put(f"{key.digest} locations", encoded)
         self._dirty_keys.clear()
 
     def _look_up(self, queries: Sequence[LocationQuery], precision: _Precision) -> list[Location]:
@@ -121,7 +121,7 @@ class CachedSourceMap:
     def _load_locations(self, query: LocationQuery, precision: _Precision) -> dict[str, Location]:
         key = self._get_key(query, precision)
         if key not in self._locations:
-            cached = self._cache.get(_name_entry(key)) if key.is_cacheable else None
+            cached = self._cache.get(f"{key.digest} locations") if key.is_cacheable else None
             self._locations[key] = {
                 field: _decode_location(data) for field, data in (cached or {}).items()
             }
@@ -160,10 +160,6 @@ class CachedSourceMap:
         key = self._get_key(query, precision)
         if key.is_cacheable:
             self._dirty_keys.add(key)
-
-
-def _name_entry(key: RenderKey) -> str:
-    return f"{key.id} {key.origin} locations"
 
 
 def _translate_query(query: LocationQuery, name: str, result: RenderResult) -> LocationQuery | None:

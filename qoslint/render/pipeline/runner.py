@@ -23,8 +23,9 @@ from qoslint.render.pipeline.render_cache import (
 )
 from qoslint.render.pipeline.shared_renders import RenderKey, SharedRenders
 from qoslint.render.pipeline.summaries import SummaryStore
-from qoslint.render.target import RenderResult, RenderTarget
+from qoslint.render.target import InlineSpec, RenderResult, RenderTarget
 from qoslint.source.document import Document, SourceMap
+from qoslint.source.encoding import read_text
 from qoslint.source.loader import AliasBudget
 
 _LOGGER = logging.getLogger(__name__)
@@ -70,13 +71,15 @@ class RenderRunner:
         link_targets = filter(None, map(self.context.tree.resolve, files))
         inputs = tuple(dict.fromkeys((*files, *link_targets)))
         return RenderResult(
-            target, inputs, summary=self._summaries.find(key.id, target), digest=key.id
+            target, inputs, summary=self._summaries.find(key.id, target), digest=key.digest
         )
 
     def render(self, targets: Sequence[RenderTarget]) -> list[RenderResult]:
         """Return the result of each target, in order. ConfigMaps and Secrets may be redacted."""
         keyed = [(self.compute_key(target), target) for target in targets]
-        missing = self._load_cached(keyed)
+        cacheable = [(key, target) for key, target in keyed if key.is_cacheable]
+        self._load_entries(cacheable)
+        missing = {key: target for key, target in cacheable if key.id not in self._entries}
         fresh = self._render_and_store(missing)
         # An uncacheable failure may be located at its target, so it is not shared either.
         unshared = [
@@ -92,36 +95,28 @@ class RenderRunner:
             else:
                 result = self._results[key] = fresh[target.id]
             self._source_map.register(key, result)
-            results.append(result._replace(digest=key.id) if key.is_cacheable else result)
+            results.append(result._replace(digest=key.digest))
         return results
 
-    def _load_cached(
-        self, keyed: Iterable[tuple[RenderKey, RenderTarget]]
-    ) -> dict[RenderKey, RenderTarget]:
-        """Read the entries that the cache has, and return the cacheable targets without one."""
-        missing, texts = {}, []
+    def _load_entries(self, keyed: Iterable[tuple[RenderKey, RenderTarget]]) -> None:
+        """Read the entries that the cache has, and parse their texts ahead in parallel."""
+        texts = []
         for key, target in keyed:
-            if not key.is_cacheable:
-                continue
             if key.id not in self._entries and (data := self._cache.get(key.id)):
                 self._entries[key.id] = decode_cache_entry(data, self.context.checkout.read_text)
             if key.id not in self._entries:
-                missing[key] = target
                 continue
             for _, text in self._entries[key.id].texts:
                 if target.variables is None or "$" not in text:  # Substitution changes the others.
                     texts.append(text)
         preload_texts(texts, self.context.kind_filter)
-        return missing
 
     def render_unredacted(self, targets: Sequence[RenderTarget]) -> list[RenderResult]:
         """Return the results of already rendered targets with their ConfigMap and Secret data."""
         keyed = [(self.compute_key(target), target) for target in targets]
         results = self._render_in_full(dict(keyed))
         return [
-            parse_output(target, results[key].output, self.context)._replace(
-                digest=key.id if key.is_cacheable else ""
-            )
+            parse_output(target, results[key].output, self.context)._replace(digest=key.digest)
             for key, target in keyed
         ]
 
@@ -159,11 +154,19 @@ class RenderRunner:
         origin = hashlib.sha256(json.dumps(documents).encode()).hexdigest() if documents else ""
         return RenderKey(digest, is_cacheable=True, origin=origin)
 
-    def _identify_document(self, document: Document) -> str:
-        key, _, name = self._source_map.get_text_ref(document)
-        if not key.is_cacheable:
-            return f"{document.source.id} {document.source.text}"
-        return f"{key.id} {key.origin} {name} {document.number}"
+    def _identify_document(self, document: Document) -> list[object]:
+        """Return everything that determines where the fields of a document are written."""
+        source = document.source
+        if source.rendered is None:
+            return [source.id, source.text]
+        key, target, name = self._source_map.get_text_ref(document)
+        if key.is_cacheable:
+            return [key.digest, name, document.number]
+        if isinstance(target.spec, InlineSpec):
+            authored = self._identify_document(target.spec.document)
+        else:
+            authored = [read_text(self.context.tree, file) for file in source.rendered.inputs]
+        return [source.id, source.text, document.number, authored]
 
     def _render_and_store(
         self, targets: Mapping[RenderKey, RenderTarget]

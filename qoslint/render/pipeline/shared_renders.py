@@ -27,6 +27,11 @@ class RenderKey(NamedTuple):
     chart invalidates only the output of the Applications that it changes.
     """
 
+    @property
+    def digest(self) -> str:
+        """What identifies the output and its source locations across runs. Empty if nothing."""
+        return self.id + self.origin if self.is_cacheable else ""
+
 
 @dataclass(frozen=True, slots=True, eq=False)
 class SharedRenders:

@@ -33,20 +33,20 @@ class SummaryStore:
         self._cache = cache
         self._known = known
 
-    def find(self, key: str, target: RenderTarget) -> TargetSummary:
+    def find(self, render_id: str, target: RenderTarget) -> TargetSummary:
         """Return the summary of a target without rendering it."""
-        if key not in self._known:
-            if data := self._cache.get(f"{key} summary"):
-                self._known[key] = TargetSummary.decode(data)
+        if render_id not in self._known:
+            if data := self._cache.get(f"{render_id} summary"):
+                self._known[render_id] = TargetSummary.decode(data)
             else:
-                self._store(key, merge_summaries(self._iter_estimates(target)))
-        return self._known[key]
+                self._store(render_id, merge_summaries(self._iter_estimates(target)))
+        return self._known[render_id]
 
-    def record(self, key: str, result: RenderResult) -> None:
+    def record(self, render_id: str, result: RenderResult) -> None:
         """Replace any estimate by the summary of a successful render."""
         if not result.errors:
             self._store(
-                key,
+                render_id,
                 merge_summaries(
                     summarize_output(item, self._keywords) for item in result.parsed_files
                 ),
@@ -66,10 +66,10 @@ class SummaryStore:
             files += (layer.file for layer in spec.layers if not (layer.path or layer.is_generated))
         return [file for file in files if checkout.hash_file(file)]
 
-    def _store(self, key: str, summary: TargetSummary) -> None:
-        self._known[key] = summary
+    def _store(self, render_id: str, summary: TargetSummary) -> None:
+        self._known[render_id] = summary
         if not self._checkout.has_changed_files:
-            self._cache.put(f"{key} summary", summary.encode())
+            self._cache.put(f"{render_id} summary", summary.encode())
 
     def _iter_estimates(self, target: RenderTarget) -> Iterator[TargetSummary]:
         checkout = self._checkout

@@ -71,11 +71,42 @@ def test_edit_renders_only_the_release_that_it_changes(repository, run, caplog):
     assert "cache miss for Application argocd/shop: no entry" not in caplog.text
 
 
-def test_removed_suppression_is_a_change(repository, monkeypatch):
-    suppressed = VALUES.replace("100m", "100m  # qoslint: ignore[QOS701] for the test")
-    repository.write(CHART | PARENT | {"apps/values.yaml": suppressed}).commit()
-    monkeypatch.chdir(repository.root)
-    assert "100m" not in CliRunner().invoke(cli, ["check"]).stdout
-
+@pytest.mark.parametrize("old", ["100m  # qoslint: ignore[QOS701] for the test", '"100m"'])
+def test_edit_that_changes_no_output_is_a_change(repository, monkeypatch, old):
+    repository.write(CHART | PARENT | {"apps/values.yaml": VALUES.replace("100m", old)}).commit()
     repository.write({"apps/values.yaml": VALUES})
+    monkeypatch.chdir(repository.root)
     assert "apps/values.yaml:9" in CliRunner().invoke(cli, ["check", "--since=HEAD"]).stdout
+
+
+def test_location_follows_a_line_that_moved_in_a_resource_set(repository, tmp_path_factory):
+    resource_set = """
+        apiVersion: fluxcd.controlplane.io/v1
+        kind: ResourceSet
+        metadata: {name: apps, namespace: flux-system}
+        spec:
+          inputs: [{tenant: a}]
+          resources:
+            - apiVersion: helm.toolkit.fluxcd.io/v2
+              kind: HelmRelease
+              metadata: {name: web, namespace: flux-system}
+              spec:
+                chart:
+                  spec: {chart: charts/web, sourceRef: {kind: GitRepository, name: flux-system}}
+                values: {resources: {requests: {memory: 100m}}}
+        """
+    repository.write(CHART | {"set.yaml": resource_set})
+    run = make_cached_runner(repository, tmp_path_factory.mktemp("cache"))
+    assert locate_wrong_unit(run()[0]) == ("set.yaml", 13)
+    repository.write({"set.yaml": resource_set.replace("  inputs:", "\n          inputs:")})
+    assert locate_wrong_unit(run()[0]) == ("set.yaml", 14)
+
+
+def test_link_to_rendered_values_is_not_reported_again(repository):
+    values = VALUES.replace("1Gi", "2Gi\n      limits:\n        memory: 1Gi")
+    repository.write(CHART | PARENT | {"apps/values.yaml": values})
+    (repository.root / "apps/ci").mkdir()
+    (repository.root / "apps/ci/test-values.yaml").symlink_to("../values.yaml")
+    rules = [finding.rule for finding in repository.check().findings]
+    assert "QOS201" in rules
+    assert "QOS907" not in rules

@@ -144,9 +144,8 @@ def test_message_mentions_partial_check(repository):
         )
 
 
-def test_link_to_a_values_file_is_not_reported_again(repository):
-    values = "resources: {requests: {memory: 2Gi}, limits: {memory: 1Gi}}"
-    repository.write({"deploy/values.yaml": values})
-    (repository.root / "deploy/values-ci.yaml").symlink_to("values.yaml")
+def test_link_to_a_file_that_nothing_reads_is_checked(repository):
+    repository.write({"sizes.txt": "resources: {requests: {memory: 2Gi}, limits: {memory: 1Gi}}"})
+    (repository.root / "values.yaml").symlink_to("sizes.txt")
     findings = [item for item in repository.check().findings if item.rule == "QOS907"]
-    assert [item.location.file for item in findings] == ["deploy/values.yaml"]
+    assert [item.location.file for item in findings] == ["values.yaml"]

@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+import posixpath
 import re
 from collections import Counter
 from collections.abc import Hashable, Iterator
 from dataclasses import replace
 
 from qoslint.analysis.diff.coverage import CoverageLoss, find_coverage_losses
+from qoslint.api.selection import get_route
 from qoslint.api.state import ProjectState
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.render.parsing import UnreadReason
-from qoslint.source.document import InvalidDocument
+from qoslint.source.document import InvalidDocument, Route
+
+_TOLERATED = (UnreadReason.STANDALONE, UnreadReason.UNSUPPORTED)
 
 
 def find_new_gaps(base: ProjectState, head: ProjectState) -> tuple[str, ...]:
@@ -57,9 +61,23 @@ def find_reassigned_entries(base: ProjectState, head: ProjectState) -> Iterator[
 
 
 def promote_new_failures(base: ProjectState, head: ProjectState) -> ProjectState:
-    """Return `head` with findings for the optional targets that the change breaks."""
+    """Return `head` with errors for the targets and files that the change breaks."""
+    broken = {*_iter_new_failures(base, head), *_iter_failures_by_deletion(base, head)}
+    invalid = [_require(item) if item in broken else item for item in head.discovery.invalid]
+    invalid += _iter_new_missing_values(base, head)
+    failed = set(map(_identify_target, broken))
+    statuses = tuple(
+        item._replace(reason=UnreadReason.RENDER_FAILED)
+        if item.reason in _TOLERATED and (item.name, item.route) in failed
+        else item
+        for item in head.discovery.statuses
+    )
+    discovery = head.discovery._replace(invalid=tuple(invalid), statuses=statuses)
+    return replace(head, discovery=discovery)
+
+
+def _iter_new_failures(base: ProjectState, head: ProjectState) -> Iterator[InvalidDocument]:
     known = {*map(_identify_failure, base.discovery.invalid)}
-    invalid = []
     # A file that does not parse also fails the build that reads it. One finding is enough.
     builds = (item for item in head.discovery.invalid if item.reason is UnreadReason.RENDER_FAILED)
     explained = {
@@ -69,10 +87,36 @@ def promote_new_failures(base: ProjectState, head: ProjectState) -> ProjectState
         is_broken = item.reason is UnreadReason.RENDER_FAILED or (
             item.reason is None and item.source.path not in explained
         )
-        is_new = is_broken and _identify_failure(item) not in known
-        invalid.append(replace(item, is_optional=False) if is_new else item)
-    invalid += _iter_new_missing_values(base, head)
-    return replace(head, discovery=head.discovery._replace(invalid=tuple(invalid)))
+        if is_broken and _identify_failure(item) not in known:
+            yield item
+
+
+def _iter_failures_by_deletion(base: ProjectState, head: ProjectState) -> Iterator[InvalidDocument]:
+    """Yield the failures that name a file which the target read until the change deleted it.
+
+    A missing values file is otherwise only a warning, because a pipeline may generate it.
+    """
+    working = {(item.name, item.route): item for item in base.discovery.statuses}
+    for item in base.discovery.unrendered:
+        working.pop((item.name, item.route), None)
+    for failure in head.discovery.invalid:
+        before = working.get(_identify_target(failure))
+        if before is None or failure.reason is not UnreadReason.UNSUPPORTED:
+            continue
+        named = (file for file in before.inputs if posixpath.basename(file) in failure.message)
+        if any(head.read_text(file) is None for file in named):
+            yield failure
+
+
+def _identify_target(failure: InvalidDocument) -> tuple[str, Route]:
+    rendered = failure.source.rendered
+    return rendered.target if rendered else "", get_route(failure)
+
+
+def _require(failure: InvalidDocument) -> InvalidDocument:
+    """Make a failure an error. A syntax error, which has no reason, stays one."""
+    reason = UnreadReason.RENDER_FAILED if failure.reason else None
+    return replace(failure, reason=reason, is_optional=False)
 
 
 def _iter_new_missing_values(base: ProjectState, head: ProjectState) -> Iterator[InvalidDocument]:
@@ -116,6 +160,10 @@ def _iter_gaps(state: ProjectState) -> Iterator[tuple[Hashable, str]]:
     for invalid in discovery.invalid:
         if rendered := invalid.source.rendered:
             yield (rendered.target, invalid.message), rendered.target
+    # The files of a withheld target count as read, so an edit shows only in its content.
+    for target in discovery.statuses:
+        if target.blocked_by:
+            yield (target.name, target.content), target.name
     files = {
         **discovery.not_understood,
         "in no cluster": coverage.unassigned_files,

@@ -34,12 +34,16 @@ from qoslint.render.parsing import UnreadReason
 from qoslint.source.document import AnyDocument, Document, InvalidDocument, Route
 from qoslint.source.paths import PathSet
 
-_CONTEXT_KIND = re.compile(
-    r"""kind["']?: *["']?(LimitRange|ResourceQuota|PriorityClass|RuntimeClass|Namespace"""
-    r"|Mutating\w+|ClusterPolicy|Application|ApplicationSet|HelmRelease)\b"
+_DEPLOYING_KIND = re.compile(
+    r"""kind["']?: *["']?(Application|ApplicationSet|HelmRelease)\b"""
     r"|kustomize\.toolkit\.fluxcd\.io/v"
 )
-"""Matches text, even invalid YAML, that may affect the pods of other files."""
+"""Matches text, even invalid YAML, that may deploy other targets."""
+_CONTEXT_KIND = re.compile(
+    r"""kind["']?: *["']?(LimitRange|ResourceQuota|PriorityClass|RuntimeClass|Namespace"""
+    rf"|Mutating\w+|ClusterPolicy)\b|{_DEPLOYING_KIND.pattern}"
+)
+"""Matches text that may affect the pods of other files."""
 _BROKEN = (None, UnreadReason.RENDER_FAILED, UnreadReason.UNREACHED)
 """The reasons of documents that are invalid, not merely unsupported. None is a syntax error."""
 
@@ -225,18 +229,22 @@ class Selector:
         if not routes:
             return
         clusters = {name for route in routes for name in self.router.find_names(route)}
+        has_standalone = any(map(self.router.is_standalone, routes))
         for item in self._discovery.invalid:
             if item.reason not in _BROKEN or item.is_optional or self._is_under_paths(item):
                 continue
-            if self._may_apply_in(get_route(item), clusters) and _may_hold_context(item, read):
+            route = get_route(item)
+            if self._discovery.graph.is_ignored(route):
+                continue
+            is_context = self._may_apply_in(route, clusters) and _search(_CONTEXT_KIND, item, read)
+            # A target may look standalone only because what deploys it is broken.
+            if is_context or (has_standalone and _search(_DEPLOYING_KIND, item, read)):
                 problem = item.message if item.route else f"Cannot parse {OBJECT}: {item.message}"
                 message = f"{problem}. It is not selected, but may affect the selected pods"
                 yield replace(item, message=message, reason=UnreadReason.UNSUPPORTED)
 
     def _may_apply_in(self, route: Route, clusters: set[str]) -> bool:
         graph = self._discovery.graph
-        if graph.is_ignored(route):
-            return False
         # A standalone target without a variant is common to all variants.
         if self.router.is_standalone(route) and not graph.variants.find(route):
             return True
@@ -254,10 +262,13 @@ def get_route(document: AnyDocument) -> Route:
     return document.source.route
 
 
-def _may_hold_context(item: InvalidDocument, read: Callable[[str], str | None]) -> bool:
-    if _CONTEXT_KIND.search(item.source.text):
+def _search(
+    pattern: re.Pattern[str], item: InvalidDocument, read: Callable[[str], str | None]
+) -> bool:
+    """Search an invalid file, or the inputs of a failed target but not its declaration."""
+    if not item.route and pattern.search(item.source.text):
         return True
-    return any(_CONTEXT_KIND.search(read(file) or "") for file in item.inputs)
+    return any(pattern.search(read(file) or "") for file in item.inputs)
 
 
 def _filter_files(

@@ -49,6 +49,7 @@ class UnreadReason(StrEnum):
     INVALID = "does not parse"
     RENDER_FAILED = "because rendering failed"
     STANDALONE = "because they do not render on their own"
+    WITHHELD = "because a target that includes them did not render"
     NO_RENDERER = "because Helm or Kustomize is missing"
     REMOTE = "because of a remote source"
     UNSUPPORTED = "because of an unsupported feature or missing input"

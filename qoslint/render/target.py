@@ -292,6 +292,8 @@ class RenderResult(NamedTuple):
     """Set if the target was skipped, so that only this and `inputs` are known."""
     digest: str = ""
     """The hash of everything that affects the output; "" if there is none."""
+    blocked_by: str = ""
+    """If the output is withheld, the file of the failed target that could have changed it."""
 
     @property
     def errors(self) -> tuple[RenderError, ...]:

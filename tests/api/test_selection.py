@@ -8,7 +8,15 @@ from click.testing import CliRunner
 
 from qoslint.cli.main import cli
 from tests.fetch.manifests import chart_files
-from tests.scenarios.inputs.test_deployment_graph import LIMITS, RELEASE_FROM_GIT, chart, flux, pod
+from tests.scenarios.inputs.test_deployment_graph import (
+    LIMITS,
+    RELEASE_FROM_GIT,
+    URL,
+    app,
+    chart,
+    flux,
+    pod,
+)
 
 pytestmark = pytest.mark.slow
 
@@ -152,3 +160,66 @@ def test_standalone_failure_is_an_error_if_plainly_broken_or_named(
     repository.write(overlay("web", pod("web")) | files).commit()
     assert check().return_value == status
     assert check(min(files).partition("/")[0]).return_value == 1
+
+
+THIS_REPOSITORY = {".qoslint.yaml": f'remotes: {{"{URL}": .}}'}
+BROKEN_ROOT = {
+    "root.yaml": app("root", "argo"),
+    "argo/kustomization.yaml": """
+        resources: [web.yaml, gone.yaml]
+        patches: [{target: {name: web}, patch: '[{op: remove, path: /spec/destination}]'}]
+        """,
+    "argo/web.yaml": app("web", "web"),
+}
+
+
+@pytest.mark.parametrize("files", [overlay("web", pod("web")), {"web/a.yaml": pod("web")}])
+def test_edit_of_a_withheld_target_is_a_gap(repository, check, files):
+    repository.write(THIS_REPOSITORY | BROKEN_ROOT | files).commit()
+    repository.write({"README.md": "Unrelated."})
+    assert check("--since=HEAD", "--require-complete").return_value == 0
+
+    repository.write({"web/a.yaml": pod("web", "1Gi")})
+    result = check("--since=HEAD", "--require-complete")
+    assert "Application argocd/web (part of a target that does not render)" in result.stdout
+    assert result.return_value == 1
+
+
+def test_withheld_target_points_at_the_failure(repository, check):
+    repository.write(THIS_REPOSITORY | BROKEN_ROOT | overlay("web", pod("web"))).commit()
+    assert "Run `qoslint check root.yaml` to see why" in check("web").stdout
+    assert "gone.yaml does not exist" in check("root.yaml").stdout
+
+
+def test_broken_deployer_may_affect_a_standalone_target(repository, check):
+    files = {"root.yaml": app("root", "chart"), **chart(app("web", "web") + "{{ end }}")}
+    repository.write(THIS_REPOSITORY | files | overlay("web", pod("web"))).commit()
+    result = check("web", "--require-complete")
+    assert "may affect the selected pods" in result.stdout
+    assert result.return_value == 1
+
+
+def test_missing_directory_is_not_context(repository, check):
+    files = {"web.yaml": app("web", "web"), "gone.yaml": app("gone", "gone")}
+    repository.write(THIS_REPOSITORY | files | overlay("web", pod("web"))).commit()
+    assert "error QOS901" in check().stdout
+    assert "QOS901" not in check("web").stdout
+
+
+@pytest.mark.parametrize("deleted", ["chart/prod.yaml", "chart/Chart.yaml"])
+def test_deleting_an_input_of_an_application_is_an_error(repository, check, deleted):
+    files = {
+        "web.yaml": app("web", "chart", source="helm: {valueFiles: [prod.yaml]}"),
+        "chart/prod.yaml": "a: 1",
+    }
+    repository.write(THIS_REPOSITORY | files | chart(pod("web"))).commit()
+    (repository.root / deleted).unlink()
+    assert "warning QOS901" in check().stdout
+    result = check("--since=HEAD")
+    assert "error QOS901 Application argocd/web is not rendered" in result.stdout
+    assert "Application argocd/web (rendering failed)" in result.stdout
+
+
+def test_change_without_workloads_says_so(repository, check):
+    repository.write(overlay("web", pod("web"))).commit().write({"README.md": "Unrelated."})
+    assert "the change affects no selected workload" in check("--since=HEAD").stdout

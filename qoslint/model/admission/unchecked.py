@@ -38,6 +38,11 @@ _TARGET_CAUSES: Mapping[UnreadReason | None, tuple[str, str, str]] = {
         "Run `qoslint check {file}` to see why.",
         "",
     ),
+    UnreadReason.WITHHELD: (
+        "part of a target that does not render",
+        "Run `qoslint check {file}` to see why.",
+        "",
+    ),
     UnreadReason.UNSUPPORTED: ("unsupported feature or missing input", _SHOW_CAUSE, "QOS901"),
     UnreadReason.OTHER_REVISION: ("another Git revision", "{revision_advice}", "QOS901"),
 }
@@ -102,9 +107,8 @@ def _group_targets(targets: Sequence[TargetStatus], *, can_fetch: bool) -> Unche
     cause, remedy, rule = _TARGET_CAUSES.get(first.reason, (str(first.reason), _SHOW_CAUSE, ""))
     if first.reason is UnreadReason.REMOTE and not can_fetch:
         remedy = "Run `qoslint check -v --select QOS902` to see how to supply it."
-    remedy = remedy.format(
-        file=shlex.quote(first.files[-1]), revision_advice=format_revision_advice(first.failure)
-    )
+    file = shlex.quote(first.blocked_by or first.files[-1])
+    remedy = remedy.format(file=file, revision_advice=format_revision_advice(first.failure))
     is_routine = first.reason is UnreadReason.REMOTE and can_fetch
     return UncheckedGroup("target", cause, names, remedy, rule, is_routine)
 

@@ -174,6 +174,8 @@ def _describe_root_gaps(coverage: Coverage) -> str:
 def _describe_empty_run(report: Report) -> str:
     if _is_incomplete(report):
         return f"No pods were checked: {_describe_root_gaps(report.coverage) or 'see above'}"
+    if report.new_gaps is not None:
+        return "No pods were checked: the change affects no selected workload"
     return f"No pods were checked: no workloads in {format_count(report.coverage.files, 'file')}"
 
 

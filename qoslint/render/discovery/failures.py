@@ -330,12 +330,20 @@ def _withhold_result(
     target = result.target
     if all(error.remote for error in parent_errors):
         # Nothing is broken, and fetching the parent's sources is the remedy for both.
-        return context.fail(target, parent_errors[0])._replace(inputs=result.inputs)
-    error = RenderError(f"it is part of {parent.name}", target.file, target.line)
-    withheld = context.fail(target._replace(caveat="That target did not render"), error)
-    # The failure of the parent is the finding.
-    failures = tuple(replace(item, is_optional=True) for item in withheld.failures)
-    return withheld._replace(inputs=result.inputs, failures=failures)
+        withheld = context.fail(target, parent_errors[0])
+    else:
+        error = RenderError(f"it is part of {parent.name}", target.file, target.line)
+        withheld = context.fail(target._replace(caveat="That target did not render"), error)
+        # The failure of the parent is the finding.
+        failures = tuple(replace(item, is_optional=True) for item in withheld.failures)
+        withheld = withheld._replace(failures=failures)
+    # A comparison must still notice an edit to the target.
+    return withheld._replace(
+        inputs=result.inputs,
+        output=withheld.output._replace(texts=result.output.texts),
+        digest=result.digest,
+        blocked_by=parent.file,
+    )
 
 
 def downgrade_failures(result: RenderResult, suffix: str = "") -> RenderResult:

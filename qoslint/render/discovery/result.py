@@ -6,7 +6,7 @@ import json
 import posixpath
 import re
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
@@ -143,8 +143,10 @@ class TargetStatus(NamedTuple):
     """None if the target could not be resolved."""
     summary: TargetSummary | None = None
     """Set only if the target was skipped."""
-    content: object = None
+    content: Hashable = None
     """A value that is equal at two revisions only if the output is."""
+    blocked_by: str = ""
+    """See `RenderResult.blocked_by`."""
 
     @property
     def document(self) -> Document:
@@ -416,7 +418,8 @@ def _describe_result(result: RenderResult) -> TargetStatus:
         missing_values=result.missing_values,
         definition=target,
         summary=result.summary,
-        content=result.digest or (*result.output.texts, *map(str, result.errors)),
+        content=(result.digest or result.output.texts, *map(str, result.errors)),
+        blocked_by=result.blocked_by,
     )
     if not result.failures:
         return status
@@ -452,6 +455,8 @@ def _classify_failure(result: RenderResult) -> UnreadReason:
         return UnreadReason.NO_RENDERER
     if reasons <= _REMOTE_REASONS:
         return UnreadReason.REMOTE if UnreadReason.REMOTE in reasons else UnreadReason.FETCH_FAILED
+    if result.blocked_by:
+        return UnreadReason.WITHHELD
     if all(failure.is_optional for failure in result.failures):
         return UnreadReason.STANDALONE
     return UnreadReason.RENDER_FAILED

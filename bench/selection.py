@@ -33,7 +33,8 @@ def compare(repository: Path, count: int, cache: str) -> None:
     for directory in random.Random(0).sample(directories, min(count, len(directories))):
         warm = check(repository, cache, directory)
         differences = {
-            "cold": check(repository, "--no-cache", directory) != warm,
+            # The directory still matters, because fetched sources are read from it.
+            "cold": check(repository, cache, "--no-cache", directory) != warm,
             "pods": [pod["name"] for pod in warm["pods"] if pod not in whole["pods"]],
             "extra": list_findings(warm) - list_findings(whole),
             "missing": list_findings(whole, f"{directory}/") - list_findings(warm),

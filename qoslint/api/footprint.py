@@ -144,7 +144,8 @@ class FootprintReader:
         is_wide = summary.has_any_kind(self._wide_kinds) or bool(
             summary.keywords & self._operator_keywords
         )
-        namespace, namespaces = target.namespace if target else None, summary.namespaces
+        namespace = target.namespace if target else None
+        namespaces = summary.namespaces
         is_independent = self._is_independent_chart(summary, route, target)
         if "" in namespaces:  # Some objects state none.
             defaults = {namespace} if namespace else self._default_namespaces

@@ -236,9 +236,10 @@ class Selector:
             route = get_route(item)
             if self._discovery.graph.is_ignored(route):
                 continue
-            is_context = self._may_apply_in(route, clusters) and _search(_CONTEXT_KIND, item, read)
+            may_apply = self._may_apply_in(route, clusters)
+            is_context = may_apply and _mentions_kind(item, _CONTEXT_KIND, read)
             # A target may look standalone only because what deploys it is broken.
-            if is_context or (has_standalone and _search(_DEPLOYING_KIND, item, read)):
+            if is_context or (has_standalone and _mentions_kind(item, _DEPLOYING_KIND, read)):
                 problem = item.message if item.route else f"Cannot parse {OBJECT}: {item.message}"
                 message = f"{problem}. It is not selected, but may affect the selected pods"
                 yield replace(item, message=message, reason=UnreadReason.UNSUPPORTED)
@@ -262,8 +263,8 @@ def get_route(document: AnyDocument) -> Route:
     return document.source.route
 
 
-def _search(
-    pattern: re.Pattern[str], item: InvalidDocument, read: Callable[[str], str | None]
+def _mentions_kind(
+    item: InvalidDocument, pattern: re.Pattern[str], read: Callable[[str], str | None]
 ) -> bool:
     """Search an invalid file, or the inputs of a failed target but not its declaration."""
     if not item.route and pattern.search(item.source.text):

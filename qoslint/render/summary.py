@@ -147,7 +147,6 @@ def _is_copied_namespace(value: str) -> bool:
     return bool(operands) and all(map(_NAMESPACE_FIELD.search, operands))
 
 
-@lru_cache(maxsize=8192)  # Each revision and cluster has its own copy of a rendered document.
 @lru_cache(maxsize=16_384)  # Each step of loading a selection asks about every document.
 def _find_keywords(text: str, keywords: frozenset[str]) -> frozenset[str]:
     return frozenset(word for word in keywords if word in text)

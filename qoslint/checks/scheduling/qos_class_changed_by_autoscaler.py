@@ -42,10 +42,9 @@ def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
             (cluster.cluster.resolve_namespace(obj), kind, name), ()
         ):
             workload = evaluated.workload.object
-            is_target = group in ("", workload.group) and cluster.cluster.is_applied_with(
-                obj, workload
-            )
-            if autoscaler.updates_pods and is_target:
+            if not autoscaler.updates_pods or group not in ("", workload.group):
+                continue
+            if cluster.cluster.is_applied_with(obj, workload):
                 problems.extend(_check_qos_change(autoscaler, evaluation, evaluated))
         for problem in problems:
             yield replace(problem, object_label=about)

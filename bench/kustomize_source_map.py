@@ -27,17 +27,14 @@ from qoslint.core.span import LineIndex, get_at_path
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize.build import build_overlay, collect_overlay_inputs
 from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
-from qoslint.render.kustomize.references import (
-    KUSTOMIZATION_FILE_NAMES,
-    find_root_kustomizations,
-    is_kustomization,
-)
+from qoslint.render.kustomize.references import find_root_kustomizations, is_kustomization
 from qoslint.render.kustomize.renderers import KustomizeRenderer, find_kustomize_renderer
 from qoslint.render.kustomize.sourcemap.leaves import iter_leaf_values
 from qoslint.render.kustomize.sourcemap.locations import locate_overlay_fields
 from qoslint.render.parsing import get_kind
 from qoslint.render.records import Overlay
 from qoslint.source.document import LocationQuery
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
 FIELDS = frozenset({"cpu", "memory", "ephemeral-storage"})
 

@@ -26,8 +26,8 @@ import qoslint
 from qoslint import plugin
 from qoslint.api.plugin_loader import load_builtin_plugins
 from qoslint.cli.main import cli
+from qoslint.config.rules import load_pages
 from qoslint.core.text import join_with_and
-from qoslint.engine.registry import load_pages
 from qoslint.output.commands.rules import format_rule_markdown
 
 ROOT = Path(__file__).resolve().parents[1]

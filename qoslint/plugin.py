@@ -7,7 +7,7 @@ and a few functions for text. See `docs/guides/custom-rules.md`.
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-from qoslint.analysis.declared_objects import DeclaredObject, RuleOptions
+from qoslint.analysis.declared_objects import DeclaredObject
 from qoslint.analysis.eviction.groups import EvictionGroup
 from qoslint.analysis.expectations.unmatched import UnmatchedExpectation
 from qoslint.analysis.qos_class import InjectedDemotion
@@ -24,11 +24,12 @@ from qoslint.core.findings import (
     Report,
     SetField,
     Severity,
+    SourceTextLookup,
 )
 from qoslint.core.span import format_field_path
 from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.engine.plugins.hooks import hookimpl
-from qoslint.engine.rule_pages import RulePack
+from qoslint.engine.rule_pages import RuleOptions, RulePack
 from qoslint.k8s.api.admission_outcome import AdmissionStage, RejectionReason
 from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, MEMORY, FieldPath
 from qoslint.k8s.api.qos import QOSClass
@@ -41,7 +42,6 @@ from qoslint.model.manifests.selectors import matches_any_wildcard
 from qoslint.model.manifests.suppressions import EvaluatedSuppression, NewSuppression
 from qoslint.model.nodes.configuration import NodeConfiguration
 from qoslint.output.escaping import escape_hidden
-from qoslint.output.formats.registry import SourceTextLookup
 from qoslint.output.style import Style
 from qoslint.render.discovery.result import UnreadValue
 from qoslint.source.document import InvalidDocument

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import builtins
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import islice
-from typing import Any, NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from qoslint.core.findings import FieldPart, FieldRef, ObjectId
 from qoslint.core.span import FieldPath, get_at_path
@@ -28,9 +28,6 @@ from qoslint.model.manifests.quantities import (
 from qoslint.model.manifests.resource_blocks import find_resource_blocks
 from qoslint.model.manifests.workloads import Workload
 from qoslint.source.document import Document
-
-RuleOptions: TypeAlias = Mapping[str, Any]
-"""The options passed to a check, with quantities parsed and lists as tuples."""
 
 
 class PriorityClassReference(NamedTuple):

@@ -24,7 +24,7 @@ from typing import NamedTuple
 
 from qoslint.analysis.eviction.generic_node import build_generic_kubelet
 from qoslint.analysis.eviction.groups import EvictionGroup, classify_candidate
-from qoslint.analysis.eviction.measurements import ClusterMeasurements, UsageResource
+from qoslint.analysis.eviction.measurements import ClusterMeasurements
 from qoslint.analysis.eviction.node_ranking import build_candidate_set
 from qoslint.analysis.eviction.population import (
     NodePod,
@@ -35,8 +35,10 @@ from qoslint.analysis.eviction.population import (
 )
 from qoslint.analysis.eviction.usage import CandidateSet, EvictionCandidate
 from qoslint.analysis.eviction.workload_rank import replace_workload
-from qoslint.analysis.sizing.measured_requests import DEFAULT_HEADROOM, MEBIBYTE, round_up
+from qoslint.analysis.sizing.measured_requests import MEBIBYTE, round_up
 from qoslint.analysis.sizing.side_effects import ClusterSizes, find_side_effects
+from qoslint.config.loader import DEFAULT_HEADROOM
+from qoslint.core.measurements import UsageResource
 from qoslint.core.span import FieldPath
 from qoslint.core.text import join_with_and
 from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, MEMORY, ContainerType, Resources

@@ -17,11 +17,12 @@ from qoslint.api.selection import Selection, get_route
 from qoslint.api.state import ProjectState, load_state
 from qoslint.config.file import locate_project_refs
 from qoslint.config.loader import Config
+from qoslint.config.rules import RuleSelection, load_pages
 from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.findings import Notice, NoticeKind, ObjectId, Report
 from qoslint.engine.deduplication import build_findings, group_violations
 from qoslint.engine.locations import annotate_stdin_findings
-from qoslint.engine.registry import Rule, RuleSelection, load_pages, select_rules
+from qoslint.engine.registry import Rule, select_rules
 from qoslint.engine.rule_pages import RulePack, RulePage
 from qoslint.engine.runner import (
     AffectedObject,

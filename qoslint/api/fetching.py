@@ -19,9 +19,9 @@ from qoslint.api.cache import prune_cache, read_size_limit
 from qoslint.core.errors import UsageError
 from qoslint.core.findings import Notice
 from qoslint.core.scratch import remove_abandoned_directories
+from qoslint.core.span import FileLine
 from qoslint.core.text import format_count, join_truncated
 from qoslint.render.discovery.result import Discovery
-from qoslint.render.errors import FileLine
 from qoslint.render.packages import RendererPackage
 from qoslint.render.parsing import UnreadReason
 from qoslint.render.remote.lock import LOCK_FILE, format_lock, read_lock

@@ -6,7 +6,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
 
-from qoslint.analysis.eviction.measurements import UsageResource
 from qoslint.analysis.sizing.measured_requests import SIZED_RESOURCES
 from qoslint.analysis.sizing.side_effects import ClusterSizes
 from qoslint.api.commands import CheckResult, build_report, run_rules
@@ -14,10 +13,11 @@ from qoslint.api.helm_values import build_field_sources
 from qoslint.api.selection import Selection
 from qoslint.api.state import ProjectState, load_state
 from qoslint.config.loader import Config
+from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError
 from qoslint.core.findings import Finding
+from qoslint.core.measurements import UsageResource
 from qoslint.engine.fixes import apply_fixes
-from qoslint.engine.registry import load_pages
 from qoslint.engine.resizing.planning import Proposal, ResizePlanner
 from qoslint.engine.resizing.summary import ResizeSummary, summarize_resizes
 from qoslint.engine.resizing.verification import VerifiedResizes, verify_resizes

@@ -12,9 +12,9 @@ from qoslint.api.plugin_loader import load_plugins
 from qoslint.api.project import SIGNALS, load
 from qoslint.cli.output import Output, choose_style
 from qoslint.config.overrides import PRESETS, Options
+from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError
 from qoslint.core.parallel import limit_jobs
-from qoslint.engine.registry import load_pages
 from qoslint.model.nodes.presets import Presets
 
 COMPLETION_ENV_VAR = "_QOSLINT_COMPLETE"

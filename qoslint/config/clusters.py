@@ -22,7 +22,7 @@ from qoslint.config.nodes import NodeListReader, build_node_reader
 from qoslint.config.paths import ConfigPathError, glob_directories
 from qoslint.config.snapshot import Snapshot, SnapshotReader
 from qoslint.core.errors import format_suggestion
-from qoslint.core.span import FieldPath
+from qoslint.core.span import FieldPath, FileLine
 from qoslint.engine.plugins.registry import PluginRegistry
 from qoslint.k8s.api.features import (
     DEFAULT_VERSION,
@@ -36,7 +36,6 @@ from qoslint.model.injection.injectors import Injector, load_injectors, parse_in
 from qoslint.model.injection.mutations import MutatorOverride
 from qoslint.model.nodes.presets import Presets
 from qoslint.model.nodes.profile import ProfileError
-from qoslint.render.errors import FileLine
 from qoslint.render.remote.context import is_git_url, parse_context_url
 
 _InjectorReader = Callable[[FieldPath], tuple[Injector, ...]]

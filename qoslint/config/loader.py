@@ -9,20 +9,23 @@ from pathlib import Path as FilePath
 from types import MappingProxyType
 from typing import NamedTuple
 
-from qoslint.analysis.sizing.measured_requests import DEFAULT_HEADROOM
 from qoslint.config.charts import assign_charts, parse_charts
 from qoslint.config.clusters import ClusterEntry, parse_clusters
 from qoslint.config.file import ConfigFile, locate_config_refs
 from qoslint.config.lookup import ProjectInputs
-from qoslint.config.rules import parse_rules
+from qoslint.config.rules import RuleSelection, parse_rules
 from qoslint.config.snapshot import Snapshot, SnapshotReader
 from qoslint.core.errors import format_suggestion
 from qoslint.core.fields import as_list, as_mapping
-from qoslint.core.findings import FieldRef, Location, Notice, NoticeKind
+from qoslint.core.findings import (
+    FieldRef,
+    Location,
+    Notice,
+    NoticeKind,
+)
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.engine.plugins.registry import PluginRegistry
-from qoslint.engine.registry import RuleSelection
 from qoslint.k8s.api.features import VERIFIED_VERSIONS, KubernetesVersion, find_nearest_version
 from qoslint.model.admission.wording import format_size_range
 from qoslint.model.clusters.expectations import (
@@ -48,6 +51,8 @@ from qoslint.source.document import Document
 from qoslint.source.exclusion import rebase_pattern
 from qoslint.source.locations import locate_refs
 from qoslint.source.paths import is_under_any
+
+DEFAULT_HEADROOM = 15
 
 
 class Config(NamedTuple):

@@ -22,11 +22,11 @@ from qoslint.config.paths import (
     is_regular_file,
     resolve_file,
 )
+from qoslint.config.rules import RuleSelection, load_pages, resolve_rule
 from qoslint.config.snapshot import Snapshot, read_snapshot
 from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.findings import Notice
 from qoslint.engine.plugins.registry import PluginRegistry
-from qoslint.engine.registry import RuleSelection, load_pages, resolve_rule
 from qoslint.k8s.api.features import KubernetesVersion
 from qoslint.model.nodes.presets import Presets
 from qoslint.render.options import ChartEnvironment, RendererMode

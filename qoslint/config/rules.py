@@ -3,15 +3,21 @@
 from __future__ import annotations
 
 import datetime
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from types import MappingProxyType
+from typing import NamedTuple
 
 from qoslint.config.file import ConfigFile
-from qoslint.core.errors import UsageError
-from qoslint.core.findings import Severity
+from qoslint.core.errors import PluginError, UsageError, format_suggestion
+from qoslint.core.findings import Baseline, Severity
 from qoslint.core.schema import Json, freeze_json
 from qoslint.core.span import FieldPath
-from qoslint.engine.registry import RuleException, RuleSelection, load_pages, resolve_rule
-from qoslint.engine.rule_pages import RulePack, RulePage, validate_options
+from qoslint.engine.rule_pages import (
+    RulePack,
+    RulePage,
+    validate_options,
+)
+from qoslint.model.manifests.suppressions import Suppression
 
 
 def parse_rules(file: ConfigFile, packs: Iterable[RulePack]) -> RuleSelection:
@@ -85,3 +91,67 @@ def _parse_expiry(file: ConfigFile, index: int, entry: Mapping[str, str]) -> dat
         path: FieldPath = ("rules", "exceptions", index, "expires")
         message = f"must be a date such as 2027-06-30, not {entry['expires']!r}"
         raise file.field_error(path, message) from error
+
+
+class RuleException(NamedTuple):
+    """A `rules.exceptions` entry, which suppresses findings through the day `expires`."""
+
+    rule: str
+    object: str
+    """A `namespace/Kind/name` pattern; `*` matches any characters except a slash."""
+    reason: str
+    container: str | None = None
+    expires: datetime.date | None = None
+
+    @property
+    def suppression(self) -> Suppression:
+        """The rule, reason and expiry, as a comment or annotation has them."""
+        return Suppression(self.rule, self.reason, self.expires.isoformat() if self.expires else "")
+
+
+class RuleSelection(NamedTuple):
+    """A rule preset and its overrides. Codes may be prefixes, such as `QOS1`."""
+
+    preset: str = "default"
+    select: tuple[str, ...] = ()
+    """Rules to run instead of the preset's."""
+    extend: tuple[str, ...] = ()
+    """Additional rules to run, such as opt-in ones."""
+    ignore: tuple[str, ...] = ()
+    severity: Mapping[str, Severity] = MappingProxyType({})
+    options: Mapping[str, Mapping[str, object]] = MappingProxyType({})
+    exceptions: tuple[RuleException, ...] = ()
+    strict: tuple[str, ...] = ()
+    """Rules whose findings cannot be suppressed."""
+    baseline: Baseline | None = None
+    baseline_file: str = ""
+    """The baseline's file name, for messages."""
+
+
+def load_pages(packs: Iterable[RulePack]) -> Iterator[RulePage]:
+    """Yield all pages sorted by code; raise PluginError for a duplicate code."""
+    by_code: dict[str, tuple[RulePage, RulePack]] = {}
+    for pack in packs:
+        for page in pack.read_pages():
+            if page.code in by_code:
+                other, other_pack = by_code[page.code]
+                raise PluginError(
+                    f"the rule packs {other_pack.name!r} and {pack.name!r} both define rule "
+                    f"{page.code}: {other.file} and {page.file}"
+                )
+            by_code[page.code] = page, pack
+    yield from (page for _, (page, _) in sorted(by_code.items()))
+
+
+def resolve_rule(word: str, pages: Sequence[RulePage]) -> str:
+    """Return the code or code prefix for a rule name, code or prefix, in any case.
+
+    Raises:
+        UsageError: No rule matches.
+    """
+    codes = {page.name: page.code for page in pages}
+    prefix = codes.get(word.lower(), word.upper())
+    if not any(page.code.startswith(prefix) for page in pages):
+        hint = format_suggestion(word.lower(), codes) or format_suggestion(prefix, codes.values())
+        raise UsageError(f"unknown rule {word!r}{hint}")
+    return prefix

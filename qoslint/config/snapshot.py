@@ -8,12 +8,12 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
-from qoslint.analysis.eviction.measurements import MeasuredUsage, UsageResource
 from qoslint.config.file import ConfigFile, check_value_limit, parse_config_text, read_input_text
-from qoslint.config.usage.native import parse_field
+from qoslint.config.usage.amounts import parse_field
 from qoslint.core.errors import ConfigError, format_suggestion
 from qoslint.core.fields import as_mapping
 from qoslint.core.findings import Notice
+from qoslint.core.measurements import MeasuredUsage, UsageResource
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
 from qoslint.core.text import join_truncated, join_with_and

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import IntEnum, StrEnum
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.span import FieldPath, Span, format_field_path
+
+SourceTextLookup: TypeAlias = Callable[[str], str | None]
+"""A function from a reported file to its text, or None if it is unavailable."""
 
 
 class Severity(IntEnum):

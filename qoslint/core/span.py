@@ -115,3 +115,10 @@ def get_line_span(text: str, number: int) -> Span:
     start = len(line) - len(line.lstrip()) + 1
     end = max(len(line.rstrip()) + 1, start + 1)
     return Span(Position(number, start), Position(number, end))
+
+
+class FileLine(NamedTuple):
+    """A line of a file."""
+
+    file: str
+    line: int

@@ -2,57 +2,18 @@
 
 from __future__ import annotations
 
-import datetime
 import importlib
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import cached_property, partial
-from types import MappingProxyType
 from typing import NamedTuple
 
-from qoslint.analysis.declared_objects import RuleOptions
-from qoslint.core.errors import PluginError, UsageError, format_suggestion
-from qoslint.core.findings import Baseline, Problem, RuleInfo, Severity
-from qoslint.engine.rule_pages import RulePack, RulePage, RuleTrait, resolve_options
+from qoslint.config.rules import RuleSelection, load_pages
+from qoslint.core.errors import PluginError, UsageError
+from qoslint.core.findings import Problem, RuleInfo, Severity
+from qoslint.engine.rule_pages import RuleOptions, RulePack, RulePage, RuleTrait, resolve_options
 from qoslint.engine.signatures import CHECK_SUBJECTS
-from qoslint.model.manifests.suppressions import Suppression
-
-
-class RuleException(NamedTuple):
-    """A `rules.exceptions` entry, which suppresses findings through the day `expires`."""
-
-    rule: str
-    object: str
-    """A `namespace/Kind/name` pattern; `*` matches any characters except a slash."""
-    reason: str
-    container: str | None = None
-    expires: datetime.date | None = None
-
-    @property
-    def suppression(self) -> Suppression:
-        """The rule, reason and expiry, as a comment or annotation has them."""
-        return Suppression(self.rule, self.reason, self.expires.isoformat() if self.expires else "")
-
-
-class RuleSelection(NamedTuple):
-    """A rule preset and its overrides. Codes may be prefixes, such as `QOS1`."""
-
-    preset: str = "default"
-    select: tuple[str, ...] = ()
-    """Rules to run instead of the preset's."""
-    extend: tuple[str, ...] = ()
-    """Additional rules to run, such as opt-in ones."""
-    ignore: tuple[str, ...] = ()
-    severity: Mapping[str, Severity] = MappingProxyType({})
-    options: Mapping[str, Mapping[str, object]] = MappingProxyType({})
-    exceptions: tuple[RuleException, ...] = ()
-    strict: tuple[str, ...] = ()
-    """Rules whose findings cannot be suppressed."""
-    baseline: Baseline | None = None
-    baseline_file: str = ""
-    """The baseline's file name, for messages."""
-
 
 _SENTENCE_END = re.compile(r"[.!?] (?=[A-Z])")
 
@@ -126,35 +87,6 @@ def import_check(page: RulePage) -> Check:
             f"and defines {' and '.join(check_names) or 'none'}"
         )
     return Check(check_names[0], getattr(module, check_names[0]))
-
-
-def load_pages(packs: Iterable[RulePack]) -> Iterator[RulePage]:
-    """Yield all pages sorted by code; raise PluginError for a duplicate code."""
-    by_code: dict[str, tuple[RulePage, RulePack]] = {}
-    for pack in packs:
-        for page in pack.read_pages():
-            if page.code in by_code:
-                other, other_pack = by_code[page.code]
-                raise PluginError(
-                    f"the rule packs {other_pack.name!r} and {pack.name!r} both define rule "
-                    f"{page.code}: {other.file} and {page.file}"
-                )
-            by_code[page.code] = page, pack
-    yield from (page for _, (page, _) in sorted(by_code.items()))
-
-
-def resolve_rule(word: str, pages: Sequence[RulePage]) -> str:
-    """Return the code or code prefix for a rule name, code or prefix, in any case.
-
-    Raises:
-        UsageError: No rule matches.
-    """
-    codes = {page.name: page.code for page in pages}
-    prefix = codes.get(word.lower(), word.upper())
-    if not any(page.code.startswith(prefix) for page in pages):
-        hint = format_suggestion(word.lower(), codes) or format_suggestion(prefix, codes.values())
-        raise UsageError(f"unknown rule {word!r}{hint}")
-    return prefix
 
 
 def select_rules(selection: RuleSelection, packs: Iterable[RulePack]) -> tuple[Rule, ...]:

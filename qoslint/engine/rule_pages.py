@@ -13,15 +13,17 @@ from functools import cache, lru_cache
 from importlib.resources.abc import Traversable
 from pathlib import Path
 from types import MappingProxyType
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeAlias
 
-from qoslint.analysis.declared_objects import RuleOptions
 from qoslint.core.errors import PluginError, format_suggestion
 from qoslint.core.findings import Severity
 from qoslint.k8s.api.quantity import QuantityError, quantity_from_json
 from qoslint.model.clusters.expectations import parse_pod_selector
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
+
+RuleOptions: TypeAlias = Mapping[str, Any]
+"""The options passed to a check, with quantities parsed and lists as tuples."""
 
 
 class RuleOption(NamedTuple):

@@ -11,10 +11,10 @@ from qoslint.core.errors import UsageError
 from qoslint.git.blobs import BlobReader
 from qoslint.git.process import Git, run_git
 from qoslint.git.revisions import INDEX, Commit, WorktreeFiles, iter_staged_changes, resolve_head
-from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
 from qoslint.source.paths import iter_parents
 from qoslint.source.templates import TEMPLATE_SUFFIXES
 from qoslint.source.worktree import (
+    KUSTOMIZATION_FILE_NAMES,
     MAX_DIRECTORY_DEPTH,
     MAX_FILE_BYTES,
 )

@@ -2,16 +2,7 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple
-
 from qoslint.source.document import RemoteDependency
-
-
-class FileLine(NamedTuple):
-    """A line of a file."""
-
-    file: str
-    line: int
 
 
 class RendererUnavailableError(Exception):

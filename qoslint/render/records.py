@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from functools import lru_cache
 from pathlib import Path
 from types import MappingProxyType
 from typing import NamedTuple
@@ -11,6 +10,7 @@ from typing import NamedTuple
 from qoslint.core.findings import Location, Notice
 from qoslint.core.span import FieldPath
 from qoslint.render.errors import RenderError
+from qoslint.render.remote.references import normalize_repo_url
 from qoslint.source.document import Document, RemoteDependency
 from qoslint.source.remote import RemoteSource
 
@@ -141,24 +141,6 @@ class BuiltOverlay(NamedTuple):
 
     text: str
     origins: tuple[DocumentOrigin, ...]
-
-
-@lru_cache(maxsize=1024)
-def normalize_repo_url(url: str) -> str:
-    """Normalize a URL to lowercase `host/owner/name`, without user, port or `.git`.
-
-    Unlike Argo CD's util/git NormalizeGitURL, this also unifies SSH and HTTPS URLs.
-    """
-    url = url.strip().lower()
-    scheme, separator, rest = url.partition("://")
-    url = rest if separator else scheme
-    host, slash, path = url.partition("/")
-    host = host.rpartition("@")[2]
-    if ":" in host:
-        name, _, port = host.partition(":")
-        # In `git@host:owner/name`, the colon does not introduce a port.
-        host = name if port.isdecimal() else f"{name}/{port}"
-    return f"{host}{slash}{path}".rstrip("/").removesuffix(".git").rstrip("/")
 
 
 def build_chart_remote(

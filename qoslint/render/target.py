@@ -10,8 +10,8 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from qoslint.core.findings import Notice, NoticeKind
-from qoslint.core.span import FieldPath
-from qoslint.render.errors import FileLine, RenderError
+from qoslint.core.span import FieldPath, FileLine
+from qoslint.render.errors import RenderError
 from qoslint.render.parsing import ParsedFile, UnreadReason
 from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.render.summary import TargetSummary

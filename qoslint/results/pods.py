@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import Annotated, Literal, TypedDict
 
-from qoslint.analysis.eviction.measurements import ClusterMeasurements, UsageResource
+from qoslint.analysis.eviction.measurements import ClusterMeasurements
+from qoslint.core.measurements import UsageResource
 from qoslint.k8s.api.pod import CPU, MEMORY, ContainerType, is_node_critical_pod
 from qoslint.k8s.api.pod_resources import pod_limits, pod_requests
 from qoslint.k8s.api.qos import QOSClass

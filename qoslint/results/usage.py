@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import TypedDict
 
-from qoslint.analysis.eviction.measurements import ClusterMeasurements, MeasuredRange, UsageResource
+from qoslint.analysis.eviction.measurements import ClusterMeasurements
 from qoslint.analysis.sizing.measured_requests import MEBIBYTE, round_up
+from qoslint.core.measurements import MeasuredRange, UsageResource
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.admission.pod_names import build_pod_owner
 

@@ -8,11 +8,11 @@ from collections.abc import Generator, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 
-from qoslint.analysis.eviction.measurements import UsageResource
 from qoslint.config.annotated_yaml import format_flow_value
 from qoslint.config.snapshot import Snapshot, describe_incomplete
 from qoslint.config.usage.amounts import parse_amount
 from qoslint.core.errors import SnapshotError, UsageError
+from qoslint.core.measurements import UsageResource
 from qoslint.core.progress import stage
 from qoslint.core.schema import Json
 from qoslint.core.text import format_count, join_truncated

@@ -14,10 +14,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import TypeAlias
 
-from qoslint.analysis.eviction.measurements import UsageResource
 from qoslint.analysis.sizing.measured_requests import MEBIBYTE, round_up
 from qoslint.config.usage.amounts import parse_amount
 from qoslint.core.fields import get_field, get_str
+from qoslint.core.measurements import UsageResource
 from qoslint.core.schema import Json
 from qoslint.model.admission.pod_names import POD_KIND, PodOwner, PodOwnerIndex
 from qoslint.model.manifests.owners import iter_controllers

@@ -21,6 +21,9 @@ from typing import NamedTuple
 from qoslint.core.errors import UsageError, raise_if_exhausted
 from qoslint.source.remote import MOUNT_ROOT, split_mount
 
+KUSTOMIZATION_FILE_NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
+"""In Kustomize's search order (api/konfig/general.go)."""
+
 GIT_DIRECTORY = ".git"
 _DIRECTORY_FLAGS = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC
 

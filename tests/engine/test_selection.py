@@ -1,7 +1,8 @@
 """Rule selection by preset, code and code prefix."""
 
 from qoslint.api.plugin_loader import load_builtin_plugins
-from qoslint.engine.registry import RuleSelection, load_pages, select_rules
+from qoslint.config.rules import RuleSelection, load_pages
+from qoslint.engine.registry import select_rules
 
 PACKS = load_builtin_plugins().rule_packs
 PRESETS = {page.code: page.preset for page in load_pages(PACKS)}

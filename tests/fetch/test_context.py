@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from qoslint.render.errors import FileLine
+from qoslint.core.span import FileLine
 from qoslint.render.remote.context import parse_context_url
 
 POD = """\

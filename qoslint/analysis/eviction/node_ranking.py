@@ -17,11 +17,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from types import MappingProxyType
 from typing import NamedTuple
 
-from qoslint.analysis.eviction.measurements import (
-    NO_MEASUREMENTS,
-    ClusterMeasurements,
-    UsageResource,
-)
+from qoslint.analysis.eviction.measurements import NO_MEASUREMENTS, ClusterMeasurements
 from qoslint.analysis.eviction.observed_pods import observe_population
 from qoslint.analysis.eviction.population import Population
 from qoslint.analysis.eviction.ranking import (
@@ -45,6 +41,7 @@ from qoslint.analysis.eviction.usage import (
     get_usages_at_requests,
 )
 from qoslint.core.errors import UsageError
+from qoslint.core.measurements import UsageResource
 from qoslint.core.text import join_with_and
 from qoslint.k8s.eviction.pod_stats import has_partial_disk_usage
 from qoslint.k8s.kubelet.thresholds import Signal, StarvedResource, signal_to_resource

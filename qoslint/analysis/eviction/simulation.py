@@ -19,7 +19,7 @@ from fractions import Fraction
 from functools import partial
 from typing import NamedTuple
 
-from qoslint.analysis.eviction.measurements import ClusterMeasurements, NodeSample, UsageResource
+from qoslint.analysis.eviction.measurements import ClusterMeasurements, NodeSample
 from qoslint.analysis.eviction.node_ranking import (
     build_candidate_set,
     build_named_scenario,
@@ -30,6 +30,7 @@ from qoslint.analysis.eviction.population import NodePod, Population
 from qoslint.analysis.eviction.timing import Alternative, explore_timings
 from qoslint.analysis.eviction.usage import CandidateSet, compute_max_memory
 from qoslint.core.errors import UsageError, format_suggestion
+from qoslint.core.measurements import UsageResource
 from qoslint.core.progress import stage
 from qoslint.core.text import join_truncated
 from qoslint.k8s.api.pod import MEMORY, ContainerType

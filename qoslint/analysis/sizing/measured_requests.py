@@ -15,12 +15,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from qoslint.analysis.eviction.measurements import (
-    ClusterMeasurements,
-    MeasuredRange,
-    UsageResource,
-)
+from qoslint.analysis.eviction.measurements import ClusterMeasurements
 from qoslint.core.findings import OBJECT, FieldRef, Problem, SuggestedSize
+from qoslint.core.measurements import MeasuredRange, UsageResource
 from qoslint.core.span import FieldPath
 from qoslint.core.text import join_with_and
 from qoslint.k8s.api.pod import MEMORY, Pod, ResourceList, Resources
@@ -33,7 +30,6 @@ from qoslint.model.admission.wording import format_resource_name
 
 SIZED_RESOURCES = (UsageResource.MEMORY, UsageResource.CPU)
 MEBIBYTE = 2**20
-DEFAULT_HEADROOM = 15
 _MIN_LIMIT_HEADROOM = 12
 """Keeps the usage below 90% of the new limit, where QOS508 would report it again."""
 _STEPS = {UsageResource.MEMORY: MEBIBYTE, UsageResource.CPU: 5}

@@ -9,10 +9,10 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import TypeAlias
 
-from qoslint.analysis.eviction.measurements import UsageResource
 from qoslint.analysis.quotas import QuotaLoad, QuotaShortfall, compute_quota_loads, count_pods
 from qoslint.analysis.scheduling import UnschedulableWorkload, find_unschedulable
 from qoslint.analysis.sizing.measured_requests import get_amount, index_resources
+from qoslint.core.measurements import UsageResource
 from qoslint.k8s.admission.resource_quotas import compute_quota_usage
 from qoslint.k8s.api.pod import Resources
 from qoslint.k8s.api.pod_resources import pod_requests

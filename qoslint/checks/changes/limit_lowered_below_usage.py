@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.analysis.diff.records import WorkloadChange
-from qoslint.analysis.eviction.measurements import UsageResource
 from qoslint.analysis.sizing.measured_requests import MeasuredRequest, get_amount, index_resources
 from qoslint.core.findings import Problem
+from qoslint.core.measurements import UsageResource
 
 
 def check_change(change: WorkloadChange) -> Iterator[Problem]:

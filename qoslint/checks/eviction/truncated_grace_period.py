@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.analysis.declared_objects import RuleOptions
 from qoslint.analysis.priorities import infer_importance
 from qoslint.core.findings import OBJECT, Problem, Severity
 from qoslint.core.text import join_truncated
+from qoslint.engine.rule_pages import RuleOptions
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.model.nodes.kubelet import Kubelet

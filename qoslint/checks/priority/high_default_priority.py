@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.analysis.declared_objects import RuleOptions
 from qoslint.core.findings import Problem
 from qoslint.core.text import join_truncated
+from qoslint.engine.rule_pages import RuleOptions
 from qoslint.k8s.api.priority import (
     PREEMPT_LOWER_PRIORITY,
     PRIORITY_CLASS_KIND,

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.analysis.declared_objects import DeclaredObject, RuleOptions
+from qoslint.analysis.declared_objects import DeclaredObject
 from qoslint.core.findings import OBJECT, FieldPart, Problem, Severity
+from qoslint.engine.rule_pages import RuleOptions
 from qoslint.k8s.api.admission_outcome import RejectionReason
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.priority import (

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.analysis.declared_objects import RuleOptions
 from qoslint.analysis.limits import Overcommit, compute_overcommits
 from qoslint.core.findings import Problem
 from qoslint.core.text import format_count
+from qoslint.engine.rule_pages import RuleOptions
 from qoslint.k8s.api.pod import MEMORY
 from qoslint.k8s.api.quantity import Quantity
 from qoslint.model.admission.cluster_evaluation import EvaluatedCluster

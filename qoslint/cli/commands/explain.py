@@ -25,8 +25,8 @@ from qoslint.cli.options import (
 from qoslint.cli.output import Output
 from qoslint.config.lookup import read_stdin
 from qoslint.config.overrides import Options
+from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError, format_suggestion
-from qoslint.engine.registry import load_pages
 from qoslint.model.admission.cluster_evaluation import UnknownWorkloadError
 from qoslint.output.commands.rules import build_rule_page_document, render_rule_page
 from qoslint.output.explain.eviction_message import render_eviction_explanation

@@ -8,7 +8,7 @@ from qoslint.api.plugin_loader import load_plugins
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import output_options
 from qoslint.cli.output import Output
-from qoslint.engine.registry import load_pages
+from qoslint.config.rules import load_pages
 from qoslint.output.commands.rules import build_rules_document, render_rule_table
 
 

@@ -14,11 +14,11 @@ from qoslint.api.rule_examples import verify_examples
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import output_options
 from qoslint.cli.output import Output
+from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError
 from qoslint.core.text import format_count
 from qoslint.engine.plugins.registry import PluginRegistry
 from qoslint.engine.plugins.validation import validate_pack
-from qoslint.engine.registry import load_pages
 from qoslint.engine.rule_pages import RulePack
 from qoslint.output.console import render
 from qoslint.output.style import Style

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import re
 
-from qoslint.analysis.eviction.measurements import UsageResource
+from qoslint.config.file import ConfigFile
+from qoslint.core.measurements import UsageResource
 from qoslint.core.schema import Json
+from qoslint.core.span import FieldPath
 from qoslint.k8s.api.quantity import Quantity, QuantityError, parse_quantity, quantity_from_json
 from qoslint.k8s.gocompat.integers import MAX_INT64
 
@@ -54,3 +56,11 @@ def _round_up_to_units(quantity: Quantity, value: Json, resource: UsageResource)
 def _format_value(value: Json) -> str:
     text = repr(value) if isinstance(value, str | int | float) else f"a {type(value).__name__}"
     return text if len(text) <= _MAX_VALUE_LENGTH else f"{text[:_MAX_VALUE_LENGTH]}…"
+
+
+def parse_field(file: ConfigFile, path: FieldPath, resource: UsageResource) -> int:
+    """Parse the quantity in a field into the resource's unit, or raise ConfigError."""
+    try:
+        return parse_amount(file.get_value(path), resource)
+    except AmountError as error:
+        raise file.field_error(path, str(error)) from error

@@ -10,13 +10,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.analysis.eviction.measurements import (
-    MeasuredUsage,
-    MeasurementNotice,
-    UsageResource,
-)
+from qoslint.analysis.eviction.measurements import MeasurementNotice
 from qoslint.config.file import ConfigFile
 from qoslint.config.usage.amounts import AmountError, parse_amount
+from qoslint.core.measurements import MeasuredUsage, UsageResource
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
 

@@ -10,10 +10,10 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-from qoslint.analysis.eviction.measurements import MeasuredUsage, UsageResource
 from qoslint.config.usage.amounts import AmountError, parse_amount
 from qoslint.core.errors import ConfigError
 from qoslint.core.findings import FieldRef, ObjectId
+from qoslint.core.measurements import MeasuredUsage, UsageResource
 from qoslint.model.admission.pod_names import POD_KIND
 
 _NAMESPACE, _POD, _NAME, _CPU, _MEMORY = "NAMESPACE", "POD", "NAME", "CPU(cores)", "MEMORY(bytes)"

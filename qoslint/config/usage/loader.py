@@ -9,7 +9,6 @@ from typing import NamedTuple
 from qoslint.analysis.eviction.measurements import (
     NO_MEASUREMENTS,
     ClusterMeasurements,
-    MeasuredUsage,
     MeasurementNotice,
     NodeSample,
     find_owners,
@@ -21,6 +20,7 @@ from qoslint.config.snapshot import Snapshot
 from qoslint.config.usage import krr, kubectl_top, native, prometheus, stats_summary
 from qoslint.core.errors import ConfigError, format_suggestion_sentence
 from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.measurements import MeasuredUsage
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
 from qoslint.core.text import format_count, join_truncated

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.analysis.eviction.measurements import MeasuredUsage, UsageResource
 from qoslint.config.file import ConfigFile, check_size_limit, check_value_limit
-from qoslint.config.usage.amounts import AmountError, parse_amount
+from qoslint.config.usage.amounts import parse_field
+from qoslint.core.measurements import MeasuredUsage, UsageResource
 from qoslint.core.span import FieldPath
 
 
@@ -52,11 +52,3 @@ def _parse_resources(
             ref,
             has_history=hi is not None and lo < hi,
         )
-
-
-def parse_field(file: ConfigFile, path: FieldPath, resource: UsageResource) -> int:
-    """Parse the quantity in a field into the resource's unit, or raise ConfigError."""
-    try:
-        return parse_amount(file.get_value(path), resource)
-    except AmountError as error:
-        raise file.field_error(path, str(error)) from error

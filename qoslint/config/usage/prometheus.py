@@ -4,15 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from qoslint.analysis.eviction.measurements import (
-    SANDBOX_CONTAINER,
-    MeasuredUsage,
-    MeasurementNotice,
-    UsageResource,
-)
+from qoslint.analysis.eviction.measurements import SANDBOX_CONTAINER, MeasurementNotice
 from qoslint.config.file import ConfigFile
 from qoslint.config.usage.amounts import AmountError, parse_sample
 from qoslint.core.errors import format_suggestion
+from qoslint.core.measurements import MeasuredUsage, UsageResource
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
 from qoslint.model.admission.pod_names import POD_KIND

@@ -7,9 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.analysis.eviction.measurements import MeasuredUsage, NodeSample, UsageResource
+from qoslint.analysis.eviction.measurements import NodeSample
 from qoslint.config.file import ConfigFile, check_value_limit
 from qoslint.core.fields import as_str
+from qoslint.core.measurements import MeasuredUsage, UsageResource
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.k8s.gocompat.integers import MAX_INT64
 from qoslint.model.admission.pod_names import POD_KIND

@@ -11,12 +11,12 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import TypeAlias
 
-from qoslint.analysis.eviction.measurements import UsageResource
 from qoslint.analysis.quotas import iter_vpa_targets
 from qoslint.analysis.sizing.measured_requests import MeasuredRequest, get_amount, iter_resources
 from qoslint.analysis.sizing.side_effects import ClusterSizes, ContainerKey
 from qoslint.core.fields import as_mapping, as_str
 from qoslint.core.findings import FieldRef
+from qoslint.core.measurements import UsageResource
 from qoslint.core.span import get_at_path
 from qoslint.engine.runner import Violation
 from qoslint.model.admission.effective_pod import EvaluatedWorkload

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from qoslint.analysis.eviction.measurements import UsageResource
 from qoslint.analysis.sizing.measured_requests import SIZED_RESOURCES
 from qoslint.analysis.sizing.side_effects import ClusterSizes
+from qoslint.core.measurements import UsageResource
 from qoslint.engine.resizing.planning import Proposal
 from qoslint.k8s.api.pod import Resources
 

@@ -11,9 +11,10 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from qoslint.config.rules import RuleException, RuleSelection
 from qoslint.core.findings import Baseline, FindingKey
 from qoslint.core.span import FieldPath
-from qoslint.engine.registry import Rule, RuleException, RuleSelection
+from qoslint.engine.registry import Rule
 
 
 @dataclass(frozen=True, slots=True)

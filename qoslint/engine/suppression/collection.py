@@ -7,10 +7,10 @@ import re
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
+from qoslint.config.rules import RuleException
 from qoslint.core.fields import as_string_map
 from qoslint.core.findings import FieldPart, FieldRef, Location, ObjectId
 from qoslint.core.span import FILE_START, FieldPath, get_at_path
-from qoslint.engine.registry import RuleException
 from qoslint.engine.suppression.coverage import ScanCoverage
 from qoslint.engine.suppression.matching import (
     LineScope,

@@ -6,11 +6,12 @@ import datetime
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
+from qoslint.config.rules import load_pages
 from qoslint.core.errors import format_suggestion
 from qoslint.core.findings import FieldRef, Location, SuppressedFinding
 from qoslint.engine.deduplication import ViolationGroups, build_findings, group_violations
 from qoslint.engine.locations import find_comment_anchors
-from qoslint.engine.registry import Rule, import_check, load_pages
+from qoslint.engine.registry import Rule, import_check
 from qoslint.engine.rule_pages import RulePack, RulePage
 from qoslint.engine.runner import (
     AffectedObject,

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.analysis.eviction.measurements import UsageResource
 from qoslint.analysis.sizing.measured_requests import MEBIBYTE, SIZED_RESOURCES, get_amount
+from qoslint.core.measurements import UsageResource
 from qoslint.engine.resizing.summary import ResizedContainer, ResizeSummary
 
 

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from qoslint.core.findings import Finding, Report, Severity
+from qoslint.core.findings import Finding, Report, Severity, SourceTextLookup
 from qoslint.output.escaping import escape_ci_commands, escape_hidden, sanitize_text
 from qoslint.output.formats.findings import (
     format_message_with_related,
     prepare_findings_by_severity,
 )
-from qoslint.output.formats.registry import SourceTextLookup
 from qoslint.output.formats.summary import (
     format_unchecked_lines,
     omit_summarized_findings,

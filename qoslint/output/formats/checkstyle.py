@@ -5,13 +5,12 @@ from __future__ import annotations
 from itertools import groupby
 from xml.etree import ElementTree as ET
 
-from qoslint.core.findings import Finding, Report, Severity
+from qoslint.core.findings import Finding, Report, Severity, SourceTextLookup
 from qoslint.output.escaping import escape_hidden, sanitize_text, serialize_xml
 from qoslint.output.formats.findings import (
     format_message_with_related,
     prepare_findings,
 )
-from qoslint.output.formats.registry import SourceTextLookup
 from qoslint.output.style import Style
 
 # The only version that old consumers accept.

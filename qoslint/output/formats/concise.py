@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from qoslint.core.findings import Finding, Report
+from qoslint.core.findings import Finding, Report, SourceTextLookup
 from qoslint.output.escaping import escape_ci_commands, sanitize_text
 from qoslint.output.formats.findings import (
     format_location,
     format_message,
     prepare_findings,
 )
-from qoslint.output.formats.registry import SourceTextLookup
 from qoslint.output.formats.summary import (
     format_unchecked_lines,
     omit_summarized_findings,

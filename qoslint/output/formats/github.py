@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import groupby
 
-from qoslint.core.findings import Finding, Report, RuleInfo, Severity
+from qoslint.core.findings import Finding, Report, RuleInfo, Severity, SourceTextLookup
 from qoslint.core.text import format_count
 from qoslint.output.escaping import escape_ci_commands, escape_hidden, sanitize_text
 from qoslint.output.formats.concise import format_concise_line
@@ -16,7 +16,6 @@ from qoslint.output.formats.findings import (
     make_line_lookup,
     prepare_findings_by_severity,
 )
-from qoslint.output.formats.registry import SourceTextLookup
 from qoslint.output.formats.summary import (
     format_unchecked_lines,
     omit_summarized_findings,

@@ -20,10 +20,10 @@ from qoslint.core.findings import (
     Replacement,
     Report,
     RuleInfo,
+    SourceTextLookup,
 )
 from qoslint.output.escaping import escape_hidden
 from qoslint.output.formats.findings import prepare_findings
-from qoslint.output.formats.registry import SourceTextLookup
 from qoslint.output.style import Style
 from qoslint.results.common import Choices, QosClassJson
 

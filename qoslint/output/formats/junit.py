@@ -5,11 +5,10 @@ from __future__ import annotations
 from itertools import groupby
 from xml.etree import ElementTree as ET
 
-from qoslint.core.findings import Finding, Report
+from qoslint.core.findings import Finding, Report, SourceTextLookup
 from qoslint.output.escaping import escape_hidden, sanitize_text, serialize_xml
 from qoslint.output.formats.concise import format_concise_line
 from qoslint.output.formats.findings import format_message, prepare_findings
-from qoslint.output.formats.registry import SourceTextLookup
 from qoslint.output.style import Style
 
 _TOOL_NAME = "qoslint"

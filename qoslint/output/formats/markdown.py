@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import islice
 
-from qoslint.core.findings import Finding, Location, Report, Severity
+from qoslint.core.findings import Finding, Location, Report, Severity, SourceTextLookup
 from qoslint.core.text import format_count
 from qoslint.output.escaping import (
     MAX_MARKDOWN_ROWS,
@@ -22,7 +22,6 @@ from qoslint.output.formats.findings import (
     prepare_findings_by_severity,
 )
 from qoslint.output.formats.grouping import FindingGroup, group_findings
-from qoslint.output.formats.registry import SourceTextLookup
 from qoslint.output.formats.summary import (
     format_details,
     format_summary,

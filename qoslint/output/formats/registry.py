@@ -8,11 +8,8 @@ from types import MappingProxyType
 from typing import TypeAlias
 
 from qoslint.core.errors import PluginError, UsageError, format_suggestion
-from qoslint.core.findings import Report
+from qoslint.core.findings import Report, SourceTextLookup
 from qoslint.output.style import PLAIN_STYLE, Style
-
-SourceTextLookup: TypeAlias = Callable[[str], str | None]
-"""A function from a reported file to its text, or None if it is unavailable."""
 
 Reporter: TypeAlias = Callable[[Report, SourceTextLookup, Style], str]
 """A function that formats a report as newline-terminated text."""

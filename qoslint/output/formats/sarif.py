@@ -17,7 +17,15 @@ import attrs
 import sarif_om as om
 
 from qoslint import __version__
-from qoslint.core.findings import Finding, RelatedLocation, Replacement, Report, RuleInfo, Severity
+from qoslint.core.findings import (
+    Finding,
+    RelatedLocation,
+    Replacement,
+    Report,
+    RuleInfo,
+    Severity,
+    SourceTextLookup,
+)
 from qoslint.core.span import Span
 from qoslint.output.escaping import escape_hidden, escape_hidden_multiline, sanitize_text
 from qoslint.output.formats.findings import (
@@ -30,7 +38,6 @@ from qoslint.output.formats.findings import (
     make_line_lookup,
     prepare_findings,
 )
-from qoslint.output.formats.registry import SourceTextLookup
 from qoslint.output.style import Style
 
 MAX_RELATED_LOCATIONS = 100

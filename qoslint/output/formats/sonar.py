@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 
-from qoslint.core.findings import Finding, Location, Report, RuleInfo, Severity
+from qoslint.core.findings import Finding, Location, Report, RuleInfo, Severity, SourceTextLookup
 from qoslint.output.escaping import escape_hidden, sanitize_text
 from qoslint.output.formats.findings import (
     LineLookup,
@@ -14,7 +14,6 @@ from qoslint.output.formats.findings import (
     prepare_findings,
     to_utf16_offset,
 )
-from qoslint.output.formats.registry import SourceTextLookup
 from qoslint.output.style import Style
 
 _IMPACTS = {Severity.ERROR: "HIGH", Severity.WARNING: "MEDIUM", Severity.NOTE: "LOW"}

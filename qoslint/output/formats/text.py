@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from rich.cells import cell_len
 
-from qoslint.core.findings import Finding, Location, PodSummary, Report
+from qoslint.core.findings import Finding, Location, PodSummary, Report, SourceTextLookup
 from qoslint.core.span import Span
 from qoslint.core.text import format_count
 from qoslint.output import console
@@ -21,7 +21,6 @@ from qoslint.output.formats.findings import (
     prepare_findings_by_severity,
 )
 from qoslint.output.formats.grouping import FindingGroup, describe_other_objects, group_findings
-from qoslint.output.formats.registry import SourceTextLookup
 from qoslint.output.formats.summary import (
     SEVERITY_ROLES,
     format_details,

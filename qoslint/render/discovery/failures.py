@@ -20,11 +20,11 @@ from functools import lru_cache
 from typing import TYPE_CHECKING
 
 from qoslint.core.fields import get_field
+from qoslint.core.span import FileLine
 from qoslint.render.discovery.graph import DeploymentGraph, FailedInputs, is_sample
 from qoslint.render.discovery.result import RenderBatch
-from qoslint.render.errors import FileLine, RenderError
+from qoslint.render.errors import RenderError
 from qoslint.render.kustomize.kustomization import InputRole
-from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
 from qoslint.render.parsing import ParsedFile, UnreadReason
 from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.render.remote.references import is_fetchable
@@ -32,6 +32,7 @@ from qoslint.render.target import CommandSpec, RenderResult, RenderTarget, Unres
 from qoslint.source.document import InvalidDocument
 from qoslint.source.paths import is_under_any
 from qoslint.source.remote import RemoteSource
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
 if TYPE_CHECKING:
     from qoslint.render.pipeline.checkout import Checkout

@@ -12,7 +12,6 @@ from qoslint.render.discovery import patches
 from qoslint.render.gitops.releases.file_names import FLEET_FILES, HELMFILE, has_helmfile_content
 from qoslint.render.kustomize import references
 from qoslint.render.kustomize.references import (
-    KUSTOMIZATION_FILE_NAMES,
     KUSTOMIZATION_KINDS,
     ReferencedFiles,
     collect_referenced_files,
@@ -31,6 +30,7 @@ from qoslint.source.encoding import NotTextError, decode_text, read_text
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import join_path
 from qoslint.source.worktree import (
+    KUSTOMIZATION_FILE_NAMES,
     MANIFEST_SUFFIXES,
     MAX_DIRECTORY_DEPTH,
     UnreadableFileError,

@@ -17,14 +17,11 @@ import posixpath
 from collections.abc import Iterable
 
 from qoslint.render.discovery.result import TargetStatus
-from qoslint.render.kustomize.references import (
-    KUSTOMIZATION_FILE_NAMES,
-    Kustomizations,
-    walk_includes,
-)
+from qoslint.render.kustomize.references import Kustomizations, walk_includes
 from qoslint.source.document import DocumentKey, RenderInfo, Source
 from qoslint.source.paths import PathSet, iter_parents
 from qoslint.source.remote import is_mounted
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
 
 class PathFilter:

@@ -12,11 +12,10 @@ from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.findings import OBJECT, FieldRef, Location, Notice, NoticeKind, ObjectId
-from qoslint.core.span import FieldPath
+from qoslint.core.span import FieldPath, FileLine
 from qoslint.core.text import format_count, join_truncated
 from qoslint.render.discovery.graph import DeploymentGraph
 from qoslint.render.discovery.patches import PatchedObject
-from qoslint.render.errors import FileLine
 from qoslint.render.gitops.objects import DEPLOYING_KINDS
 from qoslint.render.gitops.releases.file_names import HELMFILE
 from qoslint.render.kustomize.references import Kustomizations, ReferencedFiles

@@ -39,7 +39,6 @@ from qoslint.render.discovery.result import (
 from qoslint.render.discovery.skipped_values import read_skipped_values
 from qoslint.render.discovery.variants import ENVIRONMENT_WORD, VariantIndex
 from qoslint.render.gitops.objects import DEPLOYING_KINDS
-from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
 from qoslint.render.options import RenderOptions
 from qoslint.render.parsing import (
     KindFilter,
@@ -61,6 +60,7 @@ from qoslint.source.loader import AliasBudget
 from qoslint.source.paths import PathSet
 from qoslint.source.templates import TEMPLATE_SUFFIXES, has_bare_variable
 from qoslint.source.worktree import (
+    KUSTOMIZATION_FILE_NAMES,
     MANIFEST_SUFFIXES,
     STDIN,
     ManifestFile,

@@ -41,11 +41,7 @@ from qoslint.render.discovery.skipping import DiscoveryNeeds, TargetSkipper
 from qoslint.render.discovery.unread_values import UnreadValueSearch
 from qoslint.render.discovery.variants import VariantIndex
 from qoslint.render.gitops.objects import TargetResolution
-from qoslint.render.kustomize.references import (
-    KUSTOMIZATION_FILE_NAMES,
-    Kustomizations,
-    find_root_kustomizations,
-)
+from qoslint.render.kustomize.references import Kustomizations, find_root_kustomizations
 from qoslint.render.options import ChartEnvironment, RenderOptions
 from qoslint.render.parsing import KindFilter, ParsedFile, UnreadReason
 from qoslint.render.pipeline.checkout import Checkout
@@ -72,7 +68,7 @@ from qoslint.render.target import (
 from qoslint.source.document import Source
 from qoslint.source.loader import AliasBudget
 from qoslint.source.paths import PathSet
-from qoslint.source.worktree import WorkTree
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, WorkTree
 
 _MAX_ROUNDS = 10
 """The maximum nesting of Applications that deploy Applications."""

@@ -7,10 +7,10 @@ from typing import Generic, NamedTuple, TypeAlias, TypeVar
 
 from qoslint.core.fields import Fields, as_mapping, get_str
 from qoslint.core.findings import FieldPart, Notice
-from qoslint.core.span import FieldPath, get_at_path
+from qoslint.core.span import FieldPath, FileLine, get_at_path
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.metadata import LabelSelector, decode_label_selector
-from qoslint.render.errors import FileLine, TemplateError
+from qoslint.render.errors import TemplateError
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.target import RenderTarget, TargetSpec, UnresolvedTarget
 from qoslint.source.document import Document, LocationQuery, RemoteDependency

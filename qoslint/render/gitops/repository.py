@@ -22,8 +22,8 @@ from qoslint.core.span import FieldPath, get_at_path
 from qoslint.render.gitops.go_templates import GoTemplateEngine
 from qoslint.render.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.render.kustomize.documents import parse_valid_documents
-from qoslint.render.records import ArgoCluster, DocumentOrigin, normalize_repo_url
-from qoslint.render.remote.references import format_remedy
+from qoslint.render.records import ArgoCluster, DocumentOrigin
+from qoslint.render.remote.references import format_remedy, normalize_repo_url
 from qoslint.render.target import UnresolvedTarget
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError

@@ -15,8 +15,7 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from qoslint.core.span import get_at_path
-from qoslint.render.errors import FileLine
+from qoslint.core.span import FileLine, get_at_path
 from qoslint.render.helm.charts import ChartTree, walk_charts
 from qoslint.render.helm.preparation import PreparedChart
 from qoslint.render.helm.values import HelmValues, coalesce_values

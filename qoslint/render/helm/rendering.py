@@ -10,7 +10,8 @@ from pathlib import Path
 
 from qoslint.core.parallel import count_workers, map_parallel
 from qoslint.core.process import DEFAULT_LIMITS, MIB, ProcessLimits
-from qoslint.render.errors import FileLine, RenderError
+from qoslint.core.span import FileLine
+from qoslint.render.errors import RenderError
 from qoslint.render.helm import renderers
 from qoslint.render.helm.capabilities import find_absent_apis, find_tested_groups
 from qoslint.render.helm.charts import ChartTree, load_chart, walk_charts

@@ -46,13 +46,13 @@ from qoslint.render.kustomize.origins import (
     match_objects,
     match_origins,
 )
-from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
 from qoslint.render.kustomize.renderers import KUBECTL_ENVIRONMENT, KustomizeRenderer
 from qoslint.render.kustomize.sandbox import BuildSandbox, reject_alias_bombs, reject_symlinks
 from qoslint.render.parsing import ResourceId
 from qoslint.render.records import BuiltOverlay, DocumentOrigin, Overlay
 from qoslint.source.document import InvalidDocument, Source, parse_documents
 from qoslint.source.paths import join_path
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
 _MAX_MESSAGE_LENGTH = 400
 _RECURSION_CONTEXT = re.compile(r"recursed accumulation of path '([^']*)': ")

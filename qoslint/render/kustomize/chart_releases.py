@@ -16,12 +16,12 @@ from qoslint.k8s.api.features import DEFAULT_VERSION
 from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.kustomize.helm_command import DEFAULT_RELEASE
 from qoslint.render.kustomize.kustomization import iter_chart_entries
-from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.remote.references import build_chart_source
 from qoslint.render.target import RenderTarget
 from qoslint.source.document import Document
 from qoslint.source.paths import join_path
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
 
 def iter_chart_releases(

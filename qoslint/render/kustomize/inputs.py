@@ -31,18 +31,14 @@ from qoslint.render.kustomize.plugin_configs import (
     is_secret_generator,
     parse_plugin_configs,
 )
-from qoslint.render.kustomize.references import (
-    KUSTOMIZATION_FILE_NAMES,
-    is_kustomization,
-    walk_paths,
-)
+from qoslint.render.kustomize.references import is_kustomization, walk_paths
 from qoslint.render.records import build_chart_remote
 from qoslint.render.remote.references import build_chart_source, format_remedy, parse_kustomize_url
 from qoslint.source.document import Document, RemoteDependency
 from qoslint.source.locations import locate_field
 from qoslint.source.paths import join_path
 from qoslint.source.remote import MOUNT_ROOT, redact_url
-from qoslint.source.worktree import MANIFEST_SUFFIXES
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, MANIFEST_SUFFIXES
 
 TextReader: TypeAlias = Callable[[str], str | None]
 """A function from a root-relative path to its text, or to None if it is missing."""

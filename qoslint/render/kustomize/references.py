@@ -11,9 +11,6 @@ from qoslint.core.fields import iter_strings
 from qoslint.render.kustomize.kustomization import PLUGIN_FIELDS, InputRole, iter_path_references
 from qoslint.source.paths import join_path
 
-KUSTOMIZATION_FILE_NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
-"""In Kustomize's search order (api/konfig/general.go)."""
-
 # These fields list files of complete objects. Only the first two are deployed.
 _OBJECT_FIELDS = ("resources", "bases", "crds", "generators", "transformers", "validators")
 _FLUX_GROUP = "kustomize.toolkit.fluxcd.io"

@@ -33,9 +33,9 @@ from qoslint.render.kustomize.inputs import BuildInputs, FetchedInput, Omission
 from qoslint.render.kustomize.kustomization import InputRole, merge_additions
 from qoslint.render.kustomize.omissions import build_placeholders, remove_entries
 from qoslint.render.kustomize.plugin_configs import normalize_configs, normalize_inline_configs
-from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
 from qoslint.render.records import Overlay
 from qoslint.source.document import InvalidDocument
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
 _PLACEHOLDERS_FILE = f"placeholders-{uuid4().hex}.yaml"
 """Random, so that no repository file can have this name."""

@@ -18,18 +18,24 @@ from types import MappingProxyType
 from qoslint.core.errors import raise_if_exhausted
 from qoslint.core.fields import get_str
 from qoslint.core.scratch import ScratchDirectory
-from qoslint.render.errors import FileLine, RenderError
+from qoslint.core.span import FileLine
+from qoslint.render.errors import RenderError
 from qoslint.render.helm.charts import MAX_CHARTS, iter_available_dependencies
 from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.kustomize.inputs import BuildInputs, KustomizationLoader, collect_build_inputs
-from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
 from qoslint.render.pipeline.local_dependencies import DEPENDENCY_FILES, redirect_dependencies
 from qoslint.render.records import BuiltOverlay, ChartSpec, Overlay
 from qoslint.render.target import RenderTarget
 from qoslint.source.encoding import NotTextError, decode_text, read_text
 from qoslint.source.locations import find_field_line, locate_query
 from qoslint.source.remote import is_mounted, split_mount
-from qoslint.source.worktree import SkippedFile, SkipReason, UnreadableFileError, WorkTree
+from qoslint.source.worktree import (
+    KUSTOMIZATION_FILE_NAMES,
+    SkippedFile,
+    SkipReason,
+    UnreadableFileError,
+    WorkTree,
+)
 
 MAX_BYTES = 512 * 1024 * 1024
 MAX_FILES = 50_000

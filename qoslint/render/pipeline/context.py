@@ -8,8 +8,8 @@ from types import MappingProxyType
 from typing import NamedTuple
 
 from qoslint.core.findings import OBJECT, Location, Notice
-from qoslint.core.span import get_line_span
-from qoslint.render.errors import FileLine, RenderError, RendererUnavailableError
+from qoslint.core.span import FileLine, get_line_span
+from qoslint.render.errors import RenderError, RendererUnavailableError
 from qoslint.render.parsing import KindFilter, UnreadReason
 from qoslint.render.pipeline.checkout import Checkout
 from qoslint.render.pipeline.renderers import Renderers

@@ -5,9 +5,8 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 
-from qoslint.render.errors import FileLine
-from qoslint.render.records import normalize_repo_url
-from qoslint.render.remote.references import parse_kustomize_url
+from qoslint.core.span import FileLine
+from qoslint.render.remote.references import normalize_repo_url, parse_kustomize_url
 from qoslint.source.remote import RemoteSource, split_mount
 
 _URL = re.compile(r"(?:git::)?(?:(?:https?|ssh)://|[\w.-]+@[\w.-]+:)")

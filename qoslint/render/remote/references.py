@@ -122,3 +122,21 @@ def parse_kustomize_url(url: str, *, can_be_directory: bool) -> tuple[RemoteSour
     parts = next(filter(None, (pattern.fullmatch(path) for pattern in _GIT_PATH_PATTERNS)))
     source = RemoteSource("git", address.removesuffix(path) + parts[1], ref=ref or "HEAD")
     return source, secure_join(source.path, secure_join(parts[2]))
+
+
+@lru_cache(maxsize=1024)
+def normalize_repo_url(url: str) -> str:
+    """Normalize a URL to lowercase `host/owner/name`, without user, port or `.git`.
+
+    Unlike Argo CD's util/git NormalizeGitURL, this also unifies SSH and HTTPS URLs.
+    """
+    url = url.strip().lower()
+    scheme, separator, rest = url.partition("://")
+    url = rest if separator else scheme
+    host, slash, path = url.partition("/")
+    host = host.rpartition("@")[2]
+    if ":" in host:
+        name, _, port = host.partition(":")
+        # In `git@host:owner/name`, the colon does not introduce a port.
+        host = name if port.isdecimal() else f"{name}/{port}"
+    return f"{host}{slash}{path}".rstrip("/").removesuffix(".git").rstrip("/")

@@ -2,8 +2,8 @@
 
 import pytest
 
-from qoslint.analysis.eviction.measurements import MeasuredUsage, UsageResource
 from qoslint.core.findings import FieldRef, ObjectId
+from qoslint.core.measurements import MeasuredUsage, UsageResource
 from qoslint.model.admission.pod_names import PodOwner
 
 GROUPS = {"Pod": "", "ReplicationController": "", "Job": "batch", "CronJob": "batch"}

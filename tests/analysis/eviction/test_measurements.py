@@ -2,13 +2,9 @@
 
 import pytest
 
-from qoslint.analysis.eviction.measurements import (
-    MeasuredRange,
-    UsageResource,
-    find_usage_above_capacity,
-    match_measurements,
-)
+from qoslint.analysis.eviction.measurements import find_usage_above_capacity, match_measurements
 from qoslint.core.findings import FieldRef, ObjectId
+from qoslint.core.measurements import MeasuredRange, UsageResource
 from qoslint.k8s.api.features import KubernetesVersion
 from qoslint.model.nodes.profile import parse_node_profile
 

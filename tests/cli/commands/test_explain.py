@@ -10,8 +10,8 @@ from qoslint.api.plugin_loader import load_builtin_plugins
 from qoslint.api.project import Project
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
+from qoslint.config.rules import load_pages
 from qoslint.core.schema import validate_json
-from qoslint.engine.registry import load_pages
 from qoslint.output.commands.rules import build_rule_page_document, render_rule_page
 from qoslint.output.style import PLAIN_STYLE
 

@@ -4,8 +4,8 @@ import datetime
 
 import pytest
 
+from qoslint.config.rules import RuleException, RuleSelection
 from qoslint.core.findings import Severity
-from qoslint.engine.registry import RuleException, RuleSelection
 
 
 def test_preset_defaults_to_default(repository):

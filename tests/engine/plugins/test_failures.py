@@ -7,8 +7,9 @@ import sys
 import pytest
 
 from qoslint.api.plugin_loader import load_plugins
+from qoslint.config.rules import RuleSelection
 from qoslint.core.errors import PluginError, UsageError
-from qoslint.engine.registry import RuleSelection, select_rules
+from qoslint.engine.registry import select_rules
 from qoslint.output.formats.registry import load_reporter, render_report
 
 PAGE = """\

@@ -12,9 +12,10 @@ from qoslint.api.plugin_loader import load_builtin_plugins
 from qoslint.api.rule_examples import verify_examples
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
+from qoslint.config.rules import RuleSelection, load_pages
 from qoslint.core.package_data import find_data_dir
 from qoslint.engine.plugins.validation import validate_pack
-from qoslint.engine.registry import RuleSelection, load_pages, select_rules
+from qoslint.engine.registry import select_rules
 from qoslint.engine.rule_pages import RulePack
 
 OLD, NEW = "QOS103", "QOS199"

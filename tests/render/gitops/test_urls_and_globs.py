@@ -19,7 +19,7 @@ from qoslint.render.gitops.repository import (
     parse_remote_urls,
     resolve_source_roots,
 )
-from qoslint.render.records import normalize_repo_url
+from qoslint.render.remote.references import normalize_repo_url
 from qoslint.source.paths import join_under_root, secure_join
 
 

@@ -46,8 +46,7 @@ from qoslint.render.gitops.repository import (
     ReferencedPath,
     report_revision_mismatch,
 )
-from qoslint.render.records import normalize_repo_url
-from qoslint.render.remote.references import format_remedy
+from qoslint.render.remote.references import format_remedy, normalize_repo_url
 from qoslint.render.secrets import iter_scalars
 from qoslint.source.document import Document, RemoteDependency, load_yaml
 from qoslint.source.loader import YamlError

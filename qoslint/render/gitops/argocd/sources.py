@@ -63,23 +63,26 @@ from qoslint.render.gitops.repository import (
     format_vendoring_advice,
     report_revision_mismatch,
 )
-from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
 from qoslint.render.records import (
     ChartSpec,
     HelmParameter,
     Overlay,
     ValuesLayer,
     build_chart_remote,
+)
+from qoslint.render.remote.references import (
+    build_argocd_source,
+    build_file_source,
+    format_remedy,
     normalize_repo_url,
 )
-from qoslint.render.remote.references import build_argocd_source, build_file_source, format_remedy
 from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values
 from qoslint.render.target import DirectorySpec, RenderTarget, UnresolvedTarget
 from qoslint.source.document import RemoteDependency
 from qoslint.source.locations import locate_query
 from qoslint.source.paths import iter_parents, join_under_root
 from qoslint.source.remote import RemoteSource, is_mounted, redact_url
-from qoslint.source.worktree import MANIFEST_SUFFIXES
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, MANIFEST_SUFFIXES
 
 _SCHEME = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*):")
 _HELM_SECRETS = re.compile(r"secrets(?:\+(?:age|gpg)-import(?:-kubernetes)?://[^?]*\?|://)(\??)")

@@ -27,11 +27,10 @@ from qoslint.render.gitops.repository import (
     LocalRepository,
     ReferencedPath,
 )
-from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
-from qoslint.render.records import normalize_repo_url
-from qoslint.render.remote.references import format_remedy
+from qoslint.render.remote.references import format_remedy, normalize_repo_url
 from qoslint.source.document import RemoteDependency
 from qoslint.source.paths import secure_join
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
 _FILE_SOURCE_KINDS = ("GitRepository", "Bucket", "OCIRepository")
 

@@ -36,10 +36,10 @@ from qoslint.render.gitops.repository import (
     find_patch_origins,
 )
 from qoslint.render.kustomize.inputs import collect_build_inputs
-from qoslint.render.kustomize.references import KUSTOMIZATION_FILE_NAMES
 from qoslint.render.records import Overlay
 from qoslint.render.target import RenderTarget
 from qoslint.source.remote import is_mounted
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
 
 def translate_common_metadata(metadata: object) -> dict[str, object]:

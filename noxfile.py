@@ -48,7 +48,7 @@ def layers(session: nox.Session) -> None:
 def frontend(session: nox.Session) -> None:
     """Lint and type-check the front end of the HTML report. Needs npm."""
     programs = _install_npm(session, "frontend", *FRONTEND_TOOLS) / ".bin"
-    session.chdir("qoslint/output/html")
+    session.chdir("qoslint/reports/html")
     session.run(programs / "biome", "check", "--error-on-warnings")
     session.run(programs / "tsc")
 

@@ -14,13 +14,13 @@ from functools import cache
 from pathlib import Path
 
 import qoslint
-from qoslint.api.project import Project
 from qoslint.core.fields import as_mapping, get_str
-from qoslint.render.download.errors import MissingVersionError
-from qoslint.render.download.job import select_version
+from qoslint.project.api import Project
+from qoslint.remote.download.errors import MissingVersionError
+from qoslint.remote.download.job import select_version
+from qoslint.remote.lock import ResolvedSource
+from qoslint.remote.store import SourceStore, StoredSource
 from qoslint.render.helm.charts import parse_dependencies
-from qoslint.render.remote.lock import ResolvedSource
-from qoslint.render.remote.store import SourceStore, StoredSource
 from qoslint.source.document import load_yaml
 
 PUBLISHERS = {

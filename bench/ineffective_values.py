@@ -27,18 +27,18 @@ sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 from chart_history import export_chart, export_tree, load_with_charts
 
 import qoslint
-from qoslint.api.project import Project
 from qoslint.core.findings import Notice
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
-from qoslint.render.discovery.result import UnreadValue
+from qoslint.discovery.result import UnreadValue
+from qoslint.project.api import Project
 from qoslint.render.helm.charts import load_chart
 from qoslint.render.helm.preparation import copy_chart, prepare_chart
 from qoslint.render.helm.sourcemap.sentinels import ValueSentinel, apply_sentinels
 from qoslint.render.helm.values import coalesce_values
 from qoslint.render.kustomize.chart_releases import iter_chart_releases
-from qoslint.render.pipeline.checkout import Checkout
 from qoslint.render.records import ChartSpec
 from qoslint.source.remote import is_mounted
+from qoslint.targets.checkout import Checkout
 
 POPULAR_CHARTS = {
     "argoproj": ("argo-cd", "argo-workflows", "argo-rollouts"),

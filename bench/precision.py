@@ -14,11 +14,11 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
-from qoslint.api import commands
-from qoslint.api.plugin_loader import load_builtin_plugins
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.core.findings import Finding
+from qoslint.project import check as commands
+from qoslint.project.plugin_loader import load_builtin_plugins
 
 _CONTEXT_LINES = 6
 

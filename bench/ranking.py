@@ -20,8 +20,8 @@ from typing import NamedTuple
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
-from qoslint.analysis.eviction.ranking import build_ranking
-from qoslint.analysis.eviction.usage import (
+from qoslint.eviction.ranking import build_ranking
+from qoslint.eviction.usage import (
     EvictionCandidate,
     PressureRange,
     UsageRange,

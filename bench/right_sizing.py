@@ -15,10 +15,10 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import qoslint
-from qoslint.analysis.sizing.measured_requests import SIZED_RESOURCES, get_amount
-from qoslint.api.project import Project
 from qoslint.core.span import FieldPath, format_field_path
+from qoslint.project.api import Project
 from qoslint.render.kustomize.sourcemap.leaves import iter_leaf_values
+from qoslint.usage.sizing import SIZED_RESOURCES, get_amount
 
 RULES = ["QOS412", "QOS414", "QOS508"]
 UNREQUESTED_USAGE = {"memory": 100 * 2**20, "cpu": 50}

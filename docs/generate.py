@@ -24,11 +24,11 @@ from rich.text import Text
 
 import qoslint
 from qoslint import plugin
-from qoslint.api.plugin_loader import load_builtin_plugins
 from qoslint.cli.main import cli
 from qoslint.config.rules import load_pages
 from qoslint.core.text import join_with_and
-from qoslint.output.commands.rules import format_rule_markdown
+from qoslint.project.plugin_loader import load_builtin_plugins
+from qoslint.reports.rules.text import format_rule_markdown
 
 ROOT = Path(__file__).resolve().parents[1]
 RULES = tuple(load_pages(load_builtin_plugins().rule_packs))
@@ -108,7 +108,7 @@ def _describe_rules() -> Iterator[str]:
 def _describe_api() -> Iterator[str]:
     yield "# Python API\n\nThe [Python guide](../guides/python.md) has examples."
     methods = (value for name, value in vars(qoslint.Project).items() if not name.startswith("_"))
-    for function in filter(inspect.isfunction, (qoslint.load, qoslint.diff, *methods)):
+    for function in filter(inspect.isfunction, (qoslint.load, qoslint.compare, *methods)):
         header = re.match(r".*?:\n", inspect.getsource(function), re.DOTALL)[0]
         indent = " " * (header.index("def") + 4)
         source = inspect.cleandoc(f'\n{header}{indent}"""{function.__doc__}"""')

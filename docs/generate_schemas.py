@@ -19,20 +19,20 @@ from pydantic_core import core_schema
 
 DIRECTORY = Path(__file__).resolve().parents[1] / "schemas"
 RESULTS = {
-    "cache": ("cache", "results.cache:CacheDocument"),
-    "changes": ("diff", "results.diff:DiffDocument"),
-    "clusters": ("clusters", "results.clusters:ClustersDocument"),
-    "doctor": ("doctor", "results.doctor:DoctorDocument"),
-    "evicted": ("explain --evicted", "results.eviction_message:EvictedDocument"),
-    "explain": ("explain", "results.explain:ExplainDocument"),
-    "facts": ("facts", "results.facts:FactsDocument"),
-    "fetch": ("fetch", "results.fetch:FetchDocument"),
-    "node-list": ("nodes", "results.nodes:NodesDocument"),
-    "pods": ("pods", "results.pods:PodsDocument"),
-    "ranking": ("rank", "results.ranking:RankDocument"),
+    "cache": ("cache", "reports.cache.document:CacheDocument"),
+    "changes": ("diff", "reports.diff.document:DiffDocument"),
+    "clusters": ("clusters", "reports.clusters.document:ClustersDocument"),
+    "doctor": ("doctor", "reports.doctor.document:DoctorDocument"),
+    "evicted": ("explain --evicted", "reports.explain.eviction_message:EvictedDocument"),
+    "explain": ("explain", "reports.explain.document:ExplainDocument"),
+    "facts": ("facts", "reports.facts.document:FactsDocument"),
+    "fetch": ("fetch", "reports.fetch.document:FetchDocument"),
+    "node-list": ("nodes", "reports.nodes.document:NodesDocument"),
+    "pods": ("pods", "reports.pods.document:PodsDocument"),
+    "ranking": ("rank", "reports.rank.document:RankDocument"),
     "report": ("check", "output.formats.json:ReportDocument"),
-    "rules": ("rules", "output.commands.rules:RulesDocument"),
-    "simulation": ("simulate", "results.simulation:SimulationDocument"),
+    "rules": ("rules", "reports.rules.text:RulesDocument"),
+    "simulation": ("simulate", "reports.simulate.document:SimulationDocument"),
 }
 """The command and the type of each schema."""
 

@@ -5,11 +5,11 @@ The public API is imported on first use, because renderer processes import this 
 
 TYPE_CHECKING = False  # Importing `typing` would slow down every start.
 if TYPE_CHECKING:
-    from qoslint.api.project import Project, Result, load
-    from qoslint.api.revisions import diff
     from qoslint.config.overrides import Options
     from qoslint.core.errors import QoslintError
     from qoslint.core.findings import Finding, Report, Severity
+    from qoslint.project.api import Project, Result, load
+    from qoslint.project.change.revisions import compare
 
 __version__ = "0.1.0"
 __all__ = [
@@ -20,13 +20,13 @@ __all__ = [
     "Report",
     "Result",
     "Severity",
-    "diff",
+    "compare",
     "load",
 ]
 
 _MODULES = {
-    "api.project": ("Project", "Result", "load"),
-    "api.revisions": ("diff",),
+    "project.api": ("Project", "Result", "load"),
+    "project.change.revisions": ("compare",),
     "config.overrides": ("Options",),
     "core.errors": ("QoslintError",),
     "core.findings": ("Finding", "Report", "Severity"),

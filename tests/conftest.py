@@ -9,11 +9,11 @@ import textwrap
 import pytest
 from hypothesis import settings
 
-from qoslint.api import commands
-from qoslint.api.plugin_loader import load_builtin_plugins
-from qoslint.api.project import Project
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
+from qoslint.project import check as commands
+from qoslint.project.api import Project
+from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.source.git_metadata import CI_REVISION_VARIABLES
 
 settings.register_profile("untimed", deadline=None)

@@ -9,15 +9,15 @@ from collections.abc import Iterator
 import pytest
 
 from qoslint import plugin
-from qoslint.api.plugin_loader import load_builtin_plugins
-from qoslint.api.rule_examples import fix_example, run_example
+from qoslint.cli.rule_examples import fix_example, run_example
+from qoslint.config.rule_pages import RulePage, list_builtin_checks
 from qoslint.config.rules import load_pages
 from qoslint.core.findings import Problem
 from qoslint.core.package_data import find_data_dir
 from qoslint.core.schema import validate_json
 from qoslint.engine.registry import extract_first_sentence
-from qoslint.engine.rule_pages import RulePage, list_builtin_checks
 from qoslint.engine.signatures import CHECK_SUBJECTS
+from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.source.document import load_yaml
 
 BUILTIN_PLUGINS = load_builtin_plugins()

@@ -6,17 +6,17 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple, TypeAlias
 
-from qoslint.core.fields import as_mapping
-from qoslint.core.span import get_at_path
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.admission.effective_pod import EvaluatedWorkload
-from qoslint.model.manifests.objects import KubeObject
-from qoslint.model.manifests.selectors import (
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.cluster.manifests.selectors import (
     LabelOperator,
     LabelRequirements,
     matches_labels,
     parse_label_selector,
 )
+from qoslint.core.fields import as_mapping
+from qoslint.core.span import get_at_path
 
 _PERCENT = re.compile(r"(\d{1,6})%")
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import TypeAlias
 
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.core.fields import as_str
 from qoslint.core.span import FieldPath
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.admission.effective_pod import EvaluatedWorkload
 
 _Key: TypeAlias = tuple[str, str, str, FieldPath]
 

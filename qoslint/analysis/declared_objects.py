@@ -8,16 +8,12 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import NamedTuple
 
-from qoslint.core.findings import FieldPart, FieldRef, ObjectId
-from qoslint.core.span import FieldPath, get_at_path
-from qoslint.k8s.admission.scope import ScopeObjectError
-from qoslint.k8s.api.quantity import QuantityError, quantity_from_json
-from qoslint.model.clusters.cluster import Cluster, list_priority_class_names
-from qoslint.model.clusters.spec import ClusterSpec
-from qoslint.model.manifests.kinds import WorkloadKind
-from qoslint.model.manifests.objects import RESOURCE_LISTS, KubeObject
-from qoslint.model.manifests.placeholders import find_placeholders
-from qoslint.model.manifests.quantities import (
+from qoslint.cluster.assembly.cluster import Cluster, list_priority_class_names
+from qoslint.cluster.assembly.spec import ClusterSpec
+from qoslint.cluster.manifests.kinds import WorkloadKind
+from qoslint.cluster.manifests.objects import RESOURCE_LISTS, KubeObject
+from qoslint.cluster.manifests.placeholders import find_placeholders
+from qoslint.cluster.manifests.quantities import (
     AuthoredQuantity,
     JvmSize,
     find_authored_quantities,
@@ -25,8 +21,12 @@ from qoslint.model.manifests.quantities import (
     find_jvm_sizes,
     pair_requests_and_limits,
 )
-from qoslint.model.manifests.resource_blocks import find_resource_blocks
-from qoslint.model.manifests.workloads import Workload
+from qoslint.cluster.manifests.resource_blocks import find_resource_blocks
+from qoslint.cluster.manifests.workloads import Workload
+from qoslint.core.findings import FieldPart, FieldRef, ObjectId
+from qoslint.core.span import FieldPath, get_at_path
+from qoslint.k8s.admission.scope import ScopeObjectError
+from qoslint.k8s.api.quantity import QuantityError, quantity_from_json
 from qoslint.source.document import Document
 
 

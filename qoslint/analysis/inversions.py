@@ -18,22 +18,22 @@ from functools import cache
 from itertools import islice
 from typing import NamedTuple
 
-from qoslint.analysis.eviction.population import NodePod
-from qoslint.analysis.eviction.usage import EvictionCandidate
 from qoslint.analysis.expectations.context import (
     NodePressure,
     PlacementContext,
 )
 from qoslint.analysis.expectations.counterexamples import PairUsages, find_pair_usages
 from qoslint.analysis.expectations.protected import can_exceed_request
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.assembly.cluster import get_default_priority
+from qoslint.cluster.assembly.expectations import ExpectOutlives, ExpectProtected
+from qoslint.eviction.population import NodePod
+from qoslint.eviction.usage import EvictionCandidate
 from qoslint.k8s.api.pod import MEMORY, is_critical_pod
 from qoslint.k8s.api.pod_resources import pod_requests
 from qoslint.k8s.api.quantity import ZERO
 from qoslint.k8s.kubelet.thresholds import Signal
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.admission.effective_pod import EvaluatedWorkload
-from qoslint.model.clusters.cluster import get_default_priority
-from qoslint.model.clusters.expectations import ExpectOutlives, ExpectProtected
 
 _MAX_LISTED = 4
 _SIGNAL = Signal.MEMORY

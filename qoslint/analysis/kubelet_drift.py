@@ -6,13 +6,13 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from qoslint.cluster.nodes.configuration import RESERVATION_FIELDS, NodeConfiguration
+from qoslint.cluster.nodes.kubelet import EVICTION_HARD, Kubelet
+from qoslint.cluster.nodes.profile import KubeletField
 from qoslint.core.findings import FieldRef
 from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
 from qoslint.k8s.gocompat.duration import parse_duration
-from qoslint.model.nodes.configuration import RESERVATION_FIELDS, NodeConfiguration
-from qoslint.model.nodes.kubelet import EVICTION_HARD, Kubelet
-from qoslint.model.nodes.profile import KubeletField
 
 _EVICTION_MAPS = ("evictionSoft", "evictionSoftGracePeriod", "evictionMinimumReclaim")
 _SCALARS = {

@@ -6,13 +6,13 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import NamedTuple, TypeAlias
 
+from qoslint.cluster.admission.steps import AdmissionStep, build_admission_step
+from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.cluster.assembly.scopes import NamespaceScope
+from qoslint.cluster.manifests.objects import RESOURCE_LISTS
 from qoslint.k8s.admission.chain import admit_pod
 from qoslint.k8s.api.admission_outcome import AdmissionOutcome, AdmissionRejection, AdmissionStage
 from qoslint.k8s.api.workloads import decode_pod_spec
-from qoslint.model.admission.steps import AdmissionStep, build_admission_step
-from qoslint.model.clusters.cluster import Cluster
-from qoslint.model.clusters.scopes import NamespaceScope
-from qoslint.model.manifests.objects import RESOURCE_LISTS
 
 DefaultSlot: TypeAlias = tuple[str, str]
 """A defaulted field: `requests` or `limits`, and a resource name."""

@@ -5,13 +5,24 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from qoslint.analysis.eviction.population import (
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import explain_unknown_rank
+from qoslint.cluster.admission.pod_evaluation import PodEvaluation
+from qoslint.cluster.admission.wording import (
+    describe_container,
+    format_resource_name,
+)
+from qoslint.cluster.nodes.fit import (
+    select_fitting,
+)
+from qoslint.cluster.nodes.kubelet import Kubelet
+from qoslint.eviction.population import (
     NodePod,
     build_population,
     explain_cannot_host,
     get_allocatable,
 )
-from qoslint.analysis.eviction.usage import compute_max_memory
+from qoslint.eviction.usage import compute_max_memory
 from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.pod import MEMORY, Container, ContainerType, FieldPath, Resources
 from qoslint.k8s.api.pod_resources import pod_limits
@@ -23,17 +34,6 @@ from qoslint.k8s.api.quantity import (
     format_bytes,
     quantity_from_nanos,
 )
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.admission.effective_pod import explain_unknown_rank
-from qoslint.model.admission.pod_evaluation import PodEvaluation
-from qoslint.model.admission.wording import (
-    describe_container,
-    format_resource_name,
-)
-from qoslint.model.nodes.fit import (
-    select_fitting,
-)
-from qoslint.model.nodes.kubelet import Kubelet
 
 
 class ResourceBounds(NamedTuple):

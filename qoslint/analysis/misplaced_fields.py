@@ -16,12 +16,12 @@ from dataclasses import dataclass
 from functools import lru_cache
 
 from qoslint.analysis.declared_objects import DeclaredObject
+from qoslint.cluster.manifests.kinds import match_path_pattern, parse_path_pattern
+from qoslint.cluster.manifests.objects import CONTAINER_LISTS, RESOURCE_LISTS, KubeObject
+from qoslint.cluster.manifests.resource_blocks import find_resource_blocks
+from qoslint.cluster.manifests.workloads import Workload
 from qoslint.core.fields import as_list, as_mapping
 from qoslint.core.span import FieldPath, get_at_path
-from qoslint.model.manifests.kinds import match_path_pattern, parse_path_pattern
-from qoslint.model.manifests.objects import CONTAINER_LISTS, RESOURCE_LISTS, KubeObject
-from qoslint.model.manifests.resource_blocks import find_resource_blocks
-from qoslint.model.manifests.workloads import Workload
 from qoslint.source.locations import find_overridden_keys
 
 _RESOURCES = "resources"

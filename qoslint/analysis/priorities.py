@@ -16,11 +16,11 @@ from functools import cache
 from itertools import chain, islice
 from typing import NamedTuple
 
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload
+from qoslint.cluster.assembly.cluster import get_default_priority
 from qoslint.core.findings import OBJECT, FieldPart, FieldRef, Problem
 from qoslint.k8s.api.qos import QOSClass
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.admission.effective_pod import EffectivePod, EvaluatedWorkload
-from qoslint.model.clusters.cluster import get_default_priority
 
 _BATCH_KINDS = frozenset({"Job", "CronJob"})
 _MAX_LISTED = 4

@@ -22,35 +22,35 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import NamedTuple
 
-from qoslint.analysis.eviction.generic_node import build_generic_kubelet
-from qoslint.analysis.eviction.groups import EvictionGroup, classify_candidate
-from qoslint.analysis.eviction.measurements import ClusterMeasurements
-from qoslint.analysis.eviction.node_ranking import build_candidate_set
-from qoslint.analysis.eviction.population import (
+from qoslint.analysis.side_effects import ClusterSizes, find_side_effects
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.pod_evaluation import evaluate_pod
+from qoslint.cluster.admission.pod_names import build_pod_owner
+from qoslint.cluster.admission.what_if import TemplateEdit, admit_with_edits
+from qoslint.cluster.nodes.kubelet import Kubelet
+from qoslint.config.loader import DEFAULT_HEADROOM
+from qoslint.core.measurements import UsageResource
+from qoslint.core.span import FieldPath
+from qoslint.core.text import join_with_and
+from qoslint.eviction.generic_node import build_generic_kubelet
+from qoslint.eviction.groups import EvictionGroup, classify_candidate
+from qoslint.eviction.node_ranking import build_candidate_set
+from qoslint.eviction.population import (
     NodePod,
     PopulationKind,
     build_population,
     create_population,
     explain_cannot_host,
 )
-from qoslint.analysis.eviction.usage import CandidateSet, EvictionCandidate
-from qoslint.analysis.eviction.workload_rank import replace_workload
-from qoslint.analysis.sizing.measured_requests import MEBIBYTE, round_up
-from qoslint.analysis.sizing.side_effects import ClusterSizes, find_side_effects
-from qoslint.config.loader import DEFAULT_HEADROOM
-from qoslint.core.measurements import UsageResource
-from qoslint.core.span import FieldPath
-from qoslint.core.text import join_with_and
+from qoslint.eviction.usage import CandidateSet, EvictionCandidate
+from qoslint.eviction.workload_rank import replace_workload
 from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, MEMORY, ContainerType, Resources
 from qoslint.k8s.api.priority import HIGHEST_USER_DEFINABLE_PRIORITY, PriorityClass
 from qoslint.k8s.api.quantity import ZERO, Quantity, format_bytes, parse_quantity
 from qoslint.k8s.kubelet.thresholds import Signal, StarvedResource, signal_to_resource
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.admission.effective_pod import EvaluatedWorkload
-from qoslint.model.admission.pod_evaluation import evaluate_pod
-from qoslint.model.admission.pod_names import build_pod_owner
-from qoslint.model.admission.what_if import TemplateEdit, admit_with_edits
-from qoslint.model.nodes.kubelet import Kubelet
+from qoslint.usage.measurements import ClusterMeasurements
+from qoslint.usage.sizing import MEBIBYTE, round_up
 
 PRIORITY_CLASS_PATH = ("priorityClassName",)
 

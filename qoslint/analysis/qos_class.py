@@ -8,6 +8,19 @@ from itertools import groupby
 from operator import itemgetter
 from typing import NamedTuple
 
+from qoslint.cluster.admission.effective_pod import (
+    EffectivePod,
+    EvaluatedWorkload,
+    admit_without_injectors,
+    get_common_qos,
+)
+from qoslint.cluster.admission.pod_evaluation import PodEvaluation
+from qoslint.cluster.admission.wording import (
+    describe_container,
+    describe_obstacles,
+    format_resource_name,
+)
+from qoslint.cluster.mutation.webhooks import AppliedInjector
 from qoslint.k8s.admission.chain import admit_pod
 from qoslint.k8s.api.defaults import map_containers
 from qoslint.k8s.api.features import (
@@ -25,19 +38,6 @@ from qoslint.k8s.api.qos import (
     find_guaranteed_obstacles,
     iter_qos_blocks,
 )
-from qoslint.model.admission.effective_pod import (
-    EffectivePod,
-    EvaluatedWorkload,
-    admit_without_injectors,
-    get_common_qos,
-)
-from qoslint.model.admission.pod_evaluation import PodEvaluation
-from qoslint.model.admission.wording import (
-    describe_container,
-    describe_obstacles,
-    format_resource_name,
-)
-from qoslint.model.injection.webhooks import AppliedInjector
 
 
 @dataclass(frozen=True, slots=True)

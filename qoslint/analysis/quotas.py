@@ -16,9 +16,31 @@ from itertools import chain
 from typing import NamedTuple
 
 from qoslint.analysis.availability import needs_surge_pod
-from qoslint.analysis.eviction.population import filter_uniquely_defined
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, EvaluatedNamespace
+from qoslint.cluster.admission.effective_pod import (
+    EffectivePod,
+    EvaluatedWorkload,
+    explain_unknown_rank,
+)
+from qoslint.cluster.admission.partial_pods import remove_assumed_containers
+from qoslint.cluster.admission.pod_evaluation import PodEvaluation
+from qoslint.cluster.assembly.scopes import NamespaceScope
+from qoslint.cluster.manifests.autoscalers import (
+    VPA_GROUP,
+    VPA_KIND,
+    HorizontalAutoscaler,
+    ScaleTarget,
+    index_horizontal_autoscalers,
+    parse_vertical_autoscaler,
+)
+from qoslint.cluster.manifests.kinds import GapExtent
+from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.cluster.manifests.workloads import FINISHED, KUSTOMIZED, REMOVED_API, SUPERSEDED
+from qoslint.cluster.nodes.fit import format_resource_nanos
+from qoslint.cluster.nodes.placement import DAEMON_SET, explain_node_mismatch, is_match_assumed
 from qoslint.core.fields import as_mapping
 from qoslint.core.span import get_at_path
+from qoslint.eviction.population import filter_uniquely_defined
 from qoslint.k8s.admission.resource_quotas import (
     QuotaGroup,
     ResourceQuota,
@@ -27,28 +49,6 @@ from qoslint.k8s.admission.resource_quotas import (
 )
 from qoslint.k8s.api.pod import NO_RESOURCES, Pod, ResourceList
 from qoslint.k8s.gocompat.integers import MAX_INT32
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, EvaluatedNamespace
-from qoslint.model.admission.effective_pod import (
-    EffectivePod,
-    EvaluatedWorkload,
-    explain_unknown_rank,
-)
-from qoslint.model.admission.partial_pods import remove_assumed_containers
-from qoslint.model.admission.pod_evaluation import PodEvaluation
-from qoslint.model.clusters.scopes import NamespaceScope
-from qoslint.model.manifests.autoscalers import (
-    VPA_GROUP,
-    VPA_KIND,
-    HorizontalAutoscaler,
-    ScaleTarget,
-    index_horizontal_autoscalers,
-    parse_vertical_autoscaler,
-)
-from qoslint.model.manifests.kinds import GapExtent
-from qoslint.model.manifests.objects import KubeObject
-from qoslint.model.manifests.workloads import FINISHED, KUSTOMIZED, REMOVED_API, SUPERSEDED
-from qoslint.model.nodes.fit import format_resource_nanos
-from qoslint.model.nodes.placement import DAEMON_SET, explain_node_mismatch, is_match_assumed
 
 _LONG_RUNNING_KINDS = frozenset(
     {

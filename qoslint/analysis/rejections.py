@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator
 
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.rejections import WorkloadRejection
+from qoslint.cluster.admission.steps import AdmissionStep
+from qoslint.cluster.admission.wording import format_container_clause, locate_defaults
 from qoslint.core.errors import correct_typo, format_suggestion_sentence
 from qoslint.core.findings import OBJECT, Problem, Severity
 from qoslint.k8s.admission.runtime_classes import RUNTIME_CLASS_KIND
 from qoslint.k8s.api.admission_outcome import RejectionReason
 from qoslint.k8s.api.priority import PRIORITY_CLASS_KIND
-from qoslint.model.admission.effective_pod import EvaluatedWorkload
-from qoslint.model.admission.rejections import WorkloadRejection
-from qoslint.model.admission.steps import AdmissionStep
-from qoslint.model.admission.wording import format_container_clause, locate_defaults
 
 _CLASS_REFERENCES = {
     PRIORITY_CLASS_KIND: ("priorityClassName", "priority", RejectionReason.NO_PRIORITY_CLASS),

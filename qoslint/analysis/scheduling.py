@@ -6,21 +6,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from operator import attrgetter
 from typing import NamedTuple
 
-from qoslint.analysis.eviction.population import (
-    NodePod,
-    filter_uniquely_defined,
-    get_allocatable,
-    get_exclusion_reason,
-)
-from qoslint.analysis.eviction.preemption import can_preempt
-from qoslint.core.span import FieldPath
-from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, Pod
-from qoslint.k8s.api.pod_resources import find_peak_containers
-from qoslint.k8s.api.quantity import ZERO
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, include_context
-from qoslint.model.admission.effective_pod import EvaluatedWorkload, explain_unknown_rank
-from qoslint.model.manifests.workloads import FINISHED, SUPERSEDED
-from qoslint.model.nodes.fit import (
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, include_context
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload, explain_unknown_rank
+from qoslint.cluster.manifests.workloads import FINISHED, SUPERSEDED
+from qoslint.cluster.nodes.fit import (
     RequestExcess,
     Requests,
     compute_requests,
@@ -29,8 +18,19 @@ from qoslint.model.nodes.fit import (
     select_fitting,
     sum_requests,
 )
-from qoslint.model.nodes.kubelet import Kubelet
-from qoslint.model.nodes.placement import DAEMON_SET, is_match_assumed
+from qoslint.cluster.nodes.kubelet import Kubelet
+from qoslint.cluster.nodes.placement import DAEMON_SET, is_match_assumed
+from qoslint.core.span import FieldPath
+from qoslint.eviction.population import (
+    NodePod,
+    filter_uniquely_defined,
+    get_allocatable,
+    get_exclusion_reason,
+)
+from qoslint.eviction.preemption import can_preempt
+from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, Pod
+from qoslint.k8s.api.pod_resources import find_peak_containers
+from qoslint.k8s.api.quantity import ZERO
 
 
 class NodeShortage(NamedTuple):

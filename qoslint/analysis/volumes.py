@@ -6,13 +6,13 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.manifests.objects import iter_authored_containers
+from qoslint.cluster.manifests.workloads import Workload
 from qoslint.core.fields import as_list, as_mapping, as_str
 from qoslint.core.span import FieldPath
 from qoslint.k8s.api.pod import Volume
 from qoslint.k8s.eviction.pod_stats import is_local_volume
-from qoslint.model.admission.effective_pod import EvaluatedWorkload
-from qoslint.model.manifests.objects import iter_authored_containers
-from qoslint.model.manifests.workloads import Workload
 
 _SMALL_CONTENT = re.compile(
     r"\b(?:sock|socket|key|cert|certificate|tls|token|secret|credential)s?\b"

@@ -28,8 +28,8 @@ from qoslint.core.errors import QoslintError, UsageError
 from qoslint.core.findings import Severity
 from qoslint.git.process import find_git
 from qoslint.git.revisions import find_commit
-from qoslint.output.commands.diff import render_other_changes
 from qoslint.output.formats.registry import render_report
+from qoslint.reports.diff.text import render_other_changes
 
 
 @dataclass(frozen=True)

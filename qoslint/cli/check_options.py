@@ -9,7 +9,6 @@ from typing import Any, NamedTuple
 import click
 from click.core import ParameterSource
 
-from qoslint.api.project import Project, load
 from qoslint.cli.options import (
     complete_files,
     config_from_option,
@@ -23,6 +22,7 @@ from qoslint.config.loader import Config
 from qoslint.config.overrides import Options
 from qoslint.core.errors import UsageError
 from qoslint.output.formats.registry import FORMATS
+from qoslint.project.api import Project, load
 
 _STDIN = "-"
 _FAIL_LEVELS = ("error", "warning", "note", "never")

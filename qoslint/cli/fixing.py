@@ -4,21 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.api.commands import CheckResult
-from qoslint.api.fixing import FixResult, fix
-from qoslint.api.project import Project
 from qoslint.cli.check_options import CheckOptions
 from qoslint.cli.output import write_output
 from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr
 from qoslint.core.text import format_count
-from qoslint.output.commands.resizing import (
+from qoslint.fixing.draft import FixResult, fix
+from qoslint.fixing.resizing.text import (
     describe_request_totals,
     describe_resizes,
     describe_skipped_resizes,
 )
 from qoslint.output.formats.findings import format_location
 from qoslint.output.unified_diff import format_unified_diff
+from qoslint.project.api import Project
+from qoslint.project.check import CheckResult
 from qoslint.source.edit.rewrite import FileRewrite, apply_rewrite
 from qoslint.source.encoding import decode_text
 from qoslint.source.worktree import WorkTree

@@ -8,14 +8,14 @@ from functools import wraps
 import click
 from click.shell_completion import CompletionItem
 
-from qoslint.api.plugin_loader import load_plugins
-from qoslint.api.project import SIGNALS, load
 from qoslint.cli.output import Output, choose_style
+from qoslint.cluster.nodes.presets import Presets
 from qoslint.config.overrides import PRESETS, Options
 from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError
 from qoslint.core.parallel import limit_jobs
-from qoslint.model.nodes.presets import Presets
+from qoslint.project.api import SIGNALS, load
+from qoslint.project.plugin_loader import load_plugins
 
 COMPLETION_ENV_VAR = "_QOSLINT_COMPLETE"
 """The variable through which a shell requests completions; see `click.shell_completion`."""

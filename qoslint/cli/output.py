@@ -13,21 +13,21 @@ from typing import NamedTuple, TypeVar
 
 import click
 
-from qoslint.api.project import Result
 from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr
 from qoslint.config.paths import escapes_repository
 from qoslint.core.errors import UsageError
+from qoslint.core.escaping import escape_ci_commands
 from qoslint.core.findings import Coverage, Notice, NoticeKind, Report
+from qoslint.core.style import Style
 from qoslint.core.text import format_count
-from qoslint.output.escaping import escape_ci_commands
 from qoslint.output.formats.summary import (
     MAX_CAVEAT_LINES,
     describe_unchecked,
     format_notice,
     join_remedy,
 )
-from qoslint.output.style import Style
+from qoslint.project.api import Result
 
 _Document = TypeVar("_Document")
 

@@ -8,7 +8,7 @@ import textwrap
 
 import click
 
-from qoslint.output.escaping import escape_ci_commands, escape_hidden
+from qoslint.core.escaping import escape_ci_commands, escape_hidden
 
 
 def print_stderr(line: str) -> None:

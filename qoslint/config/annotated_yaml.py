@@ -6,8 +6,8 @@ import json
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from qoslint.core.escaping import sanitize_text
 from qoslint.core.schema import Json
-from qoslint.output.escaping import sanitize_text
 from qoslint.source.edit.changes import UnsafeEditError
 from qoslint.source.edit.splices import format_scalar
 

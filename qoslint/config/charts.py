@@ -7,6 +7,7 @@ import posixpath
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.config.file import ConfigFile
 from qoslint.config.paths import (
     ConfigPathError,
@@ -21,7 +22,6 @@ from qoslint.config.paths import (
 from qoslint.core.errors import format_suggestion
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
-from qoslint.model.clusters.spec import ClusterSpec
 from qoslint.render.options import ChartEnvironment
 from qoslint.render.records import HelmParameter
 

@@ -17,13 +17,18 @@ from functools import cache
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
+from qoslint.cluster.assembly.spec import ClusterSpec
+from qoslint.cluster.mutation.injectors import Injector, load_injectors, parse_injector
+from qoslint.cluster.mutation.mutations import MutatorOverride
+from qoslint.cluster.nodes.presets import Presets
+from qoslint.cluster.nodes.profile import ProfileError
 from qoslint.config.file import ConfigFile
 from qoslint.config.nodes import NodeListReader, build_node_reader
 from qoslint.config.paths import ConfigPathError, glob_directories
+from qoslint.config.plugins import PluginRegistry
 from qoslint.config.snapshot import Snapshot, SnapshotReader
 from qoslint.core.errors import format_suggestion
 from qoslint.core.span import FieldPath, FileLine
-from qoslint.engine.plugins.registry import PluginRegistry
 from qoslint.k8s.api.features import (
     DEFAULT_VERSION,
     FeatureError,
@@ -31,12 +36,7 @@ from qoslint.k8s.api.features import (
     list_gate_names,
     resolve_features,
 )
-from qoslint.model.clusters.spec import ClusterSpec
-from qoslint.model.injection.injectors import Injector, load_injectors, parse_injector
-from qoslint.model.injection.mutations import MutatorOverride
-from qoslint.model.nodes.presets import Presets
-from qoslint.model.nodes.profile import ProfileError
-from qoslint.render.remote.context import is_git_url, parse_context_url
+from qoslint.remote.context import is_git_url, parse_context_url
 
 _InjectorReader = Callable[[FieldPath], tuple[Injector, ...]]
 """A function that parses the `injectors` list at a field path."""

@@ -7,13 +7,13 @@ import posixpath
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
+from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.config.annotated_yaml import AnnotatedLine, format_flow_value
 from qoslint.config.loader import Config
+from qoslint.core.escaping import sanitize_text
 from qoslint.core.fields import as_mapping
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, get_at_path
-from qoslint.model.clusters.spec import ClusterSpec
-from qoslint.output.escaping import sanitize_text
 from qoslint.render.helm.strvals import typed_val
 from qoslint.render.options import ChartEnvironment
 from qoslint.render.records import HelmParameter

@@ -9,10 +9,25 @@ from pathlib import Path as FilePath
 from types import MappingProxyType
 from typing import NamedTuple
 
+from qoslint.cluster.admission.wording import format_size_range
+from qoslint.cluster.assembly.expectations import (
+    ConfiguredExpectations,
+    Expectation,
+    ExpectedCondition,
+    ExpectOutlives,
+    ExpectProtected,
+    ExpectQos,
+    parse_priority_comparison,
+)
+from qoslint.cluster.assembly.spec import ClusterSpec
+from qoslint.cluster.manifests.kinds import KindRegistry, build_kind_registry
+from qoslint.cluster.manifests.operators import validate_kind_table
+from qoslint.cluster.manifests.selectors import build_pod_selector
 from qoslint.config.charts import assign_charts, parse_charts
 from qoslint.config.clusters import ClusterEntry, parse_clusters
 from qoslint.config.file import ConfigFile, locate_config_refs
 from qoslint.config.lookup import ProjectInputs
+from qoslint.config.plugins import PluginRegistry
 from qoslint.config.rules import RuleSelection, parse_rules
 from qoslint.config.snapshot import Snapshot, SnapshotReader
 from qoslint.core.errors import format_suggestion
@@ -25,27 +40,12 @@ from qoslint.core.findings import (
 )
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, format_field_path
-from qoslint.engine.plugins.registry import PluginRegistry
+from qoslint.gitops.destinations import normalize_destination
 from qoslint.k8s.api.features import VERIFIED_VERSIONS, KubernetesVersion, find_nearest_version
-from qoslint.model.admission.wording import format_size_range
-from qoslint.model.clusters.expectations import (
-    ConfiguredExpectations,
-    Expectation,
-    ExpectedCondition,
-    ExpectOutlives,
-    ExpectProtected,
-    ExpectQos,
-    parse_priority_comparison,
-)
-from qoslint.model.clusters.spec import ClusterSpec
-from qoslint.model.manifests.kinds import KindRegistry, build_kind_registry
-from qoslint.model.manifests.operators import validate_kind_table
-from qoslint.model.manifests.selectors import build_pod_selector
-from qoslint.render.gitops.destinations import normalize_destination
+from qoslint.remote.context import RemoteContext
+from qoslint.remote.options import FetchOptions
 from qoslint.render.options import DEFAULT_RENDER_OPTIONS, ChartEnvironment, RenderOptions
 from qoslint.render.records import ArgoCluster
-from qoslint.render.remote.context import RemoteContext
-from qoslint.render.remote.options import FetchOptions
 from qoslint.render.target import CommandSpec, RenderTarget
 from qoslint.source.document import Document
 from qoslint.source.exclusion import rebase_pattern

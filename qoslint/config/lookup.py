@@ -13,7 +13,7 @@ from qoslint.config.file import ConfigFile, read_config_file
 from qoslint.config.paths import find_git_root, make_absolute
 from qoslint.core.errors import UsageError
 from qoslint.core.span import FileLine
-from qoslint.render.remote.context import RemoteContext, is_git_url, parse_context_url
+from qoslint.remote.context import RemoteContext, is_git_url, parse_context_url
 from qoslint.source.paths import is_under_any
 from qoslint.source.worktree import MAX_FILE_BYTES, STDIN
 

@@ -9,6 +9,15 @@ from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from qoslint.cluster.assembly.spec import ClusterSpec
+from qoslint.cluster.nodes.kubelet import build_kubelet
+from qoslint.cluster.nodes.kubelet_sources import (
+    DefaultsProvider,
+    KubeletSource,
+    find_kubelet_sources,
+)
+from qoslint.cluster.nodes.presets import Presets, build_image_defaults
+from qoslint.cluster.nodes.profile import NodeProfile, ProfileError, parse_node_profile
 from qoslint.config.file import (
     ConfigFile,
     parse_config_text,
@@ -24,22 +33,13 @@ from qoslint.core.findings import FieldPart, FieldRef
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
 from qoslint.k8s.api.features import KubernetesVersion, resolve_features
-from qoslint.model.clusters.spec import ClusterSpec
-from qoslint.model.nodes.kubelet import build_kubelet
-from qoslint.model.nodes.kubelet_sources import (
-    DefaultsProvider,
-    KubeletSource,
-    find_kubelet_sources,
-)
-from qoslint.model.nodes.presets import Presets, build_image_defaults
-from qoslint.model.nodes.profile import NodeProfile, ProfileError, parse_node_profile
 from qoslint.source.document import Document
 from qoslint.source.encoding import NotTextError, decode_text
 from qoslint.source.locations import locate_field
 from qoslint.source.worktree import MANIFEST_SUFFIXES
 
 if TYPE_CHECKING:
-    from qoslint.model.nodes.live_nodes import ImportedProfiles
+    from qoslint.cluster.nodes.live_nodes import ImportedProfiles
 
 _SUPPORTED_FORMATS_HINT = (
     "expected a KubeletConfiguration, or a Karpenter, eksctl, kubeadm, k3s, OpenShift, Talos or "
@@ -200,7 +200,7 @@ def read_kubectl_nodes(files: Iterable[str]) -> ImportedProfiles:
         ConfigError: A file cannot be read.
         UsageError: The files describe no nodes.
     """
-    from qoslint.model.nodes.live_nodes import import_node_profiles
+    from qoslint.cluster.nodes.live_nodes import import_node_profiles
 
     return import_node_profiles(_read_kubectl_documents(files))
 

@@ -10,6 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TypedDict
 
+from qoslint.cluster.nodes.presets import Presets
 from qoslint.config.baseline_file import read_baseline
 from qoslint.config.file import ConfigFile, read_input_text
 from qoslint.config.loader import Config, load_config, report_approximations
@@ -22,16 +23,15 @@ from qoslint.config.paths import (
     is_regular_file,
     resolve_file,
 )
+from qoslint.config.plugins import PluginRegistry
 from qoslint.config.rules import RuleSelection, load_pages, resolve_rule
 from qoslint.config.snapshot import Snapshot, read_snapshot
 from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.findings import Notice
-from qoslint.engine.plugins.registry import PluginRegistry
 from qoslint.k8s.api.features import KubernetesVersion
-from qoslint.model.nodes.presets import Presets
+from qoslint.remote.options import FetchOptions
 from qoslint.render.options import ChartEnvironment, RendererMode
 from qoslint.render.records import HelmParameter
-from qoslint.render.remote.options import FetchOptions
 from qoslint.source.exclusion import rebase_pattern
 
 PRESETS = ("default", "pedantic")
@@ -41,7 +41,7 @@ _ASSIGNMENT = re.compile(r"(?:\\.|=\{[^}]*\}|[^,])+")
 
 
 class Options(TypedDict, total=False):
-    """Keyword arguments of `load` and `diff`, named after the command-line options.
+    """Keyword arguments of `load` and `compare`, named after the command-line options.
 
     File names and patterns are relative to the current directory.
     """

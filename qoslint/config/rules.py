@@ -7,17 +7,17 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from types import MappingProxyType
 from typing import NamedTuple
 
+from qoslint.cluster.manifests.suppressions import Suppression
 from qoslint.config.file import ConfigFile
-from qoslint.core.errors import PluginError, UsageError, format_suggestion
-from qoslint.core.findings import Baseline, Severity
-from qoslint.core.schema import Json, freeze_json
-from qoslint.core.span import FieldPath
-from qoslint.engine.rule_pages import (
+from qoslint.config.rule_pages import (
     RulePack,
     RulePage,
     validate_options,
 )
-from qoslint.model.manifests.suppressions import Suppression
+from qoslint.core.errors import PluginError, UsageError, format_suggestion
+from qoslint.core.findings import Baseline, Severity
+from qoslint.core.schema import Json, freeze_json
+from qoslint.core.span import FieldPath
 
 
 def parse_rules(file: ConfigFile, packs: Iterable[RulePack]) -> RuleSelection:

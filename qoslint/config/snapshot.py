@@ -8,8 +8,9 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
+from qoslint.cluster.manifests.objects import KubeObject, iter_listed_objects
+from qoslint.config.amounts import parse_field
 from qoslint.config.file import ConfigFile, check_value_limit, parse_config_text, read_input_text
-from qoslint.config.usage.amounts import parse_field
 from qoslint.core.errors import ConfigError, format_suggestion
 from qoslint.core.fields import as_mapping
 from qoslint.core.findings import Notice
@@ -18,7 +19,6 @@ from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
 from qoslint.core.text import join_truncated, join_with_and
 from qoslint.k8s.api.features import KubernetesVersion
-from qoslint.model.manifests.objects import KubeObject, iter_listed_objects
 from qoslint.source.document import Document
 
 MAX_AGE_DAYS = 30

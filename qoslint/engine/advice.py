@@ -14,9 +14,9 @@ Charts leave sizing to their users by convention, and choose the rest deliberate
 
 from __future__ import annotations
 
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.config.rule_pages import RulePage
 from qoslint.core.findings import Location
-from qoslint.engine.rule_pages import RulePage
-from qoslint.model.admission.effective_pod import EvaluatedWorkload
 from qoslint.source.remote import is_vendored
 
 

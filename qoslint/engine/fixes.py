@@ -13,11 +13,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain
 
+from qoslint.cluster.manifests.placeholders import has_placeholder
 from qoslint.core.fields import as_str
 from qoslint.core.findings import Edit, Finding, Replacement, SetField
 from qoslint.core.span import FieldPath, LineIndex, get_at_path
 from qoslint.engine.runner import Violation
-from qoslint.model.manifests.placeholders import has_placeholder
 from qoslint.source.document import Document, load_yaml
 from qoslint.source.edit.changes import DELETE, NewValue
 from qoslint.source.edit.replacements import apply_splices, compute_replacements, select_disjoint

@@ -9,10 +9,10 @@ from dataclasses import dataclass
 from functools import cached_property, partial
 from typing import NamedTuple
 
+from qoslint.config.rule_pages import RuleOptions, RulePack, RulePage, RuleTrait, resolve_options
 from qoslint.config.rules import RuleSelection, load_pages
 from qoslint.core.errors import PluginError, UsageError
 from qoslint.core.findings import Problem, RuleInfo, Severity
-from qoslint.engine.rule_pages import RuleOptions, RulePack, RulePage, RuleTrait, resolve_options
 from qoslint.engine.signatures import CHECK_SUBJECTS
 
 _SENTENCE_END = re.compile(r"[.!?] (?=[A-Z])")

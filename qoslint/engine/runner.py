@@ -19,7 +19,15 @@ from itertools import chain
 from typing import Any, NamedTuple, TypeAlias
 
 from qoslint.analysis.declared_objects import DeclaredObject, build_declared_object
-from qoslint.analysis.sizing.measured_requests import MeasuredRequest
+from qoslint.cluster.admission.assumptions import describe_assumptions
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, iter_namespaces
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.cluster.manifests.kinds import WorkloadKind
+from qoslint.cluster.manifests.objects import KubeObject, truncate_label
+from qoslint.cluster.manifests.workloads import UNKNOWN_KIND, Workload
+from qoslint.cluster.nodes.configuration import NodeConfiguration
+from qoslint.config.rule_pages import RuleTrait
 from qoslint.core.findings import (
     HERE,
     OBJECT,
@@ -36,19 +44,11 @@ from qoslint.core.progress import stage
 from qoslint.core.span import FILE_START, format_field_path
 from qoslint.engine.advice import is_left_to_chart_users, is_minor_advice
 from qoslint.engine.registry import Rule
-from qoslint.engine.rule_pages import RuleTrait
 from qoslint.k8s.admission.scope import ScopeObjectError
-from qoslint.model.admission.assumptions import describe_assumptions
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, iter_namespaces
-from qoslint.model.admission.effective_pod import EvaluatedWorkload
-from qoslint.model.clusters.cluster import Cluster
-from qoslint.model.manifests.kinds import WorkloadKind
-from qoslint.model.manifests.objects import KubeObject, truncate_label
-from qoslint.model.manifests.workloads import UNKNOWN_KIND, Workload
-from qoslint.model.nodes.configuration import NodeConfiguration
+from qoslint.plugin.pods import PodView
+from qoslint.plugin.workloads import NamespaceView, WorkloadView
 from qoslint.source.document import Document, InvalidDocument
-from qoslint.views.pods import PodView
-from qoslint.views.workloads import NamespaceView, WorkloadView
+from qoslint.usage.sizing import MeasuredRequest
 
 _CHANGE_CHECKS = "qoslint.checks.changes."
 _MAX_STATED_ASSUMPTIONS = 2

@@ -11,19 +11,19 @@ from typing import TYPE_CHECKING, Protocol
 
 if TYPE_CHECKING:
     from qoslint.analysis.declared_objects import DeclaredObject
-    from qoslint.analysis.diff.coverage import CoverageLoss
-    from qoslint.analysis.diff.impact import ChangeSet
-    from qoslint.analysis.diff.records import WorkloadChange
     from qoslint.analysis.expectations.unmatched import UnmatchedExpectation
-    from qoslint.analysis.sizing.measured_requests import MeasuredRequest
+    from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+    from qoslint.cluster.manifests.suppressions import EvaluatedSuppression, NewSuppression
+    from qoslint.cluster.nodes.configuration import NodeConfiguration
     from qoslint.core.findings import Problem
-    from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-    from qoslint.model.manifests.suppressions import EvaluatedSuppression, NewSuppression
-    from qoslint.model.nodes.configuration import NodeConfiguration
-    from qoslint.render.discovery.result import UnreadValue
+    from qoslint.diff.coverage import CoverageLoss
+    from qoslint.diff.impact import ChangeSet
+    from qoslint.diff.records import WorkloadChange
+    from qoslint.discovery.result import UnreadValue
+    from qoslint.plugin.pods import PodView
+    from qoslint.plugin.workloads import NamespaceView, WorkloadView
     from qoslint.source.document import InvalidDocument
-    from qoslint.views.pods import PodView
-    from qoslint.views.workloads import NamespaceView, WorkloadView
+    from qoslint.usage.sizing import MeasuredRequest
 
 
 class Checks(Protocol):

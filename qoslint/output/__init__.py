@@ -1,1 +1,1 @@
-"""Formatting of results for people and for other tools."""
+"""The formats of findings, and the console."""

@@ -17,9 +17,9 @@ from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from rich.text import Text
 
-from qoslint.output.escaping import escape_hidden
+from qoslint.core.escaping import escape_hidden
+from qoslint.core.style import Style
 from qoslint.output.shortening import shorten_names
-from qoslint.output.style import Style
 
 if TYPE_CHECKING:
     from rich.console import Console, RenderableType

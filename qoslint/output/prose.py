@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from qoslint.core.text import format_count, join_with_and
 from qoslint.k8s.api.quantity import NANOS_PER_UNIT, QuantityError, parse_quantity
-from qoslint.results.common import LocationJson
+from qoslint.output.documents import LocationJson
 
 BYTE_RESOURCES = ("memory", "ephemeral-storage")
 

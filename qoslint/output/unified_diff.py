@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from qoslint.output.escaping import escape_hidden
+from qoslint.core.escaping import escape_hidden
 
 _CONTEXT_LINES = 3
 _MAX_LOOKAHEAD = 200

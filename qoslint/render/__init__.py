@@ -1,1 +1,1 @@
-"""Rendering of plain manifests, Helm charts and kustomizations into documents."""
+"""Helm and Kustomize, and the records that describe a render."""

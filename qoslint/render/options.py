@@ -7,9 +7,9 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Literal, NamedTuple, TypeAlias
 
+from qoslint.remote.options import FetchOptions
+from qoslint.remote.store import Mounts
 from qoslint.render.records import ArgoCluster, HelmParameter
-from qoslint.render.remote.options import FetchOptions
-from qoslint.render.remote.store import Mounts
 from qoslint.render.target import RenderTarget
 
 _DEFAULT_KUBERNETES = "1.36"

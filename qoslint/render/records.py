@@ -9,8 +9,8 @@ from typing import NamedTuple
 
 from qoslint.core.findings import Location, Notice
 from qoslint.core.span import FieldPath
+from qoslint.remote.references import normalize_repo_url
 from qoslint.render.errors import RenderError
-from qoslint.render.remote.references import normalize_repo_url
 from qoslint.source.document import Document, RemoteDependency
 from qoslint.source.remote import RemoteSource
 

@@ -5,8 +5,8 @@ import os
 
 import pytest
 
-from qoslint.api.cache import prune_cache
 from qoslint.core.schema import validate_json
+from qoslint.project.cache import prune_cache
 
 RENDER, TREE = f"{'a' * 64}.json", f"sources/trees/{'b' * 64}"
 HELM = "renderers/helm-4.2.0-linux-x86_64"

@@ -7,7 +7,7 @@ import pytest
 
 from qoslint.cli.output import print_text
 from qoslint.cli.streams import print_stderr
-from qoslint.output.escaping import escape_ci_commands
+from qoslint.core.escaping import escape_ci_commands
 
 HOSTILE_NAME = "##vso[task.setvariable variable=A]1"
 CONFIG = f"""\

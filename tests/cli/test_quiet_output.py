@@ -8,9 +8,9 @@ import sys
 
 import pytest
 
-from qoslint.output.escaping import escape_markdown
-from tests.fetch.manifests import chart_files, pod
-from tests.model.injection.builders import manifest, workload
+from qoslint.core.escaping import escape_markdown
+from tests.cluster.mutation.builders import manifest, workload
+from tests.remote.download.manifests import chart_files, pod
 
 REJECTED = "{requests: {cpu: 2}, limits: {cpu: 1}}"
 SYSTEM_CLASS = "priorityClassName: system-node-critical"

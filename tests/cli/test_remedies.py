@@ -8,7 +8,7 @@ import pytest
 
 from qoslint.source.document import load_yaml
 from tests.cli.test_other_tools import CHART, POD, RELEASE, VALUES, real_tools  # noqa: F401
-from tests.model.injection.builders import workload
+from tests.cluster.mutation.builders import workload
 
 pytestmark = pytest.mark.slow
 

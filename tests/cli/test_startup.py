@@ -26,12 +26,16 @@ spec:
 UNNEEDED_MODULES = (
     *("importlib.metadata", "jsonschema", "requests", "rich.console", "sarif_om", "xml"),
     "wcmatch",
-    *("qoslint.analysis.diff", "qoslint.git", "qoslint.output.html", "qoslint.snapshot"),
-    *("qoslint.results.explain", "qoslint.results.ranking", "qoslint.results.simulation"),
-    *("qoslint.render.download", "qoslint.render.gitops.flux", "qoslint.render.helm.rendering"),
+    *("qoslint.diff", "qoslint.git", "qoslint.reports.html", "qoslint.usage.snapshot"),
+    *(
+        "qoslint.reports.explain.document",
+        "qoslint.reports.rank.document",
+        "qoslint.reports.simulate.document",
+    ),
+    *("qoslint.remote.download", "qoslint.gitops.flux", "qoslint.render.helm.rendering"),
     *("qoslint.render.kustomize.build", "qoslint.core.process"),
-    *("qoslint.config.usage.loader", "qoslint.model.nodes.live_nodes", "statistics"),
-    *("qoslint.analysis.eviction.bounds", "qoslint.analysis.scheduling", "qoslint.source.comments"),
+    *("qoslint.usage.readers.loader", "qoslint.cluster.nodes.live_nodes", "statistics"),
+    *("qoslint.eviction.bounds", "qoslint.analysis.scheduling", "qoslint.source.comments"),
 )
 """If one of these appears, `python -X importtime -m qoslint check` shows what imports it."""
 SCRIPT = f"""
@@ -85,7 +89,7 @@ runpy.run_module("qoslint", run_name="__main__")
 """
 
 
-@pytest.mark.parametrize("module", ["click", "qoslint.api"])
+@pytest.mark.parametrize("module", ["click", "qoslint.project"])
 def test_interrupt_during_imports_prints_no_traceback(module):
     command = [sys.executable, "-c", INTERRUPTED_IMPORT.format(module=module), "check", "--help"]
     result = subprocess.run(command, capture_output=True, text=True, check=False)

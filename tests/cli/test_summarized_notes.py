@@ -7,7 +7,7 @@ import pytest
 
 from qoslint.render.helm.renderers import build_helm_request
 from qoslint.render.helm.sourcemap import trials
-from tests.fetch.manifests import chart_files
+from tests.remote.download.manifests import chart_files
 
 pytestmark = pytest.mark.slow
 

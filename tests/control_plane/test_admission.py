@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 import qoslint
+from qoslint.cluster.assembly.scopes import is_namespaced, is_scope_object
 from qoslint.k8s.api.quantity import parse_quantity
-from qoslint.model.clusters.scopes import is_namespaced, is_scope_object
 
 pytestmark = pytest.mark.slow
 

@@ -13,9 +13,9 @@ import pytest
 from qoslint.core.schema import validate_json
 from qoslint.source.document import load_yaml
 from tests.control_plane.servers import History, run_prometheus
-from tests.fetch.manifests import chart_spec, flux_source, release
-from tests.fetch.servers import WebServer, pack
-from tests.snapshot.manifests import (
+from tests.remote.download.manifests import chart_spec, flux_source, release
+from tests.remote.download.servers import WebServer, pack
+from tests.usage.snapshot.manifests import (
     build_object,
     days_ago,
     deployment,

@@ -2,9 +2,9 @@
 
 import pytest
 
-from qoslint.engine.rule_pages import RuleOption, resolve_options, validate_options
+from qoslint.cluster.manifests.selectors import PodSelector
+from qoslint.config.rule_pages import RuleOption, resolve_options, validate_options
 from qoslint.k8s.api.quantity import parse_quantity
-from qoslint.model.manifests.selectors import PodSelector
 
 DECLARED = {
     "floor": RuleOption("4Mi", "quantity"),

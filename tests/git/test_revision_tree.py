@@ -4,8 +4,8 @@ import subprocess
 
 import pytest
 
-from qoslint.api.plugin_loader import load_builtin_plugins
-from qoslint.api.revisions import ComparisonRequest, check_out_revisions
+from qoslint.project.change.revisions import ComparisonRequest, check_out_revisions
+from qoslint.project.plugin_loader import load_builtin_plugins
 
 NAMES = ("same.yaml", "a/b/edited.yaml", "a/c/deleted.yaml")
 COMMITTED = {name: f"kind: {name}\n".encode() for name in NAMES}

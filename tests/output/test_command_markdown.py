@@ -1,8 +1,8 @@
 """Escaping and size of the Markdown that `rank` and `simulate` print."""
 
-from qoslint.output.commands.markdown import render_markdown
+from qoslint.core.escaping import MAX_MARKDOWN_LENGTH
 from qoslint.output.console import Table, styled
-from qoslint.output.escaping import MAX_MARKDOWN_LENGTH
+from qoslint.output.markdown_blocks import render_markdown
 
 
 def test_every_kind_of_block_is_escaped():

@@ -4,8 +4,8 @@ import pytest
 from rich.cells import cell_len
 from rich.padding import Padding
 
+from qoslint.core.style import Style
 from qoslint.output.console import Column, Table, join, render, styled
-from qoslint.output.style import Style
 
 TABLE = Table(
     ["WORKLOAD", Column("PRIO", "right"), Column("REASON", shrink=1)],

@@ -2,10 +2,10 @@
 
 import sys
 
-from qoslint.api import commands
-from qoslint.api.plugin_loader import load_builtin_plugins
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
+from qoslint.project import check as commands
+from qoslint.project.plugin_loader import load_builtin_plugins
 
 BUILTIN_PLUGINS = load_builtin_plugins()
 CANARY = "canary-7f3a91c2"

@@ -16,6 +16,7 @@ import pytest
 
 from qoslint.core.confinement import SWITCH_VARIABLE, detect_confinement
 from qoslint.core.process import DEFAULT_LIMITS
+from qoslint.remote.references import build_chart_source, parse_kustomize_url
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.renderers import HelmRequest
 from qoslint.render.helm.rendering import get_runner, render_charts
@@ -23,7 +24,6 @@ from qoslint.render.kustomize.build import build_overlay, run_build
 from qoslint.render.kustomize.helm_command import write_helm_command
 from qoslint.render.kustomize.renderers import find_kustomize_renderer
 from qoslint.render.records import ChartSpec, Overlay
-from qoslint.render.remote.references import build_chart_source, parse_kustomize_url
 from tests.render.conftest import write_files
 
 pytestmark = pytest.mark.slow

@@ -8,10 +8,10 @@ import subprocess
 import pytest
 from click.testing import CliRunner
 
-from qoslint.api import state
 from qoslint.cli.main import cli
 from qoslint.core.schema import validate_json
-from qoslint.render.pipeline.shared_renders import SharedRenders
+from qoslint.project import state
+from qoslint.targets.shared_renders import SharedRenders
 from tests.scenarios.suppression_helpers import CONFIG
 
 _MARK = re.compile(r"#\s*~\s*(QOS\d{3}(?:,\s*QOS\d{3})*)$")

@@ -6,11 +6,11 @@ import re
 
 import pytest
 
+from qoslint.cluster.mutation.injectors import load_injectors
+from qoslint.cluster.mutation.policies import MAX_POLICIES
+from qoslint.cluster.mutation.webhook_configurations import load_known_webhooks
 from qoslint.core.schema import validate_json
-from qoslint.model.injection.injectors import load_injectors
-from qoslint.model.injection.policies import MAX_POLICIES
-from qoslint.model.injection.webhook_configurations import load_known_webhooks
-from tests.model.injection.builders import (
+from tests.cluster.mutation.builders import (
     GUARANTEED,
     admission_policy,
     join,

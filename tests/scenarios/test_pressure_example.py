@@ -10,8 +10,8 @@ from click.testing import CliRunner
 
 from qoslint.cli.main import cli
 from qoslint.core.schema import validate_json
-from qoslint.output.commands.rank import render_rankings
-from qoslint.output.style import Style
+from qoslint.core.style import Style
+from qoslint.reports.rank.text import render_rankings
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "pressure"
 API = "shop/Deployment/api"

@@ -6,36 +6,36 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import cache
 from typing import NamedTuple, TypeVar
 
-from qoslint.analysis.eviction.population import (
+from qoslint.analysis.expectations.evaluation import (
+    ExpectationOutcome,
+    ExpectationResult,
+    Undetermined,
+)
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload, explain_unknown_rank
+from qoslint.cluster.assembly.expectations import ExpectedCondition
+from qoslint.cluster.manifests.selectors import PodSelector
+from qoslint.cluster.nodes.fit import (
+    Requests,
+    find_excesses,
+)
+from qoslint.cluster.nodes.kubelet import Kubelet
+from qoslint.eviction.population import (
     NodePod,
     Population,
     build_population,
     explain_cannot_host,
     get_allocatable,
 )
-from qoslint.analysis.eviction.usage import (
+from qoslint.eviction.usage import (
     EvictionCandidate,
     SignalPressure,
     build_candidate,
     compute_pressure,
     compute_usage_range,
 )
-from qoslint.analysis.expectations.evaluation import (
-    ExpectationOutcome,
-    ExpectationResult,
-    Undetermined,
-)
 from qoslint.k8s.api.pod import Pod
 from qoslint.k8s.kubelet.thresholds import Signal
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.admission.effective_pod import EvaluatedWorkload, explain_unknown_rank
-from qoslint.model.clusters.expectations import ExpectedCondition
-from qoslint.model.manifests.selectors import PodSelector
-from qoslint.model.nodes.fit import (
-    Requests,
-    find_excesses,
-)
-from qoslint.model.nodes.kubelet import Kubelet
 
 NO_NODES = Undetermined(
     "no node profile is configured",

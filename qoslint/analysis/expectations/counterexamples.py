@@ -26,20 +26,20 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import product
 from typing import NamedTuple
 
-from qoslint.analysis.eviction.bounds import build_key_curves
-from qoslint.analysis.eviction.population import NodePod, Population
-from qoslint.analysis.eviction.usage import (
+from qoslint.analysis.expectations.context import NodePressure
+from qoslint.cluster.admission.wording import format_exact_bytes
+from qoslint.core.text import format_count, join_with_and
+from qoslint.eviction.bounds import build_key_curves
+from qoslint.eviction.population import NodePod, Population
+from qoslint.eviction.usage import (
     EvictionCandidate,
     PressureRange,
     compute_range_with_daemons,
     get_usages_at_requests,
 )
-from qoslint.analysis.expectations.context import NodePressure
-from qoslint.core.text import format_count, join_with_and
 from qoslint.k8s.api.quantity import NANOS_PER_UNIT
 from qoslint.k8s.eviction.ranking import RankKey, exceeds_request, get_rank_key_function
 from qoslint.k8s.kubelet.thresholds import Signal, StarvedResource, signal_to_resource
-from qoslint.model.admission.wording import format_exact_bytes
 
 _MIB = 2**20
 _SIGNAL = Signal.MEMORY

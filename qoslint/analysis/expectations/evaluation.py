@@ -6,10 +6,9 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import NamedTuple, TypeAlias
 
-from qoslint.core.findings import OBJECT, FieldPart, FieldRef, Problem, RelatedField, Severity
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.admission.effective_pod import EvaluatedWorkload
-from qoslint.model.clusters.expectations import (
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.assembly.expectations import (
     Expectation,
     ExpectedCondition,
     ExpectOutlives,
@@ -18,6 +17,7 @@ from qoslint.model.clusters.expectations import (
     ExpectQos,
     InvalidExpectation,
 )
+from qoslint.core.findings import OBJECT, FieldPart, FieldRef, Problem, RelatedField, Severity
 
 
 class Violated(NamedTuple):

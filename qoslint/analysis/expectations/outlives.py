@@ -17,8 +17,6 @@ from functools import cache
 from itertools import islice
 from typing import NamedTuple
 
-from qoslint.analysis.eviction.population import NodePod
-from qoslint.analysis.eviction.usage import EvictionCandidate
 from qoslint.analysis.expectations.context import (
     NO_MATCH,
     NO_NODES,
@@ -44,14 +42,16 @@ from qoslint.analysis.expectations.evaluation import (
     Undetermined,
     Violated,
 )
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.assembly.expectations import ExpectOutlives
+from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.findings import OBJECT
 from qoslint.core.text import join_truncated
+from qoslint.eviction.population import NodePod
+from qoslint.eviction.usage import EvictionCandidate
 from qoslint.k8s.api.pod import is_critical_pod
 from qoslint.k8s.eviction.ranking import RankKey
 from qoslint.k8s.kubelet.thresholds import FilesystemLayout, Signal
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.clusters.expectations import ExpectOutlives
-from qoslint.model.nodes.kubelet import Kubelet
 
 _SIGNALS: Mapping[str, tuple[Signal, ...]] = {
     "memory": (Signal.MEMORY,),

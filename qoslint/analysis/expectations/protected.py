@@ -20,11 +20,6 @@ from collections.abc import Iterator
 from functools import cache
 from typing import NamedTuple
 
-from qoslint.analysis.eviction.population import (
-    NodePod,
-    get_allocatable,
-)
-from qoslint.analysis.eviction.usage import EvictionCandidate, PressureRange
 from qoslint.analysis.expectations.context import (
     NO_NODES,
     NodePressure,
@@ -44,15 +39,20 @@ from qoslint.analysis.expectations.evaluation import (
     Undetermined,
     Violated,
 )
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import explain_unknown_rank
+from qoslint.cluster.assembly.expectations import ExpectProtected
+from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.findings import OBJECT
 from qoslint.core.text import join_truncated
+from qoslint.eviction.population import (
+    NodePod,
+    get_allocatable,
+)
+from qoslint.eviction.usage import EvictionCandidate, PressureRange
 from qoslint.k8s.api.pod import MEMORY, is_critical_pod
 from qoslint.k8s.api.quantity import NANOS_PER_UNIT, ZERO, QuantityFormat, new_quantity
 from qoslint.k8s.kubelet.thresholds import MEMORY_SIGNALS, Signal, get_threshold_quantity
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.admission.effective_pod import explain_unknown_rank
-from qoslint.model.clusters.expectations import ExpectProtected
-from qoslint.model.nodes.kubelet import Kubelet
 
 
 class _MemoryBudget(NamedTuple):

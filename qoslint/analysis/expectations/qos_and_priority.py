@@ -12,22 +12,22 @@ from qoslint.analysis.expectations.evaluation import (
     Undetermined,
     Violated,
 )
-from qoslint.core.findings import OBJECT, FieldPart, RelatedField
-from qoslint.core.text import join_with_and
-from qoslint.k8s.api.pod import CPU, MEMORY, FieldPath
-from qoslint.k8s.api.qos import QOSClass, ResourceBlock, find_guaranteed_obstacles, iter_qos_blocks
-from qoslint.model.admission.effective_pod import (
+from qoslint.cluster.admission.effective_pod import (
     EffectivePod,
     EvaluatedWorkload,
     explain_unknown_rank,
 )
-from qoslint.model.admission.pod_evaluation import find_default_sources
-from qoslint.model.admission.wording import (
+from qoslint.cluster.admission.pod_evaluation import find_default_sources
+from qoslint.cluster.admission.wording import (
     describe_container,
     describe_obstacles,
 )
-from qoslint.model.clusters.expectations import ExpectPriority
-from qoslint.model.manifests.workloads import UNKNOWN_KIND
+from qoslint.cluster.assembly.expectations import ExpectPriority
+from qoslint.cluster.manifests.workloads import UNKNOWN_KIND
+from qoslint.core.findings import OBJECT, FieldPart, RelatedField
+from qoslint.core.text import join_with_and
+from qoslint.k8s.api.pod import CPU, MEMORY, FieldPath
+from qoslint.k8s.api.qos import QOSClass, ResourceBlock, find_guaranteed_obstacles, iter_qos_blocks
 
 _MAX_LISTED = 4
 

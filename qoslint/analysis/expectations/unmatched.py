@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.assembly.expectations import ConfiguredExpectations
+from qoslint.cluster.manifests.selectors import PodSelector
 from qoslint.core.findings import FieldRef, ObjectId
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.admission.effective_pod import EvaluatedWorkload
-from qoslint.model.clusters.expectations import ConfiguredExpectations
-from qoslint.model.manifests.selectors import PodSelector
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,16 +13,16 @@ from qoslint.analysis.limit_ranges import (
     find_rejected_defaults,
     probe_limit_ranges,
 )
-from qoslint.core.findings import ObjectId, Problem, RelatedField, Severity
-from qoslint.core.text import join_truncated, join_with_and
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.admission.steps import (
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.steps import (
     AdmissionStep,
     describe_admission_order,
     format_cause,
     locate_cause,
 )
-from qoslint.model.admission.wording import describe_defaults
+from qoslint.cluster.admission.wording import describe_defaults
+from qoslint.core.findings import ObjectId, Problem, RelatedField, Severity
+from qoslint.core.text import join_truncated, join_with_and
 
 
 def check_cluster(evaluated: EvaluatedCluster) -> Iterator[Problem]:

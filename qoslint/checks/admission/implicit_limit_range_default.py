@@ -6,10 +6,10 @@ from collections.abc import Iterator
 from itertools import groupby
 
 from qoslint.analysis.limit_ranges import probe_limit_ranges
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.steps import AdmissionStep
+from qoslint.cluster.admission.wording import describe_defaults
 from qoslint.core.findings import FieldPart, FieldRef, Problem
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.admission.steps import AdmissionStep
-from qoslint.model.admission.wording import describe_defaults
 
 
 def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:

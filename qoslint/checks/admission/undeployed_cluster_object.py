@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.core.findings import OBJECT, Problem
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 
 
 def check_cluster(evaluated: EvaluatedCluster) -> Iterator[Problem]:

@@ -4,8 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.analysis.diff.impact import CauseImpact, ChangeSet
-from qoslint.analysis.diff.messages import (
+from qoslint.cluster.admission.wording import capitalize_first
+from qoslint.core.findings import FieldRef, Problem, RelatedField, Severity
+from qoslint.core.text import format_count, join_truncated, join_with_and
+from qoslint.diff.impact import CauseImpact, ChangeSet
+from qoslint.diff.messages import (
     NO_MEMORY_EVICTION,
     describe_change_cause,
     describe_changed_workloads,
@@ -13,16 +16,13 @@ from qoslint.analysis.diff.messages import (
     format_revision_ref,
     summarize_change,
 )
-from qoslint.analysis.diff.records import (
+from qoslint.diff.records import (
     MEMORY_THRESHOLD,
     CauseKind,
     InputChangeType,
     NodeChange,
     WorkloadChange,
 )
-from qoslint.core.findings import FieldRef, Problem, RelatedField, Severity
-from qoslint.core.text import format_count, join_truncated, join_with_and
-from qoslint.model.admission.wording import capitalize_first
 
 _MAX_LISTED = 4
 _PER_WORKLOAD_CAUSES = (

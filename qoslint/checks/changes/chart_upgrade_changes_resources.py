@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.analysis.diff.records import PropertyChange, WorkloadChange
 from qoslint.core.findings import OBJECT, Problem
 from qoslint.core.text import join_truncated
+from qoslint.diff.records import PropertyChange, WorkloadChange
 
 
 def check_change(change: WorkloadChange) -> Iterator[Problem]:

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.analysis.diff.messages import describe_change_causes
-from qoslint.analysis.diff.records import RankChange, WorkloadChange
+from qoslint.config.rule_pages import RuleOptions
 from qoslint.core.findings import OBJECT, FieldPart, Problem, Severity
 from qoslint.core.text import join_truncated
-from qoslint.engine.rule_pages import RuleOptions
+from qoslint.diff.messages import describe_change_causes
+from qoslint.diff.records import RankChange, WorkloadChange
 
 
 def check_change(change: WorkloadChange, options: RuleOptions) -> Iterator[Problem]:

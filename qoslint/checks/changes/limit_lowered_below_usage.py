@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.analysis.diff.records import WorkloadChange
-from qoslint.analysis.sizing.measured_requests import MeasuredRequest, get_amount, index_resources
 from qoslint.core.findings import Problem
 from qoslint.core.measurements import UsageResource
+from qoslint.diff.records import WorkloadChange
+from qoslint.usage.sizing import MeasuredRequest, get_amount, index_resources
 
 
 def check_change(change: WorkloadChange) -> Iterator[Problem]:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.analysis.diff.messages import summarize_change
-from qoslint.analysis.diff.records import WorkloadChange, WorkloadChangeType
 from qoslint.core.findings import OBJECT, Problem, Severity
+from qoslint.diff.messages import summarize_change
+from qoslint.diff.records import WorkloadChange, WorkloadChangeType
 
 
 def check_change(change: WorkloadChange) -> Iterator[Problem]:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
+from qoslint.cluster.manifests.suppressions import NewSuppression, Suppression
 from qoslint.core.findings import HERE, FieldRef, Finding, Problem
 from qoslint.core.text import format_count, join_truncated, join_with_and, truncate
-from qoslint.model.manifests.suppressions import NewSuppression, Suppression
 
 _MAX_TEXT_LENGTH = 200
 

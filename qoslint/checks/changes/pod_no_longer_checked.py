@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.analysis.diff.coverage import CoverageLoss
+from qoslint.cluster.admission.summary import explain_status
 from qoslint.core.findings import OBJECT, FieldPart, Problem
 from qoslint.core.text import join_truncated
-from qoslint.model.admission.summary import explain_status
+from qoslint.diff.coverage import CoverageLoss
 
 
 def check_coverage_loss(loss: CoverageLoss) -> Iterator[Problem]:

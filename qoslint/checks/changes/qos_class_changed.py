@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.analysis.diff.messages import describe_change_causes
-from qoslint.analysis.diff.records import WorkloadChange, WorkloadChangeType
 from qoslint.analysis.expectations.qos_and_priority import find_qos_mismatch
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.assembly.expectations import ExpectQos
 from qoslint.core.findings import OBJECT, Problem, Severity
-from qoslint.model.admission.effective_pod import EvaluatedWorkload
-from qoslint.model.clusters.expectations import ExpectQos
+from qoslint.diff.messages import describe_change_causes
+from qoslint.diff.records import WorkloadChange, WorkloadChangeType
 
 
 def check_change(change: WorkloadChange) -> Iterator[Problem]:

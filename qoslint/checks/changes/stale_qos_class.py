@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.analysis.diff.compare import ROLLING_KINDS, find_rollout_blocker
-from qoslint.analysis.diff.records import WorkloadChange, WorkloadChangeType
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.core.findings import OBJECT, Problem
-from qoslint.model.admission.effective_pod import EvaluatedWorkload
+from qoslint.diff.compare import ROLLING_KINDS, find_rollout_blocker
+from qoslint.diff.records import WorkloadChange, WorkloadChangeType
 
 _ROLLOUT_HELP = {
     "paused": "Resume the paused Deployment, then restart it if no rollout begins.",

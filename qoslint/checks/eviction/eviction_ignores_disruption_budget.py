@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.analysis.availability import find_blocking_budgets
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.core.findings import Problem
 from qoslint.core.text import format_count, join_truncated
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 
 
 def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:

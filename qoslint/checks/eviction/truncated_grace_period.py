@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.analysis.priorities import infer_importance
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.nodes.kubelet import Kubelet
+from qoslint.config.rule_pages import RuleOptions
 from qoslint.core.findings import OBJECT, Problem, Severity
 from qoslint.core.text import join_truncated
-from qoslint.engine.rule_pages import RuleOptions
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.admission.effective_pod import EvaluatedWorkload
-from qoslint.model.nodes.kubelet import Kubelet
 
 _FIELD = "terminationGracePeriodSeconds"
 

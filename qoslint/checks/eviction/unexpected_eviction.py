@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.analysis.expectations.evaluation import has_expectations, report_expectations
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, include_context
+from qoslint.cluster.assembly.expectations import ExpectOutlives, ExpectProtected
 from qoslint.core.findings import Problem
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, include_context
-from qoslint.model.clusters.expectations import ExpectOutlives, ExpectProtected
 
 
 def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.analysis.declared_objects import DeclaredObject
+from qoslint.cluster.admission.wording import format_resource_name
+from qoslint.cluster.manifests.quantities import find_requests_above_limits
 from qoslint.core.errors import format_suggestion_sentence
 from qoslint.core.findings import OBJECT, FieldPart, Problem, RelatedField
 from qoslint.core.span import format_field_path
-from qoslint.model.admission.wording import format_resource_name
-from qoslint.model.manifests.quantities import find_requests_above_limits
 
 
 def check_object(declared: DeclaredObject) -> Iterator[Problem]:

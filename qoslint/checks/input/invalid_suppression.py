@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.cluster.manifests.suppressions import EvaluatedSuppression, SuppressionForm
 from qoslint.core.findings import HERE, FieldRef, Problem
-from qoslint.model.manifests.suppressions import EvaluatedSuppression, SuppressionForm
 
 _EXAMPLES = {
     SuppressionForm.COMMENT: "`# qoslint: ignore[QOS103] the reason`",

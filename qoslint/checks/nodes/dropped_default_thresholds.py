@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.cluster.nodes.configuration import NodeConfiguration
 from qoslint.core.findings import OBJECT, Problem
 from qoslint.core.text import join_with_and
 from qoslint.k8s.kubelet.thresholds import FilesystemLayout, Signal
-from qoslint.model.nodes.configuration import NodeConfiguration
 
 _NODEFS_EQUIVALENTS = {
     Signal.IMAGEFS: Signal.NODEFS,

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.cluster.nodes.configuration import NodeConfiguration, SoftThreshold
 from qoslint.core.findings import OBJECT, Problem, Severity
-from qoslint.model.nodes.configuration import NodeConfiguration, SoftThreshold
 
 _MAX_PLAUSIBLE_FRACTION = 0.5
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.cluster.nodes.configuration import NodeConfiguration
 from qoslint.core.findings import OBJECT, Problem
 from qoslint.k8s.kubelet.thresholds import Signal
-from qoslint.model.nodes.configuration import NodeConfiguration
 
 
 def check_node(node: NodeConfiguration) -> Iterator[Problem]:

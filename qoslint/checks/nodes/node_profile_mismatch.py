@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.analysis.kubelet_drift import KubeletDrift, find_kubelet_drift
+from qoslint.cluster.nodes.configuration import NodeConfiguration
 from qoslint.core.findings import OBJECT, Problem, RelatedField
 from qoslint.core.text import format_remainder
-from qoslint.model.nodes.configuration import NodeConfiguration
 
 
 def check_node(node: NodeConfiguration) -> Iterator[Problem]:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.cluster.nodes.configuration import NodeConfiguration
 from qoslint.core.findings import OBJECT, Problem
 from qoslint.core.text import join_with_and
-from qoslint.model.nodes.configuration import NodeConfiguration
 
 _FIELD = "evictionMaxPodGracePeriod"
 

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.assembly.cluster import list_declared_priority_classes
+from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.findings import Problem, RelatedField, Severity
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.priority import (
@@ -12,9 +15,6 @@ from qoslint.k8s.api.priority import (
     decode_priority_class,
     find_default_priority_classes,
 )
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.clusters.cluster import list_declared_priority_classes
-from qoslint.model.manifests.objects import KubeObject
 
 
 def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.assembly.cluster import list_declared_priority_classes
+from qoslint.config.rule_pages import RuleOptions
 from qoslint.core.findings import Problem
 from qoslint.core.text import join_truncated
-from qoslint.engine.rule_pages import RuleOptions
 from qoslint.k8s.api.priority import (
     PREEMPT_LOWER_PRIORITY,
     PRIORITY_CLASS_KIND,
     find_default_priority_classes,
 )
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.clusters.cluster import list_declared_priority_classes
 
 
 def check_cluster(cluster: EvaluatedCluster, options: RuleOptions) -> Iterator[Problem]:

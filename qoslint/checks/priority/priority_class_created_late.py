@@ -5,13 +5,13 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.assembly.cluster import list_declared_priority_classes
+from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.findings import Problem, RelatedField
 from qoslint.core.text import join_truncated
 from qoslint.k8s.api.priority import PRIORITY_CLASS_KIND
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.admission.effective_pod import EvaluatedWorkload
-from qoslint.model.clusters.cluster import list_declared_priority_classes
-from qoslint.model.manifests.objects import KubeObject
 
 _HELM_HOOK, _ARGO_HOOK = "helm.sh/hook", "argocd.argoproj.io/hook"
 _HELM_WEIGHT, _ARGO_WAVE = "helm.sh/hook-weight", "argocd.argoproj.io/sync-wave"

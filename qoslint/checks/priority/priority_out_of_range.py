@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.analysis.declared_objects import DeclaredObject
+from qoslint.cluster.assembly.scopes import is_scope_object
+from qoslint.config.rule_pages import RuleOptions
 from qoslint.core.findings import OBJECT, FieldPart, Problem, Severity
-from qoslint.engine.rule_pages import RuleOptions
 from qoslint.k8s.api.admission_outcome import RejectionReason
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.priority import (
@@ -14,7 +15,6 @@ from qoslint.k8s.api.priority import (
     PRIORITY_CLASS_KIND,
     decode_priority_class,
 )
-from qoslint.model.clusters.scopes import is_scope_object
 
 
 def check_object(declared: DeclaredObject, options: RuleOptions) -> Iterator[Problem]:

@@ -6,11 +6,11 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from qoslint.analysis.counterparts import find_counterparts
 from qoslint.analysis.expectations.qos_and_priority import find_qos_blockers, format_qos_blockers
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.core.findings import OBJECT, Problem, RelatedField
 from qoslint.core.text import join_truncated, join_with_and
 from qoslint.k8s.api.qos import QOSClass
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.admission.effective_pod import EvaluatedWorkload
 
 
 def check_repository(clusters: tuple[EvaluatedCluster, ...]) -> Iterator[Problem]:

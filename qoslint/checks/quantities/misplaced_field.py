@@ -11,10 +11,10 @@ from qoslint.analysis.misplaced_fields import (
     find_duplicate_fields,
     find_misplaced_fields,
 )
+from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.findings import OBJECT, Edit, EditValue, FieldRef, Problem, RemoveField, SetField
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, split_lines
 from qoslint.core.text import join_with_and
-from qoslint.model.manifests.objects import KubeObject
 from qoslint.source.locations import locate_field
 
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.analysis.limits import Overcommit, compute_overcommits
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.config.rule_pages import RuleOptions
 from qoslint.core.findings import Problem
 from qoslint.core.text import format_count
-from qoslint.engine.rule_pages import RuleOptions
 from qoslint.k8s.api.pod import MEMORY
 from qoslint.k8s.api.quantity import Quantity
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
 
 
 def check_cluster(cluster: EvaluatedCluster, options: RuleOptions) -> Iterator[Problem]:

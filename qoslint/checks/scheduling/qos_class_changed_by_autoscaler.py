@@ -6,13 +6,10 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import TypeAlias
 
-from qoslint.core.findings import OBJECT, Problem, RelatedField, Severity
-from qoslint.k8s.api.pod import Container, ContainerType
-from qoslint.k8s.api.qos import QOSClass
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, include_context
-from qoslint.model.admission.effective_pod import EvaluatedWorkload
-from qoslint.model.admission.pod_evaluation import PodEvaluation
-from qoslint.model.manifests.autoscalers import (
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, include_context
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.pod_evaluation import PodEvaluation
+from qoslint.cluster.manifests.autoscalers import (
     VPA_GROUP,
     VPA_IN_PLACE,
     VPA_KIND,
@@ -20,6 +17,9 @@ from qoslint.model.manifests.autoscalers import (
     VerticalAutoscaler,
     parse_vertical_autoscaler,
 )
+from qoslint.core.findings import OBJECT, Problem, RelatedField, Severity
+from qoslint.k8s.api.pod import Container, ContainerType
+from qoslint.k8s.api.qos import QOSClass
 
 _WorkloadIndex: TypeAlias = Mapping[
     tuple[str, str, str], list[tuple[PodEvaluation, EvaluatedWorkload]]

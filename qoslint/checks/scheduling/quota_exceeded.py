@@ -12,10 +12,10 @@ from qoslint.analysis.quotas import (
     compute_quota_loads,
     format_quota_amount,
 )
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, include_context
+from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.findings import OBJECT, Problem, RelatedField
 from qoslint.core.text import format_count, join_truncated, join_with_and
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster, include_context
-from qoslint.model.manifests.objects import KubeObject
 
 
 def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:

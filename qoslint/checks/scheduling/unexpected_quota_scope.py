@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.pod_evaluation import PodEvaluation, compute_qos_without_limit_ranges
+from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.findings import OBJECT, Problem, RelatedField
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.core.text import join_truncated
 from qoslint.k8s.admission.resource_quotas import quota_matches_pod
 from qoslint.k8s.api.pod import Pod
 from qoslint.k8s.api.qos import QOSClass
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.admission.effective_pod import EvaluatedWorkload
-from qoslint.model.admission.pod_evaluation import PodEvaluation, compute_qos_without_limit_ranges
-from qoslint.model.manifests.objects import KubeObject
 
 _MAX_SHOWN = 4
 

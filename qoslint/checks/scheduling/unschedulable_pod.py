@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.wording import format_resource_name
 from qoslint.core.findings import OBJECT, Problem, Severity
 from qoslint.core.text import format_count
 from qoslint.k8s.api.pod import MEMORY
 from qoslint.k8s.kubelet.allocatable import PODS
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.admission.wording import format_resource_name
 
 if TYPE_CHECKING:
     from qoslint.analysis.scheduling import NodeShortage, UnschedulableWorkload

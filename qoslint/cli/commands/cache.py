@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import click
 
-from qoslint.api.cache import describe_cache, parse_size, prune_cache
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import load_options, output_options
 from qoslint.cli.output import Output
 from qoslint.config.overrides import Options, find_cache_dir
 from qoslint.core.errors import UsageError
-from qoslint.output.commands.cache import render_cache
+from qoslint.project.cache import describe_cache, parse_size, prune_cache
+from qoslint.reports.cache.text import render_cache
 
 
 @click.command("cache", cls=GroupedCommand)

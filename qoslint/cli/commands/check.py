@@ -11,10 +11,6 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import click
 
-from qoslint.api import commands
-from qoslint.api.commands import CheckResult
-from qoslint.api.plugin_loader import load_plugins
-from qoslint.api.project import Project
 from qoslint.cli.check_options import CheckOptions, pass_check_options
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.output import Output, write_output
@@ -24,17 +20,21 @@ from qoslint.config.baseline_file import format_baseline
 from qoslint.config.loader import Config
 from qoslint.config.lookup import find_project, read_stdin
 from qoslint.core.errors import UsageError
+from qoslint.core.escaping import sanitize_text
 from qoslint.core.findings import NoticeKind, Report, Severity, SuppressedFinding
+from qoslint.core.style import PLAIN_STYLE
 from qoslint.core.text import format_count, join_truncated
 from qoslint.engine.suppression.baseline import build_baseline, prune_baseline, report_stale_entries
-from qoslint.output.commands.statistics import count_findings, render_statistics
-from qoslint.output.escaping import sanitize_text
 from qoslint.output.formats.registry import load_reporter, render_report
 from qoslint.output.formats.summary import describe_coverage_gaps, format_notice
-from qoslint.output.style import PLAIN_STYLE
+from qoslint.output.statistics import count_findings, render_statistics
+from qoslint.project import check as commands
+from qoslint.project.api import Project
+from qoslint.project.check import CheckResult
+from qoslint.project.plugin_loader import load_plugins
 
 if TYPE_CHECKING:
-    from qoslint.api.comparison import ChangeCheckResult
+    from qoslint.project.change.comparison import ChangeCheckResult
 
 
 def _write_baseline(file: str, report: Report, config: Config) -> Report:
@@ -200,8 +200,8 @@ def run_check(options: CheckOptions, *, is_full: bool = False) -> CheckRun | Non
 def _check_change(
     options: CheckOptions, since: str | None, until: str | None, is_full: bool
 ) -> CheckRun:
-    from qoslint.api.comparison import check_since
-    from qoslint.api.revisions import ComparisonRequest, check_out_revisions
+    from qoslint.project.change.comparison import check_since
+    from qoslint.project.change.revisions import ComparisonRequest, check_out_revisions
 
     request = ComparisonRequest(
         options.overrides,

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import click
 
-from qoslint.api.project import Project
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import output_options, pass_project
 from qoslint.cli.output import Output
 from qoslint.cli.progress import show_progress
-from qoslint.output.commands.clusters import render_cluster_names, render_clusters
+from qoslint.project.api import Project
+from qoslint.reports.clusters.text import render_cluster_names, render_clusters
 
 
 @click.command("clusters", cls=GroupedCommand)

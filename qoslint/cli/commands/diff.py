@@ -6,7 +6,6 @@ from typing import Any
 
 import click
 
-from qoslint.api.revisions import diff
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import (
     PROJECT_OPTIONS,
@@ -18,8 +17,9 @@ from qoslint.cli.output import Output
 from qoslint.cli.progress import show_progress
 from qoslint.config.overrides import Options
 from qoslint.core.findings import Notice
-from qoslint.output.commands.diff import render_diff, render_diff_markdown
 from qoslint.output.formats.summary import describe_coverage_gaps
+from qoslint.project.change.revisions import compare
+from qoslint.reports.diff.text import render_diff, render_diff_markdown
 
 
 @click.command("diff", cls=GroupedCommand)
@@ -49,7 +49,7 @@ def command(options: Options, output: Output, **request: Any) -> int:  # noqa: A
       qoslint diff main..HEAD -o markdown
     """
     with show_progress():
-        result = diff(**request, **options)
+        result = compare(**request, **options)
     output.print(result.document, render_diff, render_diff_markdown)
     notices = list(result.notices)
     if gaps := describe_coverage_gaps(result.base):

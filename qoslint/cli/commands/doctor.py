@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import click
 
-from qoslint.api.doctor import diagnose
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import RENDERER_OPTIONS, load_options, output_options, paths_argument
 from qoslint.cli.output import Output
 from qoslint.config.overrides import Options
-from qoslint.output.commands.doctor import render_doctor
-from qoslint.results.doctor import is_healthy
+from qoslint.project.doctor import diagnose
+from qoslint.reports.doctor.document import is_healthy
+from qoslint.reports.doctor.text import render_doctor
 
 
 @click.command("doctor", cls=GroupedCommand)

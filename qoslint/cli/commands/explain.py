@@ -4,10 +4,6 @@ from __future__ import annotations
 
 import click
 
-from qoslint.analysis.eviction.incidents import parse_incidents
-from qoslint.api import commands
-from qoslint.api.plugin_loader import load_plugins
-from qoslint.api.project import load
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import (
     PROJECT_OPTIONS,
@@ -23,15 +19,19 @@ from qoslint.cli.options import (
     usage_option,
 )
 from qoslint.cli.output import Output
+from qoslint.cluster.admission.cluster_evaluation import UnknownWorkloadError
 from qoslint.config.lookup import read_stdin
 from qoslint.config.overrides import Options
 from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError, format_suggestion
-from qoslint.model.admission.cluster_evaluation import UnknownWorkloadError
-from qoslint.output.commands.rules import build_rule_page_document, render_rule_page
-from qoslint.output.explain.eviction_message import render_eviction_explanation
-from qoslint.output.explain.workload import render_explanation
-from qoslint.results.eviction_message import build_evicted_document
+from qoslint.eviction.incidents import parse_incidents
+from qoslint.project import check as commands
+from qoslint.project.api import load
+from qoslint.project.plugin_loader import load_plugins
+from qoslint.reports.explain.eviction_message import build_evicted_document
+from qoslint.reports.explain.text.eviction_message import render_eviction_explanation
+from qoslint.reports.explain.text.workload import render_explanation
+from qoslint.reports.rules.text import build_rule_page_document, render_rule_page
 
 
 @click.command("explain", cls=GroupedCommand)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import click
 
-from qoslint.api.project import load
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import (
     PROJECT_OPTIONS,
@@ -17,9 +16,10 @@ from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr
 from qoslint.config.overrides import Options
 from qoslint.core.errors import UsageError
-from qoslint.output.commands.fetch import render_fetch
 from qoslint.output.formats.summary import format_notice
-from qoslint.render.remote.lock import LOCK_FILE
+from qoslint.project.api import load
+from qoslint.remote.lock import LOCK_FILE
+from qoslint.reports.fetch.text import render_fetch
 
 
 @click.command("fetch", cls=GroupedCommand)

@@ -6,17 +6,17 @@ from pathlib import Path
 
 import click
 
-from qoslint.api.plugin_loader import load_plugins
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import RENDERER_OPTIONS, complete_directories, load_options
 from qoslint.cli.output import dump_json, write_output
 from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr
-from qoslint.config.init.generator import generate_config
 from qoslint.config.lookup import CONFIG_FILE_NAME, find_project
 from qoslint.config.overrides import Options, configure
 from qoslint.core.errors import UsageError
 from qoslint.core.schema import bundle_schema
+from qoslint.project.init.generator import generate_config
+from qoslint.project.plugin_loader import load_plugins
 
 _SCHEMA_FILE_NAME = ".qoslint.schema.json"
 _SCHEMA_COMMENT = f"# yaml-language-server: $schema=./{_SCHEMA_FILE_NAME}"

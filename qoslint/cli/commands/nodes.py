@@ -7,19 +7,19 @@ from collections.abc import Sequence
 
 import click
 
-from qoslint.api.plugin_loader import load_plugins
-from qoslint.api.project import load
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import complete_files, load_options, output_options
 from qoslint.cli.output import Output, dump_json, write_output
+from qoslint.cluster.nodes.live_nodes import format_profiles_yaml
+from qoslint.cluster.nodes.presets import Presets
 from qoslint.config.nodes import read_kubectl_nodes
 from qoslint.config.overrides import Options
 from qoslint.core.errors import UsageError
 from qoslint.core.findings import Notice
-from qoslint.model.nodes.live_nodes import format_profiles_yaml
-from qoslint.model.nodes.presets import Presets
-from qoslint.output.commands.nodes import render_nodes
-from qoslint.results.nodes import build_presets_document
+from qoslint.project.api import load
+from qoslint.project.plugin_loader import load_plugins
+from qoslint.reports.nodes.document import build_presets_document
+from qoslint.reports.nodes.text import render_nodes
 
 
 @click.command("nodes", cls=GroupedCommand)

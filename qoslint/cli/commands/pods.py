@@ -7,7 +7,6 @@ from functools import partial
 
 import click
 
-from qoslint.api.project import Project
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import (
     cluster_option,
@@ -18,8 +17,9 @@ from qoslint.cli.options import (
 )
 from qoslint.cli.output import Output, print_text, write_output
 from qoslint.config.annotated_yaml import format_flow_value
-from qoslint.output.commands.pods import render_pods, render_pods_csv
-from qoslint.results.pods import PodsDocument
+from qoslint.project.api import Project
+from qoslint.reports.pods.document import PodsDocument
+from qoslint.reports.pods.text import render_pods, render_pods_csv
 
 
 @click.command("pods", cls=GroupedCommand)

@@ -6,7 +6,6 @@ from typing import Any
 
 import click
 
-from qoslint.api.project import Project
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import (
     cluster_option,
@@ -17,7 +16,8 @@ from qoslint.cli.options import (
     usage_option,
 )
 from qoslint.cli.output import Output
-from qoslint.output.commands.rank import render_rankings, render_rankings_markdown
+from qoslint.project.api import Project
+from qoslint.reports.rank.text import render_rankings, render_rankings_markdown
 
 
 @click.command("rank", cls=GroupedCommand)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import click
 
-from qoslint.api.project import Project
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import (
     complete_files,
@@ -15,8 +14,9 @@ from qoslint.cli.options import (
 from qoslint.cli.output import Output, write_output
 from qoslint.cli.streams import print_stderr
 from qoslint.core.errors import UsageError
+from qoslint.core.style import Style
 from qoslint.output.formats.registry import FORMATS
-from qoslint.output.style import Style
+from qoslint.project.api import Project
 
 
 @click.command("report", cls=GroupedCommand)

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import click
 
-from qoslint.api.plugin_loader import load_plugins
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import output_options
 from qoslint.cli.output import Output
 from qoslint.config.rules import load_pages
-from qoslint.output.commands.rules import build_rules_document, render_rule_table
+from qoslint.project.plugin_loader import load_plugins
+from qoslint.reports.rules.text import build_rules_document, render_rule_table
 
 
 @click.command("rules", cls=GroupedCommand)

@@ -6,11 +6,11 @@ from typing import Any
 
 import click
 
-from qoslint.api.project import Project
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import cluster_option, output_options, pass_project, usage_option
 from qoslint.cli.output import Output
-from qoslint.output.commands.simulate import render_simulation, render_simulation_markdown
+from qoslint.project.api import Project
+from qoslint.reports.simulate.text import render_simulation, render_simulation_markdown
 
 _MAX_SECONDS = 86400
 

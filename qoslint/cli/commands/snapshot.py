@@ -96,9 +96,9 @@ def command(
       qoslint snapshot --kube-context prod -n shop -o snapshots/prod.yaml
     """
     # `qoslint --help` imports every command, and does not need an HTTP client.
-    from qoslint.snapshot.collection import collect_snapshot, format_snapshot
-    from qoslint.snapshot.kubectl import Kubectl
-    from qoslint.snapshot.prometheus import Prometheus
+    from qoslint.usage.snapshot.collection import collect_snapshot, format_snapshot
+    from qoslint.usage.snapshot.kubectl import Kubectl
+    from qoslint.usage.snapshot.prometheus import Prometheus
 
     if (headers or selector) and not url:
         raise UsageError("--prometheus-header and --prometheus-selector require --prometheus")

@@ -9,19 +9,19 @@ from typing import TypedDict
 
 import click
 
-from qoslint.api.plugin_loader import load_builtin_plugins, load_plugins
-from qoslint.api.rule_examples import verify_examples
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import output_options
 from qoslint.cli.output import Output
+from qoslint.cli.rule_examples import verify_examples
+from qoslint.config.plugins import PluginRegistry
+from qoslint.config.rule_pages import RulePack
 from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError
+from qoslint.core.style import Style
 from qoslint.core.text import format_count
-from qoslint.engine.plugins.registry import PluginRegistry
-from qoslint.engine.plugins.validation import validate_pack
-from qoslint.engine.rule_pages import RulePack
+from qoslint.engine.plugin_validation import validate_pack
 from qoslint.output.console import render
-from qoslint.output.style import Style
+from qoslint.project.plugin_loader import load_builtin_plugins, load_plugins
 
 
 @click.command("test", cls=GroupedCommand)

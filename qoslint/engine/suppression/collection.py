@@ -7,6 +7,16 @@ import re
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.manifests.objects import KubeObject, truncate_label
+from qoslint.cluster.manifests.suppressions import (
+    COMMENT_MARKER,
+    IGNORE_ANNOTATION,
+    SuppressionForm,
+    is_ignore_annotation,
+    parse_suppression_annotation,
+    parse_suppression_comment,
+)
 from qoslint.config.rules import RuleException
 from qoslint.core.fields import as_string_map
 from qoslint.core.findings import FieldPart, FieldRef, Location, ObjectId
@@ -17,16 +27,6 @@ from qoslint.engine.suppression.matching import (
     ObjectScope,
     PatternScope,
     ScopedSuppression,
-)
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.manifests.objects import KubeObject, truncate_label
-from qoslint.model.manifests.suppressions import (
-    COMMENT_MARKER,
-    IGNORE_ANNOTATION,
-    SuppressionForm,
-    is_ignore_annotation,
-    parse_suppression_annotation,
-    parse_suppression_comment,
 )
 from qoslint.source.document import Document, LocationQuery
 from qoslint.source.loader import YamlError

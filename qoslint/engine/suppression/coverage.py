@@ -11,13 +11,13 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import product
 from typing import NamedTuple
 
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.summary import UNKNOWN, get_pod_status
+from qoslint.cluster.manifests.objects import KubeObject, truncate_label
+from qoslint.cluster.manifests.suppressions import COMMENT_MARKER
+from qoslint.discovery.result import Discovery
 from qoslint.engine.suppression.matching import qualify_label
-from qoslint.model.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.model.admission.effective_pod import EvaluatedWorkload
-from qoslint.model.admission.summary import UNKNOWN, get_pod_status
-from qoslint.model.manifests.objects import KubeObject, truncate_label
-from qoslint.model.manifests.suppressions import COMMENT_MARKER
-from qoslint.render.discovery.result import Discovery
 from qoslint.render.parsing import UnreadReason
 from qoslint.source.document import Document
 from qoslint.source.locations import DocumentIndex

@@ -6,13 +6,14 @@ import datetime
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
+from qoslint.cluster.manifests.suppressions import EvaluatedSuppression
+from qoslint.config.rule_pages import RulePack, RulePage
 from qoslint.config.rules import load_pages
 from qoslint.core.errors import format_suggestion
 from qoslint.core.findings import FieldRef, Location, SuppressedFinding
 from qoslint.engine.deduplication import ViolationGroups, build_findings, group_violations
 from qoslint.engine.locations import find_comment_anchors
 from qoslint.engine.registry import Rule, import_check
-from qoslint.engine.rule_pages import RulePack, RulePage
 from qoslint.engine.runner import (
     AffectedObject,
     CheckSubject,
@@ -22,7 +23,6 @@ from qoslint.engine.runner import (
 )
 from qoslint.engine.suppression.coverage import ScanCoverage
 from qoslint.engine.suppression.matching import ScopedSuppression, match_suppressions
-from qoslint.model.manifests.suppressions import EvaluatedSuppression
 from qoslint.source.locations import DocumentIndex
 
 _CHECK_NAME = "check_suppression"

@@ -11,12 +11,12 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple, TypeAlias
 
+from qoslint.cluster.manifests.selectors import matches_wildcard
+from qoslint.cluster.manifests.suppressions import Suppression, SuppressionForm
 from qoslint.core.findings import FieldRef, Location, ObjectId
 from qoslint.core.span import get_at_path
 from qoslint.engine.locations import CommentAnchors, find_container_path
 from qoslint.engine.runner import Violation
-from qoslint.model.manifests.selectors import matches_wildcard
-from qoslint.model.manifests.suppressions import Suppression, SuppressionForm
 from qoslint.source.document import Document
 from qoslint.source.locations import DocumentIndex
 

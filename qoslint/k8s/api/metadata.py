@@ -1,7 +1,7 @@
 """Decoding and validation of object metadata, labels and label selectors.
 
 Mirrors, in `staging/src/k8s.io/apimachinery/pkg`: `apis/meta/v1/types.go ObjectMeta`,
-`apis/meta/v1/validation/validation.go`, `api/validation/objectmeta.go ValidateObjectMeta` and
+`apis/meta/v1/validation/validation.go`, `project/validation/objectmeta.go ValidateObjectMeta` and
 `labels/selector.go`.
 """
 

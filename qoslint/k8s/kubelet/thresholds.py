@@ -173,7 +173,7 @@ def resolve_eviction_hard(
 
 
 def get_threshold_quantity(value: ThresholdValue, capacity: int) -> Quantity:
-    """Convert a threshold value to a quantity (`api/types.go GetThresholdQuantity`).
+    """Convert a threshold value to a quantity (`project/types.go GetThresholdQuantity`).
 
     Percentages carry float32 rounding error: 10% of 100Gi is 10737418400.
     """

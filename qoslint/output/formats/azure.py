@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from qoslint.core.escaping import escape_ci_commands, escape_hidden, sanitize_text
 from qoslint.core.findings import Finding, Report, Severity, SourceTextLookup
-from qoslint.output.escaping import escape_ci_commands, escape_hidden, sanitize_text
+from qoslint.core.style import Style
 from qoslint.output.formats.findings import (
     format_message_with_related,
     prepare_findings_by_severity,
@@ -14,7 +15,6 @@ from qoslint.output.formats.summary import (
     format_unchecked_lines,
     omit_summarized_findings,
 )
-from qoslint.output.style import Style
 
 # Azure has no level below warning.
 _ISSUE_TYPES = {Severity.ERROR: "error", Severity.WARNING: "warning", Severity.NOTE: "warning"}

@@ -5,13 +5,13 @@ from __future__ import annotations
 from itertools import groupby
 from xml.etree import ElementTree as ET
 
+from qoslint.core.escaping import escape_hidden, sanitize_text, serialize_xml
 from qoslint.core.findings import Finding, Report, Severity, SourceTextLookup
-from qoslint.output.escaping import escape_hidden, sanitize_text, serialize_xml
+from qoslint.core.style import Style
 from qoslint.output.formats.findings import (
     format_message_with_related,
     prepare_findings,
 )
-from qoslint.output.style import Style
 
 # The only version that old consumers accept.
 _VERSION = "4.3"

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from qoslint.core.escaping import escape_ci_commands, sanitize_text
 from qoslint.core.findings import Finding, Report, SourceTextLookup
-from qoslint.output.escaping import escape_ci_commands, sanitize_text
+from qoslint.core.style import Style
 from qoslint.output.formats.findings import (
     format_location,
     format_message,
@@ -13,7 +14,6 @@ from qoslint.output.formats.summary import (
     format_unchecked_lines,
     omit_summarized_findings,
 )
-from qoslint.output.style import Style
 
 
 def render(report: Report, texts: SourceTextLookup, style: Style) -> str:

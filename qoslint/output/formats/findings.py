@@ -11,9 +11,9 @@ from dataclasses import replace
 from functools import cache
 from typing import TypeAlias
 
+from qoslint.core.escaping import sanitize_text
 from qoslint.core.findings import Finding, Location, Report, SourceTextLookup
 from qoslint.core.span import LineIndex, Position, Span
-from qoslint.output.escaping import sanitize_text
 
 _HASH_WINDOW = 100
 _HASH_FACTOR = 37

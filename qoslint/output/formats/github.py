@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import groupby
 
+from qoslint.core.escaping import escape_ci_commands, escape_hidden, sanitize_text
 from qoslint.core.findings import Finding, Report, RuleInfo, Severity, SourceTextLookup
+from qoslint.core.style import Style
 from qoslint.core.text import format_count
-from qoslint.output.escaping import escape_ci_commands, escape_hidden, sanitize_text
 from qoslint.output.formats.concise import format_concise_line
 from qoslint.output.formats.findings import (
     LineLookup,
@@ -20,7 +21,6 @@ from qoslint.output.formats.summary import (
     format_unchecked_lines,
     omit_summarized_findings,
 )
-from qoslint.output.style import Style
 
 MAX_ANNOTATIONS = 10
 """GitHub shows only this many annotations per severity and step."""

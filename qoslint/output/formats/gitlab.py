@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import json
 
+from qoslint.core.escaping import escape_hidden, sanitize_text
 from qoslint.core.findings import Finding, Report, Severity, SourceTextLookup
-from qoslint.output.escaping import escape_hidden, sanitize_text
+from qoslint.core.style import Style
 from qoslint.output.formats.findings import (
     format_message_with_related,
     prepare_findings,
 )
-from qoslint.output.style import Style
 
 _SEVERITIES = {Severity.ERROR: "critical", Severity.WARNING: "major", Severity.NOTE: "info"}
 

@@ -17,10 +17,10 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
+from qoslint.core.escaping import sanitize_text
 from qoslint.core.findings import OBJECT, Finding, Location, Report, Severity
 from qoslint.core.span import format_field_path
 from qoslint.core.text import format_count, format_remainder, join_truncated
-from qoslint.output.escaping import sanitize_text
 from qoslint.output.formats.findings import (
     format_location,
     join_first,

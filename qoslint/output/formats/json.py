@@ -10,6 +10,7 @@ import json
 from collections.abc import Mapping
 from typing import Annotated, Final, Literal, TypedDict, cast
 
+from qoslint.core.escaping import escape_hidden
 from qoslint.core.findings import (
     Coverage,
     Finding,
@@ -22,10 +23,9 @@ from qoslint.core.findings import (
     RuleInfo,
     SourceTextLookup,
 )
-from qoslint.output.escaping import escape_hidden
+from qoslint.core.style import Style
+from qoslint.output.documents import Choices, QosClassJson
 from qoslint.output.formats.findings import prepare_findings
-from qoslint.output.style import Style
-from qoslint.results.common import Choices, QosClassJson
 
 SCHEMA_VERSION: Final = 1
 """Incremented on incompatible changes."""

@@ -5,11 +5,11 @@ from __future__ import annotations
 from itertools import groupby
 from xml.etree import ElementTree as ET
 
+from qoslint.core.escaping import escape_hidden, sanitize_text, serialize_xml
 from qoslint.core.findings import Finding, Report, SourceTextLookup
-from qoslint.output.escaping import escape_hidden, sanitize_text, serialize_xml
+from qoslint.core.style import Style
 from qoslint.output.formats.concise import format_concise_line
 from qoslint.output.formats.findings import format_message, prepare_findings
-from qoslint.output.style import Style
 
 _TOOL_NAME = "qoslint"
 

@@ -7,14 +7,15 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import islice
 
-from qoslint.core.findings import Finding, Location, Report, Severity, SourceTextLookup
-from qoslint.core.text import format_count
-from qoslint.output.escaping import (
+from qoslint.core.escaping import (
     MAX_MARKDOWN_ROWS,
     escape_markdown,
     sanitize_text,
     take_fitting_lines,
 )
+from qoslint.core.findings import Finding, Location, Report, Severity, SourceTextLookup
+from qoslint.core.style import Style
+from qoslint.core.text import format_count
 from qoslint.output.formats.findings import (
     LineLookup,
     format_message,
@@ -28,7 +29,6 @@ from qoslint.output.formats.summary import (
     omit_summarized_findings,
 )
 from qoslint.output.formats.text import build_excerpt
-from qoslint.output.style import Style
 
 _MAX_TABLE_LENGTH = 45_000
 _MAX_SUMMARY_LENGTH = 6_000

@@ -6,9 +6,10 @@ import json
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from qoslint.core.escaping import escape_hidden, sanitize_text
 from qoslint.core.findings import Finding, Location, Replacement, Report, Severity, SourceTextLookup
 from qoslint.core.span import Position, Span
-from qoslint.output.escaping import escape_hidden, sanitize_text
+from qoslint.core.style import Style
 from qoslint.output.formats.findings import (
     LineLookup,
     clip_to_first_line,
@@ -17,7 +18,6 @@ from qoslint.output.formats.findings import (
     prepare_findings,
     to_utf8_column,
 )
-from qoslint.output.style import Style
 
 _SEVERITIES = {Severity.ERROR: "ERROR", Severity.WARNING: "WARNING", Severity.NOTE: "INFO"}
 

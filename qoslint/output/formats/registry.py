@@ -9,7 +9,7 @@ from typing import TypeAlias
 
 from qoslint.core.errors import PluginError, UsageError, format_suggestion
 from qoslint.core.findings import Report, SourceTextLookup
-from qoslint.output.style import PLAIN_STYLE, Style
+from qoslint.core.style import PLAIN_STYLE, Style
 
 Reporter: TypeAlias = Callable[[Report, SourceTextLookup, Style], str]
 """A function that formats a report as newline-terminated text."""

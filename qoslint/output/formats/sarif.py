@@ -17,6 +17,7 @@ import attrs
 import sarif_om as om
 
 from qoslint import __version__
+from qoslint.core.escaping import escape_hidden, escape_hidden_multiline, sanitize_text
 from qoslint.core.findings import (
     Finding,
     RelatedLocation,
@@ -27,7 +28,7 @@ from qoslint.core.findings import (
     SourceTextLookup,
 )
 from qoslint.core.span import Span
-from qoslint.output.escaping import escape_hidden, escape_hidden_multiline, sanitize_text
+from qoslint.core.style import Style
 from qoslint.output.formats.findings import (
     clip_to_first_line,
     compute_line_hashes,
@@ -38,7 +39,6 @@ from qoslint.output.formats.findings import (
     make_line_lookup,
     prepare_findings,
 )
-from qoslint.output.style import Style
 
 MAX_RELATED_LOCATIONS = 100
 """The number of locations that GitHub shows per result."""

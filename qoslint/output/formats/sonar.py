@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import json
 
+from qoslint.core.escaping import escape_hidden, sanitize_text
 from qoslint.core.findings import Finding, Location, Report, RuleInfo, Severity, SourceTextLookup
-from qoslint.output.escaping import escape_hidden, sanitize_text
+from qoslint.core.style import Style
 from qoslint.output.formats.findings import (
     LineLookup,
     clip_to_first_line,
@@ -14,7 +15,6 @@ from qoslint.output.formats.findings import (
     prepare_findings,
     to_utf16_offset,
 )
-from qoslint.output.style import Style
 
 _IMPACTS = {Severity.ERROR: "HIGH", Severity.WARNING: "MEDIUM", Severity.NOTE: "LOW"}
 

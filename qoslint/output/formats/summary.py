@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from qoslint.core.escaping import sanitize_text, take_fitting_lines
 from qoslint.core.findings import (
     Coverage,
     Finding,
@@ -16,10 +17,9 @@ from qoslint.core.findings import (
     UncheckedGroup,
     fold_chart_defaults,
 )
+from qoslint.core.style import Style
 from qoslint.core.text import format_count, join_with_and
 from qoslint.output.console import Cell, Role, join, styled
-from qoslint.output.escaping import sanitize_text, take_fitting_lines
-from qoslint.output.style import Style
 
 SEVERITY_ROLES: Mapping[Severity, Role] = {
     Severity.ERROR: "error",

@@ -8,12 +8,13 @@ from typing import NamedTuple
 
 from rich.cells import cell_len
 
+from qoslint.core.escaping import escape_ci_commands, escape_hidden, sanitize_text
 from qoslint.core.findings import Finding, Location, PodSummary, Report, SourceTextLookup
 from qoslint.core.span import Span
+from qoslint.core.style import Style
 from qoslint.core.text import format_count
 from qoslint.output import console
 from qoslint.output.console import Block, Column, Role, Table, join, styled
-from qoslint.output.escaping import escape_ci_commands, escape_hidden, sanitize_text
 from qoslint.output.formats.findings import (
     LineLookup,
     format_location,
@@ -27,7 +28,6 @@ from qoslint.output.formats.summary import (
     format_summary,
     omit_summarized_findings,
 )
-from qoslint.output.style import Style
 
 _TAB = "    "
 _ELLIPSIS = "…"

@@ -9,8 +9,8 @@ from functools import cache
 from qoslint.core.fields import as_mapping, get_field, get_str, is_true, iter_mappings, iter_strings
 from qoslint.core.findings import Notice
 from qoslint.core.package_data import find_data_dir
+from qoslint.remote.semver import is_version_in_range
 from qoslint.render.helm.charts import ChartTree, walk_charts
-from qoslint.render.helm.semver import is_version_in_range
 from qoslint.render.records import ChartSpec
 from qoslint.source.document import load_yaml
 

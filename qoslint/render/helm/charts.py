@@ -17,9 +17,9 @@ from typing import NamedTuple
 from qoslint.core.errors import raise_if_exhausted
 from qoslint.core.fields import as_list, as_mapping, get_str
 from qoslint.core.span import FieldPath
+from qoslint.remote.references import build_chart_source
+from qoslint.remote.semver import is_version_in_range
 from qoslint.render.errors import RenderError
-from qoslint.render.helm.semver import is_version_in_range
-from qoslint.render.remote.references import build_chart_source
 from qoslint.source.document import load_yaml_cached
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import join_under_root

@@ -15,6 +15,8 @@ from qoslint.core.fields import as_mapping
 from qoslint.core.findings import Notice
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.core.span import FieldPath
+from qoslint.remote.references import format_remedy
+from qoslint.remote.semver import is_version_in_range
 from qoslint.render.errors import RenderError
 from qoslint.render.helm import values
 from qoslint.render.helm.capabilities import report_cluster_assumptions
@@ -27,10 +29,8 @@ from qoslint.render.helm.charts import (
     walk_charts,
 )
 from qoslint.render.helm.random_names import pin_random_names
-from qoslint.render.helm.semver import is_version_in_range
 from qoslint.render.helm.strvals import Int64
 from qoslint.render.records import ChartSpec, build_chart_remote
-from qoslint.render.remote.references import format_remedy
 from qoslint.render.secrets import UNKNOWN_VALUE
 from qoslint.source.document import Document, RemoteDependency, Source, load_yaml
 from qoslint.source.locations import locate_field

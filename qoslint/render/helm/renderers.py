@@ -16,12 +16,12 @@ from qoslint.core.confinement import Confinement
 from qoslint.core.parallel import map_parallel
 from qoslint.core.process import ProcessLimits, ProcessResult
 from qoslint.core.programs import RejectedProgram, find_on_path, fingerprint_programs
+from qoslint.remote.packages import NO_VERSION_REASON, get_search_path
 from qoslint.render.errors import RendererUnavailableError
 from qoslint.render.helm.capabilities import list_builtin_apis
 from qoslint.render.helm.preparation import PreparedChart
 from qoslint.render.helm.values import HelmValues
 from qoslint.render.options import RendererMode
-from qoslint.render.packages import NO_VERSION_REASON, get_search_path
 from qoslint.render.records import HelmRenderer
 
 

@@ -14,9 +14,9 @@ from typing import Literal, NamedTuple, TypeAlias
 from qoslint.core.confinement import Confinement
 from qoslint.core.process import ProcessLimits, run_process
 from qoslint.core.programs import RejectedProgram, find_on_path, fingerprint_programs
+from qoslint.remote.packages import NO_VERSION_REASON, get_search_path
 from qoslint.render.errors import RendererUnavailableError
 from qoslint.render.options import RendererMode
-from qoslint.render.packages import NO_VERSION_REASON, get_search_path
 
 KustomizeProgram: TypeAlias = Literal["kubectl", "kustomize"]
 

@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from qoslint.analysis.eviction.usage import EvictionCandidate, UsageRange, compute_pressure_range
 from qoslint.analysis.expectations.counterexamples import OrderQuery, find_node_usages
+from qoslint.eviction.usage import EvictionCandidate, UsageRange, compute_pressure_range
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.k8s.eviction.ranking import rank_for_eviction, select_victims
 from qoslint.k8s.kubelet.thresholds import Signal

@@ -8,18 +8,18 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from qoslint.analysis.eviction.usage import (
-    EvictionCandidate,
-    PressureRange,
-    UsageRange,
-    compute_pressure_range,
-)
 from qoslint.analysis.expectations.counterexamples import (
     explain_pair_order,
     find_pair_usages,
     is_tie,
 )
 from qoslint.analysis.expectations.protected import can_exceed_request, find_excess_usages
+from qoslint.eviction.usage import (
+    EvictionCandidate,
+    PressureRange,
+    UsageRange,
+    compute_pressure_range,
+)
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.k8s.eviction.ranking import rank_for_eviction, select_victims
 from qoslint.k8s.kubelet.thresholds import Signal

@@ -7,14 +7,14 @@ from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
 from qoslint.analysis.expectations.protected import find_excessive_reclaim
+from qoslint.cluster.nodes.kubelet import build_kubelet
+from qoslint.cluster.nodes.profile import parse_node_profile
 from qoslint.core.findings import FieldRef, ObjectId
 from qoslint.k8s.api.features import KubernetesVersion, resolve_features
 from qoslint.k8s.api.pod import MEMORY
 from qoslint.k8s.api.quantity import ZERO, QuantityFormat, new_quantity
 from qoslint.k8s.eviction.ranking import RankInput, rank_for_eviction, select_victims
 from qoslint.k8s.kubelet.thresholds import MEMORY_SIGNALS, Signal
-from qoslint.model.nodes.kubelet import build_kubelet
-from qoslint.model.nodes.profile import parse_node_profile
 
 REF = FieldRef(ObjectId("node.yaml", 0, ()), ())
 MI = 2**20

@@ -8,7 +8,7 @@ import pytest
 
 from qoslint import __version__
 from qoslint.core.schema import validate_json
-from qoslint.render.packages import NO_VERSION_REASON
+from qoslint.remote.packages import NO_VERSION_REASON
 
 
 @pytest.fixture

@@ -6,14 +6,14 @@ from collections import Counter
 
 import pytest
 
-from qoslint.api.plugin_loader import load_builtin_plugins
-from qoslint.api.project import Project
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.config.rules import load_pages
 from qoslint.core.schema import validate_json
-from qoslint.output.commands.rules import build_rule_page_document, render_rule_page
-from qoslint.output.style import PLAIN_STYLE
+from qoslint.core.style import PLAIN_STYLE
+from qoslint.project.api import Project
+from qoslint.project.plugin_loader import load_builtin_plugins
+from qoslint.reports.rules.text import build_rule_page_document, render_rule_page
 
 POD = """
     apiVersion: v1

@@ -6,8 +6,8 @@ import json
 import pytest
 
 from qoslint.core.schema import validate_json
-from qoslint.output.commands.pods import render_pods
-from qoslint.output.style import Style
+from qoslint.core.style import Style
+from qoslint.reports.pods.text import render_pods
 from qoslint.source.document import load_yaml
 
 

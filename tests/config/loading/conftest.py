@@ -2,10 +2,10 @@
 
 import pytest
 
-from qoslint.api.plugin_loader import load_builtin_plugins
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.core.errors import ConfigError
+from qoslint.project.plugin_loader import load_builtin_plugins
 
 
 class ConfigRepository:

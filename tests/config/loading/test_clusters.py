@@ -2,8 +2,8 @@
 
 import pytest
 
-from qoslint.model.clusters.spec import ClusterSpec
-from qoslint.model.injection.injectors import load_injectors
+from qoslint.cluster.assembly.spec import ClusterSpec
+from qoslint.cluster.mutation.injectors import load_injectors
 
 
 def test_no_config_gives_one_incomplete_cluster(repository):

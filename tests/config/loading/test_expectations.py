@@ -2,13 +2,13 @@
 
 import pytest
 
-from qoslint.model.clusters.expectations import (
+from qoslint.cluster.assembly.expectations import (
     ExpectOutlives,
     ExpectPriority,
     ExpectProtected,
     ExpectQos,
 )
-from qoslint.model.manifests.selectors import PodSelector
+from qoslint.cluster.manifests.selectors import PodSelector
 
 NODES = "nodes: [{name: n16, capacity: {memory: 16Gi}}]\n"
 

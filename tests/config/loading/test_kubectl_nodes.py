@@ -5,15 +5,15 @@ import json
 
 import pytest
 
-from qoslint.core.schema import validate_json
-from qoslint.k8s.api.features import resolve_features
-from qoslint.k8s.api.quantity import parse_quantity
-from qoslint.model.nodes.kubelet import build_kubelet
-from qoslint.model.nodes.live_nodes import (
+from qoslint.cluster.nodes.kubelet import build_kubelet
+from qoslint.cluster.nodes.live_nodes import (
     NodeImportError,
     format_profiles_yaml,
     import_node_profiles,
 )
+from qoslint.core.schema import validate_json
+from qoslint.k8s.api.features import resolve_features
+from qoslint.k8s.api.quantity import parse_quantity
 
 # Abridged `kubectl get node -o json` output for an EKS node.
 NODE = {

@@ -16,8 +16,8 @@ import pytest
 from qoslint import __version__
 from qoslint.core.errors import UsageError
 from qoslint.core.findings import Coverage, Report
+from qoslint.core.style import PLAIN_STYLE, Style
 from qoslint.output.formats.registry import FORMATS, render_report
-from qoslint.output.style import PLAIN_STYLE, Style
 
 EMPTY_REPORT = Report(
     findings=(),

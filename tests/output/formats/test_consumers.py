@@ -19,15 +19,15 @@ from hypothesis import given
 from hypothesis import strategies as st
 from markdown_it import MarkdownIt
 
-from qoslint.api import builtin_plugin
+from qoslint.config.plugins import PluginContribution, merge_contributions
+from qoslint.core.escaping import escape_hidden
 from qoslint.core.findings import Finding, Location, Notice, RelatedLocation, Severity
 from qoslint.core.span import Position, Span
-from qoslint.engine.plugins.registry import PluginContribution, merge_contributions
-from qoslint.engine.plugins.validation import call_hooks
-from qoslint.output.escaping import escape_hidden
+from qoslint.core.style import Style
+from qoslint.engine.plugin_validation import call_hooks
 from qoslint.output.formats.github import MAX_ANNOTATIONS
 from qoslint.output.formats.registry import FORMATS, render_report
-from qoslint.output.style import Style
+from qoslint.project import builtin_plugin
 
 HERE = Path(__file__).parent
 EXAMPLE_PLUGIN = HERE.parents[2] / "examples" / "plugin"

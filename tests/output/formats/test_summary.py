@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from qoslint.core.findings import Notice, Severity
+from qoslint.core.style import Style
 from qoslint.output.formats.registry import render_report
-from qoslint.output.style import Style
 
 HUMAN_FORMATS = ("text", "concise", "markdown", "github", "azure")
 POD = """

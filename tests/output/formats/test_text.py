@@ -5,8 +5,8 @@ import pytest
 
 from qoslint.core.findings import ContainerScore, Finding, Location, PodSummary, Severity
 from qoslint.core.span import Position, Span
+from qoslint.core.style import PLAIN_STYLE, Style
 from qoslint.output.formats.registry import render_report
-from qoslint.output.style import PLAIN_STYLE, Style
 
 
 def render_lines(report, texts, style=PLAIN_STYLE):

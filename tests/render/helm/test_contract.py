@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
+from qoslint.remote.semver import is_version_in_range
 from qoslint.render.helm import strvals
 from qoslint.render.helm.charts import load_chart
 from qoslint.render.helm.preparation import prepare_chart
 from qoslint.render.helm.rendering import render_charts
-from qoslint.render.helm.semver import is_version_in_range
 from qoslint.render.helm.sourcemap.locations import trace_charts
 from qoslint.render.helm.sourcemap.probes import RenderedRelease
 from qoslint.render.parsing import get_resource_id

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.model.injection.builders import (
+from tests.cluster.mutation.builders import (
     GUARANTEED,
     QUOTA,
     admission_policy,

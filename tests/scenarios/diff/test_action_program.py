@@ -6,9 +6,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from qoslint.api import comparison, state
 from qoslint.cli.action import Job, build_arguments, run_action
 from qoslint.core.errors import UsageError
+from qoslint.project import state
+from qoslint.project.change import comparison
 from qoslint.source.document import load_yaml
 
 ACTION = load_yaml((Path(__file__).parents[3] / "action.yml").read_text("utf-8"))

@@ -6,8 +6,8 @@ import json
 
 import pytest
 
-from tests.fetch.manifests import GUARANTEED, chart_files, pod
-from tests.model.injection.builders import admission_policy, manifest
+from tests.cluster.mutation.builders import admission_policy, manifest
+from tests.remote.download.manifests import GUARANTEED, chart_files, pod
 
 pytestmark = pytest.mark.slow
 WEB = {"web/a.yaml": pod("a", GUARANTEED), "web/b.yaml": pod("b", GUARANTEED)}

@@ -2,10 +2,10 @@
 
 import json
 
-from qoslint.api.selection import Selection
-from qoslint.api.state import load_state
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
+from qoslint.project.selection import Selection
+from qoslint.project.state import load_state
 from tests.conftest import BUILTIN_PLUGINS
 
 API_VERSIONS = {

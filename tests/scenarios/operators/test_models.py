@@ -4,10 +4,10 @@ import json
 
 import pytest
 
-from qoslint.analysis.eviction.measurements import ClusterMeasurements
-from qoslint.api.project import load
-from qoslint.model.admission.pod_names import PodOwnerIndex, build_pod_owner
-from qoslint.results.explorer import build_explorer_document
+from qoslint.cluster.admission.pod_names import PodOwnerIndex, build_pod_owner
+from qoslint.project.api import load
+from qoslint.reports.html.document import build_explorer_document
+from qoslint.usage.measurements import ClusterMeasurements
 from tests.scenarios.operators.helpers import evaluate, get_sizes, make, make_prometheus_operator
 
 COMPLETE = "clusters: [{name: prod, paths: [.], nodes: [{name: w, capacity: {memory: 16Gi}}]}]\n"

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from qoslint.api import comparison
-from qoslint.api.commands import run_rules
+from qoslint.project.change import comparison
+from qoslint.project.check import run_rules
 from tests.scenarios.new_suppression_helpers import (
     RULES,
     RULES_PREFIX,

@@ -1,0 +1,181 @@
+"""The harm that new requests and limits would do, found by comparing two admission results."""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import TypeAlias
+
+from qoslint.analysis.quotas import QuotaLoad, QuotaShortfall, compute_quota_loads, count_pods
+from qoslint.analysis.scheduling import UnschedulableWorkload, find_unschedulable
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, include_context
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.core.measurements import UsageResource
+from qoslint.k8s.admission.resource_quotas import compute_quota_usage
+from qoslint.k8s.api.pod import Resources
+from qoslint.k8s.api.pod_resources import pod_requests
+from qoslint.k8s.api.qos import QOSClass
+from qoslint.k8s.api.quantity import ZERO
+from qoslint.usage.sizing import get_amount, index_resources
+
+WorkloadKey: TypeAlias = tuple[str, str, int]
+"""The cluster, label and ordinal of a workload, none of which an edit of resources changes."""
+ContainerKey: TypeAlias = tuple[WorkloadKey, str | None]
+
+
+@dataclass(frozen=True)
+class _QuotaExcess:
+    """A quota that is too small for all its pods, or for the extra pods of one workload."""
+
+    load: QuotaLoad
+    shortfall: QuotaShortfall
+    blocked: EvaluatedWorkload | None = None
+
+
+class ClusterSizes:
+    """The admitted workloads before or after an edit, in a form that can be compared."""
+
+    def __init__(self, clusters: Sequence[EvaluatedCluster]) -> None:
+        """Index the workloads."""
+        self.clusters = clusters
+        self.workloads: dict[WorkloadKey, EvaluatedWorkload] = {}
+        counts: Counter[tuple[str, str]] = Counter()
+        for cluster in clusters:
+            for evaluated in cluster.workloads:
+                name = evaluated.cluster, evaluated.label
+                self.workloads[*name, counts[name]] = evaluated
+                counts[name] += 1
+        self.keys = {evaluated: key for key, evaluated in self.workloads.items()}
+
+    def get_resources(self, key: WorkloadKey) -> Mapping[str | None, Resources]:
+        """Return a workload's resources by container; nothing if its pod is unknown."""
+        evaluated = self.workloads.get(key)
+        return index_resources(evaluated.effective.pod) if evaluated and evaluated.effective else {}
+
+    def sum_requests(self, name: str, resource: UsageResource) -> int:
+        """Return the bytes or millicores that all replicas in the named cluster request."""
+        total = 0
+        for cluster in self.clusters:
+            if cluster.cluster.name != name:
+                continue
+            for evaluation, workloads in cluster.evaluations:
+                pod = evaluation.effective.pod
+                request = get_amount(pod_requests(pod, evaluation.features), resource)
+                total += sum(request * count_pods(item, pod, cluster) for item in workloads)
+        return total
+
+    @cached_property
+    def unschedulable(self) -> dict[WorkloadKey, UnschedulableWorkload]:
+        """The workloads that are too large for their nodes, whether selected or not."""
+        found = {}
+        for cluster in self.clusters:
+            for item in find_unschedulable(cluster.whole or cluster):
+                evaluated = item.member.evaluated
+                if item.shortages:
+                    found[self.keys.get(evaluated, (evaluated.cluster, evaluated.label, 0))] = item
+        return found
+
+    @cached_property
+    def quota_excesses(self) -> dict[tuple[str, ...], _QuotaExcess]:
+        """The exceeded quotas, by cluster, name, quota key and blocked workload."""
+        excesses: dict[tuple[str, ...], _QuotaExcess] = {}
+        for cluster in self.clusters:
+            for load in compute_quota_loads(include_context(cluster)):
+                name = cluster.cluster.name, cluster.cluster.qualified_name(load.object)
+                for shortfall in load.find_shortfalls():
+                    excesses[*name, shortfall.key] = _QuotaExcess(load, shortfall)
+                for share, shortfall, _ in (
+                    *load.find_blocked_scaling(),
+                    *load.find_blocked_rollouts(),
+                ):
+                    blocked = share.evaluated
+                    excesses[*name, shortfall.key, blocked.label] = _QuotaExcess(
+                        load, shortfall, blocked
+                    )
+        return excesses
+
+
+def find_side_effects(
+    before: ClusterSizes, after: ClusterSizes, reducible: Collection[ContainerKey]
+) -> dict[WorkloadKey, str]:
+    """Return a clause for each workload that is worse off. Only `reducible` may get less."""
+    effects = {}
+    for key, old in before.workloads.items():
+        new = after.workloads.get(key)
+        if new is None:
+            effects[key] = f"{old.label} would no longer render"
+        elif new.rejections and not old.rejections:
+            rejection = new.rejections[0]
+            judge = rejection.cause_name or "the API server"
+            effects[key] = f"{judge} would reject {old.label}: {rejection.message}"
+        elif old.qos is QOSClass.GUARANTEED and new.qos is not old.qos:
+            effects[key] = f"{old.label} would no longer be Guaranteed"
+        elif reduction := _find_reduction(key, before, after, reducible):
+            effects[key] = f"it would also {reduction} of {old.label}"
+    for key, unschedulable in after.unschedulable.items():
+        if key not in before.unschedulable:
+            shortage = unschedulable.shortages[0]
+            effects[key] = (
+                f"{unschedulable.member.evaluated.label}, with {shortage.request_text} of "
+                f"{shortage.excess.resource}, would not fit on node {shortage.kubelet.node.name}"
+            )
+    # Quotas are shared, so they are judged only once nothing else is wrong.
+    return effects or _blame_quota_excesses(before, after)
+
+
+def _find_reduction(
+    key: WorkloadKey, before: ClusterSizes, after: ClusterSizes, reducible: Collection[ContainerKey]
+) -> str:
+    new_blocks = after.get_resources(key)
+    for container, block in before.get_resources(key).items():
+        old, new = block.to_nanos(), new_blocks.get(container, Resources()).to_nanos()
+        for section, resource in {**old, **new}:
+            if (section, resource) not in new:
+                return f"remove {section}.{resource}"
+            # A missing limit is infinite.
+            previous = old.get((section, resource), math.inf if section == "limits" else 0)
+            if new[section, resource] < previous and (key, container) not in reducible:
+                return f"lower {section}.{resource}"
+    return ""
+
+
+def _blame_quota_excesses(before: ClusterSizes, after: ClusterSizes) -> dict[WorkloadKey, str]:
+    """Blame the workloads that grew most, until the growth of the others fits."""
+    effects: dict[WorkloadKey, str] = {}
+    for identity, excess in after.quota_excesses.items():
+        if excess.blocked and identity in before.quota_excesses:
+            continue
+        shortfall = excess.shortfall
+        purpose = f" to roll out or scale {excess.blocked.label}" if excess.blocked else ""
+        reason = (
+            f"ResourceQuota {identity[1]} would need {shortfall.needed_text} {shortfall.key}"
+            f"{purpose} ({shortfall.hard_text} allowed)"
+        )
+        growth = _measure_growth(excess, before, after)
+        missing = shortfall.needed - shortfall.hard
+        for key in sorted(growth, key=lambda key: (key not in effects, -growth[key])):
+            if missing > 0 and growth[key] > 0:
+                effects.setdefault(key, reason)
+                missing -= growth[key]
+    return effects
+
+
+def _measure_growth(
+    excess: _QuotaExcess, before: ClusterSizes, after: ClusterSizes
+) -> dict[WorkloadKey, int]:
+    """Return how many billionths each workload has added to the need for a quota."""
+    name, shares = excess.shortfall.key, excess.load.shares
+    extra = excess.shortfall.needed - sum(share.compute_usage(name) for share in shares)
+    growth = {}
+    for share in shares:
+        key, per_pod = after.keys.get(share.evaluated), share.usage.get(name, ZERO).nanos
+        if key is None or key not in before.workloads:
+            continue
+        if old := before.workloads[key].effective:
+            old_usage = compute_quota_usage(old.pod, old.namespace_scope.scope.features)
+            pods = share.pods + (extra // per_pod if share.evaluated is excess.blocked else 0)
+            growth[key] = pods * (per_pod - old_usage.get(name, ZERO).nanos)
+    return growth

@@ -1,1 +1,0 @@
-"""Requests and limits compared with measured usage, and the sizes that fit it."""

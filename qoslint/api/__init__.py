@@ -1,1 +1,0 @@
-"""Entry points that run the pipeline for each command."""

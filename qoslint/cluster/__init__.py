@@ -1,0 +1,1 @@
+"""The clusters of a project: objects, nodes, mutation and admission."""

@@ -1,0 +1,70 @@
+"""The assumptions that admission makes about what is not in the repository."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.cluster.mutation.mutations import MutatorOverride
+from qoslint.core.findings import Notice, NoticeKind
+from qoslint.k8s.api.pod import CPU, MEMORY
+from qoslint.k8s.api.qos import QOSClass
+
+
+def report_assumptions(clusters: Iterable[EvaluatedCluster]) -> Iterator[Notice]:
+    """Yield one notice for each assumption that the result of a checked workload rests on."""
+    messages: set[str] = set()
+    unbounded = []
+    for cluster in clusters:
+        for evaluated in cluster.workloads:
+            messages.update(describe_assumptions(evaluated))
+            if _may_get_other_defaults(evaluated, cluster.cluster):
+                unbounded.append(evaluated)
+    if unbounded:
+        yield _report_missing_namespaces(unbounded)
+    for message in sorted(messages):
+        yield Notice(message, kind=NoticeKind.ASSUMPTION)
+
+
+def describe_assumptions(evaluated: EvaluatedWorkload) -> Iterator[str]:
+    """Describe what is assumed about the workload's mutators and operator, with the remedy."""
+    effective = evaluated.effective
+    if effective is None or effective.is_rejected_early:
+        return
+    for policy in effective.injection.assumed:
+        setting = MutatorOverride.UNKNOWN.format_setting(policy.config_key)
+        yield f"{policy.name} is assumed not to change resources; if it does, set {setting}."
+    for gap in evaluated.workload.assumed_gaps:
+        yield f"The operator's defaults are assumed: {gap.reason}."
+
+
+def _may_get_other_defaults(evaluated: EvaluatedWorkload, cluster: Cluster) -> bool:
+    """Return whether a LimitRange that is kept elsewhere, with the Namespace, would add a limit."""
+    effective = evaluated.effective
+    if cluster.complete or evaluated.namespace in cluster.namespaces:
+        return False
+    if effective is None or effective.pod.stored or effective.namespace_scope.limit_ranges:
+        return False
+    containers = (*effective.pod.init_containers, *effective.pod.containers)
+    return any({CPU, MEMORY}.difference(item.resources.limits) for item in containers)
+
+
+def _needs_sizing(evaluated: EvaluatedWorkload) -> bool:
+    obj = evaluated.workload.object
+    return not (obj.is_in_chart_collection or obj.is_example or "hook" in evaluated.workload.tags)
+
+
+def _report_missing_namespaces(workloads: Sequence[EvaluatedWorkload]) -> Notice:
+    """State the assumption once. It is shown without `-v` if it makes a pod BestEffort."""
+    names = sorted({item.stated_namespace for item in workloads})
+    if len(names) > 1:
+        subject = f"{len(names)} namespaces"
+    else:
+        subject = f"namespace {names[0]}" if names[0] else "the target namespace"
+    is_decisive = any(item.qos is QOSClass.BEST_EFFORT for item in filter(_needs_sizing, workloads))
+    return Notice(
+        f"Assuming no LimitRange in {subject}; add one with --context.",
+        kind=NoticeKind.INFO if is_decisive else NoticeKind.ASSUMPTION,
+    )

@@ -1,0 +1,330 @@
+"""Evaluation of a whole cluster, and lookup of its namespaces and workloads."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass, replace
+from functools import lru_cache
+
+from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload
+from qoslint.cluster.admission.pipeline import admit_workloads
+from qoslint.cluster.admission.pod_evaluation import PodEvaluation, evaluate_pod
+from qoslint.cluster.admission.pod_names import PodOwnerIndex, build_pod_owner
+from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.cluster.assembly.scopes import NamespaceScope
+from qoslint.cluster.manifests.objects import KubeObject, truncate_label
+from qoslint.cluster.manifests.workloads import SUPERSEDED
+from qoslint.cluster.nodes.kubelet import Kubelet, build_kubelet
+from qoslint.cluster.nodes.profile import NodeProfile, ProfileError
+from qoslint.core.errors import UsageError, find_closest_match
+from qoslint.k8s.api.features import Features, resolve_features
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class EvaluatedCluster:
+    """A cluster with its evaluated workloads, sorted by namespace, kind and name."""
+
+    cluster: Cluster
+    kubelets: tuple[Kubelet, ...]
+    workloads: tuple[EvaluatedWorkload, ...]
+    evaluations: tuple[tuple[PodEvaluation, tuple[EvaluatedWorkload, ...]], ...]
+    """Each pod evaluation with the workloads that share it. Omits rejected and unknown pods."""
+    whole: EvaluatedCluster | None = None
+    """The cluster with all its workloads, if this one has only the selected ones."""
+
+    @property
+    def modeled_workloads(self) -> tuple[EvaluatedWorkload, ...]:
+        """The workloads that count as pods: all but custom resources without a model."""
+        return tuple(item for item in self.workloads if not item.workload.is_unmodeled)
+
+    def index_evaluations(self) -> dict[EvaluatedWorkload, PodEvaluation]:
+        """Return the evaluation of each workload that has one."""
+        by_workload = {}
+        for evaluation, workloads in self.evaluations:
+            by_workload.update(dict.fromkeys(workloads, evaluation))
+        return by_workload
+
+
+def evaluate_cluster(cluster: Cluster) -> EvaluatedCluster:
+    """Admit and evaluate all workloads. Identical pods of a namespace are evaluated once."""
+    kubelets = tuple(
+        build_cluster_kubelet(cluster.name, cluster.features, node) for node in cluster.nodes
+    )
+    workloads = tuple(sorted(_admit_with_owned_pods(cluster), key=_workload_sort_key))
+    by_pod: dict[EffectivePod, list[EvaluatedWorkload]] = {}
+    for evaluated in workloads:
+        if evaluated.effective:
+            by_pod.setdefault(evaluated.effective, []).append(evaluated)
+    evaluations = tuple(
+        (evaluation, tuple(group))
+        for effective, group in by_pod.items()
+        if (evaluation := evaluate_pod(effective, kubelets))
+    )
+    return EvaluatedCluster(cluster, kubelets, workloads, evaluations)
+
+
+def restrict_cluster(
+    whole: EvaluatedCluster, is_selected: Callable[[KubeObject], bool]
+) -> EvaluatedCluster:
+    """Return the cluster with only the selected objects, whose results stay the same."""
+    cluster = whole.cluster
+    selected = set(filter(is_selected, (*cluster.objects, *cluster.ownership.owned)))
+    selected.update(original for copy, original in cluster.originals.items() if is_selected(copy))
+    if selected.issuperset(cluster.objects):
+        return whole
+
+    def select(workloads: Iterable[EvaluatedWorkload]) -> tuple[EvaluatedWorkload, ...]:
+        return tuple(item for item in workloads if item.workload.object in selected)
+
+    part = replace(
+        cluster,
+        workloads=tuple(item for item in cluster.workloads if item.object in selected),
+        objects=tuple(obj for obj in cluster.objects if obj in selected),
+    )
+    evaluations = tuple((pod, kept) for pod, group in whole.evaluations if (kept := select(group)))
+    return EvaluatedCluster(part, whole.kubelets, select(whole.workloads), evaluations, whole)
+
+
+@lru_cache(maxsize=1)
+def include_context(
+    evaluated: EvaluatedCluster, namespaces: frozenset[str] | None = None
+) -> EvaluatedCluster:
+    """Return all workloads that share the quotas and nodes: selected or not, and context.
+
+    Context workloads are not in `cluster.objects`. `namespaces` limits which are added.
+    """
+    evaluated = evaluated.whole or evaluated
+    cluster = evaluated.cluster
+    workloads = cluster.build_context_workloads(namespaces)
+    if not workloads:
+        return evaluated
+    context = evaluate_cluster(replace(cluster, workloads=workloads))
+    return replace(
+        evaluated,
+        workloads=tuple(sorted((*evaluated.workloads, *context.workloads), key=_workload_sort_key)),
+        evaluations=(*evaluated.evaluations, *context.evaluations),
+    )
+
+
+def _admit_with_owned_pods(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
+    """Admit the workloads, and add their exported Pods if any differs from the template."""
+    by_object: dict[KubeObject, list[EvaluatedWorkload]] = {}
+    for evaluated in admit_workloads(cluster):
+        by_object.setdefault(evaluated.workload.object, []).append(evaluated)
+    for obj, templates in by_object.items():
+        is_superseded = obj in cluster.ownership.superseded
+        if owned := cluster.ownership.pods.get(obj):
+            pods = tuple(admit_workloads(replace(cluster, workloads=tuple(owned))))
+            expected = [_get_rank_inputs(template) for template in templates]
+            if is_superseded or any(_get_rank_inputs(pod) not in expected for pod in pods):
+                is_superseded = True
+                yield from pods
+        yield from map(_supersede, templates) if is_superseded else templates
+
+
+def _supersede(evaluated: EvaluatedWorkload) -> EvaluatedWorkload:
+    workload = evaluated.workload
+    return replace(evaluated, workload=replace(workload, tags=(*workload.tags, SUPERSEDED)))
+
+
+def _get_rank_inputs(evaluated: EvaluatedWorkload) -> object:
+    if evaluated.effective is None or evaluated.qos is None:
+        return None
+    pod = evaluated.effective.pod
+    blocks = {item.name: item.resources for _, item in pod.containers_with_paths()}
+    amounts = {name: block.to_nanos() for name, block in blocks.items()}
+    return pod.priority, amounts, pod.resources and pod.resources.to_nanos()
+
+
+def _workload_sort_key(evaluated: EvaluatedWorkload) -> tuple[str, str, str, str, int]:
+    obj = evaluated.workload.object
+    return (evaluated.namespace, obj.kind, obj.name, obj.file, obj.id.document)
+
+
+def build_cluster_kubelet(cluster: str, cluster_features: Features, node: NodeProfile) -> Kubelet:
+    """Build a node's kubelet, with the cluster's feature gates if the versions match.
+
+    Raises:
+        UsageError: The kubelet would not start.
+    """
+    same_version = node.version == cluster_features.requested_version
+    try:
+        return build_kubelet(
+            node, cluster_features if same_version else resolve_features(node.version)
+        )
+    except ProfileError as error:
+        message = f"cluster {cluster}: the profile {node.name} {error.message}"
+        raise UsageError(message) from error
+
+
+_MAX_LISTED = 10
+SHORT_KIND_NAMES = {
+    "deployment": "deploy",
+    "statefulset": "sts",
+    "daemonset": "ds",
+    "replicaset": "rs",
+    "replicationcontroller": "rc",
+    "cronjob": "cj",
+}
+"""kubectl's short names, by lowercase kind."""
+
+
+class UnknownWorkloadError(UsageError):
+    """A name that matches no workload."""
+
+
+def find_workload(
+    name: str, clusters: Iterable[EvaluatedCluster], namespace: str | None = None
+) -> tuple[tuple[EvaluatedWorkload, EvaluatedCluster], ...]:
+    """Look up a workload by name, returning one entry per cluster and pod template.
+
+    Accepts `api`, `shop/api`, `Deployment/api`, `Deployment/shop/api` and `shop/Deployment/api`.
+    As in kubectl, the kind may be lowercase, plural, short or qualified (`deployment.apps`).
+    The name of a pod, such as `shop/api-7d9c5b6f4-x2k4p`, stands for its workload. So does a name
+    that a table has shortened, such as `shop/pay…gateway`.
+
+    Raises:
+        UsageError: The name is unknown or ambiguous.
+    """
+    workloads = [
+        (workload, cluster)
+        for cluster in clusters
+        for workload in cluster.workloads
+        if namespace in (None, workload.namespace)
+    ]
+    matches = [
+        (workload, cluster) for workload, cluster in workloads if _matches_name(name, workload)
+    ]
+    matches = matches or _match_pod_name(name, workloads)
+    full_names = list(dict.fromkeys(_format_workload_name(workload) for workload, _ in matches))
+    if len(full_names) > 1:
+        raise UsageError(
+            f"{name!r} matches {len(full_names)} workloads: {_format_names(full_names)}"
+        )
+    if not matches:
+        raise UnknownWorkloadError(
+            "unknown workload "
+            f"{name!r}{_suggest_workload(name, [workload for workload, _ in workloads])}"
+        )
+    return tuple(matches)
+
+
+def _match_pod_name(
+    name: str, workloads: Iterable[tuple[EvaluatedWorkload, EvaluatedCluster]]
+) -> list[tuple[EvaluatedWorkload, EvaluatedCluster]]:
+    *qualifiers, pod_name = name.replace(" ", "/").split("/")
+    namespaces = [word for word in qualifiers if word.lower() not in ("po", "pod", "pods")]
+    if len(namespaces) > 1:
+        return []
+    matches = []
+    for evaluated, cluster in workloads:
+        if namespaces in ([], [evaluated.namespace]) and is_pod_of(pod_name, evaluated, cluster):
+            matches.append((evaluated, cluster))
+    return matches
+
+
+def is_pod_of(pod_name: str, evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -> bool:
+    """Return whether the workload owns an exported pod of this name, or can create one."""
+    exported = cluster.cluster.ownership.pods.get(evaluated.workload.object, ())
+    if any(pod.object.name == pod_name for pod in exported):
+        return True
+    return bool(PodOwnerIndex([build_pod_owner(evaluated)]).find_by_pod(None, pod_name))
+
+
+def _format_workload_name(evaluated: EvaluatedWorkload) -> str:
+    """Return the unambiguous name of a workload, such as `Deployment/shop/api`."""
+    obj = evaluated.workload.object
+    return truncate_label(f"{obj.kind}/{evaluated.namespace}/{obj.name}")
+
+
+def _matches_name(name: str, evaluated: EvaluatedWorkload) -> bool:
+    obj = evaluated.workload.object
+    start, ellipsis, end = name.partition("…")
+    if ellipsis:
+        aliases = _iter_aliases(evaluated)
+        return any(alias.startswith(start) and alias.endswith(end) for alias in aliases)
+    *qualifiers, last = name.replace(" ", "/").split("/")
+    if last not in (obj.name, evaluated.workload.name):
+        return False
+    kind = obj.kind.lower()
+    kind_names = (kind, f"{kind}s", "po" if kind == "pod" else SHORT_KIND_NAMES.get(kind))
+
+    def is_kind(word: str) -> bool:
+        return word.lower().partition(".")[0] in kind_names
+
+    match qualifiers:
+        case []:
+            return True
+        case [first]:
+            return first == evaluated.namespace or is_kind(first)
+        case [first, second]:
+            return (is_kind(first) and second == evaluated.namespace) or (
+                first == evaluated.namespace and is_kind(second)
+            )
+    return False
+
+
+def _suggest_workload(name: str, workloads: Iterable[EvaluatedWorkload]) -> str:
+    names: dict[str, str] = {}
+    for evaluated in workloads:
+        for alias in _iter_aliases(evaluated):
+            names.setdefault(alias, _format_workload_name(evaluated))
+    suggestion = find_closest_match(name, names) or find_closest_match(
+        name.rpartition("/")[2], names
+    )
+    if suggestion is not None:
+        return f", did you mean {names[suggestion]!r}?"
+    # Helm prefixes names with that of the release, so users often know only the component.
+    containing = {full: None for alias, full in names.items() if "/" not in alias and name in alias}
+    if containing:
+        return f"; names that contain it: {_format_names(list(containing))}"
+    return " (list: qoslint pods)"
+
+
+def _iter_aliases(evaluated: EvaluatedWorkload) -> Iterator[str]:
+    obj = evaluated.workload.object
+    yield obj.name
+    yield f"{evaluated.namespace}/{obj.name}"
+    yield f"{obj.kind}/{obj.name}"
+    yield f"{obj.kind}/{evaluated.namespace}/{obj.name}"
+    yield f"{evaluated.namespace}/{obj.kind}/{obj.name}"
+    kind = obj.kind.lower()
+    yield f"{SHORT_KIND_NAMES.get(kind, kind)}/{obj.name}"
+
+
+def _format_names(names: list[str]) -> str:
+    omitted = len(names) - _MAX_LISTED
+    rest = f" and {omitted} more" if omitted > 0 else ""
+    return f"{', '.join(names[:_MAX_LISTED])}{rest}"
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class EvaluatedNamespace:
+    """A namespace with its admission scope and evaluated workloads."""
+
+    name: str
+    cluster: EvaluatedCluster
+    namespace_scope: NamespaceScope
+    """The scope objects that name this namespace or are cluster-scoped."""
+    workloads: tuple[EvaluatedWorkload, ...]
+    """Sorted by kind and name."""
+    checked_objects: frozenset[KubeObject]
+    """The cluster's objects that findings may be reported for, excluding context."""
+
+    @property
+    def object(self) -> KubeObject | None:
+        """The Namespace object, or None if it is not in the repository."""
+        return self.cluster.cluster.namespaces.get(self.name)
+
+
+def iter_namespaces(evaluated: EvaluatedCluster) -> Iterator[EvaluatedNamespace]:
+    """Yield the namespaces that are declared or contain workloads or scope objects, sorted."""
+    by_namespace: dict[str, list[EvaluatedWorkload]] = {}
+    for workload in evaluated.workloads:
+        by_namespace.setdefault(workload.namespace, []).append(workload)
+    checked = frozenset(evaluated.cluster.objects)
+    for name in sorted(
+        {*by_namespace, *evaluated.cluster.namespaces, *evaluated.cluster.constrained_namespaces}
+    ):
+        scope = evaluated.cluster.get_scope(name)
+        yield EvaluatedNamespace(name, evaluated, scope, tuple(by_namespace.get(name, ())), checked)

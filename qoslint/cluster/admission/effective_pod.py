@@ -1,0 +1,292 @@
+"""Admission results: the effective pod and the evaluated workload.
+
+Kubernetes applies LimitRanges in no defined order, so one pod can have several outcomes. A result
+is known only if they agree. For a container that requests 1Gi and has no limit:
+
+    LimitRange a (default 2Gi) first      admitted
+    LimitRange b (default 512Mi) first    rejected: the request exceeds the limit
+
+Here `admitted` is None, and the first line is the primary outcome, which rules read.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+
+from qoslint.cluster.admission.partial_pods import OPERATOR_CHANGES, find_possible_classes
+from qoslint.cluster.admission.rejections import WorkloadRejection
+from qoslint.cluster.admission.steps import AdmissionStep, build_admission_step
+from qoslint.cluster.assembly.expectations import Expectation
+from qoslint.cluster.assembly.scopes import NamespaceScope
+from qoslint.cluster.manifests.kinds import ModelGap
+from qoslint.cluster.manifests.objects import KubeObject, truncate_label
+from qoslint.cluster.manifests.workloads import UNKNOWN_KIND, Workload
+from qoslint.cluster.mutation.webhooks import NO_INJECTION, InjectionPlan, InjectionTrigger
+from qoslint.core.findings import OBJECT, FieldPart, FieldRef
+from qoslint.core.span import FieldPath, get_at_path
+from qoslint.core.text import join_truncated
+from qoslint.k8s.admission.chain import admit_pod
+from qoslint.k8s.api.admission_outcome import AdmissionOutcome
+from qoslint.k8s.api.features import Features
+from qoslint.k8s.api.pod import Pod, is_critical_pod
+from qoslint.k8s.api.qos import QOSClass
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class EffectivePod:
+    """A pod after defaulting and admission, shared by identical pods of a namespace."""
+
+    authored: Pod
+    namespace_scope: NamespaceScope
+    outcomes: tuple[AdmissionOutcome, ...]
+    """All possible outcomes, where Kubernetes leaves an order undefined."""
+    primary_outcome: AdmissionOutcome
+    """The first outcome that does not reject the pod, or the first if all do."""
+    namespace: str
+    injection: InjectionPlan = NO_INJECTION
+    gaps: tuple[ModelGap, ...] = ()
+
+    @property
+    def steps(self) -> tuple[AdmissionStep, ...]:
+        """The changes of the primary outcome, in order."""
+        policies = {
+            entry.name: entry.trigger.cause
+            for entry in reversed(self.injection.applied)
+            if entry.injector is None
+        }
+        steps = []
+        for change in self.primary_outcome.changes:
+            step = build_admission_step(change, self.namespace_scope, self.namespace)
+            if step.actor in policies:
+                step = replace(step, cause=policies[step.actor])
+            steps.append(step)
+        return tuple(steps)
+
+    @property
+    def features(self) -> Features:
+        """The API server's version and feature gates."""
+        return self.namespace_scope.scope.features
+
+    @property
+    def is_rejected_early(self) -> bool:
+        """Whether the Priority or RuntimeClass plugin rejects the pod before a webhook sees it."""
+        return all(outcome.qos is None and not outcome.origins for outcome in self.outcomes)
+
+    @property
+    def unknown_mutators(self) -> tuple[str, ...]:
+        """The names of the policies and webhooks that may change any field in time to matter."""
+        names = (
+            mutation.mutator
+            for mutation in self.injection.unknown
+            if mutation.unrestricted and (mutation.on_template or not self.is_rejected_early)
+        )
+        return tuple(dict.fromkeys(names))
+
+    @property
+    def pod(self) -> Pod:
+        """The pod of the primary outcome, as it was when admission ended."""
+        return self.primary_outcome.pod
+
+    @property
+    def injected_containers(self) -> tuple[tuple[FieldPath, str], ...]:
+        """The path of each injected container, with the injector's name."""
+        paths = (path for path, _ in self.pod.containers_with_paths())
+        origins = zip(paths, self.primary_outcome.origins, strict=False)
+        return tuple(
+            (path, origin.injector) for path, origin in origins if origin.authored_path is None
+        )
+
+    @property
+    def admitted(self) -> bool | None:
+        """Whether the pod is admitted. None if unknown or dependent on an undefined order."""
+        if self._is_exact:
+            return self.primary_outcome.admitted
+        results = {outcome.admitted for outcome in self.outcomes}
+        if len(results) > 1:
+            return None
+        (result,) = results
+        if self.injection.unknown and self._is_admission_uncertain(result):
+            return None
+        return result
+
+    @property
+    def _is_exact(self) -> bool:
+        """Whether the primary outcome says everything. This is the usual case, and a fast path."""
+        return len(self.outcomes) == 1 and not self.gaps and not self.injection.unknown
+
+    def _is_admission_uncertain(self, admitted: bool | None) -> bool:
+        """Return whether an unknown mutation could change the admission result."""
+        if self.unknown_mutators:
+            return True
+        scope, pod = self.namespace_scope.scope, self.authored
+        # Only containers can be added. That avoids no rejection, but can exceed a bound.
+        bounded = scope.limit_ranges or scope.quotas or pod.resources is not None
+        return admitted is not False and bool(bounded)
+
+    @property
+    def possible_classes(self) -> tuple[QOSClass, ...]:
+        """The QoS classes that the pod can have if admitted, sorted.
+
+        Unknown injected containers can make a Guaranteed or BestEffort pod Burstable.
+        """
+        if self._is_exact:
+            only = self.primary_outcome
+            return (only.qos,) if only.qos and not only.rejections else ()
+        classes: set[QOSClass] = set()
+        for outcome in self.outcomes:
+            if not outcome.qos or outcome.admitted is False:
+                continue
+            if self.gaps:
+                classes.update(
+                    find_possible_classes(self.authored, outcome.pod, self.gaps, self.features)
+                )
+            else:
+                classes.add(outcome.qos)
+        if self.injection.unknown and self.unknown_mutators:
+            classes = set(QOSClass)
+        elif classes and self.injection.unknown:
+            classes.add(QOSClass.BURSTABLE)
+        return tuple(sorted(classes))
+
+    @property
+    def qos(self) -> QOSClass | None:
+        """The QoS class. None if the pod is rejected or its class is unknown."""
+        return get_common_qos(self.outcomes) if len(self.possible_classes) == 1 else None
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class EvaluatedWorkload:
+    """A workload with the admission result of its pods.
+
+    `effective` is None if the workload object is rejected or has unresolved inputs.
+    """
+
+    workload: Workload
+    cluster: str
+    namespace: str
+    rejections: tuple[WorkloadRejection, ...] = ()
+    effective: EffectivePod | None = None
+    unresolved_inputs: tuple[str, ...] = ()
+    """Descriptions of the missing values that prevented admission from running."""
+    expectations: tuple[Expectation, ...] = ()
+    """Expectations from annotations and the configuration."""
+    alternatives: tuple[tuple[KubeObject, EffectivePod], ...] = ()
+    """The scope objects that may apply and would change the result, each with the pod then."""
+
+    @property
+    def admitted(self) -> bool | None:
+        """Whether the pods are admitted. None if unknown."""
+        if self.effective:
+            return self.effective.admitted
+        return False if any(not item.condition for item in self.rejections) else None
+
+    @property
+    def qos(self) -> QOSClass | None:
+        """The QoS class. None if the pods are rejected or their class is unknown."""
+        return None if self.effective is None else self.effective.qos
+
+    @property
+    def unknowns(self) -> tuple[str, ...]:
+        """Descriptions of the inputs that the result depends on but the repository lacks."""
+        if not self.effective:
+            return self.unresolved_inputs
+        descriptions = [
+            f"{unknown.kind} {unknown.name}"
+            for unknown in self.effective.primary_outcome.unknowns
+            if unknown != OPERATOR_CHANGES
+        ]
+        if self.workload.gaps:
+            descriptions.append(f"the operator ({self.workload.operator_changes})")
+        mutations = []
+        for mutation in self.effective.injection.unknown:
+            noun = "mutation" if mutation.unrestricted else "injection"
+            mutations.append(f"{noun} by {mutation.mutator}")
+        return (*descriptions, *dict.fromkeys(mutations))
+
+    def field_ref(self, path: FieldPath = (), part: FieldPart = FieldPart.ENTRY) -> FieldRef:
+        """Map a path in the effective pod to the nearest field of the manifest."""
+        path = self.effective.primary_outcome.to_authored_path(path) if self.effective else path
+        return self.workload.field_ref(path, part)
+
+    def quantity_ref(self, path: FieldPath) -> FieldRef:
+        """Return a reference to a quantity, or to the limit that a request defaults to."""
+        ref = self.field_ref(path)
+        if path[-2:-1] != ("requests",) or self.effective is None:
+            return ref
+        outcome, spec = self.effective.primary_outcome, self.workload.pod_spec
+        limit = (*path[:-2], "limits", path[-1])
+        has_request = get_at_path(spec, outcome.to_authored_path(path)) is not None
+        has_limit = get_at_path(spec, outcome.to_authored_path(limit)) is not None
+        return self.field_ref(limit) if has_limit and not has_request else ref
+
+    def trigger_ref(self, trigger: InjectionTrigger) -> FieldRef:
+        """Return a reference to the field that triggers an injection."""
+        if trigger.cause is not None:
+            return trigger.cause
+        metadata = self.workload.metadata_path
+        if not trigger.field or metadata is None:
+            return self.workload.field_ref((), FieldPart.KEY)
+        return self.workload.data_ref((*metadata, *trigger.field))
+
+    @property
+    def evictable(self) -> EffectivePod | None:
+        """The effective pod, or None if it is unknown, rejected or critical."""
+        effective = self.effective
+        if effective is None or effective.admitted is False or is_critical_pod(effective.pod):
+            return None
+        return effective
+
+    @property
+    def stated_namespace(self) -> str:
+        """The namespace, or "" if `default` is only assumed. Match this against patterns."""
+        is_assumed = self.namespace == "default" and not self.workload.object.has_stated_namespace
+        return "" if is_assumed else self.namespace
+
+    @property
+    def pods_phrase(self) -> str:
+        """A phrase for the pods in a message, with `OBJECT` for the workload's name."""
+        return OBJECT if self.workload.object.kind == "Pod" else f"pods of {OBJECT}"
+
+    @property
+    def label(self) -> str:
+        """The display name, such as `Deployment shop/api`."""
+        obj = self.workload.object
+        return truncate_label(f"{obj.kind} {self.namespace}/{self.workload.name}")
+
+
+def get_common_qos(outcomes: Iterable[AdmissionOutcome]) -> QOSClass | None:
+    """Return the QoS class shared by all outcomes that do not reject the pod.
+
+    Returns None if there is no such outcome, they disagree, or the class is unknown.
+    """
+    possible = [outcome for outcome in outcomes if outcome.admitted is not False]
+    unknowns = (unknown for outcome in possible for unknown in outcome.unknowns)
+    if any(unknown.kind == "LimitRange" for unknown in unknowns):
+        return None
+    classes = {outcome.qos for outcome in possible}
+    return classes.pop() if len(classes) == 1 else None
+
+
+def admit_without_injectors(effective: EffectivePod) -> tuple[AdmissionOutcome, ...]:
+    """Run admission for the authored pod again, without injectors."""
+    return admit_pod(effective.authored, effective.namespace_scope.scope)
+
+
+def explain_unknown_rank(evaluated: EvaluatedWorkload) -> str:
+    """Return a clause on why the eviction rank is unknown, or an empty string."""
+    effective, workload = evaluated.effective, evaluated.workload
+    if effective is None or evaluated.qos is None:
+        return f"it depends on unknown input ({', '.join(evaluated.unknowns)})"
+    if workload.operator_changes:
+        return workload.operator_changes
+    if UNKNOWN_KIND in workload.tags:
+        return f"the {workload.object.kind} controller may change its pods"
+    missing_classes = [
+        unknown.name
+        for unknown in effective.primary_outcome.unknowns
+        if unknown.kind == "PriorityClass"
+    ]
+    if missing_classes:
+        return f"PriorityClass {join_truncated(missing_classes)} was not found"
+    return ""

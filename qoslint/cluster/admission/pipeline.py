@@ -1,0 +1,435 @@
+"""The admission pipeline: decode each workload, admit its pod and collect rejections.
+
+A Deployment can fail in two places. `kubectl apply` fails if the object is invalid, as with
+`memory: 1GB`; it then has no effective pod. Or the object is accepted and its controller cannot
+create pods, as with a limit above a LimitRange's maximum; the effective pod is then rejected.
+If an input is missing, as with `memory: ${SIZE}`, admission does not run and the result is unknown.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass, field, replace
+from functools import cache, lru_cache
+from itertools import islice
+
+from qoslint.cluster.admission.effective_pod import (
+    EffectivePod,
+    EvaluatedWorkload,
+    admit_without_injectors,
+)
+from qoslint.cluster.admission.partial_pods import (
+    check_operator_fields,
+    depends_on_defaults,
+    drop_uncertain_rejections,
+)
+from qoslint.cluster.admission.rejections import (
+    WorkloadRejection,
+    classify_rejection,
+)
+from qoslint.cluster.admission.steps import describe_admission_order, format_cause, locate_cause
+from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.cluster.assembly.expectations import (
+    build_expectation_lookup,
+    read_annotated_expectations,
+)
+from qoslint.cluster.assembly.scopes import NamespaceScope
+from qoslint.cluster.manifests.kinds import ModelGap
+from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.cluster.manifests.placeholders import (
+    drop_placeholder_fields,
+    find_placeholders,
+    has_placeholder,
+)
+from qoslint.cluster.manifests.workloads import (
+    EXPORTED,
+    FINISHED,
+    KUSTOMIZED,
+    PARTIAL_APPLY,
+    PATCHED,
+    REMOVED_API,
+    Workload,
+)
+from qoslint.cluster.mutation.webhooks import NO_INJECTION, InjectionPlan
+from qoslint.core.fields import as_str
+from qoslint.core.findings import Severity
+from qoslint.core.span import FieldPath, format_field_path, get_at_path
+from qoslint.k8s.admission.chain import admit_pod, validate_workload
+from qoslint.k8s.api.admission_outcome import (
+    AdmissionOutcome,
+    AdmissionRejection,
+    AdmissionStage,
+    RejectionReason,
+)
+from qoslint.k8s.api.decoding import DecodeError
+from qoslint.k8s.api.features import Features
+from qoslint.k8s.api.pod import Container, Pod
+from qoslint.k8s.api.workloads import (
+    BarePod,
+    WorkloadObject,
+    decode_pod_spec,
+    decode_workload,
+    get_pod_template,
+)
+
+# Most workloads are the same at both revisions of a comparison, and often in several clusters.
+_TOO_LONG = re.compile(r'"(?P<value>[\w.-]+)": must be no more than (?P<limit>\d+)')
+_MAX_CACHED_WORKLOADS = 10_000
+_admit_cached = lru_cache(maxsize=_MAX_CACHED_WORKLOADS)(admit_pod)
+
+_DEFAULTS_CONDITION = ", if the operator has its default configuration"
+
+
+@dataclass(frozen=True, slots=True)
+class _ManifestKey:
+    """A parsed object as a cache key. Documents with the same text share their `data`."""
+
+    address: int
+    data: object = field(compare=False)
+    """Referenced so that `address` is not reused."""
+
+
+def _decode_authored_pod(
+    workload: Workload, features: Features, injection: InjectionPlan
+) -> tuple[Pod | None, tuple[AdmissionRejection, ...]]:
+    """Decode the pod template, returning the pod and the API server's rejections.
+
+    The pod is None if the workload object is rejected. The metadata of a bare Pod is validated only
+    after the mutating plugins, so those rejections are returned together with the pod.
+    """
+    obj = workload.object
+    if REMOVED_API in workload.tags:
+        message = f'no matches for kind "{obj.kind}" in version "{obj.api_version}"'
+        return None, (AdmissionRejection(AdmissionStage.DECODE, message, ("apiVersion",)),)
+    decoded, all_rejections = _decode_and_validate(
+        _ManifestKey(id(obj.data), obj.data), features, is_exported=EXPORTED in workload.tags
+    )
+    rejections = tuple(
+        rejection for rejection in all_rejections if not _is_filled_in_later(rejection, workload)
+    )
+    if isinstance(decoded, BarePod) and decoded.template is None:
+        if EXPORTED in workload.tags:
+            qos = as_str(get_at_path(obj.data, ("status", "qosClass")))
+            return decoded.spec._replace(stored=True, stored_qos=qos), ()
+        return decoded.spec, rejections
+    if injection.changes_template:
+        # Container resources are validated again in the pod, after the policies have changed them.
+        depth = len(workload.spec_path) + 2
+        rejections = tuple(
+            item
+            for item in rejections
+            if item.stage is AdmissionStage.DECODE or item.path[depth : depth + 1] != ("resources",)
+        )
+    if rejections:
+        return None, rejections
+    template = None if decoded is None else get_pod_template(decoded)
+    if template is None:
+        return _decode_embedded_pod(workload)
+    return template.spec, ()
+
+
+@lru_cache(maxsize=_MAX_CACHED_WORKLOADS)
+def _decode_and_validate(
+    manifest: _ManifestKey, features: Features, *, is_exported: bool
+) -> tuple[WorkloadObject | None, tuple[AdmissionRejection, ...]]:
+    """Return the decoded object (None if custom or undecodable) and its rejections."""
+    try:
+        decoded = decode_workload(manifest.data)
+    except DecodeError as error:
+        return None, (AdmissionRejection(AdmissionStage.DECODE, error.message, error.path),)
+    if decoded is None or is_exported:
+        return decoded, ()
+    return decoded, validate_workload(decoded, features)
+
+
+def _is_filled_in_later(rejection: AdmissionRejection, workload: Workload) -> bool:
+    """Return whether the rejected field may be set before the API server sees it.
+
+    A kustomization adds selectors and labels; a template engine replaces placeholders; the
+    command that installs a chart chooses the release name.
+    """
+    if rejection.stage is AdmissionStage.VALIDATION and KUSTOMIZED in workload.tags:
+        return True
+    if has_placeholder(workload.object.name) and workload.object.name in rejection.message:
+        return True  # A Job's name is copied to its labels.
+    if _fits_with_shorter_release(rejection, workload):
+        return True
+    value = get_at_path(workload.object.data, rejection.path)
+    return next(find_placeholders(value), None) is not None
+
+
+def _fits_with_shorter_release(rejection: AdmissionRejection, workload: Workload) -> bool:
+    """Return whether a name is too long only because of the release name that was assumed."""
+    rendered = workload.object.document.source.rendered
+    too_long = _TOO_LONG.search(rejection.message)
+    if rendered is None or not rendered.assumed_release or too_long is None:
+        return False
+    shortest = too_long["value"].replace(rendered.assumed_release, "r", 1)
+    return len(shortest) <= int(too_long["limit"])
+
+
+def _decode_embedded_pod(workload: Workload) -> tuple[Pod | None, tuple[AdmissionRejection, ...]]:
+    """Decode only the PodSpec, for objects that cannot be decoded as a whole."""
+    try:
+        pod = decode_pod_spec(drop_placeholder_fields(workload.pod_spec), workload.pod_annotations)
+        return (_fill_names_and_images(pod) if workload.is_custom else pod), ()
+    except DecodeError as error:
+        path = (*workload.spec_path, *error.path)
+        return None, (AdmissionRejection(AdmissionStage.DECODE, error.message, path),)
+
+
+def _fill_names_and_images(pod: Pod) -> Pod:
+    """Add missing container names and images, which custom controllers often supply."""
+
+    def complete(containers: tuple[Container, ...], kind: str) -> tuple[Container, ...]:
+        return tuple(
+            container._replace(
+                image=container.image or "-", name=container.name or f"{kind}-{index}"
+            )
+            for index, container in enumerate(containers)
+        )
+
+    return pod._replace(
+        containers=complete(pod.containers, "container"),
+        init_containers=complete(pod.init_containers, "init"),
+    )
+
+
+def _replace_placeholder_names(pod: Pod) -> Pod:
+    """Give a valid name to each container that is named like `${APP}`."""
+    if not any(has_placeholder(item.name) for item in (*pod.init_containers, *pod.containers)):
+        return pod
+
+    def rename(containers: tuple[Container, ...], kind: str) -> tuple[Container, ...]:
+        return tuple(
+            item._replace(name=f"unknown-{kind}-{index}") if has_placeholder(item.name) else item
+            for index, item in enumerate(containers)
+        )
+
+    return pod._replace(
+        containers=rename(pod.containers, "container"),
+        init_containers=rename(pod.init_containers, "init"),
+    )
+
+
+def _collect_object_rejections(
+    workload: Workload, rejections: tuple[AdmissionRejection, ...]
+) -> Iterator[WorkloadRejection]:
+    """Classify the rejections of the workload object itself."""
+    for rejection in rejections:
+        reason = classify_rejection(rejection, rejection.path, workload)
+        yield WorkloadRejection(rejection.stage, rejection.message, rejection.path, reason)
+
+
+def _collect_pod_rejections(
+    workload: Workload,
+    effective: EffectivePod,
+    metadata_rejections: tuple[AdmissionRejection, ...],
+    namespace: str,
+) -> Iterator[WorkloadRejection]:
+    """Yield the pod's rejections, with paths into the workload's manifest.
+
+    A rejection that depends on an undefined order, a mutating policy or an operator's defaults
+    names that condition.
+    """
+    namespace_scope = effective.namespace_scope
+    always_rejected = all(outcome.admitted is False for outcome in effective.outcomes)
+    mutators = effective.unknown_mutators
+    unless = f", unless {' or '.join(mutators)} changes the pod" if mutators else ""
+    rejected = any(outcome.rejections for outcome in effective.outcomes)
+    injected = rejected and _is_rejected_by_injection(effective)
+    # If every order rejects the pod, one of them shows why.
+    outcomes = effective.outcomes[:1] if always_rejected else effective.outcomes
+    for outcome in outcomes:
+        order = ""
+        if not always_rejected:
+            order = f", if {describe_admission_order(outcome, namespace_scope)}"
+        for rejection in outcome.rejections:
+            path = rejection.path
+            if rejection not in metadata_rejections:  # Their paths already start at the object.
+                path = (*workload.spec_path, *outcome.to_authored_path(path))
+            reason = RejectionReason.INJECTED
+            if not injected:
+                reason = classify_rejection(rejection, path, workload)
+            is_assumed = depends_on_defaults(rejection, outcome, workload, namespace_scope.scope)
+            condition = order + unless + (_DEFAULTS_CONDITION if is_assumed else "")
+            cause = rejection.cause
+            yield WorkloadRejection(
+                stage=rejection.stage,
+                message=f"{rejection.message}{condition}",
+                path=path,
+                reason=reason,
+                cause=locate_cause(cause, namespace_scope) if cause else None,
+                cause_name=format_cause(cause, namespace_scope, namespace) if cause else "",
+                condition=condition,
+                injected_container=_find_injected_container(rejection.path, outcome),
+                severity=Severity.WARNING if mutators or is_assumed else None,
+            )
+
+
+def _is_rejected_by_injection(effective: EffectivePod) -> bool:
+    """Return whether the pod would not be rejected without injectors."""
+    if not effective.injection.applied:
+        return False
+    return all(outcome.admitted is not False for outcome in admit_without_injectors(effective))
+
+
+def _find_injected_container(path: FieldPath, outcome: AdmissionOutcome) -> str:
+    """Return the name of the injected container at `path`, or an empty string."""
+    origin = outcome.find_origin(path)
+    if origin is None or origin.authored_path is not None:
+        return ""
+    return next(
+        container.name
+        for container_path, container in outcome.pod.containers_with_paths()
+        if container_path == path[:2]
+    )
+
+
+_BLOCKING_SCOPE_KINDS = ("LimitRange", "ResourceQuota")
+_MAX_ALTERNATIVES = 16
+"""A collection of examples can have hundreds of LimitRanges that may apply to any pod."""
+_EARLIER_ADMISSION = "admission configuration when the Job ran"
+_AMBIGUOUS_NAMESPACE = "target namespace"
+
+
+def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
+    """Run admission for each workload, in the order of `cluster.workloads`."""
+
+    @cache  # Identical pods share one EffectivePod, and so one call of each rule about pods.
+    def build_effective_pod(
+        authored: Pod,
+        metadata_rejections: tuple[AdmissionRejection, ...],
+        namespace_scope: NamespaceScope,
+        namespace: str,
+        injection: InjectionPlan,
+        gaps: tuple[ModelGap, ...],
+    ) -> EffectivePod:
+        outcomes = _admit_cached(
+            authored, namespace_scope.scope, metadata_rejections, injection.injections
+        )
+        outcomes = tuple(
+            drop_uncertain_rejections(outcome, gaps, namespace_scope.scope) for outcome in outcomes
+        )
+        primary = next(
+            (outcome for outcome in outcomes if outcome.admitted is not False), outcomes[0]
+        )
+        return EffectivePod(
+            authored, namespace_scope, outcomes, primary, namespace, injection, gaps
+        )
+
+    def is_namespace_dependent(
+        workload: Workload,
+        pod: Pod,
+        metadata_rejections: tuple[AdmissionRejection, ...],
+        current: EffectivePod,
+    ) -> bool:
+        """Return whether the QoS class differs in another namespace the pod may get."""
+        for other in cluster.list_alternative_namespaces(workload.object):
+            injection = cluster.get_webhooks(workload.object).plan_injection(workload, other)
+            namespace_scope = cluster.get_alternative_scope(workload.object, other)
+            moved = build_effective_pod(
+                pod, metadata_rejections, namespace_scope, other, injection, workload.gaps
+            )
+            if moved.possible_classes != current.possible_classes:
+                return True
+        return False
+
+    def iter_alternatives(
+        workload: Workload,
+        metadata_rejections: tuple[AdmissionRejection, ...],
+        current: EffectivePod,
+    ) -> Iterator[tuple[KubeObject, EffectivePod]]:
+        """Yield each object that may apply and would change the result, with that result."""
+        pod, namespace = current.authored, cluster.resolve_namespace(workload.object)
+        possible = cluster.find_reach(workload.object).possible
+        for obj in islice((obj for obj in possible if _can_affect(obj, pod)), _MAX_ALTERNATIVES):
+            scope = cluster.get_object_scope(workload.object, obj)
+            other = build_effective_pod(
+                pod, metadata_rejections, scope, namespace, current.injection, workload.gaps
+            )
+            if _summarize_outcome(other) != _summarize_outcome(current):
+                yield obj, other
+
+    def evaluate(workload: Workload) -> EvaluatedWorkload:
+        namespace = cluster.resolve_namespace(workload.object)
+        namespace_scope = cluster.get_object_scope(workload.object)
+        if unresolved := tuple(_find_unresolved_inputs(workload, namespace_scope)):
+            reported = tuple(check_operator_fields(workload, namespace_scope))
+            return EvaluatedWorkload(
+                workload, cluster.name, namespace, reported, unresolved_inputs=unresolved
+            )
+        injection = cluster.get_webhooks(workload.object).plan_injection(workload, namespace)
+        pod, rejections = _decode_authored_pod(workload, cluster.features, injection)
+        if pod is None:
+            reported = tuple(_collect_object_rejections(workload, rejections))
+            return EvaluatedWorkload(workload, cluster.name, namespace, reported)
+        pod = _replace_placeholder_names(pod)
+        if pod.stored:
+            injection = NO_INJECTION  # An exported Pod already has its sidecars.
+        effective = build_effective_pod(
+            pod, rejections, namespace_scope, namespace, injection, workload.gaps
+        )
+        if effective.admitted is False and {EXPORTED, FINISHED} <= {*workload.tags}:
+            # It did run, so the LimitRanges or quotas must have changed since.
+            return EvaluatedWorkload(
+                workload, cluster.name, namespace, unresolved_inputs=(_EARLIER_ADMISSION,)
+            )
+        if not pod.stored and is_namespace_dependent(workload, pod, rejections, effective):
+            return EvaluatedWorkload(
+                workload, cluster.name, namespace, unresolved_inputs=(_AMBIGUOUS_NAMESPACE,)
+            )
+        reported = tuple(_collect_pod_rejections(workload, effective, rejections, namespace))
+        # A missing PriorityClass ends admission before the resources are validated.
+        if workload.built and reported and effective.primary_outcome.validated is None:
+            reported += tuple(check_operator_fields(workload, namespace_scope))
+        alternatives = tuple(iter_alternatives(workload, rejections, effective))
+        return EvaluatedWorkload(
+            workload, cluster.name, namespace, reported, effective, alternatives=alternatives
+        )
+
+    select_expectations = build_expectation_lookup(cluster.expectations)
+
+    def evaluate_with_expectations(workload: Workload) -> EvaluatedWorkload:
+        evaluated = evaluate(workload)
+        expectations = (
+            *read_annotated_expectations(workload),
+            *select_expectations(workload, evaluated.namespace),
+        )
+        return replace(evaluated, expectations=expectations) if expectations else evaluated
+
+    return map(evaluate_with_expectations, cluster.workloads)
+
+
+def _can_affect(obj: KubeObject, pod: Pod) -> bool:
+    """Return whether admission would consult a scope object for this pod."""
+    if obj.kind == "RuntimeClass":
+        return obj.name == pod.runtime_class_name
+    if obj.kind == "PriorityClass" and pod.priority_class_name:
+        return obj.name == pod.priority_class_name
+    return obj.kind != "PriorityClass" or obj.data.get("globalDefault") is True
+
+
+def _summarize_outcome(effective: EffectivePod) -> object:
+    if effective.admitted is False:
+        return False
+    return effective.admitted, effective.possible_classes, effective.pod.priority
+
+
+def _find_unresolved_inputs(workload: Workload, namespace_scope: NamespaceScope) -> Iterator[str]:
+    """Describe the values that are filled in later and prevent admission from running."""
+    for path in workload.unresolved:
+        yield f"placeholder in {format_field_path(path)}"
+    for invalid in namespace_scope.invalid:
+        if invalid.unresolved and invalid.object.kind in _BLOCKING_SCOPE_KINDS:
+            yield f"placeholder in {invalid.object.kind} {invalid.object.name}"
+    if PARTIAL_APPLY in workload.tags:
+        yield "the object that this partial manifest patches"
+    if PATCHED in workload.tags:
+        yield "resources changed by a Kustomize patch"
+    if workload.unknown_pods:
+        yield f"the operator ({workload.unknown_pods.reason})"
+    elif workload.is_custom and not workload.pod_spec.get("containers"):
+        reason = workload.built and workload.operator_changes
+        yield f"the operator ({reason})" if reason else "containers added by the controller"

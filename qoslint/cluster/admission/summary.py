@@ -1,0 +1,180 @@
+"""Coverage statistics and per-pod summaries of a run.
+
+Objects are counted as they are written, and pods once per cluster. A Deployment that is deployed to
+two clusters is one object, one workload and two pods. One that no cluster evaluates is a gap.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.pod_evaluation import PodEvaluation
+from qoslint.cluster.admission.unchecked import (
+    group_unassigned_files,
+    group_unknown_pods,
+    group_unmodeled_objects,
+    group_unread_inputs,
+)
+from qoslint.cluster.assembly.inventory import Inventory, InventoryItem
+from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.core.findings import ContainerScore, Coverage, PodSummary, UncheckedGroup
+from qoslint.discovery.result import Discovery
+from qoslint.k8s.api.pod import ContainerType
+from qoslint.source.paths import PathSet
+
+REJECTED = "rejected"
+UNKNOWN = "unknown"
+
+
+def compute_coverage(
+    discovery: Discovery, inventory: Inventory, clusters: Sequence[EvaluatedCluster]
+) -> Coverage:
+    """Count the files, objects and pod templates of a run by status."""
+    checked_sources = frozenset(document.source.id for document in discovery.documents)
+    other_kinds = Counter(passed.kind for passed in discovery.unparsed)
+    other_kinds.update(
+        obj.kind for obj in inventory.non_workloads if obj.id.source in checked_sources
+    )
+    workload_items = [
+        item
+        for item in inventory.items
+        if item.workloads and item.object.id.source in checked_sources
+    ]
+    workloads = [evaluated for cluster in clusters for evaluated in cluster.workloads]
+    unassigned = _find_unassigned_files(workload_items, clusters)
+    pods = Counter(get_pod_status(item) for item in workloads if not item.workload.is_unmodeled)
+    return Coverage(
+        files=discovery.file_count,
+        read=len(discovery.read),
+        skipped={reason: len(paths) for reason, paths in discovery.skipped.items()},
+        not_understood={reason: len(paths) for reason, paths in discovery.not_understood.items()},
+        objects=len(workload_items) + other_kinds.total(),
+        workloads=sum(len(item.workloads) for item in workload_items),
+        targets=discovery.target_count,
+        unrendered=Counter(str(entry.reason) for entry in discovery.unrendered),
+        unassigned_files=tuple(unassigned),
+        pods=dict(sorted(pods.items())),
+        admission_unknown=sum(
+            entry.admitted is None and get_pod_status(entry) != UNKNOWN for entry in workloads
+        ),
+        test_pods=sum("test" in item.workload.tags for item in workloads),
+        other_kinds=dict(sorted(other_kinds.items())),
+        unchecked=(
+            *group_unread_inputs(discovery),
+            *group_unassigned_files(unassigned),
+            *group_unmodeled_objects(workloads),
+            *_group_uncertain_pods(workloads),
+        ),
+    )
+
+
+def _find_unassigned_files(
+    items: Sequence[InventoryItem], clusters: Sequence[EvaluatedCluster]
+) -> list[str]:
+    """Return the file of each workload object that no cluster accounts for."""
+    evaluated: set[KubeObject] = set()
+    owned: set[KubeObject] = set()
+    context_paths: list[str] = []
+    for cluster in clusters:
+        evaluated.update(item.workload.object for item in cluster.workloads)
+        owned.update(cluster.cluster.ownership.owned)
+        context_paths += cluster.cluster.context_paths.paths
+    remaining = [item for item in items if item.object not in evaluated]
+    if not remaining:
+        return []  # The usual case, which need not compare contents.
+
+    context = PathSet.from_paths(context_paths)
+    contents = {item.content_id() for item in items if item.object in evaluated}
+    files = []
+    for item in remaining:
+        if item.object in owned or context.contains(item.object.file):
+            continue
+        # A duplicate of an evaluated workload counts as evaluated.
+        if item.content_id() not in contents:
+            files.append(item.object.file)
+    return files
+
+
+def _group_uncertain_pods(workloads: Sequence[EvaluatedWorkload]) -> Iterator[UncheckedGroup]:
+    unknown, uncertain = [], []
+    for item in workloads:
+        if item.workload.is_unmodeled:
+            continue
+        if get_pod_status(item) == UNKNOWN:
+            unknown.append(item)
+        elif item.admitted is None:
+            uncertain.append(item)
+    has_several = len({item.cluster for item in workloads}) > 1
+    yield from group_unknown_pods("QoS class unknown", unknown, has_several_clusters=has_several)
+    yield from group_unknown_pods("admission unknown", uncertain, has_several_clusters=has_several)
+
+
+def get_pod_status(evaluated: EvaluatedWorkload) -> str:
+    """Return the name of the QoS class, `REJECTED` or `UNKNOWN`."""
+    if evaluated.admitted is False:
+        return REJECTED
+    if evaluated.effective is None or evaluated.rejections:
+        return UNKNOWN  # any rejection here is conditional
+    classes = evaluated.effective.possible_classes
+    return classes[0].value if len(classes) == 1 else UNKNOWN
+
+
+_NO_SCORES: Mapping[str, tuple[ContainerScore, ...]] = {}
+
+
+def summarize_pods(clusters: Iterable[EvaluatedCluster]) -> Iterator[PodSummary]:
+    """Yield a summary per pod template, sorted by cluster, namespace, kind and name."""
+    for cluster in sorted(clusters, key=lambda entry: entry.cluster.name):
+        evaluations: dict[EvaluatedWorkload, PodEvaluation] = {}
+        for evaluation, workloads in cluster.evaluations:
+            evaluations.update(dict.fromkeys(workloads, evaluation))
+        for evaluated in cluster.modeled_workloads:
+            yield _summarize_pod(evaluated, evaluations.get(evaluated))
+
+
+def _summarize_pod(evaluated: EvaluatedWorkload, evaluation: PodEvaluation | None) -> PodSummary:
+    status = get_pod_status(evaluated)
+    effective = evaluated.effective
+    classes: tuple[str, ...] = ()
+    if effective and status == UNKNOWN:
+        classes = tuple(map(str, effective.possible_classes))
+    return PodSummary(
+        cluster=evaluated.cluster,
+        namespace=evaluated.namespace,
+        kind=evaluated.workload.object.kind,
+        name=evaluated.workload.name,
+        status=status,
+        reason=explain_status(evaluated) if status in (REJECTED, UNKNOWN) else "",
+        classes=classes,
+        priority=effective.pod.priority if effective and status != REJECTED else None,
+        scores=_group_scores_by_node(evaluation),
+    )
+
+
+def explain_status(evaluated: EvaluatedWorkload) -> str:
+    """Return why a pod is rejected or its QoS class is unknown."""
+    if evaluated.rejections:
+        first = evaluated.rejections[0]
+        return f"{first.stage}: {first.message}"
+    return ", ".join(evaluated.unknowns) or "depends on the admission order"
+
+
+def _group_scores_by_node(
+    evaluation: PodEvaluation | None,
+) -> Mapping[str, tuple[ContainerScore, ...]]:
+    if evaluation is None or not evaluation.kubelets:
+        return _NO_SCORES
+    by_node = {}
+    for kubelet, scores in zip(evaluation.kubelets, evaluation.scores, strict=True):
+        if not scores:
+            continue  # Windows has no OOM scores.
+        containers = evaluation.effective.pod.containers_with_paths()
+        by_node[kubelet.node.name] = tuple(
+            ContainerScore(container.name, score)
+            for (_, container), score in zip(containers, scores, strict=True)
+            if container.type is not ContainerType.INIT
+        )
+    return by_node

@@ -1,0 +1,276 @@
+"""Assignment of each target to the clusters that it is deployed to, or else to its variant.
+
+The first of these that applies decides:
+
+1. A cluster has the target under its configured `paths`.
+2. An Argo CD or Flux entry point deploys it.
+3. A configured cluster has the name of its variant.
+4. It is standalone, and is grouped with the other targets of its variant.
+"""
+
+from __future__ import annotations
+
+import posixpath
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import cache
+
+from qoslint.cluster.assembly.inventory import Inventory, InventoryItem
+from qoslint.cluster.assembly.members import (
+    ClusterMembers,
+    add_context,
+    collect_members,
+    list_configured_context,
+)
+from qoslint.cluster.assembly.spec import ClusterSpec
+from qoslint.cluster.assembly.standalone import StandaloneTargets
+from qoslint.core.errors import format_suggestion
+from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.text import join_truncated
+from qoslint.discovery.graph import DeploymentGraph
+from qoslint.discovery.variants import DEFAULT_VARIANT
+from qoslint.source.document import Route
+from qoslint.source.paths import PathSet, iter_parents
+from qoslint.source.worktree import STDIN
+
+STANDALONE = "standalone"
+"""The name of the targets without a variant, if there are clusters to tell them from."""
+
+
+class ClusterRouter:
+    """The names of the clusters, or of the variant, that each route ends in."""
+
+    def __init__(
+        self,
+        specs: Sequence[ClusterSpec],
+        graph: DeploymentGraph,
+        detected_variants: Mapping[str, frozenset[str]],
+    ) -> None:
+        """Index the configured clusters. `detected_variants` are those of each chart's values."""
+        self._graph = graph
+        self._detected_variants = detected_variants
+        self.declared = {
+            graph.resolve_destination(spec.destination or spec.name): spec
+            for spec in specs
+            if spec.declared
+        }
+        """The configured clusters, by their name in the graph or the name of their variant."""
+        self._names = {spec.name for spec in specs if spec.declared}
+        self._by_path: dict[str, list[ClusterSpec]] = defaultdict(list)
+        for spec in specs:
+            if spec.declared and spec.paths:
+                for path in (*spec.paths, *spec.charts, STDIN):
+                    self._by_path[path].append(spec)
+        self.find_names = cache(self._find_names)
+        self.find_configured = cache(self._find_configured)
+        self.find_detected = cache(self._find_detected)
+
+    def _find_names(self, route: Route) -> frozenset[str]:
+        """Return the names under which the objects of a route are reported."""
+        names = self.find_configured(route) | {*map(self.name_cluster, self.find_detected(route))}
+        return names or frozenset([self.name_variant(self._graph.variants.find(route))])
+
+    def is_standalone(self, route: Route) -> bool:
+        """Return whether a route ends in no cluster."""
+        return not self.find_configured(route) and not self.find_detected(route)
+
+    def name_cluster(self, detected: str) -> str:
+        """Return the name of a cluster of the graph, which the configuration may change."""
+        spec = self.declared.get(detected)
+        if spec and not spec.paths:
+            return spec.name
+        return f"{detected} (detected)" if detected in self._names else detected
+
+    def name_variant(self, variant: str) -> str:
+        """Return the name of a variant, which differs from those of all clusters."""
+        name = variant or DEFAULT_VARIANT
+        spec = self.declared.get(name)
+        if spec and not spec.paths and name not in self._graph.evidence:
+            return spec.name
+        if not variant and (self._graph.evidence or self._by_path):
+            name = STANDALONE
+        is_taken = name in self._names or name in self._graph.evidence or variant == STANDALONE
+        return f"{STANDALONE}/{name}" if is_taken else name
+
+    def _find_configured(self, route: Route) -> frozenset[str]:
+        """Return the names of the clusters that have the route through their `paths`."""
+        if owner := self.declared.get(self._graph.resolve_destination(route.destination)):
+            return frozenset([owner.name] if owner.paths else ())
+        names = set()
+        for path in (route.file, *iter_parents(route.file), "."):
+            for spec in self._by_path.get(path, ()):
+                if self._is_environment_of(spec, route):
+                    names.add(spec.name)
+        adopter = self.declared.get(self._find_adopted_variant(route))
+        if not names and adopter and adopter.paths:
+            names.add(adopter.name)
+        return frozenset(names)
+
+    def _is_environment_of(self, spec: ClusterSpec, route: Route) -> bool:
+        """Return whether a cluster gets this render, of a chart that may have several."""
+        if route.variant and (posixpath.dirname(route.file) or ".") in spec.charts:
+            return route.variant == spec.name
+        variants = self._detected_variants.get(route.file, ())
+        if variants and route.variant != (spec.name if spec.name in variants else ""):
+            return False
+        return PathSet.from_paths((*spec.paths, STDIN)).contains(route.file)
+
+    def _find_detected(self, route: Route) -> frozenset[str]:
+        """Return the clusters of the graph that have the route."""
+        graph = self._graph
+        if route.file == STDIN:
+            return frozenset(graph.evidence)
+        if self.find_configured(route):
+            return frozenset()
+        if found := graph.find_clusters(route):
+            return found
+        # An environment under `charts` or `commands` names its cluster.
+        if route.variant in graph.evidence and route.file not in self._detected_variants:
+            return frozenset([route.variant])
+        return frozenset([self._find_adopted_variant(route)]).intersection(graph.evidence)
+
+    def _find_adopted_variant(self, route: Route) -> str:
+        """Return the variant of an unreached route, if a configured cluster has its name."""
+        if self._graph.find_clusters(route) or self._graph.is_ignored(route):
+            return ""
+        variant = self._graph.variants.find(route)
+        return variant if variant in self.declared else ""
+
+
+def assign_members(
+    specs: Sequence[ClusterSpec], inventory: Inventory, context_paths: Iterable[str] = ()
+) -> Iterator[tuple[ClusterSpec, ClusterMembers]]:
+    """Yield the spec and members of each cluster, and then of each variant.
+
+    If every spec has `paths`, nothing else is assigned. `context_paths` come from --context.
+    """
+    router = ClusterRouter(specs, inventory.graph, inventory.detected_variants)
+    extra = _list_option_context(context_paths, inventory)
+    exports = {item for item in extra if item.object.is_exported}
+    items = [item for item in inventory.items if item not in exports]
+    groups = [*_collect_by_paths(specs, items, router)]
+    if not specs[-1].declared:
+        groups += _collect_detected(specs, items, router, inventory)
+    for spec, members in groups:
+        context = (*list_configured_context(spec, inventory), *extra)
+        yield spec, add_context(members, context, spec.namespace)
+
+    names = [members.name for _, members in groups]
+    for name, spec in router.declared.items():
+        if not spec.paths and spec.name not in names:
+            hint = format_suggestion(name, names) or "."
+            message = f"Nothing is deployed to the configured cluster {name!r}{hint}"
+            notices = (Notice(message, kind=NoticeKind.UNCHECKED),)
+            yield spec, ClusterMembers(spec.name, (), (), notices=notices, evidence="configuration")
+
+
+def _list_option_context(paths: Iterable[str], inventory: Inventory) -> list[InventoryItem]:
+    """Return the exports and standalone context objects that --context adds to every cluster."""
+    paths = [path for path in paths if path != "."]
+    graph = inventory.graph
+    named = graph.drop_entry_directories(paths)
+    items = []
+    for item in inventory.iter_under(paths):
+        is_standalone = named.contains(item.route.file) and not graph.find_clusters(item.route)
+        if item.object.is_exported or (item.is_supporting and is_standalone):
+            items.append(item)
+    # A directory with several environments is not meant to merge them.
+    variants = {graph.variants.find(item.route) for item in items} - {""}
+    if len(variants) > 1:
+        return [i for i in items if i.object.is_exported or not graph.variants.find(i.route)]
+    return items
+
+
+def _collect_by_paths(
+    specs: Sequence[ClusterSpec], items: Iterable[InventoryItem], router: ClusterRouter
+) -> Iterator[tuple[ClusterSpec, ClusterMembers]]:
+    by_name = defaultdict(list)
+    for item in items:
+        for name in router.find_configured(item.route):
+            by_name[name].append(item)
+
+    def collect(spec: ClusterSpec) -> ClusterMembers:
+        context = PathSet.from_paths(spec.context)
+        checked = [
+            item
+            for item in by_name[spec.name]
+            if item.object.file == STDIN or not context.contains(item.object.file)
+        ]
+        members = collect_members(
+            spec, checked, lambda route: spec.name in router.find_configured(route)
+        )
+        return members._replace(evidence=f"configured paths {join_truncated(spec.paths)}")
+
+    return ((spec, collect(spec)) for spec in specs if spec.declared and spec.paths)
+
+
+def _collect_detected(
+    specs: Sequence[ClusterSpec],
+    items: Iterable[InventoryItem],
+    router: ClusterRouter,
+    inventory: Inventory,
+) -> Iterator[tuple[ClusterSpec, ClusterMembers]]:
+    """Yield the clusters of the graph, and the variants. The last spec holds their defaults."""
+    graph = inventory.graph
+    by_name = {spec.name: spec for spec in specs if spec.declared}
+    context = PathSet.from_paths(path for spec in specs for path in spec.context)
+    by_cluster: dict[str, list[InventoryItem]] = defaultdict(list)
+    unassigned = []
+    for item in items:
+        is_context = item.object.file != STDIN and context.contains(item.object.file)
+        if is_context and not graph.find_clusters(item.route):
+            continue
+        for cluster in router.find_detected(item.route):
+            by_cluster[cluster].append(item)
+        if router.is_standalone(item.route):
+            unassigned.append(item)
+    standalone = StandaloneTargets(unassigned, graph, router.is_standalone)
+
+    # A hub that only deploys to other clusters has nothing to check.
+    clusters, variants = set(by_cluster), set(standalone.by_variant)
+    working = {target.route for target in inventory.targets if not target.reason}
+    for route in {target.route for target in inventory.targets}:
+        # A bootstrap chart that fails without its install-time values is no evidence of a cluster.
+        if route in working or not _is_default_render(route) or len(graph.evidence) == 1:
+            clusters.update(router.find_detected(route))
+        if router.is_standalone(route) and not context.contains(route.file):
+            variants.add(graph.variants.find(route))
+    if not clusters and not variants:
+        variants.add("")
+
+    for cluster in sorted(clusters):
+        name = router.name_cluster(cluster)
+        spec = by_name.get(name, specs[-1])
+        members = _collect_cluster(spec._replace(name=name), cluster, by_cluster, router, graph)
+        possible = (*members.possible, *standalone.list_possible(cluster))
+        yield spec, members._replace(possible=possible)
+    for variant in sorted(variants, key=router.name_variant):
+        name = router.name_variant(variant)
+        spec = by_name.get(name, specs[-1])
+        yield spec, standalone.collect_members(spec._replace(name=name), variant)
+
+
+def _collect_cluster(
+    spec: ClusterSpec,
+    cluster: str,
+    by_cluster: Mapping[str, Sequence[InventoryItem]],
+    router: ClusterRouter,
+    graph: DeploymentGraph,
+) -> ClusterMembers:
+    """Collect a cluster of the graph. Those of environments relate to the hub as variants do."""
+    members = collect_members(
+        spec, by_cluster.get(cluster, ()), lambda route: cluster in router.find_detected(route)
+    )._replace(evidence=graph.evidence[cluster])
+    if cluster in graph.environments:
+        visible = {cluster, graph.hub}
+        return add_context(members, by_cluster.get(graph.hub, ()), spec.namespace)._replace(
+            is_shared=lambda obj: not visible.isdisjoint(router.find_detected(obj.route))
+        )
+    if cluster == graph.hub:
+        others = (item for name in sorted(graph.environments) for item in by_cluster.get(name, ()))
+        return members._replace(possible=(*members.possible, *(item.object for item in others)))
+    return members
+
+
+def _is_default_render(route: Route) -> bool:
+    return route == Route(route.file) and posixpath.basename(route.file) == "Chart.yaml"

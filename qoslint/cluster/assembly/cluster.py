@@ -1,0 +1,544 @@
+"""Clusters: the workloads and scope objects that share an API server.
+
+Admission needs the scope of each workload: its LimitRanges, quotas, PriorityClasses and
+RuntimeClasses. Most workloads of a namespace have the same one, so it is loaded once, and a
+workload's `Reach` says only how its own differs. For the Deployment shop/api:
+
+    shared, cluster-scoped      PriorityClass high
+    shared, in shop             LimitRange shop/defaults
+    reach.added                 a LimitRange that applies only within api's own chart
+    reach.possible              a LimitRange that may apply; admission tries it separately
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import cache, cached_property, partial
+from itertools import chain, groupby
+from operator import attrgetter
+from typing import NamedTuple
+
+from qoslint.cluster.assembly.assignment import assign_members
+from qoslint.cluster.assembly.expectations import ConfiguredExpectations
+from qoslint.cluster.assembly.inventory import Inventory, InventoryItem, InventoryKey
+from qoslint.cluster.assembly.members import ClusterMembers, add_snapshot
+from qoslint.cluster.assembly.ownership import Ownership, resolve_ownership
+from qoslint.cluster.assembly.policies import load_policies
+from qoslint.cluster.assembly.reach import Reach, ScopeIndex
+from qoslint.cluster.assembly.scopes import (
+    InvalidScopeObject,
+    NamespaceScope,
+    ScopeLoader,
+    is_namespaced,
+    is_scope_object,
+)
+from qoslint.cluster.assembly.spec import ClusterSpec
+from qoslint.cluster.manifests.autoscalers import SCALER_KINDS
+from qoslint.cluster.manifests.kinds import WorkloadKind
+from qoslint.cluster.manifests.objects import KubeObject, TargetKey
+from qoslint.cluster.manifests.workloads import Workload, build_operator_workloads
+from qoslint.cluster.mutation.policies import POLICY_KINDS
+from qoslint.cluster.mutation.webhooks import Webhooks
+from qoslint.cluster.nodes.profile import NodeProfile
+from qoslint.core.fields import Fields
+from qoslint.core.findings import FieldRef, Notice, NoticeKind
+from qoslint.core.progress import stage
+from qoslint.core.text import join_truncated
+from qoslint.discovery.variants import DEFAULT_VARIANT
+from qoslint.k8s.api.features import Features, resolve_features
+from qoslint.k8s.api.priority import (
+    SYSTEM_PRIORITY_CLASSES,
+    PriorityClass,
+)
+from qoslint.source.document import Route
+from qoslint.source.paths import PathSet
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Cluster:
+    """A cluster, or the standalone targets of one variant. An object may be in several clusters."""
+
+    name: str
+    features: Features
+    complete: bool
+    default_namespace: str
+    is_environment: bool
+    """False for standalone targets next to GitOps clusters, which need not run together."""
+    variant: str | None
+    """The variant of a group of standalone targets, which may be ""; None for a cluster."""
+    evidence: str
+    """How the cluster was found, such as `Flux entry point clusters/prod`."""
+    contains: Callable[[Route], bool]
+    """Whether a route ends in this cluster."""
+    undeployed: frozenset[KubeObject]
+    """The scope objects under the configured paths that the deployment graph does not reach."""
+    nodes: tuple[NodeProfile, ...]
+    snapshot: str
+    """The name of the snapshot file, or empty."""
+    git_keys: frozenset[InventoryKey]
+    """With a snapshot, the objects that do not come from it."""
+    webhooks: Webhooks
+    """The mutators that apply to every target; see `get_webhooks`."""
+    notices: tuple[Notice, ...]
+    expectations: tuple[ConfiguredExpectations, ...]
+    """The expectations from the configuration."""
+    workloads: tuple[Workload, ...]
+    """The workloads to evaluate, in file and document order."""
+    context_paths: PathSet
+    ownership: Ownership
+    objects: tuple[KubeObject, ...]
+    """The objects to check: workloads and supporting objects, excluding context."""
+    kinds: Mapping[KubeObject, WorkloadKind]
+    """The definition of each object whose kind is registered."""
+    namespaces: Mapping[str, KubeObject]
+    """The Namespace objects by name, including context."""
+    disruption_budgets: tuple[KubeObject, ...]
+    scalers: tuple[KubeObject, ...]
+    """Horizontal autoscalers, including those in context."""
+    originals: Mapping[KubeObject, KubeObject]
+    """For each object that is left out as an exact copy, the one that it repeats."""
+    conflicts: tuple[tuple[KubeObject, ...], ...]
+    """The conflicting definitions of each supporting object.
+
+    The last one applies in a declared cluster, and none in an inferred cluster.
+    """
+    _index: ScopeIndex
+    _target_webhooks: Mapping[TargetKey, Webhooks]
+    _base: _BaseContext
+    _kustomize_namespaces: Mapping[str, tuple[str, ...]]
+    """The namespaces that kustomizations set for each file."""
+    _loader: ScopeLoader
+    _context: Sequence[InventoryItem]
+    _finder: _ObjectFinder
+    _scopes: dict[object, NamespaceScope] = field(default_factory=dict)
+
+    @property
+    def title(self) -> str:
+        """The name for use in a sentence, such as `cluster prod` or `variant dev`."""
+        if self.variant is None:
+            return f"cluster {self.name}"
+        return f"variant {self.variant}" if self.variant else "the standalone targets"
+
+    def resolve_namespace(self, obj: KubeObject) -> str:
+        """Return the namespace that the object is created in."""
+        return obj.namespace or self.default_namespace
+
+    def build_context_workloads(self, namespaces: Container[str] | None) -> tuple[Workload, ...]:
+        """Build the workloads that use quota and node capacity but are not checked.
+
+        Every variant has all those of the targets without one, so pass `namespaces` if possible.
+        """
+        items = self._context
+        if namespaces is not None:
+            items = [item for item in items if self.resolve_namespace(item.object) in namespaces]
+        return tuple(_iter_workloads(items, self, self._finder))
+
+    def qualified_name(self, obj: KubeObject) -> str:
+        """Return `namespace/name`, or only the name of a cluster-scoped object."""
+        return f"{self.resolve_namespace(obj)}/{obj.name}" if is_namespaced(obj.kind) else obj.name
+
+    @property
+    def cluster_scope(self) -> NamespaceScope:
+        """The scope with only the PriorityClasses and RuntimeClasses."""
+        return self._load_scope((), "")
+
+    @property
+    def constrained_namespaces(self) -> frozenset[str]:
+        """The namespaces that have a LimitRange or ResourceQuota."""
+        return frozenset(name for name in self._index.shared if name)
+
+    def get_scope(self, namespace: str) -> NamespaceScope:
+        """Return the admission scope of a namespace.
+
+        Namespaces without scope objects of their own share one instance.
+        """
+        return self._load_scope((), namespace)
+
+    def get_object_scope(self, obj: KubeObject, *extra: KubeObject) -> NamespaceScope:
+        """Return the admission scope for the pods of an object, with any `extra` scope objects."""
+        reach = self.find_reach(obj)
+        return self._load_scope((*reach.added, *extra), self.resolve_namespace(obj), reach.removed)
+
+    def find_reach(self, obj: KubeObject) -> Reach:
+        """Return the scope objects that apply, or may apply, to this object in particular."""
+        reach = self._index.find_reach(obj)
+        candidates = reach.possible
+        if self.variant is not None:
+            candidates += self._base.newly_deployed
+        # What applied at the base revision is certain, even if the change makes it ambiguous.
+        if established := self._base.select_applied(candidates, obj, self.name):
+            possible = tuple(other for other in reach.possible if other not in established)
+            return Reach((*reach.added, *established), reach.removed, possible)
+        return reach
+
+    def is_applied_with(self, obj: KubeObject, workload: KubeObject) -> bool:
+        """Return whether an object, such as an autoscaler, is applied wherever a workload is."""
+        return obj.target == workload.target or self._finder.is_shared(obj)
+
+    def get_webhooks(self, obj: KubeObject) -> Webhooks:
+        """Return the mutators of an object, including those that stay within its target."""
+        return self._target_webhooks.get(obj.target, self.webhooks)
+
+    def list_alternative_namespaces(self, obj: KubeObject) -> tuple[str, ...]:
+        """Return the namespaces that unbuilt kustomizations give the object."""
+        if obj.is_rendered or not is_namespaced(obj.kind):
+            return ()
+        return self._kustomize_namespaces.get(obj.file, ())
+
+    def get_alternative_scope(self, obj: KubeObject, namespace: str) -> NamespaceScope:
+        """Return the admission scope that the object would have in another namespace."""
+        index = self._index
+        candidates = chain(*index.local.values(), index.shared.get(self.default_namespace, ()))
+        moved = [
+            other for other in candidates if namespace in self.list_alternative_namespaces(other)
+        ]
+        return self._load_scope((*self.find_reach(obj).added, *moved), namespace)
+
+    def iter_certain_scopes(self) -> Iterator[tuple[str, NamespaceScope]]:
+        """Yield (namespace, scope) for LimitRanges and quotas that certainly apply together.
+
+        Objects that apply only within their target are grouped by file.
+        """
+        for namespace in sorted(self.constrained_namespaces):
+            yield namespace, self.get_scope(namespace)
+        local = chain(*self._index.local.values())
+        for _, objects in groupby(local, key=attrgetter("target", "file")):
+            for namespace, same in self._index.group_by_namespace(objects).items():
+                yield namespace or self.default_namespace, self._load_scope(tuple(same), None)
+
+    def find_invalid_objects(self) -> tuple[InvalidScopeObject, ...]:
+        """Return the scope objects that are rejected or contain placeholders."""
+        objects = chain(*self._index.shared.values(), *self._index.local.values())
+        return self._load_scope(tuple(objects), None).invalid
+
+    def _load_scope(
+        self,
+        extra: tuple[KubeObject, ...],
+        namespace: str | None,
+        removed: frozenset[KubeObject] = frozenset(),
+    ) -> NamespaceScope:
+        """Load the shared scope of `namespace` plus `extra`, or `extra` alone for None."""
+        shared = self._index.shared
+        if namespace is not None and namespace not in shared:
+            namespace = ""
+        # Not keyed by all scope objects: hashing thousands for every workload is too slow.
+        key = extra, namespace, removed
+        if key not in self._scopes:
+            objects = list(extra)
+            if namespace is not None:
+                # Cluster-scoped objects are stored under the empty name.
+                inherited = (*shared.get(namespace, ()), *shared.get("", ()))
+                objects += (obj for obj in inherited if obj not in removed)
+            unique = dict.fromkeys(objects)
+            self._scopes[key] = self._loader.load(self.features, unique, complete=self.complete)
+        return self._scopes[key]
+
+
+@dataclass(frozen=True, eq=False)
+class _BaseContext:
+    """The clusters of the base revision of a comparison.
+
+    What applied there still applies. Otherwise, a change could escape a LimitRange by adding a
+    rival definition of it, or the repository's first Application.
+    """
+
+    clusters: Sequence[Cluster]
+    newly_deployed: tuple[KubeObject, ...]
+    """If the change adds the first entry point, the scope objects that it deploys."""
+
+    def select_applied(
+        self, candidates: Sequence[KubeObject], workload: KubeObject, cluster: str
+    ) -> tuple[KubeObject, ...]:
+        """Return the candidates that applied to a workload, or would have if it is new."""
+        base = self._find_cluster(workload, cluster) if candidates else None
+        if base is None:
+            return ()
+        scope = base.get_object_scope(self._find_workload(workload, base))
+        applied = []
+        for old in (
+            *scope.limit_ranges,
+            *scope.quotas,
+            *scope.priority_classes,
+            *scope.runtime_classes,
+        ):
+            same = [new for new in candidates if (new.kind, new.name) == (old.kind, old.name)]
+            unchanged = [new for new in same if new.data == old.data]
+            edited = [new for new in same if new.id.source == old.id.source]
+            # Of rival definitions, follow the one with the same content, or else the same file.
+            applied += (unchanged or edited)[:1]
+        return tuple(applied)
+
+    def _find_cluster(self, workload: KubeObject, name: str) -> Cluster | None:
+        owners = list(self._workloads.get((workload.kind, workload.name), {}))
+        if len(owners) == 1:
+            return owners[0]
+        by_name = {cluster.name: cluster for cluster in self.clusters}
+        return by_name.get(name) or by_name.get(DEFAULT_VARIANT)
+
+    def _find_workload(self, workload: KubeObject, base: Cluster) -> KubeObject:
+        """Return the workload as it was before any move to another target."""
+        old = self._workloads.get((workload.kind, workload.name), {}).get(base, [])
+        return old[0] if len(old) == 1 and old[0].namespace == workload.namespace else workload
+
+    @cached_property
+    def _workloads(self) -> Mapping[tuple[str, str], Mapping[Cluster, list[KubeObject]]]:
+        index: dict[tuple[str, str], dict[Cluster, list[KubeObject]]] = {}
+        for cluster in self.clusters:
+            for obj in cluster.objects:
+                index.setdefault((obj.kind, obj.name), {}).setdefault(cluster, []).append(obj)
+        return index
+
+
+@stage("resolving context")
+def assemble_clusters(
+    specs: Sequence[ClusterSpec],
+    inventory: Inventory,
+    context_paths: Sequence[str] = (),
+    base: Sequence[Cluster] = (),
+) -> tuple[Cluster, ...]:
+    """Assign the inventory's objects to clusters and variants.
+
+    `context_paths` come from --context. `base` has the clusters of the revision to compare with.
+
+    Raises:
+        FeatureError: A spec has an unknown Kubernetes version or feature gate.
+    """
+    loader, base_context = ScopeLoader(), _BaseContext(base, _find_newly_deployed(inventory, base))
+    named = inventory.graph.drop_entry_directories(context_paths).paths - {"."}
+    clusters = []
+    base_keys = {cluster.name: cluster.git_keys for cluster in base}
+    for spec, assigned in assign_members(specs, inventory, context_paths):
+        members = add_snapshot(assigned, spec, inventory, base_keys.get(assigned.name, ()))
+        finder = _ObjectFinder(inventory, members, PathSet.from_paths((*spec.context, *named)))
+        clusters.append(_build_cluster(spec, members, finder, loader, base_context))
+    return tuple(clusters)
+
+
+def _find_newly_deployed(inventory: Inventory, base: Sequence[Cluster]) -> tuple[KubeObject, ...]:
+    """Return the deployed scope objects, if the base revision had only standalone targets."""
+    if not base or any(cluster.variant is None for cluster in base):
+        return ()
+    return tuple(
+        item.object
+        for item in inventory.items
+        if is_scope_object(item.object) and inventory.graph.find_clusters(item.route)
+    )
+
+
+@dataclass(frozen=True, eq=False)
+class _ObjectFinder:
+    """A lookup of the objects of any kind that are present in a cluster."""
+
+    inventory: Inventory
+    members: ClusterMembers
+    context_paths: PathSet
+    _present: dict[tuple[tuple[str, str], ...], tuple[KubeObject, ...]] = field(
+        default_factory=dict
+    )
+
+    def is_shared(self, obj: KubeObject) -> bool:
+        return self.members.is_shared(obj) or obj.is_under(self.context_paths)
+
+    def is_present(self, obj: KubeObject) -> bool:
+        return self.members.contains(obj.route) or self.is_shared(obj)
+
+    def list_present(self, *kinds: tuple[str, str]) -> tuple[KubeObject, ...]:
+        if kinds not in self._present:
+            objects = chain(*(self.inventory.by_kind.get(kind, ()) for kind in kinds))
+            self._present[kinds] = tuple(filter(self.is_present, objects))
+        return self._present[kinds]
+
+    def list_visible(
+        self, target: TargetKey | None, kind: tuple[str, str]
+    ) -> tuple[KubeObject, ...]:
+        """Return the objects of a kind that can affect one target, or all of them for None."""
+        objects = self.list_present(kind)
+        return tuple(obj for obj in objects if obj.target == target or self.is_shared(obj))
+
+
+def _build_cluster(
+    spec: ClusterSpec,
+    members: ClusterMembers,
+    finder: _ObjectFinder,
+    loader: ScopeLoader,
+    base: _BaseContext,
+) -> Cluster:
+    inventory = finder.inventory
+    ownership = resolve_ownership(members.workloads, members.context, spec.namespace)
+    members = members._replace(
+        workloads=tuple(item for item in members.workloads if item.object not in ownership.owned),
+        context=tuple(item for item in members.context if item.object not in ownership.owned),
+    )
+    # A target that failed to render may define the objects that appear to be missing.
+    if any(map(members.contains, inventory.failed_routes)):
+        spec = spec._replace(complete=False)
+
+    policies = load_policies(spec, members, partial(finder.list_visible, None), loader)
+    checked = sorted((*members.workloads, *members.supporting), key=lambda item: item.sort_key)
+    cluster = Cluster(
+        name=members.name,
+        features=resolve_features(spec.kubernetes, spec.feature_gates),
+        complete=spec.complete,
+        default_namespace=spec.namespace,
+        is_environment=members.is_environment,
+        variant=members.variant,
+        evidence=members.evidence,
+        contains=members.contains,
+        undeployed=_find_undeployed(spec, members, inventory),
+        nodes=spec.nodes,
+        snapshot=spec.snapshot,
+        git_keys=members.git_keys,
+        webhooks=policies.webhooks,
+        notices=(*members.notices, *policies.notices),
+        expectations=spec.expectations,
+        workloads=(),
+        context_paths=finder.context_paths,
+        ownership=ownership,
+        objects=tuple(item.object for item in checked),
+        kinds={item.object: item.kind for item in checked if item.kind is not None},
+        namespaces=policies.webhooks.namespaces,
+        disruption_budgets=tuple(
+            obj
+            for obj in finder.list_present(("policy", "PodDisruptionBudget"))
+            if not obj.is_under(finder.context_paths)
+        ),
+        scalers=finder.list_present(*SCALER_KINDS),
+        originals=members.originals,
+        conflicts=tuple(tuple(item.object for item in items) for items in members.conflicts),
+        _index=ScopeIndex(members, policies.generated, spec.namespace),
+        _target_webhooks=_load_target_webhooks(spec, members, finder, loader),
+        _base=base,
+        _kustomize_namespaces=inventory.kustomize_namespaces,
+        _loader=loader,
+        _context=members.context,
+        _finder=finder,
+    )
+    # Operator models read the cluster's scopes, so the workloads are added last.
+    return replace(cluster, workloads=tuple(_iter_workloads(members.workloads, cluster, finder)))
+
+
+def _load_target_webhooks(
+    spec: ClusterSpec, members: ClusterMembers, finder: _ObjectFinder, loader: ScopeLoader
+) -> dict[TargetKey, Webhooks]:
+    """Load the mutators of each target that has a policy which stays within it."""
+    by_target: dict[TargetKey, Webhooks] = {}
+    for policy in finder.list_present(*POLICY_KINDS):
+        if policy.target not in by_target and not finder.is_shared(policy):
+            list_visible = partial(finder.list_visible, policy.target)
+            by_target[policy.target] = load_policies(spec, members, list_visible, loader).webhooks
+    return by_target
+
+
+def _find_undeployed(
+    spec: ClusterSpec, members: ClusterMembers, inventory: Inventory
+) -> frozenset[KubeObject]:
+    if not (spec.declared and spec.paths):
+        return frozenset()  # Only configured paths can add members that nothing deploys.
+    return frozenset(
+        item.object
+        for item in members.supporting
+        if is_scope_object(item.object) and inventory.graph.is_unreached(item.route)
+    )
+
+
+def _iter_workloads(
+    items: Iterable[InventoryItem], cluster: Cluster, finder: _ObjectFinder
+) -> Iterator[Workload]:
+    """Yield the workloads, evaluating operator models with the cluster's other objects."""
+
+    @cache
+    def search(kind: str, text: str) -> list[KubeObject]:
+        return [obj for obj in finder.inventory.search(kind, text) if finder.is_present(obj)]
+
+    def find_objects(owner: KubeObject, kind: str, text: str, any_namespace: bool) -> list[Fields]:
+        if kind == "LimitRange" and not any_namespace:  # the same ones that admission applies
+            return [obj.data for obj in cluster.get_object_scope(owner).limit_ranges]
+        namespace = cluster.resolve_namespace(owner)
+        found = []
+        for obj in search(kind, text):
+            is_in_namespace = any_namespace or cluster.resolve_namespace(obj) == namespace
+            if is_in_namespace and cluster.is_applied_with(obj, owner):
+                found.append(obj)
+        # Collections of examples reuse names in every file.
+        nearby = [obj for obj in found if obj.id.source == owner.id.source]
+        return [obj.data for obj in nearby or found]
+
+    for item in items:
+        if item.kind is not None and item.kind.roles and item.workloads:
+            yield from build_operator_workloads(
+                item.object, item.kind, item.workloads[0].tags, partial(find_objects, item.object)
+            )
+        else:
+            yield from item.workloads
+
+
+def report_missing_namespaces(clusters: Sequence[Cluster]) -> Iterator[Notice]:
+    """Yield a notice if webhooks select on Namespaces that are not in the repository."""
+    cluster_names, namespaces = set(), set()
+    mutators: list[str] = []
+    for cluster in clusters:
+        dependent = cluster.webhooks.namespace_dependent_mutators
+        if not dependent:
+            continue
+        mutators += dependent
+        used = {cluster.resolve_namespace(workload.object) for workload in cluster.workloads}
+        if missing := used.difference(cluster.namespaces):
+            cluster_names.add(cluster.name)
+            namespaces.update(missing)
+    if not namespaces:
+        return
+    listed = join_truncated(sorted(namespaces))
+    if len(namespaces) > 1:
+        subject, pronoun = f"Namespaces {listed} are", "they have"
+    else:
+        subject, pronoun = f"Namespace {listed} is", "it has"
+    noun = "clusters" if len(cluster_names) > 1 else "cluster"
+    yield Notice(
+        f"{subject} not defined in {noun} {join_truncated(sorted(cluster_names))}. "
+        f"Assuming that {pronoun} no labels or annotations that enable "
+        f"{join_truncated(dict.fromkeys(mutators))}.",
+        kind=NoticeKind.ASSUMPTION,
+    )
+
+
+class DeclaredPriorityClass(NamedTuple):
+    """A valid PriorityClass and the object that declares it."""
+
+    record: PriorityClass
+    object: KubeObject
+
+
+def list_declared_priority_classes(cluster: Cluster) -> tuple[DeclaredPriorityClass, ...]:
+    """Return the cluster's PriorityClasses, including context but not built-in ones."""
+    namespace_scope = cluster.cluster_scope
+    return tuple(
+        map(
+            DeclaredPriorityClass,
+            namespace_scope.scope.priority_classes,
+            namespace_scope.priority_classes,
+        )
+    )
+
+
+def list_priority_class_names(namespace_scope: NamespaceScope) -> tuple[str, ...]:
+    """Return the names of the built-in and declared PriorityClasses."""
+    return (*SYSTEM_PRIORITY_CLASSES, *(obj.name for obj in namespace_scope.priority_classes))
+
+
+def get_default_priority(namespace_scope: NamespaceScope) -> int:
+    """Return the priority of a pod without a class (`admission.go getDefaultPriority`)."""
+    scope = namespace_scope.scope
+    return next(
+        (scope.priority_classes[index].value for index in scope.default_priority_classes), 0
+    )
+
+
+def locate_priority_values(cluster: Cluster) -> Mapping[str, FieldRef]:
+    """Map the name of each checked PriorityClass to its `value` field."""
+    checked = frozenset(cluster.objects)
+    return {
+        declared.record.name: declared.object.field_ref(("value",))
+        for declared in list_declared_priority_classes(cluster)
+        if declared.object in checked
+    }

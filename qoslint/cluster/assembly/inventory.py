@@ -1,0 +1,228 @@
+"""An index of the repository's objects by file and kind."""
+
+from __future__ import annotations
+
+import bisect
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
+from itertools import groupby
+from operator import attrgetter
+from typing import TypeAlias
+
+from qoslint.cluster.assembly.scopes import is_namespaced, is_scope_object
+from qoslint.cluster.manifests.kinds import KindRegistry, WorkloadKind
+from qoslint.cluster.manifests.objects import KubeObject, iter_objects
+from qoslint.cluster.manifests.workloads import KUSTOMIZED, PATCHED, Workload, extract_workloads
+from qoslint.core.fields import as_str
+from qoslint.discovery.patches import PatchedObject
+from qoslint.discovery.result import Discovery
+from qoslint.source.document import Document, Route, SkippedDocument, parse_skipped
+from qoslint.source.worktree import STDIN
+
+
+class ValueInterner:
+    """A table that assigns the same id to equal JSON values.
+
+    Lists and mappings shared through YAML aliases are visited once. They are cached by `id()`, so
+    they must outlive the interner.
+    """
+
+    def __init__(self) -> None:
+        """Create an empty table."""
+        self._ids: dict[object, int] = {}
+        self._ids_by_address: dict[int, int] = {}
+
+    def intern(self, value: object) -> int:
+        """Return the id of `value`."""
+        if not isinstance(value, dict | list):
+            # True equals 1 in Python, but not in Kubernetes.
+            return self._intern_key((type(value), value))
+        value_id = self._ids_by_address.get(id(value))
+        if value_id is None:
+            value_id = self._ids_by_address[id(value)] = self._intern_key(self._build_key(value))
+        return value_id
+
+    def _build_key(self, value: dict[str, object] | list[object]) -> object:
+        if isinstance(value, dict):
+            return frozenset((key, self.intern(item)) for key, item in value.items())
+        return tuple(self.intern(item) for item in value)
+
+    def _intern_key(self, key: object) -> int:
+        return self._ids.setdefault(key, len(self._ids))
+
+
+InventoryKey: TypeAlias = tuple[str, str, str, str]
+"""The identity in a cluster: group, kind, namespace (empty if cluster-scoped) and name."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class InventoryItem:
+    """An object with its pod templates."""
+
+    object: KubeObject
+    workloads: tuple[Workload, ...]
+    interner: ValueInterner
+    kind: WorkloadKind | None = None
+    """The entry in the table of kinds, if any."""
+    renamed: bool = False
+    """Whether a kustomization changes the object's name."""
+
+    @property
+    def route(self) -> Route:
+        """The route by which the object reaches a cluster."""
+        return self.object.document.source.route
+
+    @property
+    def sort_key(self) -> tuple[str, int]:
+        """The file and document number."""
+        return self.object.file, self.object.document.number
+
+    @property
+    def is_relevant(self) -> bool:
+        """Whether the object needs to be assigned to a cluster."""
+        return (
+            bool(self.workloads)
+            or self.is_supporting
+            or (self.kind is not None and self.kind.is_relevant)
+        )
+
+    @property
+    def is_supporting(self) -> bool:
+        """Whether it affects other objects' pods, like a Namespace, LimitRange or VPA."""
+        has_targets = self.kind is not None and bool(self.kind.targets)
+        return has_targets or self.is_namespace or is_scope_object(self.object)
+
+    @property
+    def is_namespace(self) -> bool:
+        """Whether it is a Namespace."""
+        return self.object.kind == "Namespace" and self.object.group == ""
+
+    def key(self, default_namespace: str) -> InventoryKey | None:
+        """Return the object's identity, or None if its name is generated or changed later."""
+        obj = self.object
+        if self.renamed or not as_str(obj.metadata.get("name")):
+            return None
+        namespace = (obj.namespace or default_namespace) if is_namespaced(obj.kind) else ""
+        return obj.group, obj.kind, namespace, obj.name
+
+    def content_id(self) -> int:
+        """Return a number shared by the inventory's objects with equal content."""
+        return self.interner.intern(self.object.data)
+
+
+class Inventory:
+    """The relevant objects of a repository, sorted by file for fast lookup by path."""
+
+    items: tuple[InventoryItem, ...]
+    non_workloads: tuple[KubeObject, ...]
+    """All objects without a pod template, including supporting objects."""
+    by_kind: Mapping[tuple[str, str], tuple[KubeObject, ...]]
+    """All parsed objects by API group and kind."""
+    kustomize_namespaces: Mapping[str, tuple[str, ...]]
+    """The namespaces that kustomizations set for each file."""
+
+    def __init__(self, discovery: Discovery, kinds: KindRegistry) -> None:
+        """Index the discovered objects in file and document order."""
+        ordered = sorted(discovery.documents, key=_document_sort_key)
+        self._kinds = kinds
+        self._interner = interner = ValueInterner()
+        all_items = [
+            InventoryItem(
+                obj,
+                tuple(_add_kustomize_tags(extract_workloads(obj, kinds), discovery)),
+                interner,
+                kinds.find(obj.group, obj.kind),
+                renamed=not obj.is_rendered and obj.file in discovery.renamed,
+            )
+            for document in ordered
+            for obj in _iter_marked_objects(document, discovery)
+        ]
+        self.items = tuple(item for item in all_items if item.is_relevant)
+        self.non_workloads = tuple(item.object for item in all_items if not item.workloads)
+        by_kind: dict[tuple[str, str], list[KubeObject]] = {}
+        for obj in (item.object for item in all_items):
+            by_kind.setdefault((obj.group, obj.kind), []).append(obj)
+        self.by_kind = {key: tuple(group) for key, group in by_kind.items()}
+        self.kustomize_namespaces = discovery.namespaces
+        self.graph = discovery.graph
+        self.targets = discovery.statuses
+        self.failed_routes = discovery.failed_routes
+        self.detected_variants = discovery.detected_variants
+        self._unparsed: dict[str, list[SkippedDocument]] = {}
+        for skipped in discovery.unparsed:
+            self._unparsed.setdefault(skipped.kind, []).append(skipped)
+        self._files = [item.object.file for item in self.items]
+
+    def build_item(self, obj: KubeObject) -> InventoryItem:
+        """Return an item for an object from outside the repository, without indexing it."""
+        workloads = tuple(extract_workloads(obj, self._kinds))
+        return InventoryItem(obj, workloads, self._interner, self._kinds.find(obj.group, obj.kind))
+
+    def search(self, qualified_kind: str, text: str) -> Iterator[KubeObject]:
+        """Yield the objects of a kind, such as `Deployment.apps`, whose manifest contains `text`.
+
+        This includes documents that discovery did not parse, in which findings cannot be located.
+        """
+        kind, _, group = qualified_kind.partition(".")
+        for parsed, objects in groupby(self.by_kind.get((group, kind), ()), attrgetter("document")):
+            if text in parsed.text:
+                yield from objects
+        for skipped in self._unparsed.get(kind, ()):
+            if document := parse_skipped(skipped, text):
+                yield from (obj for obj in iter_objects(document) if obj.group == group)
+
+    def iter_under(self, paths: Iterable[str]) -> Iterator[InventoryItem]:
+        """Yield each item under `paths` once, in order. "." matches every file."""
+        next_index = 0
+        for start, end in sorted(self._find_range(path) for path in paths):
+            yield from self.items[max(start, next_index) : end]
+            next_index = max(next_index, end)
+
+    def _find_range(self, path: str) -> tuple[int, int]:
+        if path in (".", ""):
+            return 0, len(self.items)
+        # Try the path as a file first. A directory's files are contiguous, and "0" follows "/".
+        start, end = bisect.bisect_left(self._files, path), bisect.bisect_right(self._files, path)
+        if start == end:
+            start = bisect.bisect_left(self._files, f"{path}/")
+            end = bisect.bisect_left(self._files, f"{path}0")
+        return start, end
+
+
+def _document_sort_key(document: Document) -> tuple[str, str, int]:
+    return document.source.path, document.source.id, document.number
+
+
+def _add_kustomize_tags(workloads: Iterable[Workload], discovery: Discovery) -> Iterator[Workload]:
+    for workload in workloads:
+        obj = workload.object
+        if obj.is_rendered or obj.file not in discovery.kustomized:
+            yield workload
+            continue
+        tags = (KUSTOMIZED, PATCHED) if _is_patched(obj, discovery) else (KUSTOMIZED,)
+        yield replace(workload, tags=(*workload.tags, *tags))
+
+
+def _is_patched(obj: KubeObject, discovery: Discovery) -> bool:
+    return any(
+        PatchedObject(obj.file, kind, name) in discovery.patched
+        for kind in (obj.kind, "")
+        for name in (obj.name, "")
+    )
+
+
+def _iter_marked_objects(document: Document, discovery: Discovery) -> Iterator[KubeObject]:
+    """Yield the objects of a document, marking unused ones and exports that GitOps applies."""
+    objects: Iterable[KubeObject] = iter_objects(document)
+    if discovery.graph.is_example(document.source.route):
+        objects = (replace(obj, is_example=True) for obj in objects)
+    for obj in objects:
+        if (
+            not obj.is_rendered
+            and obj.file != STDIN
+            and discovery.graph.is_unreached(document.source.route)
+        ):
+            yield replace(obj, is_unused=True)
+            continue
+        is_deployed = obj.is_exported and discovery.graph.find_clusters(document.source.route)
+        yield replace(obj, is_deployed=True) if is_deployed else obj

@@ -1,0 +1,176 @@
+"""Scope objects: LimitRanges, ResourceQuotas, PriorityClasses and RuntimeClasses.
+
+An object that the API server would reject cannot exist in a cluster. It is excluded from the scope
+and recorded with its errors, for a rule to report.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, replace
+from functools import lru_cache
+from typing import NamedTuple
+
+from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.cluster.manifests.placeholders import find_placeholders, has_placeholder
+from qoslint.k8s.admission.limit_ranges import LimitRange
+from qoslint.k8s.admission.resource_quotas import ResourceQuota
+from qoslint.k8s.admission.runtime_classes import RuntimeClass
+from qoslint.k8s.admission.scope import AdmissionScope, LoadedScope, ScopeObjectError, load_scope
+from qoslint.k8s.api.admission_outcome import AdmissionCause, AdmissionStage
+from qoslint.k8s.api.features import Features
+from qoslint.k8s.api.priority import PriorityClass
+
+
+class InvalidScopeObject(NamedTuple):
+    """A scope object that the API server rejects, or that contains placeholders."""
+
+    object: KubeObject
+    errors: tuple[ScopeObjectError, ...]
+    """Kubernetes error messages, with paths into the object."""
+    unresolved: bool = False
+    """Whether the errors are placeholders such as `${CPU}` rather than invalid values."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class NamespaceScope:
+    """An admission scope, with the source object of each record in parallel tuples."""
+
+    scope: AdmissionScope
+    limit_ranges: tuple[KubeObject, ...] = ()
+    priority_classes: tuple[KubeObject, ...] = ()
+    runtime_classes: tuple[KubeObject, ...] = ()
+    quotas: tuple[KubeObject, ...] = ()
+    invalid: tuple[InvalidScopeObject, ...] = ()
+    """The objects excluded from the scope."""
+
+    def resolve_cause(self, cause: AdmissionCause) -> KubeObject:
+        """Return the object that `cause` refers to."""
+        by_kind = {
+            "LimitRange": self.limit_ranges,
+            "PriorityClass": self.priority_classes,
+            "RuntimeClass": self.runtime_classes,
+            "ResourceQuota": self.quotas,
+        }
+        return by_kind[cause.kind][cause.index]
+
+
+_API_VERSIONS = {
+    "LimitRange": "v1",
+    "ResourceQuota": "v1",
+    "PriorityClass": "scheduling.k8s.io/v1",
+    "RuntimeClass": "node.k8s.io/v1",
+}
+_CLUSTER_SCOPED_KINDS = frozenset({"Namespace", "PriorityClass", "RuntimeClass"})
+
+
+def is_scope_object(obj: KubeObject) -> bool:
+    """Return whether the object is a scope object, in any API version."""
+    api_version = _API_VERSIONS.get(obj.kind)
+    return api_version is not None and obj.group == api_version.rpartition("/")[0]
+
+
+def is_namespaced(kind: str) -> bool:
+    """Return whether a workload or supporting kind is namespaced."""
+    return kind not in _CLUSTER_SCOPED_KINDS
+
+
+class _ScopeRecords(NamedTuple):
+    """One decoded scope object. Exactly one of the tuples has a record."""
+
+    limit_ranges: tuple[LimitRange, ...]
+    priority_classes: tuple[PriorityClass, ...]
+    runtime_classes: tuple[RuntimeClass, ...]
+    quotas: tuple[ResourceQuota, ...]
+
+
+# Scopes compare by identity. Reusing them lets clusters and revisions share admission results.
+_intern_scope = lru_cache(maxsize=4096)(AdmissionScope)
+
+
+class ScopeLoader:
+    """A cache that decodes each scope object once for all clusters and namespaces."""
+
+    def __init__(self) -> None:
+        """Create an empty cache."""
+        self._cache: dict[tuple[KubeObject, Features], _ScopeRecords | InvalidScopeObject] = {}
+
+    def load(
+        self, features: Features, objects: Iterable[KubeObject], *, complete: bool
+    ) -> NamespaceScope:
+        """Build a scope from `objects`, all of which must apply to the namespace."""
+        candidates = tuple(objects)
+        results = [self._get_records(obj, features) for obj in candidates]
+        valid = [
+            (obj, decoded)
+            for obj, decoded in zip(candidates, results, strict=True)
+            if not isinstance(decoded, InvalidScopeObject)
+        ]
+        scope = _intern_scope(
+            features,
+            tuple(record for _, decoded in valid for record in decoded.limit_ranges),
+            tuple(record for _, decoded in valid for record in decoded.priority_classes),
+            tuple(record for _, decoded in valid for record in decoded.runtime_classes),
+            tuple(record for _, decoded in valid for record in decoded.quotas),
+            complete,
+        )
+        return NamespaceScope(
+            scope,
+            limit_ranges=tuple(obj for obj, decoded in valid if decoded.limit_ranges),
+            priority_classes=tuple(obj for obj, decoded in valid if decoded.priority_classes),
+            runtime_classes=tuple(obj for obj, decoded in valid if decoded.runtime_classes),
+            quotas=tuple(obj for obj, decoded in valid if decoded.quotas),
+            invalid=tuple(
+                decoded for decoded in results if isinstance(decoded, InvalidScopeObject)
+            ),
+        )
+
+    def _get_records(
+        self, obj: KubeObject, features: Features
+    ) -> _ScopeRecords | InvalidScopeObject:
+        if (obj, features) not in self._cache:
+            self._cache[obj, features] = _decode_records(obj, features)
+        return self._cache[obj, features]
+
+
+def _decode_records(obj: KubeObject, features: Features) -> _ScopeRecords | InvalidScopeObject:
+    # Older API versions are no longer served. The message is kubectl's.
+    if obj.api_version != _API_VERSIONS[obj.kind]:
+        message = f'no matches for kind "{obj.kind}" in version "{obj.api_version}"'
+        error = ScopeObjectError(obj.kind, 0, AdmissionStage.DECODE, message, ("apiVersion",))
+        return InvalidScopeObject(obj, (error,))
+    unresolved = tuple(_find_placeholder_errors(obj))
+    if unresolved:
+        return InvalidScopeObject(obj, unresolved, unresolved=True)
+    metadata = {
+        key: "unknown"
+        for key in ("name", "namespace")
+        if has_placeholder(str(obj.metadata.get(key)))
+    }
+    data = {**obj.data, "metadata": {**obj.metadata, **metadata}} if metadata else obj.data
+    loaded = _load_object(replace(obj, data=data), features)
+    if loaded.errors:
+        return InvalidScopeObject(obj, loaded.errors)
+    scope = loaded.scope
+    return _ScopeRecords(
+        scope.limit_ranges, scope.priority_classes, scope.runtime_classes, scope.quotas
+    )
+
+
+def _find_placeholder_errors(obj: KubeObject) -> Iterator[ScopeObjectError]:
+    message = "The value is an unresolved placeholder."
+    for key, value in obj.data.items():
+        if key != "metadata":
+            for path in find_placeholders(value, (key,)):
+                yield ScopeObjectError(obj.kind, 0, AdmissionStage.DECODE, message, path)
+
+
+def _load_object(obj: KubeObject, features: Features) -> LoadedScope:
+    match obj.kind:
+        case "LimitRange":
+            return load_scope(features, limit_ranges=[obj.data])
+        case "PriorityClass":
+            return load_scope(features, priority_classes=[obj.data])
+        case "RuntimeClass":
+            return load_scope(features, runtime_classes=[obj.data])
+    return load_scope(features, quotas=[obj.data])

@@ -1,0 +1,89 @@
+"""Cluster definitions from the configuration, and the kinds to parse for them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from types import MappingProxyType
+from typing import NamedTuple
+
+from qoslint.cluster.assembly.expectations import ConfiguredExpectations
+from qoslint.cluster.manifests.kinds import KindRegistry
+from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.cluster.mutation.injectors import Injector
+from qoslint.cluster.mutation.mutations import MutatorOverride
+from qoslint.cluster.mutation.policies import POLICY_KINDS
+from qoslint.cluster.nodes.kubelet_sources import NODE_KINDS
+from qoslint.cluster.nodes.profile import NodeProfile
+from qoslint.gitops.objects import DEPLOYING_KINDS
+from qoslint.remote.context import RemoteContext
+from qoslint.render.parsing import KindFilter
+from qoslint.render.summary import GITOPS_KEYWORDS
+
+PRIORITY_KEYWORD = "priorityClassName"
+EXPECTATION_KEYWORD = "qoslint.dev/expect-"
+
+
+class ClusterSpec(NamedTuple):
+    """The definition of a cluster, before objects are assigned to it.
+
+    `paths` are files and directories relative to the config root. Objects under `context` affect
+    admission but are not checked. `charts` are the directories, inside or outside `paths`, of
+    charts that have an environment named after the cluster; only that environment belongs to it.
+
+    A declared spec without `paths` configures a detected cluster. An undeclared spec holds the
+    defaults of all other detected clusters, and comes last. `complete` is False if the real cluster
+    may have more objects than the repository.
+    """
+
+    name: str = "default"
+    paths: tuple[str, ...] = (".",)
+    context: tuple[str, ...] = ()
+    kubernetes: str = "1.36"
+    feature_gates: Mapping[str, bool] = MappingProxyType({})
+    complete: bool = True
+    namespace: str = "default"
+    nodes: tuple[NodeProfile, ...] = ()
+    injectors: tuple[Injector, ...] = ()
+    mutators: Mapping[str, MutatorOverride] = MappingProxyType({})
+    declared: bool = True
+    expectations: tuple[ConfiguredExpectations, ...] = ()
+    charts: tuple[str, ...] = ()
+    destination: str = ""
+    """The detected name or server URL of the cluster, if it differs from `name`."""
+    autopilot: bool = False
+    snapshot: str = ""
+    """The name of the cluster's snapshot file, if it has one."""
+    snapshot_objects: tuple[KubeObject, ...] = ()
+    """The objects of the live cluster. They are context, unless Git defines them."""
+    remote_context: tuple[RemoteContext, ...] = ()
+    """The entries of `context` that are in other repositories."""
+
+    def add_remote_context(self, entries: Sequence[RemoteContext]) -> ClusterSpec:
+        """Return the cluster with further context from other repositories."""
+        return self._replace(
+            context=(*self.context, *(entry.name for entry in entries)),
+            remote_context=(*self.remote_context, *entries),
+        )
+
+    @property
+    def required_paths(self) -> tuple[str, ...]:
+        """The paths that the configuration names, which may be outside its directory."""
+        return (*self.paths, *self.charts, *self.context) if self.declared else self.context
+
+
+def build_kind_filter(kinds: KindRegistry, clusters: Iterable[ClusterSpec]) -> KindFilter:
+    """Return the filter that selects the documents to parse.
+
+    In addition to `kinds`, it selects GitOps objects, mutating policies and the size sources of
+    injectors, so that a source without sizes can be distinguished from a missing one.
+    """
+    names = kinds.names | NODE_KINDS
+    keywords = GITOPS_KEYWORDS | kinds.lookup_keywords | {PRIORITY_KEYWORD, EXPECTATION_KEYWORD}
+    return KindFilter(names, names | DEPLOYING_KINDS | list_mutator_kinds(clusters), keywords)
+
+
+def list_mutator_kinds(clusters: Iterable[ClusterSpec]) -> frozenset[str]:
+    """Return the kinds of policies, and of the objects that size injected containers."""
+    injectors = (injector for spec in clusters for injector in spec.injectors)
+    size_kinds = {source.kind for injector in injectors for source in injector.size_sources}
+    return frozenset(kind for _, kind in POLICY_KINDS) | size_kinds

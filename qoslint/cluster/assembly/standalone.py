@@ -1,0 +1,176 @@
+"""The grouping of standalone targets by variant, and the context that they share.
+
+Nothing states that two standalone targets are applied to one cluster. That is assumed only for
+context objects that leave no doubt where they belong:
+
+    platform/limits.yaml, in namespace shop    applies to `shop` in every variant
+    overlays/dev/limits.yaml                   applies in dev, never in prod, maybe to apps/web.yaml
+    team/limits.yaml, without a namespace      applies in and below team/, and maybe elsewhere
+    production/limits.yaml                     applies in prod too, and maybe in prod-eu
+    charts/db/templates/limits.yaml            stays in its chart, unless it names a namespace
+    north/limits.yaml, south/limits.yaml       rivals: each applies in its target, maybe elsewhere
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Sequence
+
+from qoslint.cluster.assembly.inventory import InventoryItem
+from qoslint.cluster.assembly.members import (
+    ClusterMembers,
+    deduplicate_items,
+    drop_replaced_by_stdin,
+    group_by_key,
+    report_conflicts,
+)
+from qoslint.cluster.assembly.scopes import is_namespaced, is_scope_object
+from qoslint.cluster.assembly.spec import ClusterSpec
+from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.discovery.graph import DeploymentGraph
+from qoslint.discovery.variants import split_variant
+from qoslint.source.document import Route
+
+
+class StandaloneTargets:
+    """The objects that are in no cluster, by variant. The variant "" stands for none."""
+
+    def __init__(
+        self,
+        items: Sequence[InventoryItem],
+        graph: DeploymentGraph,
+        is_standalone: Callable[[Route], bool],
+    ) -> None:
+        """Index `items`. `is_standalone` tests the routes of other objects, such as policies."""
+        self._graph = graph
+        self._is_standalone = is_standalone
+        self.by_variant: dict[str, list[InventoryItem]] = defaultdict(list)
+        for item in drop_replaced_by_stdin(items, "default"):
+            self.by_variant[graph.variants.find(item.route)].append(item)
+        self._exported = [
+            item
+            for group in self.by_variant.values()
+            for item in group
+            if item.is_supporting and self._can_leave_target(item.object)
+        ]
+
+    def collect_members(self, spec: ClusterSpec, variant: str) -> ClusterMembers:
+        """Return the objects of a variant, with the context that other targets give them."""
+        own = _deduplicate_in_targets(self.by_variant.get(variant, ()), spec.namespace)
+        supporting = [item for item in own if item.is_supporting]
+        inherited = self._list_inherited(variant, own, spec.namespace)
+        candidates = [item for item in (*supporting, *inherited) if is_scope_object(item.object)]
+        exported = [item for item in candidates if self._can_leave_target(item.object)]
+
+        shared, rivals = set(), {}
+        addressed = (item for item in exported if not lacks_namespace(item.object))
+        for key, definitions in group_by_key(addressed, spec.namespace).items():
+            distinct = deduplicate_items(definitions)
+            if len(distinct) == 1:
+                shared.add(distinct[0])
+            elif self._find_variant(distinct[0].object) == variant:
+                rivals[key] = distinct
+
+        # A target without a variant may be deployed with any of them, and prod-eu with prod.
+        possible, words = list(exported), split_variant(variant)
+        for item in self._exported:
+            other = split_variant(self._find_variant(item.object))
+            if other and (other < words or words < other):
+                possible.append(item)
+        return ClusterMembers(
+            spec.name,
+            workloads=tuple(item for item in own if not item.is_supporting),
+            supporting=tuple(supporting),
+            context=tuple(inherited),
+            notices=tuple(report_conflicts("", rivals, "none is shared with other targets")),
+            conflicts=tuple(map(tuple, rivals.values())),
+            local=frozenset(item.object for item in candidates if item not in shared),
+            possible=tuple(item.object for item in dict.fromkeys(possible) if item not in shared),
+            neighbors=tuple(
+                item.object for name in {variant, ""} for item in self.by_variant.get(name, ())
+            ),
+            is_environment=not self._graph.evidence,
+            variant=variant,
+            evidence=f"paths or values files named {variant}"
+            if variant
+            else "no cluster is stated",
+            contains=lambda route: (
+                self._is_standalone(route) and self._graph.variants.find(route) == variant
+            ),
+            is_shared=lambda obj: self._is_shared(obj, variant),
+        )
+
+    def list_possible(self, cluster: str) -> tuple[KubeObject, ...]:
+        """Return the context objects that a script may apply to a GitOps cluster."""
+        other_clusters = self._graph.evidence.keys() - {cluster}
+        return tuple(
+            item.object
+            for item in self._exported
+            if not lacks_namespace(item.object)
+            and self._find_variant(item.object) not in other_clusters
+        )
+
+    def _list_inherited(
+        self, variant: str, own: Iterable[InventoryItem], default_namespace: str
+    ) -> list[InventoryItem]:
+        """Return the objects of other targets that a variant sees and does not redefine."""
+        candidates = [
+            item
+            for item in self._exported
+            if self._find_variant(item.object) != variant and self._is_shared(item.object, variant)
+        ]
+        # Workloads without a variant use the quotas and nodes of every variant.
+        for item in self.by_variant.get("", ()) if variant else ():
+            if not item.is_supporting and not self._graph.is_ignored(item.route):
+                candidates.append(item)
+        overriding = (
+            item
+            for item in own
+            if not item.is_supporting
+            or (self._can_leave_target(item.object) and not lacks_namespace(item.object))
+        )
+        defined = group_by_key(overriding, default_namespace)
+        return [item for item in candidates if item.key(default_namespace) not in defined]
+
+    def _is_shared(self, obj: KubeObject, variant: str) -> bool:
+        if not self._is_standalone(obj.route) or not self._can_leave_target(obj):
+            return False
+        own_variant = self._find_variant(obj)
+        # In namespaces/prod/limits.yaml, for the namespace shop-prod, the path repeats the
+        # namespace. It says nothing about the cluster.
+        is_namespace_name = f"-{own_variant}-" in f"-{_get_namespace(obj)}-"
+        is_same = not own_variant or split_variant(own_variant) == split_variant(variant)
+        return is_same or (not variant and is_namespace_name)
+
+    def _can_leave_target(self, obj: KubeObject) -> bool:
+        rendered = obj.document.source.rendered
+        if rendered and rendered.is_standalone_chart and _get_namespace(obj) in ("", "default"):
+            return False
+        return not self._graph.is_ignored(obj.route)
+
+    def _find_variant(self, obj: KubeObject) -> str:
+        return self._graph.variants.find(obj.route)
+
+
+def lacks_namespace(obj: KubeObject) -> bool:
+    """Return whether the namespace of a supporting object is chosen when it is applied."""
+    return obj.namespace is None and is_namespaced(obj.kind)
+
+
+def _get_namespace(obj: KubeObject) -> str:
+    return obj.name if obj.kind == "Namespace" else obj.namespace or ""
+
+
+def _deduplicate_in_targets(
+    items: Sequence[InventoryItem], default_namespace: str
+) -> list[InventoryItem]:
+    """Drop each object that repeats another in its file or render."""
+    repeated = set()
+    for definitions in group_by_key(items, default_namespace).values():
+        seen = set()
+        for item in definitions if len(definitions) > 1 else ():
+            identity = item.object.id.source, item.content_id()
+            if identity in seen:
+                repeated.add(item)
+            seen.add(identity)
+    return [item for item in items if item not in repeated]

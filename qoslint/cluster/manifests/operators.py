@@ -1,0 +1,129 @@
+"""The pods that an operator builds from a custom resource, according to its kind's model."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
+
+from qoslint.cluster.manifests.expressions import (
+    Interpreter,
+    ModelError,
+    ObjectFinder,
+    Scope,
+    Value,
+    validate_template,
+)
+from qoslint.cluster.manifests.kinds import KindTable, ModelGap, WorkloadKind, parse_gaps
+from qoslint.cluster.manifests.objects import KubeObject, iter_authored_containers
+from qoslint.cluster.manifests.placeholders import has_placeholder
+from qoslint.core.fields import Fields, as_mapping
+from qoslint.core.schema import Json, SchemaProblem, validate_json
+from qoslint.core.span import FieldPath
+
+_OBJECT_FIELDS = ("kind", "metadata", "spec")
+
+
+class BuiltPod(NamedTuple):
+    """The pod template of one role, such as the brokers of a Kafka cluster."""
+
+    role: str
+    """Empty if the kind has only one role."""
+    template: Fields
+    """The pod's `metadata` and `spec`."""
+    origins: Mapping[FieldPath, FieldPath]
+    """The path in the custom resource for paths in `template`."""
+    anchor: FieldPath
+    """The field that declares the role."""
+    replicas: int | None
+    gaps: tuple[ModelGap, ...]
+    pod_name: str
+    """The pods' name without generated suffixes, or empty if it is unknown."""
+
+    def find_origin(self, path: FieldPath) -> FieldPath | None:
+        """Return the field that sets or would set `path`, or None if only the operator does."""
+        if len(path) == 3 and path not in self.origins:  # a container that the operator adds
+            return self.origins.get((*path, "resources"))
+        for end in range(len(path), 0, -1):
+            if path[:end] in self.origins:
+                return (*self.origins[path[:end]], *path[end:])
+            if isinstance(path[end - 1], int):
+                break
+        return None
+
+
+def build_pods(obj: KubeObject, kind: WorkloadKind, find_objects: ObjectFinder) -> list[BuiltPod]:
+    """Evaluate the roles of a kind for one object.
+
+    Raises:
+        ModelError: A field that the model reads is missing or has the wrong type.
+    """
+    interpreter, root = Interpreter(find_objects), Value(obj.data, ())
+    fields = {name: root.get(name) for name in _OBJECT_FIELDS}
+    pods = []
+    try:
+        for role in kind.roles:
+            variables = {**fields, **kind.variables, **role.get("let", {})}
+            source = interpreter.render(role.get("for", "=spec"), Scope(variables))
+            is_list = "for" in role and isinstance(source.data, list)
+            for item in interpreter.list_items(source) if is_list else [source]:
+                scope = Scope({**variables, "item": item})
+                if item.data is not None and interpreter.render(role.get("if", True), scope).data:
+                    pods.append(_build_pod(interpreter, role, scope))
+        interpreter.call_required(fields["spec"])
+    except RecursionError as error:
+        raise ModelError("is circular or nested too deeply", Value()) from error
+    return pods
+
+
+def _build_pod(interpreter: Interpreter, role: Json, scope: Scope) -> BuiltPod:
+    origins: dict[FieldPath, FieldPath] = {}
+    template = interpreter.render({key: role.get(key) for key in ("metadata", "spec")}, scope)
+    fields = interpreter.to_json(template, (), origins)
+    # Claims refer to the pod's resourceClaims, which models omit because they affect no result.
+    for _, container in iter_authored_containers(as_mapping(fields.get("spec"))):
+        if isinstance(resources := container.get("resources"), dict):
+            resources.pop("claims", None)
+    return BuiltPod(
+        role=interpreter.render(role.get("name"), scope).to_text(),
+        template=fields,
+        origins=origins,
+        pod_name=interpreter.render(role.get("podName"), scope).to_text(),
+        anchor=interpreter.look_up("item", scope).path or ("spec",),
+        replicas=_count_replicas(interpreter, role.get("replicas"), scope),
+        gaps=parse_gaps(
+            interpreter.to_json(interpreter.render(role.get("partial"), scope), (), {})
+        ),
+    )
+
+
+def _count_replicas(interpreter: Interpreter, template: Json, scope: Scope) -> int | None:
+    try:
+        value = interpreter.render(template, scope)
+        count = None if value.data is None else value.to_number()
+    except ModelError as error:
+        if is_caused_by_placeholder(error):
+            return None
+        raise
+    if count is None or (isinstance(count, int) and count >= 0):
+        return count
+    raise ModelError("must be a non-negative integer", value)
+
+
+def is_caused_by_placeholder(error: ModelError) -> bool:
+    """Return whether the invalid value is substituted before the operator reads it."""
+    return isinstance(error.value.data, str) and has_placeholder(error.value.data)
+
+
+def validate_kind_table(table: KindTable) -> Iterator[SchemaProblem]:
+    """Yield the schema violations of kind definitions, or else the errors in their expressions."""
+    if problems := list(validate_json(table, "kinds")):
+        yield from problems
+        return
+    for index, entry in enumerate(table["kinds"]):
+        owners = (entry, *entry.get("roles", ()))
+        names = {
+            "item",
+            *_OBJECT_FIELDS,
+            *(key for owner in owners for key in owner.get("let", ())),
+        }
+        yield from validate_template(entry, ("kinds", index), names)

@@ -1,0 +1,115 @@
+"""Matching of pods to node profiles by OS, node selector, affinity and taints."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from qoslint.cluster.nodes.profile import ARCH_LABEL, INSTANCE_TYPE_LABEL, OS_LABEL, NodeProfile
+from qoslint.k8s.api.pod import NodeSelectorTerm, Pod
+from qoslint.k8s.api.scheduling import (
+    DAEMON_SET_TOLERATIONS,
+    NO_EXECUTE,
+    find_unmatched_node_selector,
+    find_untolerated_taint,
+    matches_required_affinity,
+)
+
+HOSTNAME_LABEL = "kubernetes.io/hostname"
+DAEMON_SET = "DaemonSet"
+
+_LABEL_ALIASES = (
+    (HOSTNAME_LABEL,),
+    (OS_LABEL, "beta.kubernetes.io/os"),
+    (ARCH_LABEL, "beta.kubernetes.io/arch"),
+    (INSTANCE_TYPE_LABEL, "beta.kubernetes.io/instance-type"),
+    ("topology.kubernetes.io/zone", "failure-domain.beta.kubernetes.io/zone"),
+    ("topology.kubernetes.io/region", "failure-domain.beta.kubernetes.io/region"),
+)
+"""`staging/src/k8s.io/kubelet/pkg/apis/well_known_labels.go kubeletLabels`, grouped by value."""
+WELL_KNOWN_LABELS = frozenset(key for aliases in _LABEL_ALIASES for key in aliases)
+
+
+def explain_node_mismatch(node: NodeProfile, pod: Pod, kind: str) -> str | None:
+    """Return a clause on why the pod cannot run on the profile's nodes, or None if it may.
+
+    `kind` is the workload's kind. Requirements on the node name, or on labels whose value is
+    unknown, are assumed to match.
+    """
+    if pod.os not in (None, node.os):
+        return f"it requires {pod.os}"
+    labels = _get_labels(node, pod)
+    selected = pod._replace(
+        node_selector=tuple(
+            (key, value) for key, value in pod.node_selector if _is_known(key, labels, node)
+        )
+    )
+    if missing := find_unmatched_node_selector(selected, labels):
+        key, value = missing
+        actual = f"has {labels[key]!r}" if key in labels else "has no such label"
+        return f"its nodeSelector requires {key}: {value}, but the node {actual}"
+    if not _matches_affinity(pod, labels, node):
+        return "its required node affinity does not match the node's labels"
+    taints = node.taints
+    if pod.static or pod.mirror:
+        return None
+    if pod.node_name:
+        # Only the kubelet checks this pod (`pkg/kubelet/lifecycle/predicate.go generalFilter`).
+        taints = tuple(taint for taint in taints if taint.effect == NO_EXECUTE)
+    implicit_tolerations = DAEMON_SET_TOLERATIONS if kind == DAEMON_SET else ()
+    if taint := find_untolerated_taint((*pod.tolerations, *implicit_tolerations), taints):
+        value = f"={taint.value}" if taint.value else ""
+        return f"it does not tolerate the taint {taint.key}{value}:{taint.effect}"
+    return None
+
+
+def is_match_assumed(node: NodeProfile, pod: Pod) -> bool:
+    """Return whether the pod selects nodes by name, or by a label of unknown value."""
+    terms = pod.required_node_affinity or ()
+    keys = {key for key, _ in pod.node_selector}
+    keys.update(requirement.key for term in terms for requirement in term.match_expressions)
+    labels = _get_labels(node, pod)
+    has_unknown = not all(_is_known(key, labels, node) for key in keys)
+    return bool(pod.node_name) or has_unknown or any(term.match_fields for term in terms)
+
+
+def _is_known(key: str, labels: Mapping[str, str], node: NodeProfile) -> bool:
+    """Return whether the profile gives the value of a label, or implies that the node lacks it."""
+    return key in labels or (node.has_all_labels and key not in WELL_KNOWN_LABELS)
+
+
+def _get_labels(node: NodeProfile, pod: Pod) -> Mapping[str, str]:
+    """Return the profile's labels with their aliases, if the pod selects by any."""
+    if not pod.node_selector and not pod.required_node_affinity:
+        return {}
+    labels = {OS_LABEL: node.os, **node.labels}
+    implied = {
+        alias: labels[key]
+        for aliases in _LABEL_ALIASES
+        for key in aliases
+        if key in labels
+        for alias in aliases
+    }
+    return implied | labels
+
+
+def _matches_affinity(pod: Pod, labels: Mapping[str, str], node: NodeProfile) -> bool:
+    """Return whether any term matches, assuming that requirements on unknown values do."""
+    terms = pod.required_node_affinity
+    if terms is None:
+        return True
+    decidable = tuple(
+        NodeSelectorTerm(
+            tuple(
+                requirement
+                for requirement in term.match_expressions
+                if _is_known(requirement.key, labels, node)
+            )
+        )
+        for term in terms
+    )
+    if any(
+        not any(term) and any(original) for term, original in zip(decidable, terms, strict=True)
+    ):
+        return True  # the term constrains only unknown values
+    decidable_pod = pod._replace(required_node_affinity=decidable)
+    return matches_required_affinity(decidable_pod, labels, node.name)

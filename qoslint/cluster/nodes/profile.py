@@ -1,0 +1,285 @@
+"""Node profiles: the capacity, labels and kubelet configuration of a type of node."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from types import MappingProxyType
+from typing import NamedTuple
+
+from qoslint.cluster.manifests.selectors import PodSelector, build_pod_selector
+from qoslint.core.errors import format_suggestion
+from qoslint.core.findings import FieldRef
+from qoslint.core.schema import Json, freeze_json
+from qoslint.core.span import FieldPath
+from qoslint.k8s.api.features import KubernetesVersion
+from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, MEMORY, ResourceList
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, Quantity, QuantityError, quantity_from_json
+from qoslint.k8s.api.scheduling import Taint
+from qoslint.k8s.eviction.pod_stats import IMAGEFS_SIGNALS
+from qoslint.k8s.kubelet.allocatable import PID, PODS
+from qoslint.k8s.kubelet.config import KUBELET_FIELDS
+from qoslint.k8s.kubelet.thresholds import (
+    FilesystemLayout,
+    Signal,
+    StarvedResource,
+    signal_to_resource,
+)
+
+OS_LABEL = "kubernetes.io/os"
+ARCH_LABEL = "kubernetes.io/arch"
+INSTANCE_TYPE_LABEL = "node.kubernetes.io/instance-type"
+MAX_PODS = "maxPods"
+
+INODES = "inodes"
+IMAGEFS = "imagefs"
+IMAGEFS_INODES = "imagefs-inodes"
+
+IMAGEFS_RESOURCES = frozenset({IMAGEFS, IMAGEFS_INODES})
+"""The capacity keys that require a separate image filesystem."""
+DISK_RESOURCES = frozenset({INODES}) | IMAGEFS_RESOURCES
+"""The capacity keys of a profile that a Node does not report."""
+
+_CONTAINERFS_SIGNALS = frozenset({Signal.CONTAINERFS, Signal.CONTAINERFS_INODES})
+
+
+def get_capacity_key(signal: Signal, filesystems: FilesystemLayout) -> str:
+    """Return the key in a profile's `capacity` and `daemons` that a signal observes.
+
+    Without a separate filesystem, imagefs is nodefs. containerfs is whichever has the writable
+    layers (`pkg/kubelet/eviction/helpers.go makeSignalObservations`).
+    """
+    match signal_to_resource(signal):
+        case StarvedResource.MEMORY:
+            return MEMORY
+        case StarvedResource.PIDS:
+            return PID
+        case StarvedResource.INODES:
+            return IMAGEFS_INODES if _is_on_imagefs(signal, filesystems) else INODES
+        case StarvedResource.EPHEMERAL_STORAGE:
+            return IMAGEFS if _is_on_imagefs(signal, filesystems) else EPHEMERAL_STORAGE
+
+
+def _is_on_imagefs(signal: Signal, filesystems: FilesystemLayout) -> bool:
+    match filesystems:
+        case FilesystemLayout.NODEFS:
+            return False
+        case FilesystemLayout.IMAGEFS:
+            return signal in IMAGEFS_SIGNALS or signal in _CONTAINERFS_SIGNALS
+        case FilesystemLayout.SPLIT:
+            return signal in IMAGEFS_SIGNALS
+
+
+@dataclass(frozen=True, slots=True)
+class KubeletField:
+    """The value of a KubeletConfiguration field and its source. Equality ignores `ref`."""
+
+    value: object
+    """Immutable JSON; see `freeze_json`."""
+    ref: FieldRef = field(compare=False)
+
+
+def build_kubelet_fields(
+    ref: FieldRef, fields: Mapping[str, Json], *subpath: str | int
+) -> dict[str, KubeletField]:
+    """Pair each value of the mapping at `subpath` below `ref` with its reference."""
+    path = (*ref.path, *subpath)
+    return {
+        name: KubeletField(freeze_json(value), FieldRef(ref.object, (*path, name)))
+        for name, value in fields.items()
+    }
+
+
+# The kubelet counts bytes in an int64.
+_MEMORY_BOUND_NANOS = 2**63 * NANOS_PER_UNIT
+
+
+NO_PROFILE_HELP = (
+    "pass --node m6i.2xlarge or --node cpu=8,memory=32Gi, or set `nodes: [eks/m5.large]` in "
+    ".qoslint.yaml (see `qoslint nodes --presets`)"
+)
+"""Help text for a cluster without node profiles."""
+
+
+class ProfileError(ValueError):
+    """An invalid value in a node or injector profile. The message follows its field path."""
+
+    def __init__(self, path: FieldPath, message: str) -> None:
+        """Record the path of the value within the profile."""
+        super().__init__(message)
+        self.path = path
+        self.message = message
+
+
+class MemoryApproximation(NamedTuple):
+    """The upper bound for nodes whose memory varies. The profile's capacity is the lower."""
+
+    source: str
+    """The source of the numbers, such as a URL with a version or date."""
+    max_memory: Quantity
+
+
+@dataclass(frozen=True, slots=True)
+class NodeProfile:
+    """A type of node. Equality ignores `ref`."""
+
+    name: str
+    version: KubernetesVersion
+    """The kubelet's version, which governs OOM scores. The cluster's governs admission."""
+    capacity: ResourceList
+    """The total capacity. Memory is always present and positive.
+
+    For an `approximate` profile this is the minimum, which is the worst case.
+    """
+    ref: FieldRef = field(compare=False)
+    os: str = "linux"
+    cgroup: str = "v2"
+    labels: Mapping[str, str] = field(default_factory=dict, hash=False)
+    taints: tuple[Taint, ...] = ()
+    kubelet: Mapping[str, KubeletField] = field(default_factory=dict, hash=False)
+    """Fields of the KubeletConfiguration that are set, by name."""
+    filesystems: FilesystemLayout = FilesystemLayout.NODEFS
+    disks: ResourceList = field(default_factory=ResourceList, hash=False)
+    """Capacities that a Node does not report: nodefs inodes, and imagefs bytes and inodes."""
+    daemons: ResourceList = field(default_factory=ResourceList, hash=False)
+    """Usage outside pods, including images, with the keys of `capacity` and `disks`."""
+    pods: tuple[PodSelector, ...] = ()
+    """The pods that share one node. Empty if unspecified."""
+    approximate: MemoryApproximation | None = None
+    count: int | None = None
+    """The number of such nodes. None if unspecified."""
+    has_all_labels: bool = True
+    """False if the node may have any other label, as when --node names only an instance type."""
+    is_generic: bool = False
+    """Whether the node is only assumed, because its cluster has no profile."""
+
+    @property
+    def memory_bytes(self) -> int:
+        """The memory capacity in bytes, fractions rounded up as the kubelet does."""
+        return self.capacity[MEMORY].value()
+
+    @property
+    def max_memory_bytes(self) -> int:
+        """The memory capacity of the largest such node, in bytes."""
+        approximation = self.approximate
+        return self.memory_bytes if approximation is None else approximation.max_memory.value()
+
+    @property
+    def max_pods(self) -> int | None:
+        """The declared `maxPods`, or else the pod capacity. None if neither is valid."""
+        if setting := self.kubelet.get(MAX_PODS):
+            return setting.value if isinstance(setting.value, int) else None
+        return self.capacity[PODS].value() if PODS in self.capacity else None
+
+    def with_kubelet_defaults(self, defaults: Mapping[str, Json]) -> NodeProfile:
+        """Merge the kubelet fields over `defaults`; mappings merge by key, as in a drop-in file."""
+        fields = {**build_kubelet_fields(self.ref, defaults, "kubelet"), **self.kubelet}
+        for name, setting in self.kubelet.items():
+            if isinstance(setting.value, Mapping) and isinstance(defaults.get(name), Mapping):
+                merged = freeze_json({**defaults[name], **setting.value})
+                fields[name] = KubeletField(merged, setting.ref)
+        return replace(self, kubelet=MappingProxyType(fields))
+
+
+def parse_node_profile(
+    data: Mapping[str, Json],
+    version: KubernetesVersion,
+    ref: FieldRef,
+    base_fields: Mapping[str, KubeletField] = MappingProxyType({}),
+) -> NodeProfile:
+    """Build a profile from data that conforms to the node-profile schema.
+
+    `version` and the kubelet `base_fields` are defaults that `data` overrides.
+
+    Raises:
+        ProfileError: A value is invalid.
+    """
+    declared = dict(_parse_quantities(data["capacity"], "capacity"))
+    capacity = ResourceList(
+        {name: declared[name] for name in declared if name not in DISK_RESOURCES}
+    )
+    if capacity[MEMORY].nanos == 0:
+        raise ProfileError(("capacity", MEMORY), "must be greater than zero")
+    daemons = ResourceList(_parse_quantities(data.get("daemons", {}), "daemons"))
+    filesystems = FilesystemLayout(data.get("filesystems", FilesystemLayout.NODEFS))
+    _check_imagefs(filesystems, {"capacity": declared, "daemons": daemons})
+    for name, quantity in daemons.items():
+        if name in declared and quantity.nanos > declared[name].nanos:
+            upper_bound = f"node's capacity of {data['capacity'][name]!r}"
+            raise ProfileError(("daemons", name), f"must be at most the {upper_bound}")
+    _check_kubelet_fields(data.get("kubelet", {}))
+    profile_fields = build_kubelet_fields(ref, data.get("kubelet", {}), "kubelet")
+    if MAX_PODS in data:
+        profile_fields |= build_kubelet_fields(ref, {MAX_PODS: data[MAX_PODS]})
+    return NodeProfile(
+        name=data["name"],
+        version=_parse_version(data["version"]) if "version" in data else version,
+        capacity=capacity,
+        ref=ref,
+        os=data.get("os", "linux"),
+        cgroup=data.get("cgroup", "v2"),
+        labels=freeze_json(data.get("labels", {})),
+        taints=tuple(Taint(**taint) for taint in data.get("taints", ())),
+        kubelet=MappingProxyType({**base_fields, **profile_fields}),
+        filesystems=filesystems,
+        disks=ResourceList({name: declared[name] for name in declared if name in DISK_RESOURCES}),
+        daemons=daemons,
+        pods=tuple(build_pod_selector(entry) for entry in data.get("pods", ())),
+        approximate=_parse_approximation(data, capacity) if "approximate" in data else None,
+        count=data.get("count"),
+    )
+
+
+def _check_imagefs(
+    filesystems: FilesystemLayout, declared: Mapping[str, Mapping[str, Quantity]]
+) -> None:
+    if filesystems is not FilesystemLayout.NODEFS:
+        return
+    for part, amounts in declared.items():
+        for name in amounts:
+            if name in IMAGEFS_RESOURCES:
+                raise ProfileError(
+                    (part, name),
+                    "requires `filesystems: imagefs` or `filesystems: split`; with a single "
+                    "filesystem, set ephemeral-storage and inodes",
+                )
+
+
+def _check_kubelet_fields(kubelet: Mapping[str, Json]) -> None:
+    if not kubelet:
+        return
+
+    for name in kubelet:
+        if name not in KUBELET_FIELDS:
+            hint = format_suggestion(name, KUBELET_FIELDS)
+            raise ProfileError(("kubelet", name), f"is not a KubeletConfiguration field{hint}")
+
+
+def _parse_version(text: str) -> KubernetesVersion:
+    try:
+        return KubernetesVersion.parse(text)
+    except ValueError as error:
+        raise ProfileError(("version",), f"is invalid: {error}") from error
+
+
+def _parse_approximation(data: Mapping[str, Json], capacity: ResourceList) -> MemoryApproximation:
+    declared = data["approximate"]
+    memory = dict(_parse_quantities({MEMORY: declared[MEMORY]}, "approximate"))[MEMORY]
+    if memory.nanos < capacity[MEMORY].nanos:
+        lower_bound = f"capacity.memory ({data['capacity'][MEMORY]!r})"
+        raise ProfileError(("approximate", MEMORY), f"must be at least {lower_bound}")
+    return MemoryApproximation(declared["source"], memory)
+
+
+def _parse_quantities(data: Mapping[str, object], field: str) -> Iterator[tuple[str, Quantity]]:
+    for name, value in data.items():
+        path: FieldPath = (field, name)
+        try:
+            quantity = quantity_from_json(value)
+        except QuantityError as error:
+            raise ProfileError(path, f"is not a valid quantity: {error}") from error
+        if quantity.nanos < 0:
+            raise ProfileError(path, f"must not be negative, not {value!r}")
+        if name == MEMORY and quantity.nanos >= _MEMORY_BOUND_NANOS:
+            raise ProfileError(path, f"must be less than 8Ei, not {value!r}")
+        yield name, quantity

@@ -1,0 +1,95 @@
+"""Records of measured resource usage, shared by snapshots, usage files and rankings."""
+
+from __future__ import annotations
+
+from enum import StrEnum
+from typing import NamedTuple
+
+from qoslint.core.findings import FieldRef
+from qoslint.k8s.api.quantity import format_bytes
+
+
+class UsageResource(StrEnum):
+    """A measurable resource. Amounts are bytes, millicores, inodes or processes."""
+
+    MEMORY = "memory"
+    CPU = "cpu"
+    EPHEMERAL_STORAGE = "ephemeral-storage"
+    INODES = "inodes"
+    PROCESSES = "processes"
+
+    @property
+    def unit_nanos(self) -> int:
+        """The size of one amount unit, in billionths of a quantity unit."""
+        return 10**6 if self is UsageResource.CPU else 10**9
+
+    def format_amount(self, amount: int) -> str:
+        """Format an amount as `512Mi`, `250m` or a plain number."""
+        if self is UsageResource.CPU:
+            return f"{amount}m"
+        if self in (UsageResource.INODES, UsageResource.PROCESSES):
+            return str(amount)
+        return format_bytes(amount)
+
+
+class MeasuredUsage(NamedTuple):
+    """One measurement: the inclusive range of a resource used by a pod or container."""
+
+    namespace: str | None
+    """None if the measurement has no namespace."""
+    kind: str
+    """`Pod` for the name of a pod, else the kind of the workload whose pods were measured."""
+    name: str
+    container: str | None
+    """None for the pod as a whole."""
+    resource: UsageResource
+    lo: int
+    """0 if the minimum is unknown."""
+    hi: int | None
+    """None if the maximum is unknown."""
+    ref: FieldRef
+    is_upper_bound: bool = False
+    """Whether `hi` is only a bound, which usage may not have reached."""
+    has_history: bool = False
+    """Whether it covers a period of time rather than one sample."""
+    recommended: int = 0
+    """The request that another tool recommends, including its headroom."""
+    oom_limit: int | None = None
+    """The memory limit at a recent OOM kill; 0 without a limit, and None without a kill."""
+    node: str = ""
+    """The name of the pod's node, if the measurement is part of a `NodeSample`."""
+
+    @property
+    def range(self) -> MeasuredRange:
+        """The measured amounts."""
+        peak = self.lo if self.is_upper_bound or self.hi is None else self.hi
+        return MeasuredRange(
+            self.lo, self.hi, self.ref, peak, self.has_history, self.recommended, self.oom_limit
+        )
+
+    @property
+    def label(self) -> str:
+        """The measured object for messages: `Deployment shop/api`."""
+        name = self.name if self.namespace is None else f"{self.namespace}/{self.name}"
+        return f"{self.kind[:100]} {name[:300]}"
+
+
+class MeasuredRange(NamedTuple):
+    """The range of measured usage across all pods of a workload."""
+
+    lo: int
+    hi: int | None
+    """None if the maximum is unknown."""
+    ref: FieldRef
+    """The first measurement."""
+    peak: int = 0
+    """The highest amount that was observed; for a sum of containers, the sum of their peaks."""
+    has_history: bool = False
+    """This and the following fields are those of `MeasuredUsage`."""
+    recommended: int = 0
+    oom_limit: int | None = None
+
+    def clamp(self, lo: int, hi: int) -> tuple[int, int]:
+        """Return the measured minimum and maximum clamped to [lo, hi]."""
+        minimum = min(max(lo, self.lo), hi)
+        return minimum, max(minimum, hi if self.hi is None else min(hi, self.hi))

@@ -1,0 +1,210 @@
+"""Comparison of two revisions: pod properties and in-place resizes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Literal
+
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload
+from qoslint.cluster.admission.wording import describe_container
+from qoslint.cluster.manifests.objects import CONTAINER_LISTS
+from qoslint.core.fields import Fields, as_list, as_mapping
+from qoslint.core.text import join_with_and
+from qoslint.diff.causes import MatchedWorkload, create_scope_differ, find_change_causes
+from qoslint.diff.matching import ClusterPair, WorkloadPair, pair_clusters, pair_workloads
+from qoslint.diff.nodes import diff_nodes, diff_ranks
+from qoslint.diff.properties import (
+    ADMITTED,
+    PodProperties,
+    diff_properties,
+    get_pod_properties,
+)
+from qoslint.diff.records import (
+    Comparison,
+    NodeChange,
+    PropertyChange,
+    ResizeAssessment,
+    WorkloadChange,
+    WorkloadChangeType,
+)
+from qoslint.k8s.admission.resize import (
+    find_lowered_memory_limits,
+    find_restarted_containers,
+    validate_pod_resize,
+)
+from qoslint.k8s.api.pod import Pod
+
+_RESIZABLE_FIELDS = ("resources",)
+ROLLING_KINDS = ("Deployment", "StatefulSet", "DaemonSet")
+
+
+def _assess_resize(matched: MatchedWorkload) -> ResizeAssessment | None:
+    """Assess an in-place resize; return None if no admitted pod's resources changed."""
+    before, after = matched.before.effective, matched.after.effective
+    if before is None or after is None or False in (before.admitted, after.admitted):
+        return None
+    old, new = before.pod, after.pod
+    if _get_resources(old) == _get_resources(new):
+        return None
+    rollout = _is_rolled_out(matched)
+    obstacles = list(validate_pod_resize(old, new, after.namespace_scope.scope.features))
+    specs = matched.before.workload.pod_spec, matched.after.workload.pod_spec
+    if not obstacles and _strip_resources(specs[0]) != _strip_resources(specs[1]):
+        obstacles.append("other fields of the template change too")
+    if obstacles:
+        return ResizeAssessment(rollout, tuple(obstacles))
+    lowered = [describe_container(container) for container in find_lowered_memory_limits(old, new)]
+    remark = f"the memory limit of {join_with_and(lowered)} is lowered only if usage is below it"
+    restarts = tuple(
+        describe_container(container) for container in find_restarted_containers(old, new)
+    )
+    return ResizeAssessment(rollout, (), restarts, (remark,) if lowered else ())
+
+
+def _is_rolled_out(matched: MatchedWorkload) -> bool:
+    """Return whether the template changed and the controller replaces pods for that."""
+    workload = matched.after.workload
+    before = matched.before.workload
+    changed = (before.pod_spec, before.pod_metadata) != (workload.pod_spec, workload.pod_metadata)
+    return (
+        changed
+        and workload.object.kind in ROLLING_KINDS
+        and not find_rollout_blocker(matched.after)
+    )
+
+
+def find_rollout_blocker(
+    evaluated: EvaluatedWorkload,
+) -> Literal["paused", "OnDelete", "partition"] | None:
+    """Return the setting that stops a controller from replacing all pods, if there is one."""
+    obj = evaluated.workload.object
+    spec = as_mapping(obj.data.get("spec"))
+    strategy = as_mapping(spec.get("updateStrategy"))
+    if obj.kind == "Deployment":
+        return "paused" if spec.get("paused") is True else None
+    if strategy.get("type") == "OnDelete":
+        return "OnDelete"
+    partition = as_mapping(strategy.get("rollingUpdate")).get("partition")
+    return "partition" if obj.kind == "StatefulSet" and partition else None
+
+
+def _get_resources(pod: Pod) -> object:
+    containers = (
+        (container.name, container.resources.to_nanos())
+        for _, container in pod.containers_with_paths()
+    )
+    return pod.resources and pod.resources.to_nanos(), tuple(containers)
+
+
+def _strip_resources(spec: Fields) -> Mapping[str, object]:
+    return dict(_iter_non_resource_fields(spec))
+
+
+def _iter_non_resource_fields(spec: Fields) -> Iterator[tuple[str, object]]:
+    for key, value in spec.items():
+        if key in CONTAINER_LISTS:
+            yield (
+                key,
+                [
+                    {
+                        name: item
+                        for name, item in as_mapping(container).items()
+                        if name not in _RESIZABLE_FIELDS
+                    }
+                    for container in as_list(value)
+                ],
+            )
+        elif key not in _RESIZABLE_FIELDS:
+            yield key, value
+
+
+def compare_clusters(
+    base: Sequence[EvaluatedCluster], head: Sequence[EvaluatedCluster]
+) -> Comparison:
+    """Return all workload and node changes from `base` to `head`, with their causes."""
+    changes: list[WorkloadChange] = []
+    nodes: list[NodeChange] = []
+    unchanged = 0
+    for clusters in pair_clusters(base, head):
+        workload_pairs = list(pair_workloads(clusters))
+        ranks = diff_ranks(clusters, workload_pairs)
+        paired_changes = zip(workload_pairs, _compare_pairs(clusters, workload_pairs), strict=True)
+        for index, (pair, change) in enumerate(paired_changes):
+            pair_ranks = ranks.get(index, ())
+            if change is None and not pair_ranks:
+                unchanged += 1
+                continue
+            workload_change = change or WorkloadChange(
+                pair.change_type, pair.before, pair.after, clusters.latest
+            )
+            changes.append(replace(workload_change, ranks=pair_ranks))
+        nodes.extend(diff_nodes(clusters))
+    return Comparison(tuple(sorted(changes, key=_get_sort_key)), tuple(nodes), unchanged)
+
+
+def _get_sort_key(change: WorkloadChange) -> tuple[str, str, str, str, str]:
+    subject = change.subject
+    obj = subject.workload.object
+    return subject.cluster, subject.namespace, obj.kind, obj.name, obj.file
+
+
+def _compare_pairs(
+    clusters: ClusterPair, workload_pairs: Iterable[WorkloadPair]
+) -> Iterator[WorkloadChange | None]:
+    """Yield the change of each pair, or None if it is unchanged."""
+    cluster = clusters.latest
+    difference_cache = _DifferenceCache()
+    scope_differ = create_scope_differ()
+    for pair in workload_pairs:
+        before, after = pair.before, pair.after
+        if before is None or after is None:
+            yield WorkloadChange(pair.change_type, before, after, cluster)
+            continue
+        assert clusters.before
+        assert clusters.after
+        matched = MatchedWorkload(before, after, clusters.before, clusters.after)
+        differences = difference_cache.get(matched)
+        if not differences and pair.change_type is WorkloadChangeType.RETAINED:
+            yield None
+            continue
+        yield WorkloadChange(
+            pair.change_type,
+            before,
+            after,
+            cluster,
+            differences,
+            find_change_causes(matched, differences, scope_differ) if differences else (),
+            _assess_resize(matched) if pair.change_type is WorkloadChangeType.RETAINED else None,
+        )
+
+
+class _DifferenceCache:
+    """Property changes within one cluster pair, where many workloads share an effective pod."""
+
+    def __init__(self) -> None:
+        self._cache: dict[tuple[EffectivePod, EffectivePod], tuple[PropertyChange, ...]] = {}
+
+    def get(self, matched: MatchedWorkload) -> tuple[PropertyChange, ...]:
+        """Return the property changes of a workload."""
+        if matched.before.effective is None or matched.after.effective is None:
+            return tuple(_diff_workload(matched))
+        key = matched.before.effective, matched.after.effective
+        if key not in self._cache:
+            self._cache[key] = tuple(_diff_workload(matched))
+        return self._cache[key]
+
+
+def _diff_workload(matched: MatchedWorkload) -> Iterator[PropertyChange]:
+    old = _get_workload_properties(matched.before, matched.base_cluster)
+    new = _get_workload_properties(matched.after, matched.head_cluster)
+    return diff_properties(old, new)
+
+
+def _get_workload_properties(
+    evaluated: EvaluatedWorkload, cluster: EvaluatedCluster
+) -> PodProperties:
+    if evaluated.effective is None:
+        return {ADMITTED: evaluated.admitted}
+    return get_pod_properties(evaluated.effective, cluster.kubelets)

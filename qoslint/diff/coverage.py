@@ -1,0 +1,106 @@
+"""The pods that were checked before a change, and are checked less after it.
+
+A change can get a rejected pod past the check without fixing it. It can add a policy that makes the
+pod unknown. Or it can delete `clusters/prod/apps.yaml`, so that `apps/web` is only checked on its
+own, without the LimitRanges and nodes of prod. Deleting `apps/web` too is an ordinary removal.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.summary import UNKNOWN, get_pod_status
+from qoslint.diff.matching import ClusterPair, pair_clusters, pair_workloads
+
+
+@dataclass(frozen=True, slots=True)
+class CoverageLoss:
+    """A workload that a change makes unknown, or takes out of its cluster."""
+
+    before: EvaluatedWorkload
+    after: EvaluatedWorkload
+    entry_point: str = ""
+    """The file through which it reached the cluster; empty if it is still there, but unknown."""
+
+
+def find_coverage_losses(
+    base: Sequence[EvaluatedCluster],
+    head: Sequence[EvaluatedCluster],
+    head_entry_points: Container[str],
+) -> Iterator[CoverageLoss]:
+    """Compare all clusters of two revisions. Entry points are given as files."""
+    removed, added = [], []
+    for clusters in _pair_alike(base, head):
+        for before, after, _ in pair_workloads(clusters):
+            if before and after:
+                if _is_unknown(after) and not _is_unknown(before):
+                    yield CoverageLoss(before, after)
+            elif after:
+                added.append(after)
+            elif before and _is_deployed(before):
+                removed.append(before)
+    if removed:
+        yield from _find_remains(removed, added, head, head_entry_points)
+
+
+def _find_remains(
+    removed: Iterable[EvaluatedWorkload],
+    added: Iterable[EvaluatedWorkload],
+    head: Sequence[EvaluatedCluster],
+    head_entry_points: Container[str],
+) -> Iterator[CoverageLoss]:
+    """Yield the removed workloads whose manifests are still in the repository."""
+    standalone = {item.cluster.name for item in head if item.cluster.variant is not None}
+    orphans = [item for item in added if item.cluster in standalone]
+    orphans_by_name = {_get_name(item): item for item in orphans}
+    # A chart that nothing deploys gets another release name.
+    orphans_by_template = {_get_template(item): item for item in orphans if _get_template(item)}
+    all_by_label = {item.label: item for cluster in head for item in cluster.workloads}
+    for before in removed:
+        entry_point = before.workload.object.document.source.route.file
+        name, template = _get_name(before), _get_template(before)
+        after = orphans_by_name.get(name) or orphans_by_template.get(template)
+        # While its entry point remains, a cluster may drop a workload that others still run.
+        if after is None and entry_point not in head_entry_points:
+            after = all_by_label.get(before.label)
+        if after:
+            yield CoverageLoss(before, after, entry_point)
+
+
+def _pair_alike(
+    base: Sequence[EvaluatedCluster], head: Sequence[EvaluatedCluster]
+) -> Iterator[ClusterPair]:
+    """Pair the clusters, without mistaking the standalone remains of one for its new name."""
+    for before, after in pair_clusters(base, head):
+        if (
+            before
+            and after
+            and before.cluster.variant is None
+            and after.cluster.variant is not None
+        ):
+            yield from (ClusterPair(before, None), ClusterPair(None, after))
+        else:
+            yield ClusterPair(before, after)
+
+
+def _is_unknown(evaluated: EvaluatedWorkload) -> bool:
+    """Leave out a missing PriorityClass or RuntimeClass, which has its own rule."""
+    is_mutated = bool(evaluated.effective and evaluated.effective.injection.unknown)
+    return get_pod_status(evaluated) == UNKNOWN or (is_mutated and evaluated.admitted is None)
+
+
+def _is_deployed(evaluated: EvaluatedWorkload) -> bool:
+    rendered = evaluated.workload.object.document.source.rendered
+    return rendered is not None and rendered.declared_by is not None
+
+
+def _get_name(evaluated: EvaluatedWorkload) -> tuple[str, str]:
+    """Omit the namespace, which the GitOps object may have supplied."""
+    return evaluated.workload.object.kind, evaluated.workload.name
+
+
+def _get_template(evaluated: EvaluatedWorkload) -> str:
+    return evaluated.workload.object.document.source.name

@@ -1,0 +1,220 @@
+"""Field-level differences between JSON values and between pod templates."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.wording import describe_container
+from qoslint.cluster.nodes.profile import KubeletField
+from qoslint.core.span import format_field_path, get_at_path
+from qoslint.core.text import truncate
+from qoslint.diff.records import FieldChange, RevisionRef, RevisionSide
+from qoslint.k8s.api.decoding import DecodeError
+from qoslint.k8s.api.pod import Container, FieldPath, Pod, Resources
+from qoslint.k8s.api.workloads import decode_pod_spec
+
+_MAX_VALUE_LENGTH = 80
+_MAX_DEPTH = 40
+
+
+class JsonChange(NamedTuple):
+    """A field that differs between two JSON values; None means absent."""
+
+    path: FieldPath
+    before: str | None
+    after: str | None
+
+
+def diff_json(before: object, after: object, path: FieldPath = ()) -> Iterator[JsonChange]:
+    """Yield the innermost fields that differ, in the order of `before`, then of `after`."""
+    if before == after and type(before) is type(after):
+        return
+    if len(path) < _MAX_DEPTH:
+        if isinstance(before, Mapping) and isinstance(after, Mapping):
+            for key in dict.fromkeys((*before, *after)):
+                yield from diff_json(before.get(key), after.get(key), (*path, key))
+            return
+        if isinstance(before, list | tuple) and isinstance(after, list | tuple):
+            yield from _diff_lists(before, after, path)
+            return
+    yield JsonChange(path, format_field_value(before), format_field_value(after))
+
+
+def _diff_lists(
+    before: Sequence[object], after: Sequence[object], path: FieldPath
+) -> Iterator[JsonChange]:
+    for index in range(max(len(before), len(after))):
+        old = before[index] if index < len(before) else None
+        new = after[index] if index < len(after) else None
+        yield from diff_json(old, new, (*path, index))
+
+
+def format_field_value(value: object) -> str | None:
+    """Format a value for a message as truncated text or JSON; None stays None."""
+    if value is None:
+        return None
+    text = value if isinstance(value, str) else json.dumps(value, default=_to_serializable)
+    return truncate(text, _MAX_VALUE_LENGTH)
+
+
+def _to_serializable(value: object) -> object:
+    if isinstance(value, KubeletField):
+        return value.value
+    return dict(value) if isinstance(value, Mapping) else str(value)
+
+
+_POD_FIELDS: Mapping[str, str] = {
+    "overhead": "overhead",
+    "priority_class_name": "priorityClassName",
+    "priority": "priority",
+    "preemption_policy": "preemptionPolicy",
+    "runtime_class_name": "runtimeClassName",
+    "restart_policy": "restartPolicy",
+    "node_selector": "nodeSelector",
+    "tolerations": "tolerations",
+    "required_node_affinity": "affinity",
+    "cross_namespace_affinity": "affinity",
+    "volumes": "volumes",
+    "resource_claims": "resourceClaims",
+    "os": "os",
+    "termination_grace_period_seconds": "terminationGracePeriodSeconds",
+    "active_deadline_seconds": "activeDeadlineSeconds",
+    "node_name": "nodeName",
+}
+_CONTAINER_FIELDS: Mapping[str, str] = {
+    "restart_policy": "restartPolicy",
+    "resize_policy": "resizePolicy",
+}
+
+
+def diff_templates(before: EvaluatedWorkload, after: EvaluatedWorkload) -> tuple[FieldChange, ...]:
+    """Return the changed template fields that affect admission, scheduling or eviction.
+
+    Without an effective pod, the templates are compared as written.
+    """
+    if before.unresolved_inputs or after.unresolved_inputs:
+        return ()
+    if before.effective and after.effective:
+        edits = _diff_pods(before, after, before.effective.authored, after.effective.authored)
+    else:
+        edits = _diff_raw_templates(before, after)
+    return tuple(dict.fromkeys(edits))
+
+
+def _diff_raw_templates(
+    before: EvaluatedWorkload, after: EvaluatedWorkload
+) -> Iterator[FieldChange]:
+    """Compare the templates as written; if one cannot be decoded, only the invalid field."""
+    try:
+        pods = [decode_pod_spec(evaluated.workload.pod_spec) for evaluated in (before, after)]
+    except DecodeError as error:
+        return _diff_field(before, after, error.path, error.path, "")
+    return _diff_pods(before, after, *pods)
+
+
+def _diff_pods(
+    before: EvaluatedWorkload, after: EvaluatedWorkload, old: Pod, new: Pod
+) -> Iterator[FieldChange]:
+    earlier = {container.name: (path, container) for path, container in old.containers_with_paths()}
+    later = {container.name: (path, container) for path, container in new.containers_with_paths()}
+    for name, (path, container) in earlier.items():
+        if name not in later:
+            ref = RevisionRef(RevisionSide.BASE, before.workload.field_ref(path))
+            yield FieldChange(describe_container(container), "present", None, ref)
+    for name, (path, container) in later.items():
+        if name not in earlier:
+            ref = RevisionRef(RevisionSide.HEAD, after.workload.field_ref(path))
+            yield FieldChange(describe_container(container), None, "present", ref)
+        else:
+            yield from _diff_containers(before, after, earlier[name], (path, container))
+    for attribute, field in _POD_FIELDS.items():
+        if getattr(old, attribute) != getattr(new, attribute):
+            yield from _diff_field(before, after, (field,), (field,), "")
+    if old.resources != new.resources:
+        pod_level = old.resources or Resources(), new.resources or Resources()
+        yield from _diff_resources(before, after, *pod_level, ("resources",), ("resources",), "")
+
+
+def _diff_containers(
+    before: EvaluatedWorkload,
+    after: EvaluatedWorkload,
+    earlier: tuple[FieldPath, Container],
+    later: tuple[FieldPath, Container],
+) -> Iterator[FieldChange]:
+    (old_path, old), (new_path, new) = earlier, later
+    prefix = f"{describe_container(new)} "
+    if old.resources != new.resources:
+        yield from _diff_resources(
+            before,
+            after,
+            old.resources,
+            new.resources,
+            (*old_path, "resources"),
+            (*new_path, "resources"),
+            prefix,
+        )
+    if old.type != new.type and old_path[0] != new_path[0]:
+        yield FieldChange(
+            f"{describe_container(new)} in {new_path[0]}",
+            None,
+            "present",
+            RevisionRef(RevisionSide.HEAD, after.workload.field_ref(new_path)),
+        )
+    for attribute, field in _CONTAINER_FIELDS.items():
+        if getattr(old, attribute) != getattr(new, attribute):
+            yield from _diff_field(before, after, (*old_path, field), (*new_path, field), prefix)
+
+
+def _diff_resources(
+    before: EvaluatedWorkload,
+    after: EvaluatedWorkload,
+    old: Resources,
+    new: Resources,
+    old_path: FieldPath,
+    new_path: FieldPath,
+    prefix: str,
+) -> Iterator[FieldChange]:
+    for key in ("requests", "limits"):
+        earlier, later = getattr(old, key), getattr(new, key)
+        for name in dict.fromkeys((*earlier, *later)):
+            if earlier.get(name) != later.get(name):
+                suffix = (key, name)
+                old_field, new_field = (*old_path, *suffix), (*new_path, *suffix)
+                yield from _diff_field(before, after, old_field, new_field, prefix)
+
+
+def _diff_field(
+    before: EvaluatedWorkload,
+    after: EvaluatedWorkload,
+    old_path: FieldPath,
+    new_path: FieldPath,
+    prefix: str,
+) -> Iterator[FieldChange]:
+    old = get_at_path(before.workload.pod_spec, old_path)
+    new = get_at_path(after.workload.pod_spec, new_path)
+    for edit in diff_json(old, new):
+        relative_path = new_path[2:] if prefix else new_path
+        display_path = (
+            relative_path[1:] if prefix and relative_path[0] == "resources" else relative_path
+        )
+        field = f"{prefix}{format_field_path((*display_path, *edit.path))}"
+        yield _build_field_change(before, after, edit, (old_path, new_path), field)
+
+
+def _build_field_change(
+    before: EvaluatedWorkload,
+    after: EvaluatedWorkload,
+    edit: JsonChange,
+    paths: tuple[FieldPath, FieldPath],
+    field: str,
+) -> FieldChange:
+    """Build a change located in the head revision, or in the base if the field was removed."""
+    if edit.after is None:
+        ref = RevisionRef(RevisionSide.BASE, before.workload.field_ref((*paths[0], *edit.path)))
+    else:
+        ref = RevisionRef(RevisionSide.HEAD, after.workload.field_ref((*paths[1], *edit.path)))
+    head_ref = after.workload.field_ref((*paths[1], *edit.path))
+    return FieldChange(field, edit.before, edit.after, ref, head_ref)

@@ -1,0 +1,128 @@
+"""Matching of clusters and workloads between two revisions."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from typing import NamedTuple
+
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.diff.records import WorkloadChangeType
+
+
+class WorkloadPair(NamedTuple):
+    """A workload in the base and head revisions; None where it is absent."""
+
+    before: EvaluatedWorkload | None
+    after: EvaluatedWorkload | None
+    change_type: WorkloadChangeType = WorkloadChangeType.RETAINED
+
+
+class ClusterPair(NamedTuple):
+    """A cluster in the base and head revisions; None where it is absent."""
+
+    before: EvaluatedCluster | None
+    after: EvaluatedCluster | None
+
+    @property
+    def latest(self) -> EvaluatedCluster:
+        """The head cluster, or the base cluster if it was removed."""
+        cluster = self.after or self.before
+        assert cluster is not None
+        return cluster
+
+
+def pair_clusters(
+    base: Sequence[EvaluatedCluster], head: Sequence[EvaluatedCluster]
+) -> Iterator[ClusterPair]:
+    """Pair clusters by name; exactly one removed and one added cluster count as a rename."""
+    before = {evaluated.cluster.name: evaluated for evaluated in base}
+    after = {evaluated.cluster.name: evaluated for evaluated in head}
+    removed = [name for name in before if name not in after]
+    added = [name for name in after if name not in before]
+    renamed = dict(zip(added, removed, strict=True)) if len(added) == len(removed) == 1 else {}
+    for name, cluster in after.items():
+        yield ClusterPair(before.get(renamed.get(name, name)), cluster)
+    for name in removed:
+        if name not in renamed.values():
+            yield ClusterPair(before[name], None)
+
+
+def pair_workloads(clusters: ClusterPair) -> Iterator[WorkloadPair]:
+    """Pair workloads by kind, namespace and name, then detect moves and renames.
+
+    A move changes only the namespace. A rename keeps kind and namespace, and is matched by a unique
+    identical pod or, failing that, by a unique file.
+    """
+    removed = list(clusters.before.workloads) if clusters.before else []
+    added = list(clusters.after.workloads) if clusters.after else []
+    for change_type, key in _KEYS:
+        matches = _match_by_key(
+            removed, added, key, allow_duplicates=change_type is WorkloadChangeType.RETAINED
+        )
+        yield from (WorkloadPair(before, after, change_type) for before, after in matches)
+        matched = {evaluated for match in matches for evaluated in match}
+        removed = [evaluated for evaluated in removed if evaluated not in matched]
+        added = [evaluated for evaluated in added if evaluated not in matched]
+    yield from (WorkloadPair(evaluated, None, WorkloadChangeType.REMOVED) for evaluated in removed)
+    yield from (WorkloadPair(None, evaluated, WorkloadChangeType.ADDED) for evaluated in added)
+
+
+_Key = Callable[[EvaluatedWorkload], Hashable]
+
+
+def _match_by_key(
+    removed: Iterable[EvaluatedWorkload],
+    added: Iterable[EvaluatedWorkload],
+    key: _Key,
+    *,
+    allow_duplicates: bool,
+) -> list[tuple[EvaluatedWorkload, EvaluatedWorkload]]:
+    """Match workloads with a unique equal key; with `allow_duplicates`, match in order."""
+    before, after = _group_by_key(removed, key), _group_by_key(added, key)
+    return [
+        match
+        for value, workloads in before.items()
+        if allow_duplicates or len(workloads) == len(after.get(value, ())) == 1
+        for match in zip(workloads, after.get(value, ()), strict=False)
+    ]
+
+
+def _group_by_key(
+    workloads: Iterable[EvaluatedWorkload], key: _Key
+) -> dict[Hashable, list[EvaluatedWorkload]]:
+    groups: defaultdict[Hashable, list[EvaluatedWorkload]] = defaultdict(list)
+    for evaluated in workloads:
+        if (value := key(evaluated)) is not None:
+            groups[value].append(evaluated)
+    return groups
+
+
+def _key_by_name(evaluated: EvaluatedWorkload) -> Hashable:
+    obj = evaluated.workload.object
+    return obj.group, obj.kind, evaluated.namespace, obj.name, evaluated.workload.spec_path
+
+
+def _key_without_namespace(evaluated: EvaluatedWorkload) -> Hashable:
+    obj = evaluated.workload.object
+    return obj.group, obj.kind, obj.name, evaluated.workload.spec_path
+
+
+def _key_by_pod(evaluated: EvaluatedWorkload) -> Hashable:
+    obj = evaluated.workload.object
+    pod = evaluated.effective.authored if evaluated.effective else None
+    return pod and (obj.group, obj.kind, evaluated.namespace, evaluated.workload.spec_path, pod)
+
+
+def _key_by_file(evaluated: EvaluatedWorkload) -> Hashable:
+    obj = evaluated.workload.object
+    return obj.group, obj.kind, evaluated.namespace, evaluated.workload.spec_path, obj.file
+
+
+_KEYS: tuple[tuple[WorkloadChangeType, _Key], ...] = (
+    (WorkloadChangeType.RETAINED, _key_by_name),
+    (WorkloadChangeType.MOVED, _key_without_namespace),
+    (WorkloadChangeType.RENAMED, _key_by_pod),
+    (WorkloadChangeType.RENAMED, _key_by_file),
+)

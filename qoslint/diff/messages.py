@@ -1,0 +1,118 @@
+"""Message fragments that describe changes and their causes."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from qoslint.cluster.admission.wording import describe_container
+from qoslint.core.findings import Location
+from qoslint.core.text import join_truncated, join_with_and
+from qoslint.diff.properties import CONTAINER, find_changed_container
+from qoslint.diff.records import (
+    CauseKind,
+    ChangeCause,
+    FieldChange,
+    InputChangeType,
+    PropertyKey,
+    RevisionRef,
+    RevisionSide,
+    WorkloadChange,
+)
+
+_MAX_LISTED = 3
+_PRESENT = "present"
+ADMISSION_LABELS: Mapping[object, str] = {True: "admitted", False: "rejected", None: "unknown"}
+NO_MEMORY_EVICTION = (
+    "The hard memory eviction threshold is removed, so pods can be OOM-killed instead."
+)
+
+
+def describe_change_cause(
+    cause: ChangeCause, locations: Mapping[RevisionRef, Location], base: str
+) -> str:
+    """Describe a cause: `LimitRange shop/defaults was deleted (ns.yaml:4 in main)`.
+
+    `base` is the display name of the base revision.
+    """
+    location = format_revision_ref(cause.edits[0].ref, locations, base)
+    edits = join_truncated(
+        (describe_field_change(change) for change in cause.edits[:_MAX_LISTED]), len(cause.edits)
+    )
+    match cause.kind, cause.change_type:
+        case CauseKind.TEMPLATE, _:
+            return f"{edits} ({location})"
+        case CauseKind.NAMESPACE, _:
+            edit = cause.edits[0]
+            return f"it moved from namespace {edit.before} to {edit.after} ({location})"
+        case CauseKind.UNKNOWN, _:
+            return f"an unidentified input changed ({location})"
+        case _, InputChangeType.CHANGED:
+            details = f": {edits}" if cause.edits[0].field else ""
+            return f"{cause.name} changed{details} ({location})"
+    return f"{cause.name} was {cause.change_type} ({location})"
+
+
+def describe_field_change(edit: FieldChange) -> str:
+    """Describe a field change: `limits.cpu 1 was removed`, `value 5 → 7`."""
+    if edit.before is None:
+        return f"{edit.field} was added" if edit.after == _PRESENT else _describe_addition(edit)
+    if edit.after is None:
+        subject = edit.field if edit.before == _PRESENT else f"{edit.field} {edit.before}"
+        return f"{subject} was removed"
+    return f"{edit.field} {format_transition(edit.before, edit.after)}"
+
+
+def _describe_addition(edit: FieldChange) -> str:
+    return f"{edit.field} {edit.after} was added" if edit.after else f"{edit.field} differs"
+
+
+def format_revision_ref(
+    ref: RevisionRef, locations: Mapping[RevisionRef, Location], base: str
+) -> str:
+    """Format a reference as `file:line`, naming the revision if it is the base."""
+    location = locations[ref]
+    suffix = f" in {base}" if ref.side is RevisionSide.BASE else ""
+    return f"{location.file}:{location.span.start.line}{suffix}"
+
+
+def describe_change_causes(change: WorkloadChange) -> str:
+    """Describe all causes of a workload change in one clause."""
+    clauses = [
+        describe_change_cause(cause, change.locations, change.base) for cause in change.causes
+    ]
+    return join_with_and(clauses) if clauses else "the cause is unknown"
+
+
+def describe_changed_workloads(changes: Sequence[WorkloadChange]) -> str:
+    """Describe the first workload's change and count the other workloads."""
+    first = f"{changes[0].subject.label} ({summarize_change(changes[0])})"
+    return join_truncated([first], len(changes))
+
+
+def summarize_change(change: WorkloadChange) -> str:
+    """Summarize the most significant difference of a workload in a few words."""
+    admission = change.find_difference("admitted")
+    if admission:
+        return ADMISSION_LABELS[admission.after]
+    for field, name in (("qosClass", ""), ("priority", "priority ")):
+        if difference := change.find_difference(field):
+            return f"{name}{format_transition(difference.before, difference.after)}"
+    difference = change.differences[0]
+    return (
+        f"{_describe_property(change, difference.key)} "
+        f"{format_transition(difference.before, difference.after)}"
+    )
+
+
+def _describe_property(change: WorkloadChange, key: PropertyKey) -> str:
+    """Describe a property: `init container 'setup' requests.memory`."""
+    if key.field == CONTAINER:
+        return f"container {key.container!r}"
+    if container := find_changed_container(change, key.container):
+        return f"{describe_container(container)} {key.field}"
+    return key.field
+
+
+def format_transition(before: object, after: object) -> str:
+    """Format a changed value as `1Gi → none`."""
+    return " → ".join("none" if value is None else str(value) for value in (before, after))

@@ -1,0 +1,231 @@
+"""Data types of a comparison between two revisions."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import NamedTuple
+
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.core.findings import FieldPart, FieldRef, Location
+from qoslint.usage.sizing import MeasuredRequest
+
+MEMORY_THRESHOLD = "evictionHard[memory.available]"
+"""The node property for the hard memory eviction threshold."""
+
+
+class RevisionSide(StrEnum):
+    """The older (base) or newer (head) revision."""
+
+    BASE = "base"
+    HEAD = "head"
+
+
+class RevisionRef(NamedTuple):
+    """A field reference in one of the revisions."""
+
+    side: RevisionSide
+    ref: FieldRef
+
+
+class WorkloadChangeType(StrEnum):
+    """The change to a workload's identity."""
+
+    ADDED = "added"
+    REMOVED = "removed"
+    RENAMED = "renamed"
+    MOVED = "moved"
+    """To another namespace."""
+    RETAINED = "retained"
+
+
+class PropertyKey(NamedTuple):
+    """The identifier of a compared property, optionally per container and node."""
+
+    field: str
+    """`admitted`, `qosClass`, `priority`, `container`, `requests.memory`, `oomScoreAdj`, ..."""
+    container: str = ""
+    node: str = ""
+
+
+PropertyValue = str | int | bool | None
+
+
+class PropertyChange(NamedTuple):
+    """A property whose value differs; None means absent or unknown."""
+
+    key: PropertyKey
+    before: PropertyValue
+    after: PropertyValue
+
+
+class FieldChange(NamedTuple):
+    """A manifest field that was added, removed or changed; None means absent."""
+
+    field: str
+    before: str | None
+    after: str | None
+    ref: RevisionRef
+    removed_ref: FieldRef | None = None
+    """The path that a removed field would have in the head revision's object."""
+
+    @property
+    def head_ref(self) -> FieldRef | None:
+        """The field in the head revision, if it has a position there."""
+        return self.ref.ref if self.ref.side is RevisionSide.HEAD else self.removed_ref
+
+
+class CauseKind(StrEnum):
+    """The kind of input that differs between the revisions."""
+
+    TEMPLATE = "template"
+    LIMIT_RANGE = "LimitRange"
+    PRIORITY_CLASS = "PriorityClass"
+    RUNTIME_CLASS = "RuntimeClass"
+    QUOTA = "ResourceQuota"
+    NAMESPACE = "namespace"
+    INJECTION = "injection"
+    CLUSTER = "cluster"
+    NODE = "node"
+    UNKNOWN = "unknown"
+    """No known input explains the change."""
+
+
+class InputChangeType(StrEnum):
+    """The change to an input such as a LimitRange or node profile."""
+
+    ADDED = "added"
+    DELETED = "deleted"
+    CHANGED = "changed"
+
+
+class ChangeCause(NamedTuple):
+    """A changed input that affects the effective pod."""
+
+    kind: CauseKind
+    name: str
+    """The display name: `LimitRange shop/defaults`, `node profile n16`."""
+    change_type: InputChangeType
+    edits: tuple[FieldChange, ...]
+    """At least one, in field order."""
+
+
+class ResizeAssessment(NamedTuple):
+    """The feasibility of applying a resource change to running pods in place."""
+
+    rollout: bool
+    """Whether a controller replaces the pods anyway because the template changed."""
+    obstacles: tuple[str, ...] = ()
+    """Reasons that prevent an in-place resize, as clauses."""
+    restarted: tuple[str, ...] = ()
+    """The containers that the resize restarts."""
+    remarks: tuple[str, ...] = ()
+    """Conditions under which the kubelet applies the resize."""
+
+
+class RankRange(NamedTuple):
+    """The earliest and latest rank of a pod among the pods common to both revisions."""
+
+    earliest: int
+    latest: int
+
+
+class RankChange(NamedTuple):
+    """A change to a pod's memory eviction rank on a node."""
+
+    node: str
+    pods: int
+    """The number of ranked pods."""
+    before: RankRange
+    after: RankRange
+    overtaken: tuple[str, ...]
+    """The first few workloads that are no longer certain to be evicted before it."""
+
+
+class ChartBump(NamedTuple):
+    """A chart whose version changed."""
+
+    file: str
+    """The path of Chart.yaml, or the URL of a remote source."""
+    name: str
+    before: str
+    after: str
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class WorkloadChange:
+    """A workload that differs between the revisions."""
+
+    change_type: WorkloadChangeType
+    before: EvaluatedWorkload | None
+    after: EvaluatedWorkload | None
+    cluster: EvaluatedCluster
+    """The head cluster, or the base cluster if it was removed."""
+    differences: tuple[PropertyChange, ...] = ()
+    causes: tuple[ChangeCause, ...] = ()
+    resize: ResizeAssessment | None = None
+    """None unless both revisions have the pod and its resources differ."""
+    ranks: tuple[RankChange, ...] = ()
+    locations: Mapping[RevisionRef, Location] = field(default_factory=dict)
+    """Source locations of the causes' fields."""
+    base: str = ""
+    """The display name of the base revision."""
+    bumps: tuple[ChartBump, ...] = ()
+    """Version changes of the charts that render the workload."""
+    measured: tuple[MeasuredRequest, ...] = ()
+    """The requests of the head workload that have measured usage."""
+
+    @property
+    def subject(self) -> EvaluatedWorkload:
+        """The head workload, or the base workload if it was removed."""
+        workload = self.after or self.before
+        assert workload is not None
+        return workload
+
+    @property
+    def side(self) -> RevisionSide:
+        """The revision of the subject."""
+        return RevisionSide.HEAD if self.after else RevisionSide.BASE
+
+    @property
+    def primary_ref(self) -> FieldRef:
+        """The workload's first changed field in the head revision, else its pod template.
+
+        The workload must exist in the head revision.
+        """
+        assert self.after is not None
+        local_kinds = (CauseKind.TEMPLATE, CauseKind.INJECTION, CauseKind.NAMESPACE)
+        edits = (edit for cause in self.causes if cause.kind in local_kinds for edit in cause.edits)
+        refs = (edit.head_ref for edit in edits if edit.head_ref is not None)
+        return next(refs, self.after.workload.field_ref((), FieldPart.KEY))
+
+    def find_difference(self, field: str) -> PropertyChange | None:
+        """Return the change of the pod-level property `field`, or None."""
+        return next(
+            (difference for difference in self.differences if difference.key == PropertyKey(field)),
+            None,
+        )
+
+
+class NodeChange(NamedTuple):
+    """A node profile that changed in a way that affects pods."""
+
+    cluster: str
+    name: str
+    change_type: InputChangeType
+    differences: tuple[PropertyChange, ...]
+    edits: tuple[FieldChange, ...]
+    pods: tuple[EvaluatedWorkload, ...]
+    """The workloads of the newer revision whose pods may run there."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Comparison:
+    """All changes between two revisions, sorted by cluster, namespace, kind and name."""
+
+    workloads: tuple[WorkloadChange, ...]
+    nodes: tuple[NodeChange, ...]
+    unchanged: int
+    """The number of unchanged workloads."""

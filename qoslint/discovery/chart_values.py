@@ -1,0 +1,228 @@
+"""The choice of values files for a chart that nothing deploys or configures.
+
+A script installs such a chart, so the values files are the only evidence of how. For example:
+
+    web/values.yaml           the defaults
+    web/values-dev.yaml       rendered as the variant dev
+    web/values-prod.yaml      rendered as the variant prod
+    web/ci/test-values.yaml   tried only if nothing else renders
+
+The defaults are rendered too, but here that result is dropped. With two environments, they are
+only a base that is not deployed by itself.
+"""
+
+from __future__ import annotations
+
+import json
+import posixpath
+import re
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+
+from qoslint.core.fields import Fields
+from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.text import join_truncated
+from qoslint.discovery.failures import downgrade_failures
+from qoslint.discovery.result import has_deploying_object
+from qoslint.discovery.values_files import ChartMatcher, ValuesFile, name_variant
+from qoslint.discovery.variants import DEFAULT_VARIANT, ENVIRONMENT_WORD
+from qoslint.render.options import RenderOptions
+from qoslint.render.records import ChartSpec, ValuesLayer
+from qoslint.render.target import RenderResult, RenderTarget
+from qoslint.source.encoding import is_sops_encrypted
+from qoslint.targets.checkout import Checkout
+
+_VALUES_FILE = re.compile(r"values[-.](?!schema\.)[^/]+\.ya?ml")
+_CI_VALUES_FILE = re.compile(r"ci/[^/]+-values\.ya?ml")
+"""The files that chart-testing installs a chart with."""
+
+
+class StandaloneCharts:
+    """The variants of the charts that nothing deploys."""
+
+    def __init__(
+        self, charts: Mapping[str, Fields], checkout: Checkout, options: RenderOptions
+    ) -> None:
+        """Store the installable charts, given as the content of Chart.yaml by directory."""
+        self._matcher = ChartMatcher(charts, checkout)
+        self._checkout = checkout
+        self._options = options
+        self._files: Mapping[str, Sequence[ValuesFile]] = {}
+        """The values files of the last `render` call, by chart."""
+
+    def render(
+        self,
+        roots: Sequence[RenderTarget],
+        unused_files: Iterable[str],
+        render: Callable[[Sequence[RenderTarget]], list[RenderResult]],
+    ) -> Iterator[RenderResult]:
+        """Render each root target, and a chart again for each variant that it has values for.
+
+        `unused_files` are neither manifests nor inputs of a deployed target. `render` returns one
+        result for each target, in order. A chart that renders with none of its values is tried
+        with its `ci/*-values.yaml`.
+        """
+        charts = [root for root in roots if _is_standalone_chart(root)]
+        self._files = self._find_values_files(charts, unused_files) if charts else {}
+        variants = [target for chart in charts for target in self._iter_variants(chart)]
+
+        # One call, so that all of them render in parallel.
+        results = render([*roots, *variants])
+        root_results, variant_results = results[: len(roots)], results[len(roots) :]
+        fallback_results = render(self._list_fallbacks(charts, results))
+
+        alternatives = defaultdict(list)
+        for result in (*variant_results, *fallback_results):
+            alternatives[result.target.file].append(result)
+        for default in root_results:
+            yield from self._choose_results(default, alternatives[default.target.file])
+
+    def _choose_results(
+        self, default: RenderResult, alternatives: Sequence[RenderResult]
+    ) -> Iterator[RenderResult]:
+        """Yield the renders of one root that are worth checking or reporting."""
+        working = [result for result in alternatives if not result.errors]
+        if not working or not _is_base(default, working, self._options.path_clusters):
+            yield default
+        # If every render fails, the failure with the defaults stands for all.
+        if working or not default.errors:
+            # A values file may be meant to be combined with others, so its failure is no error.
+            yield from map(downgrade_failures, alternatives)
+
+    def report_skipped_values(self) -> Iterator[Notice]:
+        """Yield notices for the values files that `render` left out."""
+        files = [file for group in self._files.values() for file in group]
+        unpaired = [file for file in files if not file.is_certain]
+        if unpaired:
+            paths = tuple(file.path for file in unpaired)
+            others = f", as is that of {join_truncated(paths[1:], limit=2)}" if paths[1:] else ""
+            yield Notice(
+                f"Its chart is unclear{others}. "
+                f"Pair them in .qoslint.yaml, as in `{self._format_setting(unpaired)}`.",
+                paths[0],
+                kind=NoticeKind.UNCHECKED,
+                subjects=paths,
+            )
+        unmatched = [file for file in files if file.is_certain and not self._has_cluster(file)]
+        if unmatched:
+            yield Notice(
+                "Values files that are not named after a configured cluster are not checked: "
+                f"{join_truncated(file.path for file in unmatched)}. List them under `charts`.",
+                unmatched[0].path,
+                subjects=tuple(file.path for file in unmatched),
+            )
+
+    def _find_values_files(
+        self, charts: Sequence[RenderTarget], unused_files: Iterable[str]
+    ) -> Mapping[str, Sequence[ValuesFile]]:
+        """Return the values files in and outside each chart, by the chart's directory."""
+        taken: set[str] = set()
+        for environments in self._options.charts.values():
+            for environment in environments:
+                taken.update(environment.values)
+
+        by_chart: dict[str, list[ValuesFile]] = {}
+        for chart in charts:
+            paths = self._list_own_files(chart, _VALUES_FILE)
+            by_chart[chart.directory] = [
+                ValuesFile(path, name_variant(posixpath.basename(path)), chart.directory)
+                for path in paths
+            ]
+            taken.update(paths, self._checkout.list_chart_files(chart.directory))
+
+        for path in unused_files:
+            if path in taken or by_chart.keys().isdisjoint(self._matcher.list_candidates(path)):
+                continue
+            file = self._matcher.match(path)
+            if file and file.chart in by_chart:
+                by_chart[file.chart].append(file)
+        return by_chart
+
+    def _list_own_files(self, chart: RenderTarget, pattern: re.Pattern[str]) -> list[str]:
+        files = []
+        for file in self._checkout.list_files(chart.directory):
+            if pattern.fullmatch(file.removeprefix(f"{chart.directory}/")):
+                text = self._checkout.read_text(file)
+                if text is not None and not is_sops_encrypted(text):
+                    files.append(file)
+        return files
+
+    def _has_cluster(self, file: ValuesFile) -> bool:
+        """If all clusters have paths, only the values named after one of them are used."""
+        clusters = self._options.path_clusters
+        return not clusters or not file.variant or file.variant in clusters
+
+    def _iter_variants(self, chart: RenderTarget) -> Iterator[RenderTarget]:
+        files = [file for file in self._files[chart.directory] if file.is_certain]
+        shared = [file.path for file in files if not file.variant]
+        specific = [file for file in files if file.variant and self._has_cluster(file)]
+        for file in specific:
+            yield self._add_values(chart, [*shared, file.path], file.variant)
+        if shared and not specific:
+            yield self._add_values(chart, shared, "")
+
+    def _list_fallbacks(
+        self, charts: Iterable[RenderTarget], results: Iterable[RenderResult]
+    ) -> list[RenderTarget]:
+        """Return a target for each CI values file of the charts that have no usable result."""
+        usable = {result.target.file for result in results if _is_usable(result)}
+        fallbacks = []
+        for chart in charts:
+            if chart.file not in usable:
+                for file in self._list_own_files(chart, _CI_VALUES_FILE):
+                    fallbacks.append(self._add_values(chart, [file], ""))
+        return fallbacks
+
+    def _add_values(self, chart: RenderTarget, files: Sequence[str], variant: str) -> RenderTarget:
+        assert isinstance(chart.spec, ChartSpec)
+        spec = chart.spec._replace(
+            layers=tuple(ValuesLayer(file, self._checkout.read_text(file) or "") for file in files),
+            kubernetes=self._options.cluster_versions.get(variant, chart.spec.kubernetes),
+        )
+        name = f"{chart.name} ({files[-1].removeprefix(f'{chart.directory}/')})"
+        return chart._replace(name=name, spec=spec, variant=variant)
+
+    def _format_setting(self, unpaired: Sequence[ValuesFile]) -> str:
+        """Write the `charts` entry for the first file's likeliest chart.
+
+        It replaces detection, so it must list the other values of that chart too.
+        """
+        chart = unpaired[0].chart
+        environments: dict[str, list[str]] = defaultdict(list)
+        for file in self._files[chart]:
+            environments[file.variant].append(f"/{file.path}")
+        shared = environments.pop("", [])
+        if not environments:
+            environments[DEFAULT_VARIANT] = []
+        entry = {
+            "path": posixpath.relpath(f"/{chart}", f"/{self._options.project_directory}"),
+            "environments": {
+                name: {"values": [*shared, *paths]} for name, paths in environments.items()
+            },
+        }
+        return f"charts: {json.dumps([entry])}"
+
+
+def _is_standalone_chart(target: RenderTarget) -> bool:
+    return isinstance(target.spec, ChartSpec) and target.spec.is_standalone
+
+
+def _is_usable(result: RenderResult) -> bool:
+    """Return whether a chart rendered, either as a variant or without placeholders."""
+    return not result.errors and bool(result.target.variant or not result.missing_values)
+
+
+def _is_base(
+    default: RenderResult, variants: Sequence[RenderResult], clusters: frozenset[str]
+) -> bool:
+    """Return whether the chart's defaults are only a base for the values of `variants`."""
+    names = {result.target.variant for result in variants}
+    has_shared_values = "" in names
+    if default.errors or default.missing_values or has_shared_values:
+        return True
+    if clusters:
+        return clusters <= names
+    environments = [name for name in names if ENVIRONMENT_WORD.search(name)]
+    if len(environments) > 1:
+        return True
+    return any(has_deploying_object(file) for result in variants for file in result.parsed_files)

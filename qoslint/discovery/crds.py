@@ -1,0 +1,95 @@
+"""The custom APIs that each Helm release finds in its cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import lru_cache
+
+from qoslint.discovery.graph import DeploymentGraph
+from qoslint.render.helm.capabilities import iter_crd_apis, strip_crd_schemas
+from qoslint.render.parsing import ParsedFile, get_kind
+from qoslint.render.records import ChartSpec
+from qoslint.render.target import RenderResult, RenderTarget
+from qoslint.source.document import Route, load_yaml
+from qoslint.source.loader import YamlError
+from qoslint.source.stream import CRD_KIND
+
+
+class CustomApis:
+    """The APIs to add to `.Capabilities`, by target.
+
+    A chart gets only the groups that it tests for, so that other CRDs cause no second render. APIs
+    are never removed: two charts that each install a missing CRD would otherwise alternate.
+    """
+
+    def __init__(self) -> None:
+        """Start with no APIs."""
+        self._by_target: dict[str, set[str]] = {}
+
+    def apply(self, target: RenderTarget) -> RenderTarget:
+        """Return the target with the APIs found so far."""
+        apis = self._by_target.get(target.id)
+        if not apis or not isinstance(target.spec, ChartSpec):
+            return target
+        api_versions = (*target.spec.api_versions, *sorted(apis))
+        return target._replace(spec=target.spec._replace(api_versions=api_versions))
+
+    def update(
+        self,
+        results: Sequence[RenderResult],
+        plain: Mapping[str, ParsedFile],
+        build_graph: Callable[[], DeploymentGraph],
+    ) -> bool:
+        """Match the CRDs in rendered and plain files to charts. Return whether any were new."""
+        charts = [result for result in results if result.output.tested_groups]
+        if not charts:
+            return False
+        graph = build_graph()
+        files = [("", Route(path), parsed) for path, parsed in plain.items()]
+        files += [
+            (item.target.id, item.target.route, parsed)
+            for item in results
+            if not item.target.is_standalone_chart
+            for parsed in item.parsed_files
+        ]
+        crds = [
+            (owner, route, apis)
+            for owner, route, parsed in files
+            if (apis := {*_iter_apis(parsed)})
+        ]
+        has_changed = False
+        for chart in charts:
+            found = {
+                api
+                for owner, route, apis in crds
+                if owner != chart.target.id and _is_same_cluster(route, chart.target.route, graph)
+                for api in apis
+                if api.partition("/")[0] in chart.output.tested_groups
+            }
+            known = self._by_target.setdefault(chart.target.id, set())
+            has_changed |= not found <= known
+            known |= found
+        return has_changed
+
+
+def _is_same_cluster(crd: Route, chart: Route, graph: DeploymentGraph) -> bool:
+    if not graph.evidence:
+        return graph.variants.find(crd) in ("", graph.variants.find(chart))
+    return not graph.find_clusters(crd).isdisjoint(graph.find_clusters(chart))
+
+
+def _iter_apis(parsed_file: ParsedFile) -> Iterator[str]:
+    for document in parsed_file.documents:
+        if get_kind(document.data) == CRD_KIND:
+            yield from iter_crd_apis(document.data)
+    for skipped in parsed_file.unparsed:
+        if skipped.kind == CRD_KIND:
+            yield from _read_apis(skipped.text)
+
+
+@lru_cache(maxsize=4096)  # Discovery asks whenever its targets have settled.
+def _read_apis(crd: str) -> tuple[str, ...]:
+    try:
+        return tuple(iter_crd_apis(load_yaml(strip_crd_schemas(crd))))
+    except YamlError:
+        return ()

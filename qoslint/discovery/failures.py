@@ -1,0 +1,358 @@
+"""The consequences of render failures: which ones count, and which inputs they invalidate.
+
+Repositories hold charts and kustomizations that were never meant to render on their own, such as a
+scaffold that a script completes. A failure is therefore a finding only if something shows that the
+target must render. Any other is *optional*, and the target is listed as unchecked.
+
+A failure also casts doubt on the files that the target would have read. Suppose that overlays/prod
+patches the HelmRelease in base/release.yaml, and does not build. The release could still be
+rendered from that file, but without the patch, so its output is withheld.
+"""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import lru_cache
+from typing import TYPE_CHECKING
+
+from qoslint.core.fields import get_field
+from qoslint.core.span import FileLine
+from qoslint.discovery.graph import DeploymentGraph, FailedInputs, is_sample
+from qoslint.discovery.result import RenderBatch
+from qoslint.remote.references import is_fetchable
+from qoslint.render.errors import RenderError
+from qoslint.render.kustomize.kustomization import InputRole
+from qoslint.render.parsing import ParsedFile, UnreadReason
+from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
+from qoslint.render.target import CommandSpec, RenderResult, RenderTarget, UnresolvedTarget
+from qoslint.source.document import InvalidDocument
+from qoslint.source.paths import is_under_any
+from qoslint.source.remote import RemoteSource
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
+
+if TYPE_CHECKING:
+    from qoslint.targets.checkout import Checkout
+    from qoslint.targets.context import RenderContext
+
+_DEPLOYER = re.compile(
+    r"""kind"?: *["']?(Application(?:Set)?|FluxInstance)|kustomize\.toolkit\.fluxcd\.io/v"""
+)
+"""Matches text, even a template or invalid YAML, that may declare an entry point."""
+_BROKEN_FILE = re.compile(
+    r"syntax error|(?:cannot|does not|unable to) parse|yaml: |invalid YAML|MalformedYAML"
+    r"|unknown field|already registered id|no such file|does not exist",
+    re.IGNORECASE,
+)
+"""Matches the message of a syntax error, a duplicate object or a missing local file."""
+_PATCH_FIELDS = (
+    "components",
+    "patches",
+    "patchesJson6902",
+    "patchesStrategicMerge",
+    "replacements",
+    "transformers",
+)
+
+
+def find_failed_inputs(results: Iterable[RenderResult], checkout: Checkout) -> FailedInputs:
+    """Collect the inputs of the kustomizations and charts that did not render."""
+    readers = defaultdict(list)
+    patchers = {}
+    in_use: set[str] = set()
+    for result in results:
+        if not result.errors:
+            continue
+        target = result.target
+        has_patches = _has_patches(target, checkout)
+        is_abandoned = _is_broken_standalone_overlay(result)
+        for file in list_target_inputs(target, checkout):
+            readers[file].append(target)
+            if has_patches and file != target.file:
+                patchers[file] = target
+            # An unused overlay must not hide an entry point that it includes from elsewhere.
+            if not is_abandoned or not is_under_any([target.directory], file):
+                in_use.add(file)
+    return FailedInputs(dict(readers), patchers, frozenset(readers.keys() - in_use))
+
+
+def _is_broken_standalone_overlay(result: RenderResult) -> bool:
+    if result.target.deployer or not isinstance(result.target.spec, Overlay):
+        return False
+    return any(failure.reason is UnreadReason.RENDER_FAILED for failure in result.failures)
+
+
+def list_target_inputs(target: RenderTarget, checkout: Checkout) -> Collection[str]:
+    """Return the files that a kustomization, chart or command reads, without rendering it."""
+    match target.spec:
+        case Overlay():
+            return checkout.find_inputs(target.spec).files
+        case ChartSpec():
+            return checkout.list_chart_files(target.directory)
+        case CommandSpec():
+            return target.spec.inputs
+    return ()
+
+
+def _has_patches(target: RenderTarget, checkout: Checkout) -> bool:
+    if not isinstance(target.spec, Overlay):
+        return False
+    kustomizations = checkout.find_inputs(target.spec).kustomizations.values()
+    contents = (target.spec.additions, *(item.data for item in kustomizations))
+    return any(get_field(content, key) for content in contents for key in _PATCH_FIELDS)
+
+
+@dataclass(frozen=True)
+class _FailurePolicy:
+    """The decision whether a target must render."""
+
+    graph: DeploymentGraph
+    checkout: Checkout
+    named: frozenset[str]
+    """The PATH arguments."""
+    has_working_target: bool
+
+    def is_optional(self, result: RenderResult, failure: InvalidDocument) -> bool:
+        """Return whether a failure only leaves its target unchecked, and is not a finding."""
+        target, graph = result.target, self.graph
+        if failure.is_optional:
+            return True
+        if self.is_requested(target):
+            return False
+        is_error = failure.reason is UnreadReason.RENDER_FAILED
+        if is_error and self._is_environment_overlay(target):
+            return False
+        if graph.evidence:
+            return True
+        # Without an entry point, nothing tells the deployed targets from the others.
+        if target.deployer or not is_error or not self.has_working_target:
+            return False
+        if isinstance(target.spec, Overlay) and self.checkout.find_inputs(target.spec).errors:
+            return False
+        return not _BROKEN_FILE.search(failure.message)
+
+    def is_requested(self, target: RenderTarget) -> bool:
+        """Return whether the target is deployed, or it or one of its files is a PATH."""
+        if target.is_configured or self.graph.is_deployed(target.route):
+            return True
+        paths = (target.directory or ".", target.file, *list_target_inputs(target, self.checkout))
+        return not self.named.isdisjoint(paths)
+
+    def _is_environment_overlay(self, target: RenderTarget) -> bool:
+        return (
+            isinstance(target.spec, Overlay)
+            and not target.deployer
+            and bool(self.graph.variants.find(target.route))
+            and not self.graph.is_ignored(target.route)
+        )
+
+
+def apply_failures(
+    batch: RenderBatch, failed: FailedInputs, context: RenderContext, named: frozenset[str]
+) -> RenderBatch:
+    """Decide which failures count, and drop the output that depends on a failed build.
+
+    `named` holds the PATH arguments.
+    """
+    has_working_target = any(not result.errors for result in batch.results)
+    policy = _FailurePolicy(batch.graph, context.checkout, named, has_working_target)
+
+    results = _withhold_dependents(batch.results, failed, context)
+    results = _downgrade_other_revisions(results, batch.unresolved)
+    unresolved = tuple(_confirm_errors(batch.unresolved, batch.graph, failed))
+    return batch._replace(
+        results=tuple(_classify_failures(result, policy) for result in results),
+        unresolved=unresolved,
+        failures=tuple(_report_unresolved(unresolved, policy, context)),
+        missing_sources=_find_missing_sources(batch, context.checkout),
+        raw_inputs=_classify_raw_inputs(failed, policy),
+    )
+
+
+def _downgrade_other_revisions(
+    results: Iterable[RenderResult], unresolved: Iterable[UnresolvedTarget]
+) -> Iterator[RenderResult]:
+    pinned = {(item.name, item.route) for item in unresolved if item.is_other_revision}
+    for result in results:
+        target = result.target
+        if target.is_other_revision or (target.name, target.route) in pinned:
+            yield downgrade_failures(result, ". It deploys another Git revision, which may differ")
+        else:
+            yield result
+
+
+def _report_unresolved(
+    unresolved: Sequence[UnresolvedTarget], policy: _FailurePolicy, context: RenderContext
+) -> Iterator[InvalidDocument]:
+    for target, failure in zip(unresolved, context.report_unresolved(unresolved), strict=True):
+        is_named = not policy.named.isdisjoint(target.files)
+        yield replace(
+            failure,
+            inputs=_list_values_files(target.layers),
+            is_optional=policy.graph.is_unreached(target.route) and not is_named,
+        )
+
+
+def _list_values_files(layers: Iterable[ValuesLayer]) -> tuple[str, ...]:
+    """Return the layers that are whole files, and not values inside another object."""
+    return tuple(layer.file for layer in layers if layer.document is None)
+
+
+def _classify_raw_inputs(failed: FailedInputs, policy: _FailurePolicy) -> dict[str, UnreadReason]:
+    """Return, for each input of a failed target, the reason not to check it as written."""
+    reasons = {}
+    for file, readers in failed.readers.items():
+        is_needed = not policy.graph.evidence or any(map(policy.is_requested, readers))
+        reasons[file] = UnreadReason.RAW_INPUT if is_needed else UnreadReason.UNREACHED
+    return reasons
+
+
+def _classify_failures(result: RenderResult, policy: _FailurePolicy) -> RenderResult:
+    target = result.target
+    if policy.graph.evidence and not policy.is_requested(target):
+        result = result._replace(parsed_files=tuple(map(mark_unreached, result.parsed_files)))
+    inputs: list[str] = []
+    if result.errors:
+        inputs += list_target_inputs(target, policy.checkout)
+        if isinstance(target.spec, ChartSpec):
+            inputs += _list_values_files(target.spec.layers)
+    failures = (
+        replace(item, inputs=tuple(inputs), is_optional=policy.is_optional(result, item))
+        for item in result.failures
+    )
+    return result._replace(failures=tuple(failures))
+
+
+def _confirm_errors(
+    unresolved: Sequence[UnresolvedTarget], graph: DeploymentGraph, failed: FailedInputs
+) -> Iterator[UnresolvedTarget]:
+    """Keep `is_error` only for objects that are deployed as they were read, from this revision."""
+    uncertain_files = set(failed.patchers)
+    uncertain_files.update(item.route.file for item in unresolved if item.is_other_revision)
+    # An unresolved GitRepository includes another, or follows another revision. Either may hold
+    # a path that is missing here.
+    has_other_content = any(item.deployer == "GitRepository" for item in unresolved)
+    for item in unresolved:
+        is_deployed = bool(graph.find_clusters(item.route))
+        if is_deployed and item.route.file not in uncertain_files and not has_other_content:
+            yield item
+        else:
+            yield item._replace(is_error=False)
+
+
+def _find_missing_sources(
+    batch: RenderBatch, checkout: Checkout
+) -> Mapping[RemoteSource, FileLine]:
+    """Return each source that can be fetched, with the first line that refers to it."""
+    references = [(item.remote, FileLine(item.file, item.line)) for item in batch.unresolved]
+    for result in batch.results:
+        for error in (*result.errors, *result.output.omitted):
+            location = checkout.find_reference(result.target, FileLine(error.file, error.line))
+            references.append((error.remote, location))
+
+    sources = {}
+    # In descending order, so that the first line is assigned last.
+    for remote, location in sorted(references, key=lambda pair: pair[1], reverse=True):
+        if remote and remote.source and is_fetchable(remote.source):
+            sources[remote.source] = location
+    return sources
+
+
+def mark_unreached(parsed: ParsedFile) -> ParsedFile:
+    """Make the parse errors of a text warnings, unless it may be an entry point.
+
+    A broken entry point deploys nothing, so it only looks unused.
+    """
+    if parsed.invalid:
+        source = parsed.invalid[0].source
+        is_kustomization = (
+            not source.rendered and posixpath.basename(source.path) in KUSTOMIZATION_FILE_NAMES
+        )
+        if not is_sample(source.path) and (is_kustomization or _DEPLOYER.search(source.text)):
+            return parsed
+    reason = UnreadReason.UNREACHED
+    invalid = tuple(replace(item, reason=item.reason or reason) for item in parsed.invalid)
+    return parsed._replace(invalid=invalid, reason=reason if parsed.reason else None)
+
+
+def find_deployers(target: RenderTarget, checkout: Checkout) -> set[str]:
+    """Return the kinds of deploying objects that a chart or kustomization appears to contain."""
+    files = list_target_inputs(target, checkout)
+    if isinstance(target.spec, Overlay):  # A patch or its selector only mentions a kind.
+        roles = checkout.find_inputs(target.spec).files
+        files = [file for file in files if roles[file] is InputRole.BASE]
+    return {kind for file in files for kind in _scan_deployers(checkout.read_text(file) or "")}
+
+
+@lru_cache(maxsize=8192)  # Many targets share their inputs.
+def _scan_deployers(text: str) -> frozenset[str]:
+    return frozenset(kind or "Kustomization" for kind in _DEPLOYER.findall(text))
+
+
+def _withhold_dependents(
+    results: Sequence[RenderResult], failed: FailedInputs, context: RenderContext
+) -> Iterator[RenderResult]:
+    """Discard output that was rendered from the raw inputs of a failed build."""
+    errors = {result.target.id: result.errors for result in results}
+    for result in results:
+        parent = _find_failed_parent(result.target, failed)
+        if parent is None:
+            yield result
+        elif result.errors and not result.target.deployer:
+            continue  # It is standalone only because its parent failed, which is reported.
+        else:
+            yield _withhold_result(result, parent, errors[parent.id], context)
+
+
+def _find_failed_parent(target: RenderTarget, failed: FailedInputs) -> RenderTarget | None:
+    """Return a failed build that could have changed the target's declaration or its output."""
+    if target.deployer:
+        parent = failed.patchers.get(target.file)
+        if parent and not parent.deployer and target.deployer != "HelmRelease":
+            return None  # An unused overlay must not hide an entry point that it includes.
+        return parent
+    if target.is_configured:
+        return None
+    for reader in failed.readers.get(target.file, ()):
+        if reader.deployer and not reader.caveat:
+            return reader
+    return None
+
+
+def _withhold_result(
+    result: RenderResult,
+    parent: RenderTarget,
+    parent_errors: Sequence[RenderError],
+    context: RenderContext,
+) -> RenderResult:
+    target = result.target
+    if all(error.remote for error in parent_errors):
+        # Nothing is broken, and fetching the parent's sources is the remedy for both.
+        withheld = context.fail(target, parent_errors[0])
+    else:
+        error = RenderError(f"it is part of {parent.name}", target.file, target.line)
+        withheld = context.fail(target._replace(caveat="That target did not render"), error)
+        # The failure of the parent is the finding.
+        failures = tuple(replace(item, is_optional=True) for item in withheld.failures)
+        withheld = withheld._replace(failures=failures)
+    # A comparison must still notice an edit to the target.
+    return withheld._replace(
+        inputs=result.inputs,
+        output=withheld.output._replace(texts=result.output.texts),
+        digest=result.digest,
+        blocked_by=parent.file,
+    )
+
+
+def downgrade_failures(result: RenderResult, suffix: str = "") -> RenderResult:
+    """Make failures warnings, for a target that may never be rendered in this way."""
+    failures = []
+    for failure in result.failures:
+        if failure.reason is UnreadReason.RENDER_FAILED:
+            message = failure.message + suffix
+            failure = replace(failure, reason=UnreadReason.UNSUPPORTED, message=message)
+        failures.append(failure)
+    return result._replace(failures=tuple(failures))

@@ -1,0 +1,555 @@
+"""The result of discovery: documents, the status of each file, and coverage notices."""
+
+from __future__ import annotations
+
+import json
+import posixpath
+import re
+from collections import Counter, defaultdict
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from types import MappingProxyType
+from typing import NamedTuple, TypeAlias
+
+from qoslint.core.findings import OBJECT, FieldRef, Location, Notice, NoticeKind, ObjectId
+from qoslint.core.span import FieldPath, FileLine
+from qoslint.core.text import format_count, join_truncated
+from qoslint.discovery.graph import DeploymentGraph
+from qoslint.discovery.patches import PatchedObject
+from qoslint.gitops.objects import DEPLOYING_KINDS
+from qoslint.gitops.releases.file_names import HELMFILE
+from qoslint.render.kustomize.references import Kustomizations, ReferencedFiles
+from qoslint.render.parsing import ParsedFile, UnreadReason, get_kind, has_any_kind
+from qoslint.render.records import ValuesLayer
+from qoslint.render.summary import TargetSummary
+from qoslint.render.target import CommandSpec, RenderResult, RenderTarget, UnresolvedTarget
+from qoslint.source.document import (
+    Document,
+    DocumentKey,
+    InvalidDocument,
+    RenderInfo,
+    Route,
+    SkippedDocument,
+    Source,
+)
+from qoslint.source.locations import FileSourceMap
+from qoslint.source.remote import RemoteSource, strip_mounts
+from qoslint.source.worktree import SkipReason
+
+_KLUCTL = re.compile(r"(?:^|/)\.kluctl\.ya?ml$")
+_TANKA = re.compile(r"(?:^|/)environments/(?:.+/)?main\.jsonnet$")
+_JSONNET = re.compile(r".*\.jsonnet")
+
+_TOOL_KEYWORDS = ("helmfile", ".kluctl", ".jsonnet")
+"""A cheap prefilter: every matching path contains one of these."""
+
+# Directories that package managers fill.
+_VENDORED = re.compile(r"(?:^|/)(?:vendor|node_modules)/")
+
+_TOOL_COMMANDS = {
+    "helmfile": "",  # It needs no configuration.
+    "kluctl": "kluctl render --print-all --offline-kubernetes --project-dir {directory}",
+    "Tanka": "tk eval {directory}",
+    "Jsonnet": "jsonnet -J {directory}/vendor {file}",
+}
+
+
+def report_unsupported_tools(files: Iterable[str]) -> Iterator[Notice]:
+    """Yield a notice for each tool, such as helmfile, that qoslint detects but cannot run."""
+    for tool, by_directory in _group_tool_files(files).items():
+        if not by_directory:
+            continue
+        directories = join_truncated((name or "." for name in by_directory), len(by_directory))
+        file = next(iter(by_directory.values()))
+        yield Notice(
+            f"qoslint does not run {tool} (in {directories}). {_format_tool_remedy(tool, file)}.",
+            file,
+            kind=NoticeKind.UNCHECKED,
+        )
+
+
+def _group_tool_files(files: Iterable[str]) -> dict[str, dict[str, str]]:
+    """Return, for each tool, its first file in each directory."""
+    by_tool: dict[str, dict[str, str]] = {tool: {} for tool in _TOOL_COMMANDS}
+    for file in sorted(files):
+        tool = _detect_tool(file)
+        if tool is not None and not _VENDORED.search(file):
+            by_tool[tool].setdefault(posixpath.dirname(file), file)
+    # The other Jsonnet files of a Tanka environment belong to it.
+    for directory in by_tool["Tanka"]:
+        by_tool["Jsonnet"].pop(directory, None)
+    return by_tool
+
+
+def _format_tool_remedy(tool: str, file: str) -> str:
+    command = _TOOL_COMMANDS[tool]
+    if not command:
+        return "Pass --allow-exec"
+    directory = posixpath.dirname(file) or "."
+    run = [word.format(file=file, directory=directory) for word in command.split()]
+    setting = json.dumps([{"run": run, "file": file}])
+    return f"Pass --allow-exec and configure `commands: {setting}`"
+
+
+def _detect_tool(file: str) -> str | None:
+    if not any(word in file for word in _TOOL_KEYWORDS):
+        return None
+    if HELMFILE.search(file):
+        return "helmfile"
+    if _KLUCTL.search(file):
+        return "kluctl"
+    if _TANKA.search(file):
+        return "Tanka"
+    return "Jsonnet" if _JSONNET.fullmatch(file) else None
+
+
+_FilesByReason: TypeAlias = Mapping[str, tuple[str, ...]]
+
+_NO_REFERENCES = ReferencedFiles()
+_REMOTE_REASONS = frozenset({UnreadReason.REMOTE, UnreadReason.FETCH_FAILED})
+
+
+TARGET_INPUT_REASONS = frozenset(
+    {
+        UnreadReason.CHART_TEMPLATE,
+        UnreadReason.KUSTOMIZATION,
+        UnreadReason.PATCH,
+        UnreadReason.RAW_INPUT,
+    }
+)
+"""The reasons for files that are unchecked only because their target did not render."""
+
+# Charts and kustomizations have their own notices, and a parse error is a finding.
+_REPORTED_ELSEWHERE = TARGET_INPUT_REASONS | {UnreadReason.INVALID}
+
+
+class TargetStatus(NamedTuple):
+    """A target, and what came of rendering it."""
+
+    name: str
+    route: Route
+    files: tuple[str, ...]
+    """The files that declare the target. It is reported at the last one."""
+    inputs: tuple[str, ...]
+    """The files that it reads or would have read."""
+    declared_by: DocumentKey | None
+    reason: UnreadReason | None = None
+    """The category of the failure; None if it rendered."""
+    failure: str = ""
+    missing_values: Mapping[str, InvalidDocument] = MappingProxyType({})
+    """See `RenderResult.missing_values`."""
+    definition: RenderTarget | None = None
+    """None if the target could not be resolved."""
+    summary: TargetSummary | None = None
+    """Set only if the target was skipped."""
+    content: Hashable = None
+    """A value that is equal at two revisions only if the output is."""
+    blocked_by: str = ""
+    """See `RenderResult.blocked_by`."""
+
+    @property
+    def document(self) -> Document:
+        """An empty document, to which findings about the target as a whole can refer."""
+        file, variant, destination = self.route
+        source_id = f"{self.name}, {self.route}"
+        info = RenderInfo(
+            self.name,
+            FileSourceMap({source_id: file}),
+            variant=variant,
+            destination=destination,
+            declared_by=self.declared_by,
+        )
+        return Document(Source(source_id, file, "", info), 0, 1, {})
+
+
+@dataclass(frozen=True, slots=True)
+class UnreadValue:
+    """A resource setting, or a block of them, that has no effect on any release."""
+
+    target: TargetStatus
+    release: str
+    key: FieldPath
+    suggestions: tuple[FieldPath, ...]
+    """The most similar keys that have an effect."""
+    location: Location
+    is_default: bool
+    """Whether it is in the values.yaml of the chart or a subchart."""
+
+    @property
+    def ref(self) -> FieldRef:
+        """The reference to the key in `TargetStatus.document`."""
+        return FieldRef(ObjectId(self.target.document.source.id, 0, ()), self.key)
+
+
+class RenderBatch(NamedTuple):
+    """The render results, unresolved targets and notices of a run."""
+
+    results: tuple[RenderResult, ...] = ()
+    unresolved: tuple[UnresolvedTarget, ...] = ()
+    failures: tuple[InvalidDocument, ...] = ()
+    """The unresolved targets as invalid documents."""
+    notices: tuple[Notice, ...] = ()
+    values: tuple[Document, ...] = ()
+    """The locally declared values of remote charts."""
+    graph: DeploymentGraph = DeploymentGraph()
+    resolved_helmfiles: frozenset[str] = frozenset()
+    raw_inputs: Mapping[str, UnreadReason] = MappingProxyType({})
+    """The inputs of failed targets, with the reason not to check them as plain manifests."""
+    missing_sources: Mapping[RemoteSource, FileLine] = MappingProxyType({})
+
+
+EMPTY_BATCH = RenderBatch()
+
+
+class Discovery(NamedTuple):
+    """The discovered documents and the status of each file.
+
+    A file is in exactly one of three groups. `read`: its documents were parsed or have irrelevant
+    kinds. `skipped`: it is not a manifest. `not_understood`: it could not be fully read, although
+    its valid documents count. The last two are keyed by a reason that is worded to follow a file
+    count.
+    """
+
+    documents: tuple[Document, ...]
+    invalid: tuple[InvalidDocument, ...]
+    unparsed: tuple[SkippedDocument, ...]
+    read: tuple[str, ...]
+    skipped: Mapping[str, tuple[str, ...]]
+    not_understood: Mapping[str, tuple[str, ...]]
+    charts: tuple[str, ...] = ()
+    """The directories of unrendered charts; "." is the root."""
+    kustomizations: tuple[str, ...] = ()
+    """The directories of unbuilt kustomizations; "." is the root."""
+    kustomized: frozenset[str] = frozenset()
+    """The files that kustomizations list as resources, and may therefore modify."""
+    renamed: frozenset[str] = frozenset()
+    """The kustomized files whose objects are renamed."""
+    patched: frozenset[PatchedObject] = frozenset()
+    """The objects whose container resources a patch changes."""
+    namespaces: Mapping[str, tuple[str, ...]] = MappingProxyType({})
+    """The namespaces that kustomizations assign, by file."""
+    assumptions: tuple[Notice, ...] = ()
+    values: tuple[Document, ...] = ()
+    """The locally declared values of remote charts."""
+    graph: DeploymentGraph = DeploymentGraph()
+    statuses: tuple[TargetStatus, ...] = ()
+    resolved_helmfiles: frozenset[str] = frozenset()
+    command_inputs: frozenset[str] = frozenset()
+    """The inputs of the commands that failed or did not run."""
+    raw_inputs: frozenset[str] = frozenset()
+    """The files that failed targets would have read."""
+    failed_routes: frozenset[Route] = frozenset()
+    """The routes of the local targets that failed, whose objects are missing from `documents`."""
+    detected_variants: Mapping[str, frozenset[str]] = MappingProxyType({})
+    """The variants that come from `values-*.yaml` files or Fleet, by declaring file."""
+    missing_sources: Mapping[RemoteSource, FileLine] = MappingProxyType({})
+    """The remote sources that any target needs, each with its first reference."""
+    kustomization_data: Kustomizations = MappingProxyType({})
+    """The content of each kustomization, by directory."""
+    has_targets: bool = False
+    """Whether the project has any target, selected or not."""
+    resume: Callable[[Iterable[RenderTarget]], Discovery] | None = None
+    """Continues the render loop with more required targets; None if there is no such loop."""
+    unresolved_layers: tuple[ValuesLayer, ...] = ()
+    """The sources of `values` that belong to remote charts."""
+    find_unread_values: (
+        Callable[[Discovery, Callable[[TargetStatus], bool]], list[UnreadValue | Notice]] | None
+    ) = None
+    """See `WorkList.find_unread_values`; None if there are no targets."""
+
+    def load_targets(self, targets: Sequence[TargetStatus]) -> Discovery:
+        """Return the result after also rendering these skipped targets."""
+        if not targets or self.resume is None:
+            return self
+        return self.resume(item.definition for item in targets if item.definition)
+
+    def amend(self, edit: Callable[[Discovery], Discovery]) -> Discovery:
+        """Apply `edit` to this result, and to each one that `load_targets` returns later."""
+        resume = self.resume
+        if resume is None:
+            return edit(self)
+        return edit(self)._replace(resume=lambda targets: resume(targets).amend(edit))
+
+    @property
+    def unrendered(self) -> list[TargetStatus]:
+        """The targets that were not fully rendered."""
+        return [target for target in self.statuses if target.reason]
+
+    @property
+    def target_count(self) -> int:
+        """The number of targets, rendered or not."""
+        return len(self.statuses)
+
+    @property
+    def file_count(self) -> int:
+        """The number of files, read or not."""
+        return len(self._paths)
+
+    @property
+    def notices(self) -> tuple[Notice, ...]:
+        """Notices about assumptions and unchecked input."""
+        return (
+            *_iter_placeholder_notices(self.statuses),
+            *self.assumptions,
+            *(replace(item, kind=NoticeKind.COVERAGE) for item in _iter_coverage_notices(self)),
+            *(() if self.has_targets else _iter_gitops_notices(self.documents)),
+            *report_unsupported_tools({*self.tool_files} - self.command_inputs),
+        )
+
+    @property
+    def tool_files(self) -> tuple[str, ...]:
+        """The unchecked files that only another tool, such as Jsonnet, can render."""
+        handled = {*self.skipped.get(SkipReason.EXCLUDED, ()), *self.resolved_helmfiles, *self.read}
+        return tuple(
+            file
+            for file in self._paths
+            if file not in handled
+            and (_detect_tool(file) or file.endswith(".libsonnet") or file in self.command_inputs)
+        )
+
+    @property
+    def _paths(self) -> Sequence[str]:
+        others = (*self.skipped.values(), *self.not_understood.values())
+        return [*self.read, *(path for paths in others for path in paths)]
+
+
+def has_deploying_object(parsed_file: ParsedFile) -> bool:
+    """Return whether a file contains a GitOps object that deploys a chart or directory."""
+    return has_any_kind(parsed_file, DEPLOYING_KINDS)
+
+
+def build_discovery(
+    parsed_files: Iterable[tuple[str, ParsedFile]],
+    batch: RenderBatch = EMPTY_BATCH,
+    *,
+    charts: Iterable[str] = (),
+    kustomizations: Iterable[str] = (),
+    references: ReferencedFiles = _NO_REFERENCES,
+    patched: frozenset[PatchedObject] = frozenset(),
+    namespaces: Mapping[str, tuple[str, ...]] = MappingProxyType({}),
+) -> Discovery:
+    """Combine (path, parsed file) pairs and render results into a Discovery.
+
+    The keyword arguments fill the fields of the same names. In `charts` and `kustomizations`, the
+    root is "".
+    """
+    parsed_files = list(parsed_files)
+    contents = [parsed_file for _, parsed_file in parsed_files]
+    failures: list[InvalidDocument] = []
+    for result in batch.results:
+        contents += result.parsed_files
+        failures += result.failures
+
+    documents: list[Document] = []
+    invalid: list[InvalidDocument] = []
+    unparsed: list[SkippedDocument] = []
+    for parsed_file in contents:
+        documents += parsed_file.documents
+        invalid += parsed_file.invalid
+        unparsed += parsed_file.unparsed
+
+    read, skipped, not_understood = _group_files(parsed_files)
+    return Discovery(
+        documents=tuple(documents),
+        invalid=(*invalid, *failures, *batch.failures),
+        unparsed=tuple(unparsed),
+        read=read,
+        skipped=skipped,
+        not_understood=not_understood,
+        charts=tuple(sorted(directory or "." for directory in charts)),
+        kustomizations=tuple(sorted(directory or "." for directory in kustomizations)),
+        kustomized=references.applied,
+        renamed=references.renamed,
+        patched=patched,
+        namespaces=namespaces,
+        assumptions=(*batch.notices, *_iter_encryption_notices(batch.results)),
+        values=batch.values,
+        unresolved_layers=tuple(layer for item in batch.unresolved for layer in item.layers),
+        resolved_helmfiles=batch.resolved_helmfiles,
+        command_inputs=frozenset(_iter_failed_command_inputs(batch.results)),
+        graph=batch.graph,
+        has_targets=bool(batch.results or batch.unresolved),
+        raw_inputs=frozenset(batch.raw_inputs),
+        statuses=tuple(_iter_statuses(batch)),
+        missing_sources=batch.missing_sources,
+        failed_routes=frozenset(_iter_failed_routes(batch)),
+        detected_variants=_index_detected_variants(batch.results),
+    )
+
+
+def _iter_failed_command_inputs(results: Iterable[RenderResult]) -> Iterator[str]:
+    for result in results:
+        if result.failures and isinstance(result.target.spec, CommandSpec):
+            yield from result.target.spec.inputs
+
+
+def _iter_failed_routes(batch: RenderBatch) -> Iterator[Route]:
+    for result in batch.results:
+        if result.failures:
+            yield result.target.route
+    for target in batch.unresolved:
+        if not target.remote:
+            yield target.route
+
+
+def _index_detected_variants(results: Iterable[RenderResult]) -> Mapping[str, frozenset[str]]:
+    variants: dict[str, frozenset[str]] = {}
+    for target in (result.target for result in results):
+        if target.variant and not target.is_configured and target.deployer in ("", "Fleet"):
+            variants[target.file] = variants.get(target.file, frozenset()) | {target.variant}
+    return variants
+
+
+def _iter_statuses(batch: RenderBatch) -> Iterator[TargetStatus]:
+    yield from map(_describe_result, batch.results)
+    for target, failure in zip(batch.unresolved, batch.failures, strict=True):
+        yield _describe_unresolved(target, failure)
+
+
+def _describe_result(result: RenderResult) -> TargetStatus:
+    target = result.target
+    status = TargetStatus(
+        name=target.name,
+        route=target.route,
+        files=(target.file,),
+        inputs=(*result.inputs, *result.unread),
+        declared_by=target.declared_by,
+        missing_values=result.missing_values,
+        definition=target,
+        summary=result.summary,
+        content=(result.digest or result.output.texts, *map(str, result.errors)),
+        blocked_by=result.blocked_by,
+    )
+    if not result.failures:
+        return status
+    first = result.failures[0]
+    message = result.errors[0].message if result.errors else first.message
+    return status._replace(
+        inputs=(*status.inputs, *first.inputs),
+        reason=_classify_failure(result),
+        failure=strip_mounts(message).replace(OBJECT, "it"),
+    )
+
+
+def _describe_unresolved(target: UnresolvedTarget, failure: InvalidDocument) -> TargetStatus:
+    reason = UnreadReason(failure.reason or target.reason)
+    if failure.is_optional and reason not in _REMOTE_REASONS:
+        reason = UnreadReason.STANDALONE
+    return TargetStatus(
+        name=target.name,
+        route=target.route,
+        files=target.files,
+        inputs=failure.inputs,
+        declared_by=target.declared_by,
+        reason=reason,
+        failure=target.message,
+        content=(target.message, *(layer.text for layer in target.layers)),
+    )
+
+
+def _classify_failure(result: RenderResult) -> UnreadReason:
+    """Return a remote reason only if remote dependencies are the sole cause of failure."""
+    reasons = {failure.reason for failure in result.failures}
+    if UnreadReason.NO_RENDERER in reasons:
+        return UnreadReason.NO_RENDERER
+    if reasons <= _REMOTE_REASONS:
+        return UnreadReason.REMOTE if UnreadReason.REMOTE in reasons else UnreadReason.FETCH_FAILED
+    if result.blocked_by:
+        return UnreadReason.WITHHELD
+    if all(failure.is_optional for failure in result.failures):
+        return UnreadReason.STANDALONE
+    return UnreadReason.RENDER_FAILED
+
+
+def _iter_encryption_notices(results: Iterable[RenderResult]) -> Iterator[Notice]:
+    for result in results:
+        encrypted = any(
+            parsed_file.reason is SkipReason.SOPS for parsed_file in result.parsed_files
+        )
+        # The encrypted files of a directory target are already reported one by one.
+        if encrypted and not result.unread:
+            name, file, line = result.target.name, result.target.file, result.target.line
+            yield Notice(
+                f"{name} has objects {SkipReason.SOPS}, which are not checked.",
+                file,
+                line,
+                kind=NoticeKind.UNCHECKED,
+            )
+
+
+def _group_files(
+    parsed_files: Iterable[tuple[str, ParsedFile]],
+) -> tuple[tuple[str, ...], _FilesByReason, _FilesByReason]:
+    """Return the paths for the fields `read`, `skipped` and `not_understood` of a Discovery."""
+    read = []
+    skipped: dict[str, list[str]] = defaultdict(list)
+    not_understood: dict[str, list[str]] = defaultdict(list)
+    for path, parsed_file in parsed_files:
+        if parsed_file.reason is None:
+            read.append(path)
+        elif parsed_file.is_understood:
+            skipped[str(parsed_file.reason)].append(path)
+        else:
+            not_understood[str(parsed_file.reason)].append(path)
+    return tuple(read), _sort_reasons(skipped), _sort_reasons(not_understood)
+
+
+def _sort_reasons(files: Mapping[str, list[str]]) -> _FilesByReason:
+    return {reason: tuple(files[reason]) for reason in sorted(files)}
+
+
+def _iter_coverage_notices(discovery: Discovery) -> Iterator[Notice]:
+    by_reason = defaultdict(list)
+    for target in discovery.unrendered:
+        by_reason[target.reason].append(target)
+    for target_reason, targets in by_reason.items():
+        names = list(dict.fromkeys(target.name for target in targets))
+        code = "QOS902" if target_reason in _REMOTE_REASONS else "QOS901"
+        yield Notice(
+            f"{len(targets)} of {format_count(discovery.target_count, 'target')} not checked "
+            f"{target_reason} ({code}): {join_truncated(names)}.",
+            targets[0].files[-1],
+        )
+    templates = discovery.not_understood.get(UnreadReason.CHART_TEMPLATE, ())
+    if templates:
+        yield Notice(
+            f"{format_count(len(templates), 'template')} of "
+            f"{format_count(len(discovery.charts), 'chart')} not rendered.",
+            templates[0],
+        )
+    if discovery.kustomizations:
+        number = format_count(len(discovery.kustomizations), "kustomization")
+        yield Notice(
+            f"{number} not built; the manifests there are checked as written.",
+            discovery.kustomizations[0],
+        )
+    for reason, files in discovery.not_understood.items():
+        if reason not in _REPORTED_ELSEWHERE:
+            yield Notice(
+                f"{format_count(len(files), 'file')} not checked: {reason}.",
+                files[0],
+            )
+
+
+def _iter_placeholder_notices(targets: Iterable[TargetStatus]) -> Iterator[Notice]:
+    by_file: dict[str, set[str]] = {}
+    for target in targets:
+        if target.missing_values:
+            by_file.setdefault(target.files[-1], set()).update(target.missing_values)
+    for file, keys in by_file.items():
+        names = ", ".join(sorted(keys))
+        yield Notice(f"Using placeholders for unset values: {names}.", file)
+
+
+def _iter_gitops_notices(documents: Iterable[Document]) -> Iterator[Notice]:
+    """Yield a notice that counts the GitOps objects of a run that rendered nothing."""
+    deployers = [item for item in documents if get_kind(item.data) in DEPLOYING_KINDS]
+    if deployers:
+        kinds = Counter(get_kind(item.data) for item in deployers)
+        listed = ", ".join(f"{count} {kind}" for kind, count in sorted(kinds.items()))
+        path = deployers[0].source.path
+        yield Notice(
+            f"GitOps objects not rendered: {listed}.",
+            path,
+            kind=NoticeKind.UNCHECKED,
+        )

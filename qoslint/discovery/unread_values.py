@@ -1,0 +1,318 @@
+"""The resource settings that no release uses, at the lines where they are written.
+
+One line can reach several releases, or several keys of one: through a shared values file, a
+Kustomize patch or a YAML alias. It is a mistake only if none of them reads it. So each setting
+that is unread in a selected release is traced to its source, and so are the settings of all other
+releases, selected or not, that may come from the same file.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import cached_property
+from typing import NamedTuple
+
+from qoslint.core.cache import Cache
+from qoslint.core.fields import get_str
+from qoslint.core.findings import Location, Notice, NoticeKind
+from qoslint.core.span import FieldPath, format_field_path, get_line_span, walk_fields
+from qoslint.core.text import join_truncated
+from qoslint.discovery.result import Discovery, TargetStatus, UnreadValue
+from qoslint.gitops.objects import DEPLOYING_KINDS, GITOPS_KINDS
+from qoslint.render.errors import RenderError
+from qoslint.render.helm.value_use.search import UnreadKey
+from qoslint.render.helm.value_use.settings import Setting, iter_layer_settings
+from qoslint.render.helm.values import merge_layers
+from qoslint.render.kustomize.chart_releases import iter_chart_releases
+from qoslint.render.options import RenderOptions
+from qoslint.render.parsing import UnreadReason, get_kind
+from qoslint.render.records import ChartSpec, HelmParameter, Overlay, ValuesLayer
+from qoslint.render.target import RenderTarget
+from qoslint.source.document import Document, LocationQuery, Route
+from qoslint.source.edit.fields import SourceField, SourceFiles
+from qoslint.source.locations import locate_queries
+from qoslint.source.paths import PathSet
+from qoslint.source.remote import is_mounted
+from qoslint.targets.field_sources import enter_layer, get_document_target
+from qoslint.targets.runner import RenderRunner
+from qoslint.targets.source_maps import follow_layer
+from qoslint.targets.value_use import ValueUse, ValueUseFinder
+
+_RENDERED = (None, UnreadReason.REMOTE, UnreadReason.FETCH_FAILED)
+"""The states of a target that may have output, even if a dependency is missing."""
+
+
+class _Release(NamedTuple):
+    """A chart target, and the target that is listed for it: itself, or the build that has it."""
+
+    status: TargetStatus
+    target: RenderTarget
+    chart: ChartSpec
+
+
+class _Origin(NamedTuple):
+    """Where a setting is written. `field` is None if only the line is known."""
+
+    location: Location
+    field: SourceField | None
+    key: FieldPath
+
+    @property
+    def identity(self) -> Hashable:
+        """A value that is equal for the settings that are one piece of text."""
+        return self.field or (self.location.file, self.location.span.start, self.key)
+
+
+class UnreadValueSearch:
+    """The search among the releases of one revision."""
+
+    def __init__(self, runner: RenderRunner, options: RenderOptions, discovery: Discovery) -> None:
+        """Store the arguments. Nothing is read yet."""
+        self._checkout = runner.context.checkout
+        self._files = SourceFiles(self._checkout.read_text)
+        self._discovery = discovery
+        self._copies = PathSet.from_paths(set(options.remotes.values()) - {"", "."})
+        self._finder = ValueUseFinder(runner, Cache(options.cache), self._is_third_party)
+
+    def run(self, is_selected: Callable[[TargetStatus], bool]) -> list[UnreadValue | Notice]:
+        """Return the unread values of the selected releases, and notices about failed checks."""
+        releases = [
+            item
+            for item in self._releases
+            if item.status.reason in _RENDERED and is_selected(self._describe_inputs(item))
+        ]
+        results: list[UnreadValue | Notice] = []
+        unread: list[tuple[_Release, Setting, UnreadKey]] = []
+        for release, use in self._pair_with_uses(releases):
+            if use.failed:
+                results.append(_report_failure(release, use.failed))
+            if use.unread:
+                settings = {item.key: item for item in self._list_settings(release, use)}
+                unread += [(release, settings[item.key], item) for item in use.unread]
+        if not unread:
+            return results
+
+        origins = self._trace([(release, setting) for release, setting, _ in unread])
+        values_by_file = defaultdict(set)
+        for (_, setting, _), origin in zip(unread, origins, strict=True):
+            values_by_file[origin.location.file].add(setting.value)
+        used = {origin.identity for origin in self._trace([*self._iter_used(values_by_file)])}
+        for (release, setting, item), origin in zip(unread, origins, strict=True):
+            is_editable = not (origin.location.remote_file or is_mounted(origin.location.file))
+            if is_editable and origin.identity not in used:
+                results.append(self._build_value(release, setting, item, origin))
+        return results
+
+    @cached_property
+    def _releases(self) -> list[_Release]:
+        releases = []
+        for status in self._discovery.statuses:
+            targets = [status.definition] if status.definition else []
+            if targets and isinstance(targets[0].spec, Overlay):
+                inputs = self._checkout.find_inputs(targets[0].spec)
+                files = inputs.files if inputs.charts else ()
+                targets = [*iter_chart_releases(files, self._files.read_text)]
+            for target in targets:
+                if isinstance(target.spec, ChartSpec):
+                    releases.append(_Release(status, target, target.spec))
+        return releases
+
+    @cached_property
+    def _downloaded_charts(self) -> set[str]:
+        return {item.chart.directory for item in self._releases if item.target.is_chart_copy}
+
+    def _is_third_party(self, directory: str) -> bool:
+        return directory in self._downloaded_charts or self._copies.contains(directory or ".")
+
+    def _describe_inputs(self, release: _Release) -> TargetStatus:
+        """Return the status with the files that select the values of the release as its inputs."""
+        status, files = release.status, [release.target.file]
+        if release.target is status.definition:
+            files += status.inputs
+        else:  # The other files of the build do not concern it.
+            files += self._checkout.list_chart_files(release.chart.directory)
+        for layer in release.chart.layers:
+            if layer.document is None:
+                files.append(self._resolve(layer.file))
+            elif info := layer.document.source.rendered:
+                files += info.origins[layer.document.number :][:1] or info.inputs
+        return status._replace(inputs=tuple(files))
+
+    def _pair_with_uses(self, releases: Sequence[_Release]) -> Iterator[tuple[_Release, ValueUse]]:
+        return zip(releases, self._finder.find([item.target for item in releases]), strict=True)
+
+    def _list_settings(self, release: _Release, use: ValueUse) -> list[Setting]:
+        try:
+            return list(self._finder.iter_settings(release.chart, use.defaults))
+        except RenderError:
+            return []
+
+    def _iter_files(self, chart: ChartSpec) -> Iterator[str]:
+        """Yield the files that the values of a release may come from."""
+        yield from self._checkout.list_chart_files(chart.directory)
+        yield from (item.location.file for item in chart.parameters if item.location)
+        for layer in chart.layers:
+            yield from self._iter_layer_files(layer)
+
+    def _iter_layer_files(self, layer: ValuesLayer) -> Iterator[str]:
+        if layer.document is None:
+            yield self._resolve(layer.file)
+            return
+        rendered = layer.document.source.rendered
+        yield from rendered.inputs if rendered else ()
+        parent = get_document_target(layer.document)
+        if parent and isinstance(parent.spec, ChartSpec):
+            yield from self._iter_files(parent.spec)
+
+    def _iter_used(
+        self, values_by_file: Mapping[str, set[object]]
+    ) -> Iterator[tuple[_Release | None, Setting]]:
+        """Yield the settings that may be read, and may be among the given values of the files."""
+        peers = [
+            release
+            for release in self._releases
+            if not values_by_file.keys().isdisjoint(
+                (*release.status.files, *self._iter_files(release.chart))
+            )
+        ]
+        for release, use in self._pair_with_uses(peers):
+            settings = self._list_settings(release, use)
+            layers = {item.source for item in settings if isinstance(item.source, ValuesLayer)}
+            unused = use.unused
+            for setting in (*settings, *self._iter_possible_aliases(layers, values_by_file)):
+                if setting.key in unused or not self._may_be_among(setting, values_by_file):
+                    continue
+                if not self._is_forwarded(release, setting.value):
+                    yield release, setting
+        for layer in self._discovery.unresolved_layers:
+            with suppress(RenderError):
+                for setting in iter_layer_settings(layer):
+                    if self._may_be_among(setting, values_by_file):
+                        yield None, setting
+
+    def _iter_possible_aliases(
+        self, layers: Iterable[ValuesLayer], values_by_file: Mapping[str, set[object]]
+    ) -> Iterator[Setting]:
+        """Yield the other keys with one of the values, such as `env.HEAP: *memory`."""
+        for layer in layers:
+            values = values_by_file.get(self._resolve(layer.file)) if not layer.document else None
+            if values and "*" in layer.text:
+                settings = {item.key for item in iter_layer_settings(layer)}
+                for key, value in walk_fields(merge_layers([layer])):
+                    is_other_scalar = key not in settings and not isinstance(value, dict | list)
+                    if is_other_scalar and value in values:
+                        yield Setting(key, value, layer)
+
+    def _is_forwarded(self, release: _Release, value: object) -> bool:
+        """Return whether an app-of-apps chart only passes a value on to other releases."""
+        documents = self._outputs[release.status.name, release.status.route]
+        others = [item for item in documents if get_kind(item.data) not in DEPLOYING_KINDS]
+        return len(others) < len(documents) and not any(
+            get_kind(item.data) not in GITOPS_KINDS and str(value) in item.text for item in others
+        )
+
+    @cached_property
+    def _outputs(self) -> Mapping[tuple[str, Route], Sequence[Document]]:
+        outputs = defaultdict(list)
+        for document in self._discovery.documents:
+            if rendered := document.source.rendered:
+                outputs[rendered.target, document.source.route].append(document)
+        return outputs
+
+    def _may_be_among(self, setting: Setting, values_by_file: Mapping[str, set[object]]) -> bool:
+        source = setting.source
+        if isinstance(source, HelmParameter) or source.is_generated:
+            return True  # One line of a template can give different values.
+        files = self._iter_layer_files(source)
+        return any(setting.value in values_by_file.get(file, ()) for file in files)
+
+    def _trace(self, settings: Sequence[tuple[_Release | None, Setting]]) -> list[_Origin]:
+        """Return the origin of each setting. This may render the objects that hold them again."""
+        steps = [self._enter_source(release, setting) for release, setting in settings]
+        located = locate_queries(step for step in steps if isinstance(step, LocationQuery))
+        origins = []
+        for step, (_, setting) in zip(steps, settings, strict=True):
+            field = None
+            if isinstance(step, SourceField):
+                field = replace(step, file=self._resolve(step.file))
+                location = Location(field.file, self._files.locate(field))
+            elif isinstance(step, LocationQuery):
+                location = replace(located[step], values_key=())
+                if location.exact:
+                    field = self._files.find_at(location.file, location.span.start)
+            else:
+                location = step
+            origins.append(_Origin(location, field, setting.key))
+        return origins
+
+    def _enter_source(
+        self, release: _Release | None, setting: Setting
+    ) -> SourceField | LocationQuery | Location:
+        source = setting.source
+        if isinstance(source, HelmParameter):
+            assert release is not None, "the parameters of unresolved targets are not known"
+            return self._find_parameter(release.target, source)
+        key = setting.key[setting.depth :]
+        step = enter_layer(self._files, source, key)
+        if isinstance(step, LocationQuery) or (step and self._files.get_value(step) is not None):
+            return step
+        return follow_layer(source, key, self._files.read_text)  # a template, or an external file
+
+    def _find_parameter(
+        self, target: RenderTarget, parameter: HelmParameter
+    ) -> LocationQuery | Location:
+        """Find the entry that names a parameter in the object that declares the release."""
+        document = self._declarations.get(target.declared_by)
+        paths = [
+            (*path, "value" if "value" in entry else "targetPath")
+            for path, entry in walk_fields(document.data if document else None)
+            if isinstance(entry, dict)
+            and parameter.name in (get_str(entry, "name"), get_str(entry, "targetPath"))
+        ]
+        if target.source_number:
+            paths = [path for path in paths if target.source_number - 1 in path[:-3]] or paths
+        if document and paths:
+            return LocationQuery(document, paths[-1])
+        if parameter.location:
+            return self._locate_line(parameter.location.file, parameter.location.span.start.line)
+        return self._locate_line(*(target.declaration or (target.file, target.line)))
+
+    @cached_property
+    def _declarations(self) -> Mapping[object, Document]:
+        return {(item.source.id, item.number): item for item in self._discovery.documents}
+
+    def _locate_line(self, file: str, line: int) -> Location:
+        return Location(file, get_line_span(self._files.read_text(file), line), exact=False)
+
+    def _resolve(self, file: str) -> str:
+        return self._checkout.resolve(file) or file
+
+    def _build_value(
+        self, release: _Release, setting: Setting, unread: UnreadKey, origin: _Origin
+    ) -> UnreadValue:
+        location, field, _ = origin
+        inner = unread.key[len(unread.name) :]
+        if inner and field and field.path and field.path[-len(inner) :] == inner:
+            block = replace(field, path=field.path[: -len(inner)])
+            location = Location(block.file, self._files.locate(block))
+        return UnreadValue(
+            release.status,
+            release.chart.release,
+            unread.name,
+            unread.suggestions,
+            location,
+            is_default=setting.source not in (*release.chart.layers, *release.chart.parameters),
+        )
+
+
+def _report_failure(release: _Release, keys: Iterable[FieldPath]) -> Notice:
+    names = join_truncated(map(format_field_path, keys))
+    return Notice(
+        f"{release.status.name} is assumed to read {names} (QOS711): "
+        "it does not render with other values, or is too complex to analyze.",
+        *(release.target.declaration or (release.target.file, release.target.line)),
+        kind=NoticeKind.ASSUMPTION,
+    )

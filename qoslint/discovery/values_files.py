@@ -1,0 +1,193 @@
+"""The pairing of values files with charts, where no configuration or GitOps object states it.
+
+    deploy/web/Chart.yaml
+    deploy/values-prod.yaml          web, variant prod
+    deploy/env/qa/values.yaml        web, variant qa
+    deploy/env/common.yaml           web, before the files of each variant
+    deploy/values-redis.yaml         no chart: web reads none of its keys
+
+The candidates for a file are the nearest charts. One of them is meant if the path names it, or if
+only that chart reads most of the file's top-level keys.
+"""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from functools import cache
+
+from qoslint.core.fields import Fields, as_mapping
+from qoslint.discovery.graph import is_sample
+from qoslint.discovery.variants import ENVIRONMENT_WORD, SHARED_NAMES
+from qoslint.render.helm.charts import parse_dependencies
+from qoslint.source.document import load_yaml_cached
+from qoslint.source.loader import YamlError
+from qoslint.source.paths import iter_parents
+from qoslint.targets.checkout import Checkout
+
+_VALUES_WORD = re.compile(r"(?<![^._-])(?:values|overrides?)(?![^._-])")
+_VALUES_DIRECTORY = re.compile(
+    r"(?:helm[-_])?(?:values?(?:[-_]files|\.d)?|vars|overrides|envs?|env\.d|environments?|stages)"
+)
+_OTHER_PURPOSE = re.compile(
+    r"(?:^|/)(?:crds|\.github/workflows)/|(?:example|sample|schema|secret)[^/]*$"
+)
+_CHART_TESTS = "ci/"
+"""The directory in a chart with the values that chart-testing installs it with."""
+_SUFFIX = re.compile(r"(?:\.(?:template|tmpl|tpl))?\.ya?ml$")
+_SEPARATORS = re.compile(r"([._-])[._-]+")
+_BASE_NAMES = SHARED_NAMES | {"default", "defaults", "global"}
+_TOP_LEVEL_REFERENCE = re.compile(r"\.Values\.(\w+)")
+_KEY_LINE = re.compile(r"^([\w-]+):", re.MULTILINE)
+
+
+@dataclass(frozen=True)
+class ValuesFile:
+    """A file of Helm values, and the chart that fits it best."""
+
+    path: str
+    variant: str
+    """The environment; "" for values that all environments share."""
+    chart: str
+    is_certain: bool = True
+    """Whether no other chart can be meant."""
+
+
+def name_variant(name: str) -> str:
+    """Return the variant in a file name such as `values-prod.yaml`; "" for shared values."""
+    variant = _SEPARATORS.sub(r"\1", _VALUES_WORD.sub("", _SUFFIX.sub("", name))).strip("._-")
+    return "" if variant in _BASE_NAMES else variant
+
+
+class ChartMatcher:
+    """A search for the chart that a values file belongs to."""
+
+    def __init__(self, charts: Mapping[str, Fields], checkout: Checkout) -> None:
+        """Index the installable charts, given as the content of Chart.yaml by directory."""
+        self._charts = charts
+        self._checkout = checkout
+        self._charts_under: dict[str, list[str]] = defaultdict(list)
+        for directory in charts:
+            for parent in iter_parents(directory):
+                self._charts_under[parent].append(directory)
+        self._list_known_keys = cache(self._read_known_keys)
+        self.match = cache(self._match)
+
+    def list_candidates(self, path: str) -> Sequence[str]:
+        """Return the charts that are nearest to a file, without reading it."""
+        home = self._find_home(path)
+        if home is None:
+            return ()
+        return [home] if home in self._charts else self._charts_under[home]
+
+    def _find_home(self, path: str) -> str | None:
+        """Return the nearest parent directory that is a chart or contains one."""
+        for directory in iter_parents(path):
+            if directory in self._charts or directory in self._charts_under:
+                return directory
+        return None
+
+    def _match(self, path: str) -> ValuesFile | None:
+        """Describe a file, or return None if it does not hold the values of a local chart."""
+        home = self._find_home(path)
+        if home is None:
+            return None
+        relative = path.removeprefix(f"{home}/")
+        is_in_chart = home in self._charts
+        if is_in_chart and relative.startswith(_CHART_TESTS):
+            return None
+        # A name such as `eu-west.yaml` says nothing, so the content must leave no doubt.
+        is_unnamed = not _is_values_path(relative)
+        if is_unnamed and not (is_in_chart and self._is_top_level_sizing(path, relative)):
+            return None
+        nearest = self.list_candidates(path)
+        named = self._find_named_charts(nearest, relative)
+        keys = self._read_keys(path)
+        scores = {chart: len(keys & self._list_known_keys(chart)) for chart in named or nearest}
+        best = max(scores, key=scores.__getitem__)
+        if not scores[best] or {"apiVersion", "kind"} <= keys or "sops" in keys:
+            return None
+        # Every chart reads `global`, but so do the configuration files of many programs.
+        if keys & self._list_known_keys(best) == {"global"} and not _has_values_word(relative):
+            return None
+
+        fitting = [chart for chart in scores if scores[chart] == len(keys)]
+        fitting = fitting or [chart for chart in scores if scores[chart] > len(keys) / 2]
+        if is_unnamed and not fitting:
+            return None
+        variant, is_conventional = _find_variant(relative, posixpath.basename(best))
+        is_close = bool(named) or is_in_chart
+        if len(scores) == 1 and is_close and _has_values_word(relative):
+            fitting = [best]
+        if not (fitting and is_conventional) and not self._has_pod_settings(path):
+            return None
+        return ValuesFile(path, variant, best, len(fitting) == 1 and is_conventional)
+
+    def _is_top_level_sizing(self, path: str, relative: str) -> bool:
+        is_candidate = "/" not in relative and _SUFFIX.search(relative) is not None
+        return is_candidate and not _OTHER_PURPOSE.search(relative) and self._has_pod_settings(path)
+
+    def _find_named_charts(self, charts: Sequence[str], path: str) -> list[str]:
+        """Return the charts with the longest name that the path contains: `web-api`, not `web`."""
+        words = _delimit_words(path)
+        by_length = defaultdict(list)
+        for chart in charts:
+            if (name := _delimit_words(posixpath.basename(chart))) in words:
+                by_length[len(name)].append(chart)
+        return by_length[max(by_length, default=0)]
+
+    def _read_known_keys(self, chart: str) -> set[str]:
+        keys = {"global", *self._read_keys(posixpath.join(chart, "values.yaml"))}
+        keys.update(item.key for item in parse_dependencies(self._charts[chart]))
+        for file in self._checkout.list_chart_files(chart):
+            keys.update(_TOP_LEVEL_REFERENCE.findall(self._checkout.read_text(file) or ""))
+        return keys
+
+    def _read_keys(self, file: str) -> set[str]:
+        text = self._checkout.read_text(file) or ""
+        try:
+            return set(as_mapping(load_yaml_cached(text)))
+        except YamlError:  # A syntax error must not hide an environment.
+            return set(_KEY_LINE.findall(text))
+
+    def _has_pod_settings(self, file: str) -> bool:
+        text = self._checkout.read_text(file) or ""
+        return any(key in text for key in ("requests:", "limits:", "priorityClassName:"))
+
+
+def _is_values_path(path: str) -> bool:
+    if not _SUFFIX.search(path) or _OTHER_PURPOSE.search(path) or is_sample(path):
+        return False
+    return _has_values_word(path) or ENVIRONMENT_WORD.search(path) is not None
+
+
+def _has_values_word(path: str) -> bool:
+    *directories, name = path.split("/")
+    return bool(_VALUES_WORD.search(name)) or any(map(_VALUES_DIRECTORY.fullmatch, directories))
+
+
+def _find_variant(path: str, chart: str) -> tuple[str, bool]:
+    """Return the variant in a path, and whether such a path usually holds a chart's environment.
+
+    `monitoring/values.yaml` does not: it may as well be for a chart from elsewhere.
+    """
+    *parents, name = path.split("/")
+    directories = [step for step in parents if step != chart]
+    stem = name_variant(re.sub(rf"(?<![^._-]){re.escape(chart)}(?![^._-])", "", name))
+    others = [step for step in directories if not _VALUES_DIRECTORY.fullmatch(step)]
+    environments = [step for step in (*others, stem) if ENVIRONMENT_WORD.search(step)]
+    if environments:
+        # `prod/eu.yaml` and `prod/us.yaml` are two releases.
+        steps = [*others, stem]
+        return "-".join(filter(None, steps[steps.index(environments[0]) :])), True
+    if others == directories:
+        return stem or "-".join(others), not directories
+    is_nested = directories[-1] in others
+    return (name_variant(directories[-1]) if is_nested and not stem else stem), True
+
+
+def _delimit_words(text: str) -> str:
+    return "/" + re.sub(r"[._-]", "/", text) + "/"

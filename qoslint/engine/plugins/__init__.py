@@ -1,1 +1,0 @@
-"""Plugin hooks, loading and validation."""

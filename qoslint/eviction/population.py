@@ -1,0 +1,218 @@
+"""Selection of the pods that share a node, and their total requests.
+
+Manifests do not say which pods the scheduler puts together, so the node profile decides. For the
+Deployments `web`, with three replicas, and `db`, with one:
+
+    profile               kind       pods
+    pods: [{name: db}]    listed     db
+    count: 1              all        web, web, web, db, if they fit
+    neither               possible   web, db
+
+Only the last is an assumption. A workload whose pod cannot run on the node is excluded in any case.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from enum import StrEnum
+from itertools import chain, repeat
+from typing import NamedTuple
+
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.pod_evaluation import PodEvaluation
+from qoslint.cluster.manifests.workloads import FINISHED, SUPERSEDED
+from qoslint.cluster.nodes.fit import (
+    RequestExcess,
+    Requests,
+    compute_requests,
+    find_excesses,
+    sum_requests,
+)
+from qoslint.cluster.nodes.kubelet import Kubelet
+from qoslint.cluster.nodes.placement import DAEMON_SET, explain_node_mismatch
+from qoslint.core.span import FieldPath
+from qoslint.k8s.api.pod import Pod, ResourceList
+from qoslint.k8s.api.quantity import ZERO
+from qoslint.k8s.kubelet.allocatable import PODS
+
+
+class PopulationKind(StrEnum):
+    """The method by which the pods of a node were chosen."""
+
+    LISTED = "listed"
+    """One pod of each workload that the profile lists."""
+    ALL = "all"
+    """Every replica, because this is the only node (`count: 1`) and they all fit."""
+    POSSIBLE = "possible"
+    """One pod of each eligible workload, assumed to share one node."""
+    MEASURED = "measured"
+    """The pods in the node's stats summary, and those that belong there but are not running."""
+
+
+class NodePod(NamedTuple):
+    """A pod on a node, with its workload."""
+
+    evaluated: EvaluatedWorkload
+    evaluation: PodEvaluation
+    name: str = ""
+    """The pod's own name, if a measurement or an export gives it."""
+    has_stats: bool = True
+    """False if no container is running. The kubelet then ranks the pod first."""
+
+    @property
+    def pod(self) -> Pod:
+        """The admitted pod. A Pod that runs under another name than its manifest's is static."""
+        pod, obj = self.evaluation.effective.pod, self.evaluated.workload.object
+        is_renamed = obj.kind == "Pod" and self.name not in ("", obj.name)
+        return pod._replace(static=True) if is_renamed else pod
+
+    @property
+    def requests(self) -> Requests:
+        """The requests that the scheduler checks."""
+        return compute_requests(self.evaluation.effective.pod, self.evaluation.features)
+
+
+class ExcludedWorkload(NamedTuple):
+    """A workload with no pod on the node, and the reason as a clause."""
+
+    evaluated: EvaluatedWorkload
+    reason: str
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Population:
+    """The pods of a node."""
+
+    kind: PopulationKind
+    members: tuple[NodePod, ...]
+    excluded: tuple[ExcludedWorkload, ...]
+    excess: tuple[RequestExcess, ...]
+    """Resources that prevent scheduling all members on one node."""
+
+    @property
+    def known(self) -> bool:
+        """Whether the pods are known, rather than assumed, to share the node."""
+        return self.kind is not PopulationKind.POSSIBLE
+
+    @property
+    def fits(self) -> bool:
+        """Whether the total requests are within allocatable."""
+        return not self.excess
+
+
+def build_population(cluster: EvaluatedCluster, kubelet: Kubelet) -> Population:
+    """Return the pods that share a node, ordered by namespace, kind and name."""
+    evaluations = cluster.index_evaluations()
+    members: list[NodePod] = []
+    excluded: list[ExcludedWorkload] = []
+    for evaluated in cluster.workloads:
+        evaluation = evaluations.get(evaluated)
+        if evaluation is None:
+            excluded.append(ExcludedWorkload(evaluated, _explain_unevaluated(evaluated)))
+        elif reason := explain_cannot_host(kubelet, NodePod(evaluated, evaluation)):
+            excluded.append(ExcludedWorkload(evaluated, reason))
+        else:
+            members.append(NodePod(evaluated, evaluation))
+    if kubelet.node.pods:
+        return create_population(PopulationKind.LISTED, members, excluded, kubelet)
+    if kubelet.node.count == 1 and (replicas := _expand_replicas(members, kubelet)) is not None:
+        return create_population(PopulationKind.ALL, replicas, excluded, kubelet)
+    return create_population(PopulationKind.POSSIBLE, members, excluded, kubelet)
+
+
+def _explain_unevaluated(evaluated: EvaluatedWorkload) -> str:
+    if evaluated.admitted is False:
+        return "its pods are rejected"
+    return "its pod spec is unknown"
+
+
+def get_exclusion_reason(
+    kubelet: Kubelet, evaluated: EvaluatedWorkload, evaluation: PodEvaluation
+) -> str | None:
+    """Return why a workload has no pod on a profile, ignoring size; None if it may have one."""
+    obj = evaluated.workload.object
+    if listed := kubelet.node.pods:
+        labels = evaluated.workload.pod_labels
+        identity = evaluated.namespace, obj.kind, obj.name, labels
+        if not any(selector.selects(*identity) for selector in listed):
+            return "it is not listed in the node profile"
+    if FINISHED in evaluated.workload.tags:
+        return "it has finished"
+    if SUPERSEDED in evaluated.workload.tags:
+        return "the exported objects that it owns are ranked instead"
+    if evaluated.workload.replicas == 0:
+        return "it has no replicas"
+    return explain_node_mismatch(kubelet.node, evaluation.effective.pod, obj.kind)
+
+
+def explain_cannot_host(kubelet: Kubelet, member: NodePod) -> str | None:
+    """Return why the pod cannot run even on the profile's largest node when empty, or None."""
+    if reason := get_exclusion_reason(kubelet, member.evaluated, member.evaluation):
+        return reason
+    for excess in find_excesses(member.requests, kubelet.max_allocatable):
+        return (
+            f"it requests {excess.resource} {excess.requested_text}, but only "
+            f"{excess.allocatable_text} is allocatable"
+        )
+    return None
+
+
+def filter_uniquely_defined(workloads: Iterable[EvaluatedWorkload]) -> Iterator[EvaluatedWorkload]:
+    """Yield the workloads that have a single definition or a generated name."""
+    all_workloads = list(workloads)
+    counts = Counter(map(_get_identity, all_workloads))
+    for evaluated in all_workloads:
+        if (
+            not evaluated.workload.object.metadata.get("name")
+            or counts[_get_identity(evaluated)] == 1
+        ):
+            yield evaluated
+
+
+def _get_identity(evaluated: EvaluatedWorkload) -> tuple[str, str, str, str, FieldPath]:
+    obj = evaluated.workload.object
+    return evaluated.namespace, obj.group, obj.kind, obj.name, evaluated.workload.spec_path
+
+
+def create_population(
+    kind: PopulationKind,
+    members: Sequence[NodePod],
+    excluded: Sequence[ExcludedWorkload],
+    kubelet: Kubelet,
+) -> Population:
+    """Create a population, and check whether its requests fit the node."""
+    excess = tuple(_find_total_excesses(members, kubelet))
+    return Population(kind, tuple(members), tuple(excluded), excess)
+
+
+def _expand_replicas(members: Iterable[NodePod], kubelet: Kubelet) -> tuple[NodePod, ...] | None:
+    """Return one member per replica, or None if they do not all fit."""
+    max_pods = get_allocatable(kubelet).get(PODS, ZERO).value()
+    counts = [(member, _count_replicas(member.evaluated)) for member in members]
+    if sum(count for _, count in counts) > max_pods:
+        return None
+    replicas = tuple(chain.from_iterable(repeat(member, count) for member, count in counts))
+    return None if any(_find_total_excesses(replicas, kubelet)) else replicas
+
+
+def _count_replicas(evaluated: EvaluatedWorkload) -> int:
+    """Return the number of pods that a workload has in a single-node cluster."""
+    if evaluated.workload.object.kind == DAEMON_SET:
+        return 1
+    replicas = evaluated.workload.replicas
+    return 1 if replicas is None else replicas
+
+
+def _find_total_excesses(members: Sequence[NodePod], kubelet: Kubelet) -> Iterator[RequestExcess]:
+    total = sum_requests(member.requests for member in members)
+    return find_excesses(total, get_allocatable(kubelet))
+
+
+def get_allocatable(kubelet: Kubelet) -> ResourceList:
+    """Return the allocatable resources of the profile's smallest node."""
+    breakdown = kubelet.resources.allocatable
+    assert breakdown is not None, "invalid kubelet configurations are rejected earlier"
+    return breakdown.allocatable

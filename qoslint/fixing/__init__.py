@@ -1,0 +1,1 @@
+"""Safe fixes and right-sizing edits."""

@@ -1,0 +1,161 @@
+"""`check --fix`: safe fixes and right-sizing, applied in memory and checked again."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from itertools import chain
+
+from qoslint.analysis.side_effects import ClusterSizes
+from qoslint.config.loader import Config
+from qoslint.config.rule_pages import RuleTrait
+from qoslint.config.rules import load_pages
+from qoslint.core.errors import UsageError
+from qoslint.core.findings import Finding
+from qoslint.core.measurements import UsageResource
+from qoslint.engine.fixes import apply_fixes
+from qoslint.fixing.resizing.planning import Proposal, ResizePlanner
+from qoslint.fixing.resizing.summary import ResizeSummary, summarize_resizes
+from qoslint.fixing.resizing.verification import VerifiedResizes, verify_resizes
+from qoslint.fixing.source_fixes import plan_fixes
+from qoslint.project.check import CheckResult, build_report, run_rules
+from qoslint.project.helm_values import build_field_sources
+from qoslint.project.selection import Selection
+from qoslint.project.state import ProjectState, load_state
+from qoslint.source.edit.fields import SourceFiles
+from qoslint.source.edit.rewrite import FileRewrite, prepare_rewrite
+from qoslint.source.paths import PathSet
+from qoslint.source.worktree import WorkTree
+from qoslint.usage.sizing import SIZED_RESOURCES
+
+_MAX_PASSES = 10
+"""One fix can unblock another, or reveal a finding that a rejection hid."""
+
+
+@dataclass(frozen=True)
+class FixResult:
+    """The applied fixes and file rewrites, with the check results before and after."""
+
+    initial: CheckResult
+    fixed: tuple[Finding, ...]
+    rewrites: tuple[FileRewrite, ...]
+    remaining: CheckResult
+    skipped: Mapping[Finding, str]
+    """The reason for each proposed safe fix that was not applied."""
+    resized: ResizeSummary | None
+    """None unless right-sizing was requested."""
+
+
+def fix(
+    paths: Sequence[str], config: Config, *, resize: bool = False, downsize: bool = False
+) -> FixResult:
+    """Apply all available fixes in memory, without writing files.
+
+    `resize` also raises requests and limits to fit measured usage, and `downsize` lowers them.
+
+    Raises:
+        UsageError: There is no usage to resize by, or a file changed meanwhile.
+    """
+    if resize and not (config.usage or config.snapshots):
+        raise UsageError("--unsafe-fixes needs measured usage; pass --snapshot or --usage")
+    if downsize:
+        pages = load_pages(config.plugins.rule_packs)
+        downsizing = [page.code for page in pages if RuleTrait.DOWNSIZING in page.traits]
+        extend = (*config.selection.extend, *downsizing)
+        config = config._replace(selection=config.selection._replace(extend=extend))
+    draft = _Draft(paths, config)
+    initial = draft.result
+    fixed, skipped = _apply_safe_fixes(draft)
+    resized = _resize_containers(draft, downsize=downsize) if resize else None
+    # Do not suggest the same options again for the skipped proposals.
+    findings = tuple(
+        replace(finding, edits=(), is_resizable=finding.is_resizable and not resize)
+        for finding in draft.result.report.findings
+    )
+    remaining = replace(draft.result, report=replace(draft.result.report, findings=findings))
+    return FixResult(initial, fixed, draft.prepare_rewrites({}), remaining, skipped, resized)
+
+
+class _Draft:
+    """The project with the edits so far, and the result of checking it."""
+
+    def __init__(self, paths: Sequence[str], config: Config) -> None:
+        self._selection = Selection(tuple(paths))
+        self._config = config
+        self._originals: dict[str, str] = {}
+        self._edited: dict[str, str] = {}
+        self.editable = PathSet.from_paths(paths)
+        self._check()
+
+    def try_edits(self, texts: Mapping[str, str]) -> ProjectState:
+        """Load the project with further new texts by file, without keeping them."""
+        contents = {rewrite.path: rewrite.after for rewrite in self.prepare_rewrites(texts)}
+        tree = WorkTree(self._config.root, contents, self._config.stdin)
+        return load_state(self._selection, self._config, tree)
+
+    def apply_edits(self, texts: Mapping[str, str]) -> None:
+        """Keep the new texts, and check again."""
+        self._edited.update(texts)
+        self._check()
+
+    def read_text(self, file: str) -> str | None:
+        """Return the current text of a file, or None if it is unreadable."""
+        return self.result.texts.get(file) or self.state.read_text(file)
+
+    def prepare_rewrites(self, texts: Mapping[str, str]) -> tuple[FileRewrite, ...]:
+        """Return the changes to the files on disk, including the further `texts`."""
+        tree, rewrites = WorkTree(self._config.root), []
+        for file, text in sorted({**self._edited, **texts}.items()):
+            if file not in self._originals:
+                self._originals[file] = self.read_text(file) or ""
+            rewrites.append(prepare_rewrite(tree, file, self._originals[file], text))
+        return tuple(rewrites)
+
+    def _check(self) -> None:
+        self.state = self.try_edits({})
+        self.run = run_rules(self.state, self._config.selection)
+        self.result = build_report(self.run, self.state)
+
+
+def _apply_safe_fixes(draft: _Draft) -> tuple[tuple[Finding, ...], Mapping[Finding, str]]:
+    """Return the fixed findings, and the reason for each skipped one."""
+    fixed: list[Finding] = []
+    for _ in range(_MAX_PASSES):
+        plan = plan_fixes(
+            draft.result.report.findings,
+            draft.state.documents,
+            draft.result.texts,
+            draft.editable,
+            lambda texts: draft.try_edits(texts).documents,
+        )
+        changed, applied = apply_fixes(plan.fixable, draft.result.texts)
+        if not applied:
+            break
+        fixed += applied
+        draft.apply_edits(changed)
+    return tuple(fixed), plan.skipped
+
+
+def _resize_containers(draft: _Draft, *, downsize: bool) -> ResizeSummary:
+    """Resize memory and CPU separately, so that a full CPU quota does not block more memory."""
+    before = ClusterSizes(draft.state.clusters)
+    skipped: dict[Proposal, str] = {}
+    for resource in SIZED_RESOURCES:
+        skipped.update(_resize(draft, resource, downsize=downsize).skipped)
+    return summarize_resizes(before, ClusterSizes(draft.state.clusters), skipped)
+
+
+def _resize(draft: _Draft, resource: UsageResource, *, downsize: bool) -> VerifiedResizes:
+    sizes, files = ClusterSizes(draft.state.clusters), SourceFiles(draft.read_text)
+    sources = build_field_sources(draft.state, files, draft.editable)
+    plan = ResizePlanner(resource, sizes, draft.run.measured, sources, draft.editable).plan(
+        chain.from_iterable(draft.run.baseline_match.new),
+        [violation for violation, _ in draft.run.filtered.suppressed],
+        downsize=downsize,
+    )
+    verified = verify_resizes(
+        plan, sizes, files, lambda texts: ClusterSizes(draft.try_edits(texts).clusters)
+    )
+    if verified.texts:
+        draft.apply_edits(verified.texts)
+    return verified

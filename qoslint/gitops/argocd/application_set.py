@@ -1,0 +1,375 @@
+"""Expansion of ApplicationSets into Applications."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Hashable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+
+from qoslint.core.fields import (
+    Fields,
+    as_list,
+    as_mapping,
+    get_field,
+    get_str,
+    is_true,
+    iter_mappings,
+    iter_strings,
+)
+from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.span import FieldPath, get_at_path
+from qoslint.core.text import format_count, join_truncated
+from qoslint.gitops.argocd.application import (
+    Application,
+    ArgoContext,
+    iter_application_paths,
+)
+from qoslint.gitops.argocd.clusters import PLACEHOLDER_NAME, PLACEHOLDER_VALUE
+from qoslint.gitops.argocd.generators import (
+    GeneratorContext,
+    ParameterSet,
+    RemoteRepositoryError,
+    get_generator_kind,
+    run_generator,
+)
+from qoslint.gitops.argocd.sources import resolve_application
+from qoslint.gitops.argocd.templates import ParsedTemplate, TemplateEvaluator, sanitize_name
+from qoslint.gitops.destinations import add_destination
+from qoslint.gitops.globs import get_literal_prefix
+from qoslint.gitops.go_templates import gather
+from qoslint.gitops.objects import GitOpsObject, TargetResolution, apply_merge_patch
+from qoslint.gitops.repository import (
+    REMOTES_ADVICE,
+    LimitError,
+    ReferencedPath,
+    report_revision_mismatch,
+)
+from qoslint.remote.references import format_remedy, normalize_repo_url
+from qoslint.render.errors import TemplateError
+from qoslint.render.secrets import iter_scalars
+from qoslint.source.document import Document, RemoteDependency, load_yaml
+from qoslint.source.loader import YamlError
+from qoslint.source.paths import join_under_root
+
+_TEMPLATE_PATH: FieldPath = ("spec", "template")
+_MAX_CHARACTERS = 50_000_000
+
+
+_CLUSTERS_ADVICE = (
+    "commit the cluster Secrets, or configure `labels` and `annotations` under `clusters`"
+)
+_ASSUMED_CLUSTER = f"The cluster is a placeholder; {_CLUSTERS_ADVICE}"
+_NAME_FIELDS = ("name", "namespace", "releaseName", "namePrefix", "nameSuffix")
+
+
+@dataclass(frozen=True, eq=False)
+class Expansion:
+    """The Applications of one top-level generator, or the reason why it has none."""
+
+    owner: GitOpsObject
+    context: ArgoContext
+    items: Sequence[Application | TargetResolution]
+    assumed: tuple[str, ...] = ()
+    """The names of the clusters that are not in Git."""
+    is_unmatched: bool = False
+    """Whether the generator selects none of the known clusters."""
+
+    @cached_property
+    def resolutions(self) -> Sequence[TargetResolution]:
+        """The items, with each Application replaced by its targets."""
+        resolutions: list[TargetResolution] = []
+        for item in self.items:
+            if isinstance(item, Application):
+                resolutions += resolve_application(item, self.context)
+            else:
+                resolutions.append(item)
+        return resolutions
+
+
+@dataclass(frozen=True, slots=True)
+class GeneratedApplication:
+    """The fields of a generated Application, which do not depend on where its set is declared."""
+
+    data: Fields
+    is_assumed: bool
+    """Whether it is for a cluster that is not in Git."""
+
+
+@dataclass(frozen=True, slots=True)
+class GeneratorOutput:
+    """The Applications of a generator, their size as JSON, and the clusters that it assumed."""
+
+    applications: Sequence[GeneratedApplication]
+    characters: int
+    assumed: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class ExpansionCache:
+    """Work that every round of discovery, and both revisions of a comparison, would repeat."""
+
+    outputs: dict[Hashable, GeneratorOutput] = field(default_factory=dict)
+    """By content, for generators that read no files. Revisions can share it."""
+    expansions: dict[tuple[Document, FieldPath, int], Expansion] = field(default_factory=dict)
+    """By the position of the ApplicationSet and its generator, in one revision."""
+
+
+def resolve_application_sets(
+    application_sets: Sequence[tuple[GitOpsObject, ArgoContext]],
+    context: ArgoContext,
+    cache: ExpansionCache,
+) -> Iterator[TargetResolution]:
+    """Yield the generated targets, the failed generators and the assumptions made.
+
+    Each ApplicationSet comes with `context`, limited to the clusters of its Argo CD instance.
+    """
+    generators = []
+    for obj, instance in application_sets:
+        for number in range(len(as_list(get_field(obj.data, "spec", "generators")))):
+            generators.append((obj, number, instance))
+    expander = _Expander(cache)
+    assumed: dict[str, GitOpsObject] = {}
+    unmatched: dict[str, GitOpsObject] = {}
+    for expansion in context.repository.templates.run(
+        lambda job: expander.expand(*job), generators
+    ):
+        yield from expansion.resolutions
+        assumed |= dict.fromkeys(expansion.assumed, expansion.owner)
+        if expansion.is_unmatched:
+            unmatched.setdefault(expansion.owner.title, expansion.owner)
+    if unmatched:
+        yield _summarize_unmatched([obj for _, obj in sorted(unmatched.items())], context)
+    if assumed:
+        names = join_truncated(assumed)
+        yield Notice(
+            f"The Argo CD clusters are not in Git, so the clusters generator assumes {names}. "
+            f"To check the real clusters, {_CLUSTERS_ADVICE}.",
+            *next(iter(assumed.values())).locate("spec", "generators"),
+        )
+
+
+def _summarize_unmatched(objects: Sequence[GitOpsObject], context: ArgoContext) -> Notice:
+    """Report the generators that select none of the known clusters."""
+    subject = format_count(len(objects), "ApplicationSet") if objects[1:] else objects[0].title
+    known = join_truncated([cluster.name for cluster in context.clusters])
+    return Notice(
+        f"A generator of {subject} produces no Applications for the known clusters ({known}). "
+        f"To check other clusters, {_CLUSTERS_ADVICE}.",
+        *objects[0].locate("spec", "generators"),
+    )
+
+
+class _Expander:
+    """An expander of top-level generators, with one size limit for all of them."""
+
+    def __init__(self, cache: ExpansionCache) -> None:
+        self._cache = cache
+        self._characters = 0
+
+    def expand(self, obj: GitOpsObject, number: int, argo: ArgoContext) -> Expansion:
+        """Expand a generator, unless an earlier round did with the same clusters and sources."""
+        key = obj.document, obj.root, number
+        known = self._cache.expansions.get(key)
+        if (
+            known is None
+            or known.context.clusters != argo.clusters
+            or known.context.sources.roots != argo.sources.roots
+        ):
+            self._cache.expansions[key] = self._run_generator(obj, number, argo)
+        return self._cache.expansions[key]
+
+    def _run_generator(self, obj: GitOpsObject, number: int, argo: ArgoContext) -> Expansion:
+        path: FieldPath = ("spec", "generators", number)
+        spec = as_mapping(get_field(obj.data, "spec"))
+        generator = as_mapping(get_at_path(obj.data, path))
+        strict = "missingkey=error" in iter_strings(spec.get("goTemplateOptions"))
+        evaluator = TemplateEvaluator(
+            argo.repository.templates, is_true(spec, "goTemplate"), strict
+        )
+        context = GeneratorContext(argo, evaluator, spec, {}, set())
+        remote = None
+        try:
+            applications = self._list_applications(obj, number, generator, context)
+        except (TemplateError, LimitError) as error:
+            message = str(error)
+        except RemoteRepositoryError as error:
+            remedy = format_remedy(error.source, REMOTES_ADVICE)
+            message = f"the git generator reads another repository, {error.url}; {remedy}"
+            remote = RemoteDependency(normalize_repo_url(error.url), source=error.source)
+        else:
+            mismatches = [
+                add_destination(item, obj)
+                for revision in sorted(context.revisions)
+                for item in report_revision_mismatch(obj, path, revision, argo.repository)
+            ]
+            if applications or mismatches:
+                items = [*_drop_refuted(applications, argo), *mismatches]
+                return Expansion(obj, argo, items, tuple(context.assumed))
+            message = "the generator produces no Applications"
+            if not context.assumed:
+                if not argo.clusters or "clusters" not in iter_scalars(generator):
+                    return Expansion(obj, argo, ())
+                message = f"{obj.title}: {message} for the known clusters."
+                notice = Notice(message, *obj.locate(*path), kind=NoticeKind.ASSUMPTION)
+                return Expansion(obj, argo, [notice], is_unmatched=True)
+        if context.assumed:
+            message = f"{message}. {_ASSUMED_CLUSTER}"
+        unresolved = obj.build_unresolved(message, *path, remote=remote)
+        return Expansion(obj, argo, [add_destination(unresolved, obj)])
+
+    def _list_applications(
+        self, obj: GitOpsObject, number: int, generator: Fields, context: GeneratorContext
+    ) -> list[Application]:
+        argo = context.argo
+        key = obj.document.text, obj.root, number, repr(argo.clusters), argo.has_all_clusters
+        if output := self._cache.outputs.get(key):
+            self._count_characters(output.characters)
+            context.assumed.update(dict.fromkeys(output.assumed))
+        else:
+            output = self._generate(generator, context)
+            if "git" not in iter_scalars(generator):
+                self._cache.outputs[key] = output
+        assumed_owner = obj._replace(assumption=_ASSUMED_CLUSTER)
+        return [
+            Application(assumed_owner if item.is_assumed else obj, item.data, _TEMPLATE_PATH)
+            for item in output.applications
+        ]
+
+    def _generate(self, generator: Fields, context: GeneratorContext) -> GeneratorOutput:
+        start = self._characters
+        base = _merge_generator_template(context.spec, generator)
+        template = ParsedTemplate({"base": base, "patch": context.spec.get("templatePatch")})
+        applications = gather(
+            lambda parameters: self._build_application(template, parameters, context),
+            run_generator(generator, context),
+        )
+        return GeneratorOutput(applications, self._characters - start, tuple(context.assumed))
+
+    def _count_characters(self, count: int) -> None:
+        self._characters += count
+        if self._characters > _MAX_CHARACTERS:
+            raise LimitError("the generated Applications exceed 50 MB")
+
+    def _build_application(
+        self, template: ParsedTemplate, parameters: ParameterSet, context: GeneratorContext
+    ) -> GeneratedApplication:
+        base = as_mapping(get_field(template.value, "base"))
+        if not parameters:  # Argo CD then renders only the patch.
+            template = ParsedTemplate({"patch": context.spec.get("templatePatch")})
+        rendered = context.evaluator.render_parsed(template, parameters)
+        data = as_mapping(get_field(rendered, "base")) or base
+        if patch := get_str(rendered, "patch"):
+            data = _apply_template_patch(data, patch)
+        text = json.dumps(data)
+        self._count_characters(len(text))
+        is_assumed = _is_for_assumed_cluster(parameters, context)
+        if is_assumed and PLACEHOLDER_VALUE.search(text):
+            data = as_mapping(_make_names_valid(data))
+        return GeneratedApplication(data, is_assumed)
+
+
+def _drop_refuted(
+    applications: Sequence[Application], context: ArgoContext
+) -> Sequence[Application | Notice]:
+    """Replace the Applications of assumed clusters that have no directory with one notice.
+
+    A `merge` often lists the clusters of all environments, but each Argo CD instance has only some
+    of them. If `staging/prod-1` does not exist, the staging instance does not have `prod-1`.
+    """
+    kept, refuted = [], []
+    for application in applications:
+        if application.object.assumption and _has_missing_path(application, context):
+            refuted.append(application)
+        else:
+            kept.append(application)
+    if not refuted:
+        return kept
+    if not kept:
+        return refuted[:1]  # The path is wrong for every cluster, which is reported once.
+    obj = refuted[0].object
+    names = join_truncated([application.name for application in refuted])
+    message = f"{obj.title} is assumed not to generate {names}: the path does not exist."
+    return [*kept, Notice(message, *obj.locate("spec", "generators"), kind=NoticeKind.ASSUMPTION)]
+
+
+def _has_missing_path(application: Application, context: ArgoContext) -> bool:
+    for url, path in iter_application_paths(application):
+        is_literal = not PLACEHOLDER_VALUE.search(path) and PLACEHOLDER_NAME not in path
+        is_local = context.sources.find_root(url) == ""
+        if is_literal and is_local and not context.repository.exists(join_under_root(path) or ""):
+            return True
+    return False
+
+
+def _is_for_assumed_cluster(parameters: ParameterSet, context: GeneratorContext) -> bool:
+    """Tell the assumed clusters from the hub, which the same generator can select."""
+    known_names = [sanitize_name(cluster.name) for cluster in context.argo.clusters]
+    return bool(context.assumed) and parameters.get("nameNormalized") not in known_names
+
+
+def _make_names_valid(value: object, key: str = "") -> object:
+    """Turn placeholders into plain words in the fields that must be valid names."""
+    if isinstance(value, dict):
+        return {name: _make_names_valid(item, name) for name, item in value.items()}
+    if isinstance(value, list):
+        return [_make_names_valid(item) for item in value]
+    if isinstance(value, str) and key in _NAME_FIELDS:
+        return PLACEHOLDER_VALUE.sub(r"\1", value)
+    return value
+
+
+def _apply_template_patch(data: Fields, patch: str) -> Fields:
+    """Apply `templatePatch`. A merge patch suffices: no list has a merge key."""
+    try:
+        change = load_yaml(patch)
+    except YamlError as error:
+        raise TemplateError(f"templatePatch is not valid YAML: {error.message}") from error
+    if "$patch" in patch or "$retainKeys" in patch or "$setElementOrder" in patch:
+        raise TemplateError("strategic merge directives in templatePatch are not supported")
+    return apply_merge_patch(data, as_mapping(change))
+
+
+def _merge_generator_template(spec: Fields, generator: Fields) -> Fields:
+    """Merge the generator's template over that of the set (mergeGeneratorTemplate)."""
+    override = get_field(generator, get_generator_kind(generator), "template")
+    return _fill_defaults(as_mapping(override), as_mapping(spec.get("template")))
+
+
+def _fill_defaults(override: Fields, base: Fields, depth: int = 0) -> Fields:
+    merged = dict(override)
+    for key, value in base.items():
+        old = merged.get(key)
+        if isinstance(old, Mapping) and isinstance(value, Mapping) and depth < 100:
+            merged[key] = _fill_defaults(old, value, depth + 1)
+        elif not old:
+            merged[key] = value
+    return merged
+
+
+def iter_application_set_paths(obj: GitOpsObject) -> Iterator[ReferencedPath]:
+    """Yield the literal repository paths that the template and generators refer to."""
+    yield from iter_application_paths(
+        Application(obj, as_mapping(get_field(obj.data, *map(str, _TEMPLATE_PATH))), _TEMPLATE_PATH)
+    )
+    yield from _iter_generator_paths(get_field(obj.data, "spec", "generators"), 0)
+
+
+def _iter_generator_paths(generators: object, depth: int) -> Iterator[ReferencedPath]:
+    for generator in iter_mappings(generators):
+        for key in ("git", "matrix", "merge"):
+            options = generator.get(key)
+            if key == "git":
+                yield from _iter_git_paths(as_mapping(options))
+            elif depth < 3:
+                yield from _iter_generator_paths(get_field(options, "generators"), depth + 1)
+
+
+def _iter_git_paths(options: Fields) -> Iterator[ReferencedPath]:
+    url = get_str(options, "repoURL")
+    for key in ("directories", "files"):
+        for entry in iter_mappings(options.get(key)):
+            path = get_str(entry, "path")
+            if not url or "{{" in url + path or is_true(entry, "exclude"):
+                continue
+            yield ReferencedPath(url, get_literal_prefix(path))

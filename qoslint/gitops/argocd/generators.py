@@ -1,0 +1,497 @@
+"""The list, git, clusters, matrix and merge generators of ApplicationSets.
+
+A generator produces *parameter sets*, and the template is rendered once for each. Their shape
+depends on `goTemplate`. For the directory apps/web, the git generator gives, among others:
+
+    goTemplate: true    {"path": {"path": "apps/web", "basename": "web"}}
+    otherwise           {"path": "apps/web", "path.basename": "web"}
+
+Templates are evaluated in batches, so a generator can be interrupted and run again; see
+`go_templates`. `gather` is a loop that lets all of its items join the same batch.
+"""
+
+from __future__ import annotations
+
+import json
+import posixpath
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from itertools import chain
+from types import MappingProxyType
+from typing import NamedTuple, NoReturn, TypeAlias
+
+from qoslint.core.fields import (
+    Fields,
+    as_list,
+    as_mapping,
+    as_string_map,
+    get_field,
+    get_str,
+    is_true,
+    iter_mappings,
+)
+from qoslint.gitops.argocd.application import ArgoContext
+from qoslint.gitops.argocd.clusters import IN_CLUSTER, build_placeholder_cluster, is_hub
+from qoslint.gitops.argocd.templates import (
+    ParsedTemplate,
+    TemplateEvaluator,
+    format_go_value,
+    sanitize_name,
+)
+from qoslint.gitops.globs import compile_go_glob, compile_pathspec
+from qoslint.gitops.go_templates import gather
+from qoslint.gitops.objects import parse_selector
+from qoslint.gitops.repository import PIPE_ADVICE, LocalRepository
+from qoslint.k8s.api.metadata import LabelSelector
+from qoslint.remote.references import build_argocd_source
+from qoslint.render.errors import TemplateError
+from qoslint.render.helm.values import merge_maps
+from qoslint.render.records import ArgoCluster
+from qoslint.render.secrets import iter_scalars
+from qoslint.source.document import load_yaml
+from qoslint.source.loader import YamlError
+from qoslint.source.remote import RemoteSource, redact_url
+
+_MAX_PARAMETER_DEPTH = 100
+
+
+def _flatten_parameters(value: object, prefix: str = "", depth: int = 0) -> dict[str, str]:
+    """Return the values as strings by dotted path (jeremywohl/flatten, then `%v`)."""
+    if depth > _MAX_PARAMETER_DEPTH:
+        raise TemplateError("generator parameters are nested more than 100 levels deep")
+    flat: dict[str, str] = {}
+    if isinstance(value, list):
+        entries = [(str(number), item) for number, item in enumerate(value)]
+    else:
+        entries = list(as_mapping(value).items())
+    for key, item in entries:
+        path = f"{prefix}.{key}" if prefix else key
+        if isinstance(item, str):
+            flat[path] = item
+        elif isinstance(item, Mapping | list):
+            # Empty collections produce no key.
+            flat.update(_flatten_parameters(item, path, depth + 1))
+        else:
+            flat[path] = _format_parameter(item)
+    return flat
+
+
+ParameterSet: TypeAlias = dict[str, object]
+_PathTest: TypeAlias = Callable[[str], bool]
+
+
+class RemoteRepositoryError(Exception):
+    """A git generator reads a repository that has no local copy."""
+
+    def __init__(self, url: str, source: RemoteSource | None) -> None:
+        """Store the URL of the repository."""
+        super().__init__(url)
+        self.url = url
+        self.source = source
+
+
+class GeneratorContext(NamedTuple):
+    """The repository state and template options that generators use."""
+
+    argo: ArgoContext
+    evaluator: TemplateEvaluator
+    spec: Fields
+    """The spec of the ApplicationSet."""
+    assumed: dict[str, None]
+    """Collects the names of the clusters that were assumed because they are not in Git."""
+    revisions: set[str]
+    """Collects the revisions for which git generators read the working tree."""
+    siblings: tuple[ArgoCluster, ...] = ()
+    """The clusters that the other generators of an enclosing merge name."""
+    is_override: bool = False
+    """Whether the generator only overrides the base generator of a merge."""
+    outer: Fields = MappingProxyType({})
+    """The parameters of the first generator of an enclosing matrix."""
+
+
+def _run_clusters_generator(options: Fields, context: GeneratorContext) -> list[ParameterSet]:
+    """Return the parameters of the selected clusters (generators/cluster.go)."""
+    clusters = _select_clusters(parse_selector(options.get("selector")), context)
+    parameter_sets = [_build_cluster_parameters(cluster, context) for cluster in clusters]
+    parameter_sets = _add_values(parameter_sets, options, context)
+    return [{"clusters": parameter_sets}] if is_true(options, "flatList") else parameter_sets
+
+
+def _select_clusters(selector: LabelSelector, context: GeneratorContext) -> list[ArgoCluster]:
+    """Return the known clusters that match, and stand-ins for those that are not in Git."""
+    known = context.argo.clusters
+    context.argo.budget.spend(len(known))
+    matching = [cluster for cluster in known if selector.matches(cluster.labels)]
+    is_selective = bool(selector.match_labels or selector.match_expressions)
+    if context.argo.has_all_clusters:
+        if not is_selective and not any(map(is_hub, known)):
+            matching.insert(0, IN_CLUSTER)
+        return matching
+    if context.is_override and is_selective:
+        return matching  # Nothing shows that the override applies to an assumed cluster.
+
+    placeholder = build_placeholder_cluster(selector, iter_scalars(context.spec))
+    known_names = {sanitize_name(cluster.name) for cluster in known}
+    assumed = []
+    for sibling in context.siblings:
+        is_known = sanitize_name(sibling.name) in known_names or (known and is_hub(sibling))
+        if not is_known:
+            assumed.append(placeholder._replace(name=sibling.name, server=sibling.server))
+    if not matching:
+        assumed.append(placeholder)
+    context.assumed.update((cluster.name, None) for cluster in assumed)
+    return matching + assumed
+
+
+def _build_cluster_parameters(cluster: ArgoCluster, context: GeneratorContext) -> ParameterSet:
+    parameters: ParameterSet = {
+        "name": cluster.name,
+        "nameNormalized": sanitize_name(cluster.name),
+        # As a destination, this URL normalizes to the name of the cluster.
+        "server": cluster.server or f"https://{cluster.name}",
+        "project": cluster.project,
+        "metadata": {"labels": dict(cluster.labels), "annotations": dict(cluster.annotations)},
+    }
+    return parameters if context.evaluator.go_template else dict(_flatten_parameters(parameters))
+
+
+def _add_values(
+    parameter_sets: list[ParameterSet], options: Fields, context: GeneratorContext
+) -> list[ParameterSet]:
+    """Render the generator's `values` with each parameter set (appendTemplatedValues)."""
+    templates = as_string_map(options.get("values"))
+    parsed = ParsedTemplate(templates)
+
+    def add(parameters: ParameterSet) -> ParameterSet:
+        values = context.evaluator.render_parsed(parsed, merge_maps(parameters, context.outer))
+        if context.evaluator.go_template:
+            return {**parameters, "values": values}
+        return {**parameters, **_flatten_parameters({"values": values})}
+
+    return gather(add, _enforce_set_limit(parameter_sets)) if templates else parameter_sets
+
+
+def _run_git_generator(options: Fields, context: GeneratorContext) -> list[ParameterSet]:
+    url = get_str(options, "repoURL")
+    source = build_argocd_source(url, get_str(options, "revision"))
+    root = context.argo.sources.find_root(url, source)
+    if root is None:
+        raise RemoteRepositoryError(redact_url(url), source)
+    if not root:
+        context.revisions.add(get_str(options, "revision"))
+    if as_list(options.get("directories")):
+        parameter_sets = [
+            _build_path_parameters(path, "", {}, options, context)
+            for path in _match_directories(options, root, context.argo)
+        ]
+    else:
+        parameter_sets = list(_iter_file_parameters(options, root, context))
+    return _add_values(parameter_sets, options, context)
+
+
+class _PathPatterns(NamedTuple):
+    """The compiled `directories` or `files` of a git generator."""
+
+    included: list[_PathTest]
+    excluded: list[_PathTest]
+
+    @property
+    def size(self) -> int:
+        return len(self.included) + len(self.excluded)
+
+    def matches(self, path: str) -> bool:
+        """Return whether a path is selected. An exclusion wins, wherever it is in the list."""
+        if not any(is_match(path) for is_match in self.included):
+            return False
+        return not any(is_match(path) for is_match in self.excluded)
+
+
+def _compile_patterns(entries: object, compile_glob: Callable[[str], _PathTest]) -> _PathPatterns:
+    included, excluded = [], []
+    for entry in iter_mappings(entries):
+        is_match = compile_glob(get_str(entry, "path"))
+        if is_true(entry, "exclude"):
+            excluded.append(is_match)
+        else:
+            included.append(is_match)
+    return _PathPatterns(included, excluded)
+
+
+def _match_directories(options: Fields, root: str, context: ArgoContext) -> Iterator[str]:
+    """Yield the matching directories, except hidden ones and their subdirectories."""
+    patterns = _compile_patterns(options.get("directories"), compile_go_glob)
+    files = context.repository.list_files(root)
+    context.budget.spend(len(files) * patterns.size)
+
+    prefix = f"{root}/" if root else ""
+    seen: set[str] = set()
+    for file in files:
+        directory = posixpath.dirname(file.removeprefix(prefix))
+        while directory and directory not in seen:
+            seen.add(directory)
+            directory = posixpath.dirname(directory)
+
+    for directory in sorted(seen, key=lambda entry: entry.split("/")):
+        is_hidden = any(name.startswith(".") for name in directory.split("/"))
+        if not is_hidden and patterns.matches(directory):
+            yield directory
+
+
+def _iter_file_parameters(
+    options: Fields, root: str, context: GeneratorContext
+) -> Iterator[ParameterSet]:
+    repository = context.argo.repository
+    patterns = _compile_patterns(options.get("files"), compile_pathspec)
+    files = repository.list_files(root)
+    context.argo.budget.spend(len(files) * patterns.size)
+
+    prefix = f"{root}/" if root else ""
+    for path in files:
+        relative_path = path.removeprefix(prefix)
+        if patterns.matches(relative_path):
+            directory, file = posixpath.split(relative_path)
+            for entry in _read_parameter_file(path, repository):
+                yield _build_path_parameters(directory or ".", file, entry, options, context)
+
+
+def _read_parameter_file(path: str, repository: LocalRepository) -> Iterator[Fields]:
+    """Yield the file's mapping, or each one of its list. An empty file yields {}."""
+    content = _load_generator_yaml(repository.read(path) or "", path)
+    if content is None:
+        content = {}
+    entries = content if isinstance(content, list) else [content]
+    for entry in entries:
+        if not isinstance(entry, Mapping):
+            raise TemplateError(f"'{path}' must contain a mapping or a list of mappings")
+        yield entry
+
+
+def _build_path_parameters(
+    path: str, file: str, content: Fields, options: Fields, context: GeneratorContext
+) -> ParameterSet:
+    """Return the parameters of a matched directory or file (generators/git.go)."""
+    prefix = get_str(options, "pathParamPrefix")
+    base = posixpath.basename(path)
+    segments = path.split("/")
+    path_fields: dict[str, str] = {"basename": base, "basenameNormalized": sanitize_name(base)}
+    if file:
+        path_fields |= {"filename": file, "filenameNormalized": sanitize_name(file)}
+
+    if context.evaluator.go_template:
+        nested = {"path": {"path": path, **path_fields, "segments": segments}}
+        return {**content, prefix: nested} if prefix else {**content, **nested}
+
+    name = f"{prefix}.path" if prefix else "path"
+    parameters: ParameterSet = dict(_flatten_parameters(content))
+    parameters[name] = path
+    for key, value in path_fields.items():
+        parameters[f"{name}.{key}"] = value
+    for index, segment in enumerate(segments):
+        if segment:
+            parameters[f"{name}[{index}]"] = segment
+    return parameters
+
+
+def _load_generator_yaml(content: str, name: str) -> object:
+    try:
+        return load_yaml(content)
+    except YamlError as error:
+        raise TemplateError(f"'{name}' is not valid YAML: {error.message}") from error
+
+
+MAX_PARAMETER_SETS = 5000
+_MAX_GENERATOR_DEPTH = 3
+
+_EXTERNAL_GENERATORS = ("clusterDecisionResource", "scmProvider", "pullRequest", "plugin")
+
+
+def get_generator_kind(generator: Fields) -> str:
+    """Return the generator's kind, or "". Raise TemplateError if it has several."""
+    kinds = [key for key, value in generator.items() if value is not None and key != "selector"]
+    if len(kinds) > 1:
+        raise TemplateError(f"a generator sets both {' and '.join(kinds)}")
+    return kinds[0] if kinds else ""
+
+
+def run_generator(
+    generator: Fields, context: GeneratorContext, depth: int = 0
+) -> list[ParameterSet]:
+    """Return the generator's parameter sets in order, filtered by its selector.
+
+    Raises:
+        TemplateError: The generator is invalid, unsupported or too large.
+        RemoteRepositoryError: A git generator reads a repository with no local copy.
+    """
+    name = get_generator_kind(generator)
+    if depth > _MAX_GENERATOR_DEPTH:
+        raise TemplateError("generators are nested more than 3 levels deep")
+    options = as_mapping(generator.get(name))
+    match name:
+        case "list":
+            parameter_sets = _run_list_generator(options, context)
+        case "git":
+            parameter_sets = _run_git_generator(options, context)
+        case "clusters":
+            parameter_sets = _run_clusters_generator(options, context)
+        case "matrix":
+            parameter_sets = _run_matrix_generator(options, context, depth)
+        case "merge":
+            parameter_sets = _run_merge_generator(options, context, depth)
+        case _:
+            _reject_generator(name)
+    selector = generator.get("selector")
+    if selector is not None:
+        parameter_sets = [
+            parameters
+            for parameters in parameter_sets
+            if parse_selector(selector).matches(_flatten_parameters(parameters))
+        ]
+    return _enforce_set_limit(parameter_sets)
+
+
+def _reject_generator(name: str) -> NoReturn:
+    if name in _EXTERNAL_GENERATORS:
+        raise TemplateError(
+            f"the {name} generator needs data from outside the repository; {PIPE_ADVICE}"
+        )
+    raise TemplateError(f"unknown generator '{name}'")
+
+
+def _enforce_set_limit(parameter_sets: list[ParameterSet]) -> list[ParameterSet]:
+    if len(parameter_sets) > MAX_PARAMETER_SETS:
+        raise TemplateError(
+            f"the generator produces more than {MAX_PARAMETER_SETS:,} parameter sets"
+        )
+    return parameter_sets
+
+
+def _run_list_generator(options: Fields, context: GeneratorContext) -> list[ParameterSet]:
+    elements = as_list(options.get("elements"))
+    parameter_sets = [_parse_list_element(element, context.evaluator) for element in elements]
+    if get_str(options, "elementsYaml"):
+        yaml_elements = _load_generator_yaml(get_str(options, "elementsYaml"), "elementsYaml")
+        parameter_sets += [dict(element) for element in iter_mappings(yaml_elements)]
+    return parameter_sets
+
+
+def _parse_list_element(element: object, evaluator: TemplateEvaluator) -> ParameterSet:
+    if not isinstance(element, Mapping):
+        raise TemplateError("each element of a list generator must be a mapping")
+    if evaluator.go_template:
+        return dict(element)
+    parameters: ParameterSet = {}
+    for key, value in element.items():
+        if key == "values":
+            fields = {f"values.{name}": item for name, item in as_mapping(value).items()}
+        else:
+            fields = {key: value}
+        for name, item in fields.items():
+            if not isinstance(item, str):
+                raise TemplateError(f"'{name}' in the list generator must be a string")
+            parameters[name] = item
+    return parameters
+
+
+def _run_matrix_generator(
+    options: Fields, context: GeneratorContext, depth: int
+) -> list[ParameterSet]:
+    """Run the second generator for each parameter set of the first, and combine the two.
+
+    The second one is itself a template: its `files` may name `{{.path.basename}}/config.json`.
+    """
+    children = list(iter_mappings(options.get("generators")))
+    if len(children) != 2:
+        raise TemplateError("a matrix generator needs exactly 2 generators")
+    first, second = children
+    combine = merge_maps if context.evaluator.go_template else _combine_string_maps
+    parameter_sets: list[ParameterSet] = []
+
+    # `values` can also use the second generator's own parameters, so it is rendered later.
+    kind = get_generator_kind(second)
+    values = {kind: {"values": get_field(second, kind, "values")}}
+    template = merge_maps(second, {kind: {"values": None}})
+
+    def add_row(outer: ParameterSet) -> None:
+        rendered = as_mapping(context.evaluator.render(template, outer)) if outer else template
+        row = run_generator(merge_maps(rendered, values), context._replace(outer=outer), depth + 1)
+        parameter_sets.extend(combine(parameters, outer) for parameters in row)
+        _enforce_set_limit(parameter_sets)
+
+    gather(add_row, run_generator(first, context, depth + 1))
+    return parameter_sets
+
+
+def _combine_string_maps(second: ParameterSet, first: ParameterSet) -> ParameterSet:
+    """Combine two parameter sets as strings, rejecting conflicts (CombineStringMaps)."""
+    combined = {key: _format_parameter(value) for key, value in first.items()}
+    for key, value in second.items():
+        if combined.setdefault(key, _format_parameter(value)) != _format_parameter(value):
+            raise TemplateError(f"the generators of a matrix set different values for '{key}'")
+    return dict(combined)
+
+
+def _format_parameter(value: object) -> str:
+    try:
+        return format_go_value(value)
+    except ValueError as error:
+        raise TemplateError("a parameter is not a string, a boolean or a finite number") from error
+
+
+def _run_merge_generator(
+    options: Fields, context: GeneratorContext, depth: int
+) -> list[ParameterSet]:
+    """Apply the later generators to the parameter sets of the first that have equal merge keys."""
+    children = list(iter_mappings(options.get("generators")))
+    keys = [key for key in as_list(options.get("mergeKeys")) if isinstance(key, str)]
+    if len(children) < 2 or not keys:
+        raise TemplateError("a merge generator needs mergeKeys and at least 2 generators")
+    base_generator, *override_generators = children
+
+    # The overrides run first, because they may name clusters that are not otherwise in Git.
+    override_context = context._replace(is_override=True)
+    overrides = gather(
+        lambda child: run_generator(child, override_context, depth + 1), override_generators
+    )
+    siblings = _list_overridden_clusters(chain.from_iterable(overrides), keys, context)
+    base_context = context._replace(siblings=(*context.siblings, *siblings))
+    merged = _index_by_merge_keys(run_generator(base_generator, base_context, depth + 1), keys)
+
+    for parameter_sets in overrides:
+        for key, override in _index_by_merge_keys(parameter_sets, keys).items():
+            if key not in merged:
+                continue
+            if context.evaluator.go_template:
+                merged[key] = merge_maps(merged[key], override)
+            else:
+                merged[key] = {**merged[key], **override}
+    return list(merged.values())
+
+
+def _list_overridden_clusters(
+    overrides: Iterable[ParameterSet], keys: list[str], context: GeneratorContext
+) -> list[ArgoCluster]:
+    clusters = {}
+    for parameters in overrides:
+        name = _get_cluster_key(parameters, keys)
+        if name and name not in context.assumed:
+            clusters[name] = ArgoCluster(name, get_str(parameters, "server"))
+    return list(clusters.values())
+
+
+def _get_cluster_key(parameters: ParameterSet, keys: list[str]) -> str:
+    """Return the cluster that a parameter set overrides in a merge, or ""."""
+    for key in ("name", "nameNormalized", "server"):
+        if key in keys:
+            return get_str(parameters, key).removeprefix("https://")
+    return ""
+
+
+def _index_by_merge_keys(
+    parameter_sets: Iterable[ParameterSet], keys: list[str]
+) -> dict[str, ParameterSet]:
+    by_key: dict[str, ParameterSet] = {}
+    for parameters in parameter_sets:
+        key = json.dumps([parameters.get(name) for name in keys], default=str)
+        if key in by_key:
+            raise TemplateError(f"two parameter sets have the same merge keys ({', '.join(keys)})")
+        by_key[key] = parameters
+    return by_key

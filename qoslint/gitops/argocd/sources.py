@@ -1,0 +1,699 @@
+"""Translation of Application sources to Helm, Kustomize and directory targets.
+
+`resolve_application` takes each source through the steps of Argo CD's repo server:
+
+1. Find the local directory of `repoURL` and `path`, or of `chart`.
+2. Apply the `.argocd-source*.yaml` files in that directory.
+3. Choose the tool, from the options of the source or else from the file names.
+4. Translate the options of that tool to a `ChartSpec`, `Overlay` or `DirectorySpec`.
+
+A step that cannot go on calls `source.reject`, which raises, and the source becomes an
+`UnresolvedTarget`.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import posixpath
+import re
+from collections.abc import Iterator, Mapping
+from itertools import islice
+from typing import NamedTuple
+
+from qoslint.core.fields import (
+    Fields,
+    as_list,
+    as_mapping,
+    get_field,
+    get_str,
+    is_true,
+    iter_mappings,
+    iter_strings,
+)
+from qoslint.core.span import FieldPath, get_at_path
+from qoslint.gitops.argocd.application import (
+    Application,
+    ApplicationSource,
+    ArgoContext,
+    MergedSource,
+    apply_overrides,
+    get_ref_sources,
+    iter_sources,
+)
+from qoslint.gitops.argocd.clusters import PLACEHOLDER_VALUE
+from qoslint.gitops.argocd.plugins import translate_plugin
+from qoslint.gitops.argocd.templates import format_go_value
+from qoslint.gitops.destinations import add_destination
+from qoslint.gitops.globs import (
+    compile_doublestar_glob,
+    compile_gobwas_glob,
+    get_literal_prefix,
+    has_wildcard,
+)
+from qoslint.gitops.objects import TargetResolution
+from qoslint.gitops.repository import (
+    PIPE_ADVICE,
+    REMOTES_ADVICE,
+    LimitError,
+    LocalRepository,
+    RemoteChart,
+    UnresolvedTargetError,
+    find_patch_origins,
+    find_vendored_chart,
+    format_vendoring_advice,
+    report_revision_mismatch,
+)
+from qoslint.remote.references import (
+    build_argocd_source,
+    build_file_source,
+    format_remedy,
+    normalize_repo_url,
+)
+from qoslint.render.records import (
+    ChartSpec,
+    HelmParameter,
+    Overlay,
+    ValuesLayer,
+    build_chart_remote,
+)
+from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values
+from qoslint.render.target import DirectorySpec, RenderTarget, UnresolvedTarget
+from qoslint.source.document import RemoteDependency
+from qoslint.source.locations import locate_query
+from qoslint.source.paths import iter_parents, join_under_root
+from qoslint.source.remote import RemoteSource, is_mounted, redact_url
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, MANIFEST_SUFFIXES
+
+_SCHEME = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*):")
+_HELM_SECRETS = re.compile(r"secrets(?:\+(?:age|gpg)-import(?:-kubernetes)?://[^?]*\?|://)(\??)")
+"""The prefix of a file that the helm-secrets plugin decrypts. A final `?` makes it optional."""
+_MAX_LOCATED_PARAMETERS = 100
+_UNESCAPED_COMMA = re.compile(r"(?<!\\),")
+
+
+def _build_chart_spec(
+    source: ApplicationSource,
+    merged: MergedSource,
+    directory: str,
+    root: str,
+    ref_sources: Mapping[str, ApplicationSource],
+    context: ArgoContext,
+) -> ChartSpec:
+    """Translate a source's Helm options (reposerver/repository helmTemplate).
+
+    `root` is the local root of the repository that contains `directory`.
+
+    Raises:
+        UnresolvedTargetError: The chart or a values file is not available.
+    """
+    helm = as_mapping(merged.data.get("helm"))
+    files = _ValueFileResolver(source, directory, root, ref_sources, context)
+    release = get_str(helm, "releaseName") or source.application.name
+    version = get_str(helm, "kubeVersion").removeprefix("v")
+    if not context.repository.is_file(join_under_root(directory, "Chart.yaml") or ""):
+        source.reject(f"directory '{directory or '.'}' has no Chart.yaml", "path")
+    layers = (*files.iter_layers(helm), *merged.iter_inline_layers(source))
+    parameters = (*_iter_helm_parameters(helm, source), *files.iter_file_parameters(helm))
+    if is_mounted(directory):
+        parameters = tuple(_locate_parameter(item, source) for item in parameters)
+    texts = (*(layer.text for layer in layers), *(item.value for item in parameters))
+    return ChartSpec(
+        directory=directory,
+        release=release,
+        namespace=get_str(helm, "namespace") or _get_destination_namespace(source) or "default",
+        kubernetes=version or context.repository.kubernetes,
+        layers=layers,
+        parameters=parameters,
+        has_unknown_values=any(map(PLACEHOLDER_VALUE.search, texts)),
+        api_versions=tuple(iter_strings(helm.get("apiVersions"))),
+        skip_crds=is_true(helm, "skipCrds"),
+        skip_tests=is_true(helm, "skipTests"),
+        skip_schema=is_true(helm, "skipSchemaValidation"),
+    )
+
+
+def _iter_available_layers(
+    source: ApplicationSource, ref_sources: Mapping[str, ApplicationSource], context: ArgoContext
+) -> Iterator[ValuesLayer]:
+    """Yield the inline values and `$ref` values files of a remote chart."""
+    files = _ValueFileResolver(source, "", "", ref_sources, context)
+    for name in iter_strings(get_field(source.data, "helm", "valueFiles")):
+        if name.startswith("$") and not has_wildcard(name):
+            with contextlib.suppress(UnresolvedTargetError):
+                yield from files.iter_layers(
+                    {"valueFiles": [name], "ignoreMissingValueFiles": True}
+                )
+    yield from MergedSource(source.data, ()).iter_inline_layers(source)
+
+
+def _get_destination_namespace(source: ApplicationSource) -> str:
+    return get_str(source.application.data, "spec", "destination", "namespace")
+
+
+def _iter_helm_parameters(helm: Fields, source: ApplicationSource) -> Iterator[HelmParameter]:
+    """Yield `--set`, then `--set-string`, in Helm's order (util/helm/cmd.go template)."""
+    typed: dict[str, str] = {}
+    strings: dict[str, str] = {}
+    for entry in iter_mappings(helm.get("parameters")):
+        name = get_str(entry, "name")
+        if not name:
+            continue
+        try:
+            value = format_go_value(entry.get("value", ""))
+        except ValueError:
+            source.reject(f"Helm parameter '{name}' must be a string", "helm", "parameters")
+        value = _escape_commas(source.expand_variables(value))
+        if is_true(entry, "forceString"):
+            strings[name] = value
+        else:
+            typed[name] = value
+    for name, value in typed.items():
+        yield HelmParameter(name, value)
+    for name, value in strings.items():
+        yield HelmParameter(name, value, force_string=True)
+
+
+def _locate_parameter(parameter: HelmParameter, source: ApplicationSource) -> HelmParameter:
+    """Add the line of a parameter. A finding would otherwise blame the remote chart's default."""
+    entries = as_list(get_field(source.data, "helm", "parameters"))
+    last_indexes = {
+        get_str(entry, "name"): index
+        for index, entry in enumerate(islice(entries, _MAX_LOCATED_PARAMETERS))
+    }
+    index = last_indexes.get(parameter.name)
+    if index is None:
+        return parameter
+    query = source.application.object.build_query(
+        *source.path, "helm", "parameters", index, "value"
+    )
+    rendered = query.document.source.rendered
+    location = rendered.source_map.guess_location(query) if rendered else locate_query(query)
+    return parameter._replace(location=location)
+
+
+def _escape_commas(value: str) -> str:
+    """Escape commas unless the value is a list (util/helm/cmd.go cleanSetParameters)."""
+    if value.startswith("{") and value.endswith("}"):
+        return value
+    return _UNESCAPED_COMMA.sub(r"\\,", value)
+
+
+class _ValuesEntry(NamedTuple):
+    """An item of `valueFiles`, as written and as a path in the tree. Both may be globs."""
+
+    name: str
+    path: str
+    field_path: FieldPath
+
+
+class _ValueFileResolver:
+    """A resolver for the `valueFiles` and `fileParameters` of a source."""
+
+    def __init__(
+        self,
+        source: ApplicationSource,
+        directory: str,
+        root: str,
+        ref_sources: Mapping[str, ApplicationSource],
+        context: ArgoContext,
+    ) -> None:
+        self._source = source
+        self._directory = directory
+        self._root = root
+        self._ref_sources = ref_sources
+        self._context = context
+
+    def iter_layers(self, helm: Fields) -> Iterator[ValuesLayer]:
+        """Yield the values files. An explicit file keeps its position if a glob matches it."""
+        repository = self._context.repository
+        ignore_missing = is_true(helm, "ignoreMissingValueFiles")
+        entries = list(self._iter_values_entries(helm))
+        explicit = {entry.path for entry in entries if not has_wildcard(entry.path)}
+
+        paths: list[str] = []
+        for name, path, field_path in entries:
+            if has_wildcard(path):
+                matched = self._expand_glob(path)
+                if not matched and not ignore_missing:
+                    self._source.reject(f"no file matches the values file '{name}'", *field_path)
+                paths += [file for file in matched if file not in explicit]
+            elif repository.read(path) is not None:
+                paths.append(path)
+            elif not ignore_missing and not _is_optional_secret(name):
+                self._source.reject(
+                    f"values file '{name}' ({path}) does not exist or cannot be read", *field_path
+                )
+        for path in dict.fromkeys(paths):
+            yield ValuesLayer(path, mask_encrypted_values(repository.read(path) or ""))
+
+    def iter_file_parameters(self, helm: Fields) -> Iterator[HelmParameter]:
+        """Yield the parameters whose values are file contents."""
+        for number, entry in enumerate(as_list(helm.get("fileParameters"))):
+            name, path = get_str(entry, "name"), get_str(entry, "path")
+            if not name or not path:
+                continue
+            if path.startswith(("secrets://", "secrets+")):
+                yield HelmParameter(name, UNKNOWN_VALUE, literal=True)
+                continue
+            field_path: FieldPath = ("helm", "fileParameters", number)
+            file = self._resolve_path(path, field_path)
+            content = self._context.repository.read(file)
+            if content is None:
+                self._source.reject(f"file '{path}' ({file}) does not exist", *field_path)
+            yield HelmParameter(name, content, literal=True)
+
+    def _iter_values_entries(self, helm: Fields) -> Iterator[_ValuesEntry]:
+        for number, name in enumerate(as_list(helm.get("valueFiles"))):
+            if isinstance(name, str):
+                field_path: FieldPath = ("helm", "valueFiles", number)
+                yield _ValuesEntry(name, self._resolve_path(name, field_path), field_path)
+
+    def _expand_glob(self, pattern: str) -> list[str]:
+        is_match = compile_doublestar_glob(pattern)
+        candidates = self._context.repository.list_files(get_literal_prefix(pattern))
+        self._context.budget.spend(len(candidates))
+        return [file for file in candidates if is_match(file)]
+
+    def _resolve_path(self, name: str, field_path: FieldPath) -> str:
+        """Return the path in the tree of `$ref/file`, of a URL or of a file beside the chart."""
+        name = _HELM_SECRETS.sub("", name, count=1)
+        reference, _, relative_path = name.partition("/")
+        if reference.startswith("$") and reference in self._ref_sources:
+            url = get_str(self._ref_sources[reference].data, "repoURL")
+            remote = _build_remote(self._ref_sources[reference])
+            root = self._context.sources.find_root(url, remote)
+            if root is None:
+                self._source.reject(
+                    f"file '{name}' is in another repository, {redact_url(url)}; "
+                    f"{format_remedy(remote, REMOTES_ADVICE)}",
+                    *field_path,
+                    remote=RemoteDependency(normalize_repo_url(url), source=remote),
+                )
+            return self._join_within_root(
+                root, f"/{self._source.expand_variables(relative_path)}", root, name, field_path
+            )
+        expanded = self._source.expand_variables(name)
+        if _SCHEME.match(expanded):
+            remote = build_file_source(expanded) if expanded.startswith("http") else None
+            if fetched := self._context.repository.find_fetched(remote):
+                return fetched
+            self._source.reject(
+                f"file '{redact_url(name)}' is remote; "
+                + format_remedy(remote, "copy it into the repository and refer to it by path"),
+                *field_path,
+                remote=RemoteDependency(redact_url(expanded), source=remote),
+            )
+        return self._join_within_root(self._directory, expanded, self._root, name, field_path)
+
+    def _join_within_root(
+        self, directory: str, path: str, root: str, name: str, field_path: FieldPath
+    ) -> str:
+        """Return the path relative to the tree. An absolute `path` starts at `root`."""
+        base = root if path.startswith("/") else directory
+        joined = join_under_root(base, path)
+        if joined is None or (root and not f"{joined}/".startswith(f"{root}/")):
+            self._source.reject(f"file '{name}' is outside its repository", *field_path)
+        return joined
+
+
+def _is_optional_secret(name: str) -> bool:
+    return "?" in _HELM_SECRETS.findall(name)
+
+
+_SKIP_MARKER = "+argocd:skip-file-rendering"
+"""Argo CD skips a file that contains this text."""
+
+
+def _build_directory_spec(
+    source: ApplicationSource, data: Fields, directory: str, context: ArgoContext
+) -> DirectorySpec:
+    """Translate a source's directory options. Raise UnresolvedTargetError for Jsonnet."""
+    options = as_mapping(data.get("directory"))
+    spec = DirectorySpec(
+        directory,
+        is_true(options, "recurse"),
+        get_str(options, "include") or "*",
+        get_str(options, "exclude"),
+    )
+    context.budget.spend(len(context.repository.list_files(directory)))
+    jsonnet_files = [
+        path for path in _iter_matching_files(spec, context.repository) if path.endswith(".jsonnet")
+    ]
+    if jsonnet_files:
+        source.reject(
+            f"'{jsonnet_files[0]}' is Jsonnet, which qoslint does not run; {PIPE_ADVICE}",
+            "path",
+        )
+    return spec
+
+
+def iter_deployed_files(spec: DirectorySpec, repository: LocalRepository) -> Iterator[str]:
+    """Yield the deployed manifests (reposerver/repository getPotentiallyValidManifestFile)."""
+    for path in _iter_matching_files(spec, repository):
+        if path.endswith(MANIFEST_SUFFIXES) and _SKIP_MARKER not in (repository.read(path) or ""):
+            yield path
+
+
+def _iter_matching_files(spec: DirectorySpec, repository: LocalRepository) -> Iterator[str]:
+    """Yield the manifests and Jsonnet files that the directory options select."""
+    included, excluded = compile_gobwas_glob(spec.include), compile_gobwas_glob(spec.exclude)
+    start = len(spec.directory) + 1 if spec.directory else 0
+    for path in repository.list_files(spec.directory):
+        relative_path = path[start:]
+        if not relative_path.endswith((*MANIFEST_SUFFIXES, ".jsonnet")):
+            continue
+        if posixpath.dirname(relative_path) and not spec.recurse:
+            continue
+        if spec.skipped and not spec.skipped.isdisjoint(iter_parents(relative_path)):
+            continue
+        if not (spec.exclude and excluded(relative_path)) and included(relative_path):
+            yield path
+
+
+_TAGGED_IMAGE = re.compile(r"(.*):([a-zA-Z0-9._-]*|\*)", re.DOTALL)
+_REPLICA_COUNT = re.compile(r"[+-]?\d{1,18}")
+
+
+def _build_kustomize_spec(
+    source: ApplicationSource, data: Fields, directory: str, context: ArgoContext
+) -> Overlay:
+    """Translate a source's Kustomize options (Argo CD kustomize Build).
+
+    Argo CD runs `kustomize edit` for everything except patches.
+    """
+    options = as_mapping(data.get("kustomize"))
+    additions: dict[str, object] = {}
+    for key in ("namePrefix", "nameSuffix", "namespace"):
+        if get_str(options, key):
+            additions[key] = get_str(options, key)
+    images = [
+        parse_image_override(source.expand_variables(image))
+        for image in iter_strings(options.get("images"))
+    ]
+    fields = {
+        "images": [image for image in images if image],
+        "replicas": list(_iter_replicas(options)),
+        "patches": list(iter_mappings(options.get("patches"))),
+        "components": context.repository.list_components(options, directory),
+        "commonAnnotations": _build_annotations(source, options),
+        **_build_labels(source, options),
+    }
+    additions.update({key: value for key, value in fields.items() if value})
+    unrestricted = context.repository.has_load_restrictor_none()
+    owner, path = source.application.object, (*source.path, "kustomize")
+    # Generator parameters and override files change the patches.
+    is_verbatim = get_at_path(owner.data, (*path, "patches")) == options.get("patches")
+    origins = find_patch_origins(owner, path, context.repository) if is_verbatim else {}
+    return Overlay(directory, additions, origins, load_restrictor_none=unrestricted)
+
+
+_UNRESTRICTED_BUILD = re.compile(
+    r"^[^#\n]{0,200}[bB]uildOptions[^#]{0,300}?"
+    r"--load[-_]restrictor[=\s]+(?:LoadRestrictionsN|n)one",
+    re.MULTILINE,
+)
+
+
+def has_load_restrictor_none(repository: LocalRepository) -> bool:
+    """Return whether any file lifts Kustomize's load restriction in `kustomize.buildOptions`.
+
+    This is a text search, because the option is rarely in a complete argocd-cm. It is usually in
+    the values of a remote chart, a patch of a remote base, or an ArgoCD object.
+    """
+    texts = (
+        repository.read(file) or ""
+        for file in repository.files
+        if file.endswith((*MANIFEST_SUFFIXES, ".tf"))
+    )
+    return any("restrictor" in text and _UNRESTRICTED_BUILD.search(text) for text in texts)
+
+
+def parse_image_override(argument: str) -> dict[str, str]:
+    """Parse an argument of `kustomize edit set image`. Return {} if it is invalid.
+
+    The forms are `name=other:tag`, `name:tag` and `name@digest`; `*` keeps the current value
+    (kustomize/commands/edit/set/setimage.go parse).
+    """
+    name, separator, replacement = argument.partition("=")
+    if separator:
+        new_name, tag, digest = _split_image(replacement)
+    else:
+        name, tag, digest = _split_image(argument)
+        new_name = ""
+    fields = {"name": name, "newName": new_name, "newTag": tag, "digest": digest}
+    override = {key: item for key, item in fields.items() if item and item != "*"}
+    changes_something = len(override) > 1
+    return override if name and changes_something else {}
+
+
+def _split_image(value: str) -> tuple[str, str, str]:
+    """Return the name, tag and digest. At most one of the last two is set."""
+    name, at_sign, digest = value.partition("@")
+    if at_sign:
+        return name, "", digest
+    tagged = _TAGGED_IMAGE.fullmatch(value)
+    return (tagged[1], tagged[2], "") if tagged else (value, "", "")
+
+
+def _iter_replicas(options: Fields) -> Iterator[dict[str, object]]:
+    for entry in iter_mappings(options.get("replicas")):
+        count = entry.get("count")
+        if isinstance(count, str) and _REPLICA_COUNT.fullmatch(count):
+            count = int(count)
+        if get_str(entry, "name") and isinstance(count, int) and not isinstance(count, bool):
+            yield {"name": get_str(entry, "name"), "count": count}
+
+
+def _build_labels(source: ApplicationSource, options: Fields) -> dict[str, object]:
+    labels = {
+        key: source.expand_variables(value)
+        for key, value in as_mapping(options.get("commonLabels")).items()
+        if isinstance(value, str)
+    }
+    if not labels:
+        return {}
+    if not is_true(options, "labelWithoutSelector"):
+        return {"commonLabels": labels}
+    templates = is_true(options, "labelIncludeTemplates")
+    return {"labels": [{"pairs": labels, "includeSelectors": False, "includeTemplates": templates}]}
+
+
+def _build_annotations(source: ApplicationSource, options: Fields) -> Mapping[str, str]:
+    expand = is_true(options, "commonAnnotationsEnvsubst")
+    return {
+        key: source.expand_variables(value) if expand else value
+        for key, value in as_mapping(get_field(options, "commonAnnotations")).items()
+        if isinstance(value, str)
+    }
+
+
+_TOOLS = ("kustomize", "helm", "directory", "plugin")
+
+
+def resolve_application(
+    application: Application, context: ArgoContext
+) -> Iterator[TargetResolution]:
+    """Yield a target for each source of the Application, or the reason it has none."""
+    for resolution in _resolve_sources(application, context):
+        yield add_destination(resolution, application.object, application.data)
+
+
+def _resolve_sources(application: Application, context: ArgoContext) -> Iterator[TargetResolution]:
+    app_sources = list(iter_sources(application))
+    if not app_sources:
+        source = ApplicationSource(application, ("spec",), {})
+        yield source.build_unresolved("neither spec.source nor spec.sources is set")
+    ref_sources = get_ref_sources(application)
+    for source in app_sources:
+        yield from _check_revision(source, context)
+        if get_str(source.data, "ref") and not (source.data.keys() & {"chart", "path"}):
+            # This source only provides values files to the others.
+            continue
+        try:
+            spec = _build_spec(source, ref_sources, context)
+        except UnresolvedTargetError as error:
+            yield _add_known_inputs(error.unresolved, source, ref_sources, context)
+        except LimitError as error:
+            yield source.build_unresolved(str(error))
+        else:
+            yield from _report_unsupported_fields(source)
+            yield _build_target(source, spec)
+
+
+def _add_known_inputs(
+    unresolved: UnresolvedTarget,
+    source: ApplicationSource,
+    ref_sources: Mapping[str, ApplicationSource],
+    context: ArgoContext,
+) -> UnresolvedTarget:
+    """Add the values that can still be checked, and the directory, which is then not standalone."""
+    layers: tuple[ValuesLayer, ...] = ()
+    if unresolved.remote and get_str(source.data, "chart"):
+        layers = tuple(_iter_available_layers(source, ref_sources, context))
+    directory = None
+    if not source.application.object.caveat:
+        with contextlib.suppress(UnresolvedTargetError):
+            _, directory = _locate_source(source, context)
+    return unresolved._replace(layers=layers, directory=directory)
+
+
+def _report_unsupported_fields(source: ApplicationSource) -> Iterator[TargetResolution]:
+    application = source.application
+    yield from application.object.report_unsupported(
+        source.path,
+        "kustomize.version",
+        "kustomize.kubeVersion",
+        "kustomize.apiVersions",
+        "directory.disableExtensionFilter",
+        "tagPrefix",
+    )
+    yield from application.object.report_unsupported(
+        (*application.root, "spec"), "syncPolicy.managedNamespaceMetadata"
+    )
+
+
+def _build_target(
+    source: ApplicationSource, spec: ChartSpec | Overlay | DirectorySpec
+) -> RenderTarget:
+    application = source.application
+    field = "chart" if get_str(source.data, "chart") else "path"
+    target = application.object.build_target(spec, *source.path, field)
+    if is_mounted(target.directory):
+        version_field = application.object.build_query(*source.path, "targetRevision")
+        target = target._replace(version_field=version_field)
+    return target._replace(
+        name=source.title,
+        namespace=_get_destination_namespace(source) or None,
+        application=application.title if source.number else "",
+        source_number=source.number,
+    )
+
+
+def _check_revision(source: ApplicationSource, context: ArgoContext) -> Iterator[UnresolvedTarget]:
+    url, revision = get_str(source.data, "repoURL"), get_str(source.data, "targetRevision")
+    if context.sources.find_root(url) == "" and not get_str(source.data, "chart"):
+        owner, path = source.application.object, (*source.path, "targetRevision")
+        for item in report_revision_mismatch(owner, path, revision, context.repository):
+            yield item._replace(name=source.title)
+
+
+def _build_spec(
+    source: ApplicationSource, ref_sources: Mapping[str, ApplicationSource], context: ArgoContext
+) -> ChartSpec | Overlay | DirectorySpec:
+    root, directory = _locate_source(source, context)
+    merged = apply_overrides(source, directory, context.repository)
+    tool = _detect_tool(source, merged, directory, context)
+    if tool == "plugin":
+        translated = translate_plugin(merged.data["plugin"], source, context.repository)
+        if translated is None:
+            source.reject(
+                f"qoslint does not run config management plugins; {PIPE_ADVICE}", "plugin"
+            )
+        tool, options = translated
+        if tool == "kustomize":
+            return Overlay(directory, load_restrictor_none=is_true(options, "unrestricted"))
+        merged = MergedSource({tool: options}, ())
+    if tool == "helm":
+        return _build_chart_spec(source, merged, directory, root, ref_sources, context)
+    if tool == "kustomize":
+        return _build_kustomize_spec(source, merged.data, directory, context)
+    return _build_directory_spec(source, merged.data, directory, context)
+
+
+def _build_remote(source: ApplicationSource) -> RemoteSource | None:
+    fields = [get_str(source.data, key) for key in ("repoURL", "targetRevision", "chart")]
+    return None if any(map(PLACEHOLDER_VALUE.search, fields)) else build_argocd_source(*fields)
+
+
+def _locate_source(source: ApplicationSource, context: ArgoContext) -> tuple[str, str]:
+    """Return the local root of the source's repository and the deployed directory."""
+    if get_str(source.data, "chart"):
+        directory = _locate_chart(source, context)
+        return directory, directory
+    root = _locate_repository(source, context)
+    return root, _locate_directory(source, root, context)
+
+
+def _locate_chart(source: ApplicationSource, context: ArgoContext) -> str:
+    url, name = get_str(source.data, "repoURL"), get_str(source.data, "chart")
+    version, remote = get_str(source.data, "targetRevision"), _build_remote(source)
+    chart = RemoteChart(url, name, version, remote)
+    directory = find_vendored_chart(chart, context.repository, context.sources)
+    if directory is None:
+        version_suffix = f", version {version}" if version else ""
+        source.reject(
+            f"chart {name} ({redact_url(url)}{version_suffix}) is not in the repository; "
+            f"{format_vendoring_advice(chart, context.repository)}",
+            "chart",
+            remote=build_chart_remote(url, name, remote),
+        )
+    return directory
+
+
+def _locate_repository(source: ApplicationSource, context: ArgoContext) -> str:
+    url = get_str(source.data, "repoURL")
+    if not url:
+        source.reject("repoURL is not set")
+    if (local := context.sources.find_root(url)) is not None:
+        return local
+    remote = _build_remote(source)
+    root = context.sources.find_fetched(remote)
+    if root is None:
+        if PLACEHOLDER_VALUE.search(url):
+            source.reject("repoURL depends on the labels or annotations of the cluster", "repoURL")
+        if "${" in url:
+            message = f"repoURL '{redact_url(url)}' contains a variable that is not in Git"
+            source.reject(message, "repoURL")
+        source.reject(
+            f"the source is another repository, {redact_url(url)}; "
+            f"{format_remedy(remote, REMOTES_ADVICE)}",
+            "repoURL",
+            remote=RemoteDependency(normalize_repo_url(url), source=remote),
+        )
+    return root
+
+
+def _locate_directory(source: ApplicationSource, root: str, context: ArgoContext) -> str:
+    url, path = get_str(source.data, "repoURL"), get_str(source.data, "path")
+    relative_path = join_under_root(path)
+    if not path or relative_path is None:
+        source.reject(f"path '{path}' is empty or outside the repository", "path")
+    directory = join_under_root(root, relative_path) or ""
+    if not context.repository.is_directory(directory):
+        missing = source.build_unresolved(f"directory '{path}' does not exist", "path")
+        is_exact = not (source.application.object.caveat or PLACEHOLDER_VALUE.search(path))
+        is_error = is_exact and context.repository.is_certainly_missing(url, directory)
+        raise UnresolvedTargetError(missing._replace(is_error=is_error))
+    return directory
+
+
+def _detect_tool(
+    source: ApplicationSource, merged: MergedSource, directory: str, context: ArgoContext
+) -> str:
+    """Return the declared tool, else detect it from file names. The last name wins.
+
+    Argo CD reposerver/repository GetAppSourceType, util/app/discovery Discover.
+    """
+    declared = [tool for tool in _TOOLS if _has_options(get_field(merged.data, tool))]
+    if len(declared) > 1:
+        source.reject(
+            f"the source sets {' and '.join(declared)}, but Argo CD allows only one",
+            declared[1],
+        )
+    if declared:
+        return declared[0]
+    if get_str(source.data, "chart"):
+        return "helm"
+    tool = "directory"
+    context.budget.spend(len(context.repository.list_files(directory)))
+    for name in context.repository.list_file_names(directory):
+        if name.endswith("Chart.yaml"):
+            tool = "helm"
+        if name in KUSTOMIZATION_FILE_NAMES:
+            tool = "kustomize"
+    return tool
+
+
+def _has_options(options: object) -> bool:
+    """Return whether any option is set. Argo CD drops empty ones (util/argo NormalizeSource)."""
+    return isinstance(options, Mapping) and any(map(bool, options.values()))

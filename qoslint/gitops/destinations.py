@@ -1,0 +1,55 @@
+"""The cluster that a GitOps object sends its target to."""
+
+from __future__ import annotations
+
+from qoslint.core.fields import Fields, get_field, get_str, iter_strings
+from qoslint.core.findings import Notice
+from qoslint.gitops.objects import GitOpsObject, TargetResolution
+from qoslint.render.target import RenderTarget
+
+IN_CLUSTER = "in-cluster"
+"""Argo CD's name for the cluster that it runs in."""
+
+_GENERIC_NAMES = ("admin", "cluster", "kubeconfig", "remote", "spoke", "target", "vcluster")
+_LOCAL_HOSTS = ("kubernetes.default.svc", "kubernetes.default.svc.cluster.local")
+
+
+def normalize_destination(destination: str) -> str:
+    """Return a cluster name unchanged, and a server URL without scheme and default port."""
+    address = destination.removeprefix("https://").rstrip("/").removesuffix(":443")
+    return IN_CLUSTER if address in _LOCAL_HOSTS else address
+
+
+def add_destination(
+    resolution: TargetResolution, owner: GitOpsObject, generated: Fields | None = None
+) -> TargetResolution:
+    """Record where `owner`, or the Application `generated` from it, deploys a target.
+
+    An object that names no other cluster deploys to the one that it was itself deployed to.
+    """
+    if isinstance(resolution, Notice):
+        return resolution
+    spec = get_field(generated or owner.data, "spec")
+    parent = owner.document.source.route
+    destination = normalize_destination(
+        get_str(spec, "destination", "name")
+        or get_str(spec, "destination", "server")
+        or _name_remote_cluster(get_field(spec, "kubeConfig"), owner.namespace)
+    )
+    if isinstance(resolution, RenderTarget):
+        options = iter_strings(get_field(spec, "syncPolicy", "syncOptions"))
+        resolution = resolution._replace(server_side_apply="ServerSideApply=true" in options)
+    return resolution._replace(
+        deployer=owner.kind,
+        deployer_name=owner.name,
+        declared_by=(owner.document.source.id, owner.document.number),
+        variant=parent.variant,
+        destination=parent.destination if destination in ("", IN_CLUSTER) else destination,
+    )
+
+
+def _name_remote_cluster(kube_config: object, namespace: str | None) -> str:
+    """Name a cluster after its kubeconfig, or after the namespace of one with a generic name."""
+    name = get_str(kube_config, "secretRef", "name") or get_str(kube_config, "configMapRef", "name")
+    name = name.removesuffix("-kubeconfig").removeprefix("kubeconfig-")
+    return namespace if name in _GENERIC_NAMES and namespace else name

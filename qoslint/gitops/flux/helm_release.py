@@ -1,0 +1,473 @@
+"""Flux HelmReleases: their charts, values and post renderers.
+
+Values need care, because Flux and Helm order them differently. A `valuesFrom` entry with a
+`targetPath` is passed to Helm as `--set`, which overrides every values file. In Flux, a later entry
+overrides it:
+
+    valuesFrom:
+      - {kind: ConfigMap, name: size, valuesKey: replicas, targetPath: replicaCount}
+      - {kind: ConfigMap, name: prod}    # If this sets replicaCount too, it wins.
+
+Flux's merge is therefore replayed for each such entry, and those that it overwrites are dropped.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import re
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
+
+from qoslint.core.fields import (
+    Fields,
+    as_list,
+    as_mapping,
+    get_field,
+    get_str,
+    is_true,
+    iter_mappings,
+    iter_strings,
+)
+from qoslint.core.findings import Notice
+from qoslint.core.span import FieldPath
+from qoslint.gitops.flux import artifacts
+from qoslint.gitops.flux.ignore import find_ignore_rules
+from qoslint.gitops.flux.kustomization import translate_common_metadata
+from qoslint.gitops.flux.references import (
+    DataObject,
+    FluxContext,
+    FluxSourceRef,
+    check_source_revision,
+    find_data_object,
+    find_source,
+    find_source_url,
+    find_version_field,
+    parse_source_ref,
+    reject_object,
+)
+from qoslint.gitops.objects import (
+    GitOpsObject,
+)
+from qoslint.gitops.repository import (
+    ReferencedPath,
+    RemoteChart,
+    UnresolvedTargetError,
+    find_vendored_chart,
+    format_vendoring_advice,
+)
+from qoslint.remote.references import build_flux_source
+from qoslint.render.helm.values import merge_maps
+from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
+from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values
+from qoslint.render.target import PostRenderer, RenderTarget
+from qoslint.source.document import LocationQuery, load_yaml
+from qoslint.source.loader import YamlError
+from qoslint.source.paths import secure_join
+from qoslint.source.remote import is_mounted
+
+_PATH_SEGMENT = re.compile(r"(?:[^.\\]|\\.)+")
+_VARIABLE = re.compile(r"\$\{\w")
+_MAX_VALUES_REFERENCES = 500
+
+
+class ReleaseValues(NamedTuple):
+    """The values of a HelmRelease, with notices about those that are unavailable."""
+
+    layers: tuple[ValuesLayer, ...]
+    parameters: tuple[HelmParameter, ...]
+    notices: tuple[Notice, ...]
+
+
+class _TargetPathValue(NamedTuple):
+    """A `valuesFrom` entry with a `targetPath`, and its position in the merge order."""
+
+    parameter: HelmParameter
+    layers_before: int
+
+
+def _collect_release_values(obj: GitOpsObject, context: FluxContext) -> ReleaseValues:
+    """Collect `valuesFrom`, then `values` (fluxcd/pkg chartutil ChartValuesFromReferences)."""
+    spec = as_mapping(get_field(obj.data, "spec"))
+    layers: list[ValuesLayer] = []
+    contents: list[Fields] = []
+    path_values: list[_TargetPathValue] = []
+    notices: list[Notice] = []
+    for number, entry in enumerate(as_list(spec.get("valuesFrom"))):
+        if number == _MAX_VALUES_REFERENCES:
+            reject_object(obj, f"valuesFrom has more than {number} entries", "spec", "valuesFrom")
+        reference = as_mapping(entry)
+        data_object = find_data_object(
+            get_str(reference, "kind"), get_str(reference, "name"), obj, context
+        )
+        name = get_str(reference, "valuesKey") or "values.yaml"
+        target_path = get_str(reference, "targetPath")
+
+        if data_object is None or name not in data_object.entries:
+            # An encrypted key exists, so it is used even if the entry is optional.
+            is_encrypted = data_object is not None and name in data_object.encrypted
+            if is_true(reference, "optional") and not is_encrypted:
+                continue
+            notices.append(_build_missing_values_notice(obj, reference, name, number))
+            if target_path:
+                parameter = HelmParameter(target_path, UNKNOWN_VALUE, force_string=True)
+                path_values.append(_TargetPathValue(parameter, len(layers)))
+        elif target_path:
+            literal = is_true(reference, "literal")
+            parameter = _build_parameter(target_path, data_object.entries[name], literal)
+            path_values.append(_TargetPathValue(parameter, len(layers)))
+        else:
+            layers.append(_build_entry_layer(data_object, name))
+            contents.append(_load_entry(data_object, name, obj, number))
+
+    inline = as_mapping(spec.get("values"))
+    parameters = tuple(_iter_effective_parameters(path_values, contents, inline))
+    if inline:
+        layers.append(obj.build_layer("spec", "values"))
+    masked = tuple(layer._replace(text=mask_encrypted_values(layer.text)) for layer in layers)
+    return ReleaseValues(masked, parameters, tuple(notices))
+
+
+def _build_entry_layer(data_object: DataObject, name: str) -> ValuesLayer:
+    if name in data_object.paths:
+        return data_object.object.build_layer(*data_object.paths[name])
+    file, line = data_object.object.locate("data", name)
+    return ValuesLayer(file, data_object.entries[name], (), line, is_generated=True)
+
+
+def _load_entry(data_object: DataObject, name: str, obj: GitOpsObject, number: int) -> Fields:
+    try:
+        return as_mapping(load_yaml(data_object.entries[name]))
+    except YamlError as error:
+        reject_object(
+            obj,
+            f"key '{name}' of {data_object.object.title} is not valid YAML: {error.message}",
+            "spec",
+            "valuesFrom",
+            number,
+        )
+
+
+def _build_parameter(target_path: str, value: str, literal: bool) -> HelmParameter:
+    if literal:
+        return HelmParameter(target_path, value, literal=True)
+    if len(value) > 1 and value[0] == value[-1] and value[0] in "'\"":
+        return HelmParameter(target_path, value.strip("'\""), force_string=True)
+    return HelmParameter(target_path, value)
+
+
+def _build_missing_values_notice(
+    obj: GitOpsObject, reference: Fields, name: str, number: int
+) -> Notice:
+    kind = get_str(reference, "kind") or "object"
+    return Notice(
+        f"{obj.title} is rendered without key '{name}' of {kind} {get_str(reference, 'name')}, "
+        "which is encrypted or not in the repository.",
+        *obj.locate("spec", "valuesFrom", number),
+    )
+
+
+def _iter_effective_parameters(
+    path_values: list[_TargetPathValue], layers: list[Fields], inline: Fields
+) -> Iterator[HelmParameter]:
+    """Yield the `targetPath` values that no later merge overwrites."""
+    for path_value in path_values:
+        # A list item survives if its list does.
+        prefix, bracket, _ = path_value.parameter.name.partition("[")
+        keys = [key.replace("\\", "") for key in _PATH_SEGMENT.findall(prefix)]
+        # Flux modifies a top-level list of the inline values in place.
+        in_place = bool(bracket) and len(keys) == 1 and keys[0] in inline
+        if in_place or not keys or _survives_merge(keys, path_value.layers_before, layers, inline):
+            yield path_value.parameter
+
+
+def _survives_merge(
+    keys: list[str], layers_before: int, layers: list[Fields], inline: Fields
+) -> bool:
+    """Return whether a value set after `layers_before` layers is in the final values.
+
+    Flux merges the inline values, sets the value, merges the remaining layers and then the inline
+    values again. An inline mapping that had nothing to merge with is shared rather than copied, so
+    a value set in it survives.
+    """
+    marker = object()
+    inline_copy = _copy_along_path(inline, keys)
+    merged: dict[str, object] = {}
+    for layer in layers[:layers_before]:
+        merged = merge_maps(merged, _copy_along_path(layer, keys))
+    merged = merge_maps(merged, inline_copy)
+    _set_at_path(merged, keys, marker)
+    for layer in layers[layers_before:]:
+        merged = merge_maps(merged, _copy_along_path(layer, keys))
+    value: object = merge_maps(merged, inline_copy)
+    for key in keys:
+        value = value.get(key) if isinstance(value, Mapping) else None
+    return value is marker
+
+
+def _copy_along_path(values: Fields, keys: list[str]) -> dict[str, object]:
+    """Copy only the mappings along `keys`, so that they can be modified."""
+    if not keys or keys[0] not in values:
+        return {}
+    key, *rest = keys
+    inner = values[key]
+    if isinstance(inner, Mapping):
+        inner = _copy_along_path(inner, rest)
+    return {key: inner}
+
+
+def _set_at_path(merged: dict[str, object], keys: list[str], marker: object) -> None:
+    parent = merged
+    for key in keys[:-1]:
+        child = parent.get(key)
+        if not isinstance(child, dict):
+            child = {}
+            parent[key] = child
+        parent = child
+    parent[keys[-1]] = marker
+
+
+HELM_RELEASE_GROUP = "helm.toolkit.fluxcd.io"
+
+_MAX_RELEASE_NAME_LENGTH = 53
+_POST_RENDERER_FIELDS = ("patches", "patchesStrategicMerge", "patchesJson6902", "images")
+
+
+class FluxChartRef(NamedTuple):
+    """The chart of a HelmRelease, and the field that references it."""
+
+    source: FluxSourceRef
+    chart: str
+    """A path in the source, a name in a chart repository, or "" if the source is a chart."""
+    version: str
+    owner: GitOpsObject
+    """The object with the reference: the HelmRelease or a HelmChart."""
+    field_path: FieldPath
+    values_files: tuple[str, ...] = ()
+    ignore_missing_files: bool = False
+
+
+def iter_release_paths(obj: GitOpsObject, context: FluxContext) -> Iterator[ReferencedPath]:
+    """Yield the repository paths that a HelmRelease refers to."""
+    chart_ref = _find_chart_ref(obj, context)
+    if chart_ref is not None:
+        yield from artifacts.iter_source_paths(
+            chart_ref.source, chart_ref.chart, chart_ref.owner, context
+        )
+
+
+def resolve_release(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderTarget | Notice]:
+    """Yield the target of a HelmRelease, after notices about unavailable values.
+
+    Raises:
+        UnresolvedTargetError: The chart is not available, or the values are invalid.
+    """
+    try:
+        yield from _resolve_target(obj, context)
+    except UnresolvedTargetError as error:
+        layers = _get_available_layers(obj, context) if error.unresolved.remote else ()
+        directory = None
+        with contextlib.suppress(UnresolvedTargetError):
+            if chart_ref := _find_chart_ref(obj, context):
+                directory = _resolve_chart_directory(obj, chart_ref, context)
+        raise UnresolvedTargetError(
+            error.unresolved._replace(layers=layers, directory=directory)
+        ) from error
+
+
+def _get_available_layers(obj: GitOpsObject, context: FluxContext) -> tuple[ValuesLayer, ...]:
+    """Return the release's values without resolving its chart."""
+    try:
+        return _collect_release_values(obj, context).layers
+    except UnresolvedTargetError:
+        return ()
+
+
+def _resolve_target(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderTarget | Notice]:
+    spec = as_mapping(get_field(obj.data, "spec"))
+    chart_ref = _find_chart_ref(obj, context)
+    if chart_ref is None:
+        reject_object(obj, "spec.chart is not set, and spec.chartRef was not found", "spec")
+    directory = _resolve_chart_directory(obj, chart_ref, context)
+    chart_files = tuple(_iter_values_files(obj, chart_ref, directory, context))
+    values = _collect_release_values(obj, context)
+    yield from values.notices
+    release = _build_chart_spec(obj, spec, directory, values, context)
+    release = _prepend_values_files(release, chart_files)
+    yield from obj.report_unsupported(
+        ("spec",),
+        "install.disableHooks",
+        "upgrade.disableHooks",
+        "upgrade.preserveValues",
+        "test.filters",
+    )
+    field_path = chart_ref.field_path if chart_ref.owner is obj else ("spec",)
+    source = find_source(chart_ref.source, chart_ref.owner, context.objects)
+    yield obj.build_target(release, *field_path)._replace(
+        namespace=release.namespace,
+        version_field=_find_version_field(chart_ref, context) if is_mounted(directory) else None,
+        post_renderers=tuple(_iter_post_renderers(spec)),
+        is_other_revision=any(check_source_revision(source, context)),
+        has_values_from=bool(spec.get("valuesFrom")),
+    )
+
+
+def _build_chart_spec(
+    obj: GitOpsObject, spec: Fields, directory: str, values: ReleaseValues, context: FluxContext
+) -> ChartSpec:
+    install = as_mapping(spec.get("install"))
+    target_namespace = get_str(spec, "targetNamespace")
+    default_name = f"{target_namespace}-{obj.name}" if target_namespace else obj.name
+    return ChartSpec(
+        directory=directory,
+        release=shorten_release_name(get_str(spec, "releaseName") or default_name),
+        namespace=target_namespace or obj.namespace or "default",
+        kubernetes=context.repository.kubernetes,
+        layers=values.layers,
+        parameters=values.parameters,
+        skip_crds=get_str(install, "crds") == "Skip" or is_true(install, "skipCRDs"),
+        # Flux applies test hooks only if tests are enabled.
+        skip_tests=not is_true(spec, "test", "enable"),
+        skip_schema=is_true(install, "disableSchemaValidation"),
+        has_unknown_values=bool(values.notices) or any(map(_has_unknown_value, values.layers)),
+    )
+
+
+def _prepend_values_files(release: ChartSpec, files: tuple[ValuesLayer, ...]) -> ChartSpec:
+    """Apply `valuesFiles`, which replace the chart's values.yaml unless that is the first one."""
+    if not files:
+        return release
+    first, *others = files
+    if first.file == secure_join(release.directory, "values.yaml"):
+        return release._replace(layers=(*others, *release.layers))
+    return release._replace(layers=(*files, *release.layers), skip_default_values=True)
+
+
+def _has_unknown_value(layer: ValuesLayer) -> bool:
+    """Return whether a layer is partly encrypted, or has a variable that Flux would substitute."""
+    rendered = layer.document.source.rendered if layer.document else None
+    is_incomplete = rendered is None or rendered.has_unknown_variables
+    return UNKNOWN_VALUE in layer.text or (is_incomplete and bool(_VARIABLE.search(layer.text)))
+
+
+def shorten_release_name(name: str) -> str:
+    """Replace the end of a name longer than 53 characters with a hash (ShortenName)."""
+    if len(name) <= _MAX_RELEASE_NAME_LENGTH:
+        return name
+    return f"{name[:40]}-{hashlib.sha256(name.encode()).hexdigest()[:12]}"
+
+
+def _iter_post_renderers(spec: Fields) -> Iterator[PostRenderer]:
+    """Yield the kustomizations for the output (internal/postrender BuildPostRenderers)."""
+    for post_renderer in iter_mappings(spec.get("postRenderers")):
+        options = as_mapping(post_renderer.get("kustomize"))
+        fields = {name: list(iter_mappings(options.get(name))) for name in _POST_RENDERER_FIELDS}
+        kustomization = {name: value for name, value in fields.items() if value}
+        if kustomization:
+            yield kustomization
+    metadata = translate_common_metadata(spec.get("commonMetadata"))
+    if metadata:
+        yield metadata
+
+
+def _find_chart_ref(obj: GitOpsObject, context: FluxContext) -> FluxChartRef | None:
+    spec = as_mapping(get_field(obj.data, "spec"))
+    inline = get_field(spec, "chart", "spec")
+    if inline is not None:
+        field_path: FieldPath = ("spec", "chart", "spec")
+        return _parse_chart_ref(as_mapping(inline), obj, (*field_path, "chart"))
+    source_ref = parse_source_ref(obj, spec.get("chartRef"))
+    if not source_ref.name:
+        return None
+    if source_ref.kind != "HelmChart":
+        return FluxChartRef(source_ref, "", "", obj, ("spec", "chartRef"))
+    chart = find_source(source_ref, obj, context.objects)
+    if chart is None:
+        return None
+    return _parse_chart_ref(as_mapping(get_field(chart.data, "spec")), chart, ("spec", "chart"))
+
+
+def _parse_chart_ref(spec: Fields, owner: GitOpsObject, field_path: FieldPath) -> FluxChartRef:
+    return FluxChartRef(
+        parse_source_ref(owner, spec.get("sourceRef")),
+        get_str(spec, "chart"),
+        get_str(spec, "version"),
+        owner,
+        field_path,
+        tuple(iter_strings([spec.get("valuesFile"), *as_list(spec.get("valuesFiles"))])),
+        is_true(spec, "ignoreMissingValuesFiles"),
+    )
+
+
+def _resolve_chart_directory(
+    obj: GitOpsObject, chart_ref: FluxChartRef, context: FluxContext
+) -> str:
+    field_path = chart_ref.field_path if chart_ref.owner is obj else ("spec", "chartRef")
+    if chart_ref.source.kind in ("HelmRepository", "OCIRepository"):
+        return _resolve_registry_chart(obj, chart_ref, context, field_path)
+    directory = artifacts.resolve_source_path(
+        chart_ref.source, chart_ref.chart, obj, context, *field_path
+    )
+    if not context.repository.is_file(f"{directory}/Chart.yaml" if directory else "Chart.yaml"):
+        reject_object(obj, f"directory '{chart_ref.chart}' has no Chart.yaml", *field_path)
+    rules = find_ignore_rules(chart_ref.source, chart_ref.owner, context)
+    templates = context.repository.list_files(secure_join(directory, "templates"))
+    context.budget.spend(len(templates))
+    for file in (secure_join(directory, "Chart.yaml"), *templates):
+        if file.endswith((".yaml", ".yml")) and rules.is_ignored(file, context):
+            message = f"the chart contains '{file}', which {chart_ref.source.title} ignores"
+            reject_object(obj, message, *field_path)
+    return directory
+
+
+def _iter_values_files(
+    obj: GitOpsObject, chart_ref: FluxChartRef, directory: str, context: FluxContext
+) -> Iterator[ValuesLayer]:
+    """Yield the `valuesFiles`. Paths are relative to the source, or to a packaged chart."""
+    field_path = chart_ref.field_path if chart_ref.owner is obj else ("spec", "chartRef")
+    for file in chart_ref.values_files:
+        if chart_ref.source.kind == "HelmRepository":
+            path = secure_join(directory, secure_join(file))
+        else:
+            path = artifacts.resolve_source_path(chart_ref.source, file, obj, context, *field_path)
+        content = context.repository.read(path)
+        if content is not None:
+            yield ValuesLayer(path, content)
+        elif not chart_ref.ignore_missing_files:
+            reject_object(obj, f"values file '{file}' does not exist", *field_path)
+
+
+def _resolve_registry_chart(
+    obj: GitOpsObject, chart_ref: FluxChartRef, context: FluxContext, field_path: FieldPath
+) -> str:
+    url = find_source_url(chart_ref.source, chart_ref.owner, context.objects)
+    name = chart_ref.chart or url.removesuffix("/").rpartition("/")[2]
+    version = chart_ref.version or _find_source_version(chart_ref, context)
+    known_url = url if url != chart_ref.source.title else ""
+    source = find_source(chart_ref.source, chart_ref.owner, context.objects)
+    remote = build_flux_source(source.data, name, version) if source else None
+    chart = RemoteChart(known_url, name, version, remote)
+    directory = find_vendored_chart(chart, context.repository, context.sources)
+    if directory is None:
+        version_suffix = f", version {version}" if version else ""
+        title = f"{chart_ref.source.title}, {known_url}" if known_url else chart_ref.source.title
+        reject_object(
+            obj,
+            f"chart {name} ({title}{version_suffix}) is not in the repository; "
+            f"{format_vendoring_advice(chart, context.repository)}",
+            *field_path,
+            remote=build_chart_remote(chart.url, name, remote),
+        )
+    return directory
+
+
+def _find_source_version(chart_ref: FluxChartRef, context: FluxContext) -> str:
+    source = find_source(chart_ref.source, chart_ref.owner, context.objects)
+    ref = get_field(source.data, "spec", "ref") if source else None
+    return get_str(ref, "tag") or get_str(ref, "semver")
+
+
+def _find_version_field(chart_ref: FluxChartRef, context: FluxContext) -> LocationQuery | None:
+    if chart_ref.source.kind == "HelmRepository":
+        return chart_ref.owner.build_query(*chart_ref.field_path[:-1], "version")
+    return find_version_field(chart_ref.source, chart_ref.owner, context.objects)

@@ -1,0 +1,88 @@
+"""The files that Flux leaves out of a source artifact (fluxcd/pkg sourceignore)."""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from qoslint.core.fields import get_field, get_str, iter_strings
+from qoslint.gitops.flux.references import (
+    FluxContext,
+    FluxSourceRef,
+    find_remote_source,
+    find_source,
+    find_source_url,
+)
+from qoslint.gitops.globs import compile_doublestar_glob
+from qoslint.gitops.objects import GitOpsObject
+from qoslint.source.paths import secure_join
+from qoslint.source.remote import split_mount
+
+_DEFAULT_NAMES = frozenset(
+    {".github", ".circleci", ".travis.yml", ".gitlab-ci.yml", "appveyor.yml", ".drone.yml"}
+    | {"cloudbuild.yaml", "codeship-services.yml", "codeship-steps.yml"}
+    | {".goreleaser.yml", ".sops.yaml", ".flux.yaml"}
+)
+"""The default exclusions that can match a YAML file."""
+
+
+class IgnoreRules(NamedTuple):
+    """The exclusions of a source whose local directory is `root`."""
+
+    root: str
+    patterns: str
+    """`spec.ignore`, which replaces the default exclusions."""
+    sparse_checkout: tuple[str, ...]
+
+    def is_ignored(self, file: str, context: FluxContext) -> bool:
+        """Return whether the artifact lacks a file of the repository.
+
+        The last matching pattern wins. Unlike in Git, it can restore a file in any directory.
+        """
+        if split_mount(file)[0] != split_mount(self.root)[0]:
+            return False  # a remote base
+        path = file.removeprefix(f"{self.root}/")
+        if self.sparse_checkout and not path.startswith(self.sparse_checkout):
+            return True
+        names = path.split("/")
+        texts = [
+            (
+                context.repository.read(posixpath.join(self.root, *names[:depth], ".sourceignore")),
+                depth,
+            )
+            for depth in range(len(names))
+        ]
+        # Flux also drops its defaults for a .sourceignore. Those files never contain pods.
+        is_ignored = not self.patterns and not _DEFAULT_NAMES.isdisjoint(names)
+        for text, depth in (*texts, (self.patterns, 0)):
+            context.budget.spend(len(text or "") // 4)
+            for glob, ignores in _parse_patterns(text or ""):
+                if compile_doublestar_glob(glob)("/".join(names[depth:])):
+                    is_ignored = ignores
+        return is_ignored
+
+
+def find_ignore_rules(
+    source_ref: FluxSourceRef, owner: GitOpsObject, context: FluxContext
+) -> IgnoreRules:
+    """Return the exclusions of the source that `owner` refers to."""
+    source = find_source(source_ref, owner, context.objects)
+    spec = get_field(source and source.data, "spec")
+    remote = find_remote_source(source_ref, owner, context.objects)
+    return IgnoreRules(
+        context.sources.find_root(find_source_url(source_ref, owner, context.objects), remote)
+        or "",
+        get_str(spec, "ignore"),
+        tuple(map(secure_join, iter_strings(get_field(spec, "sparseCheckout")))),
+    )
+
+
+def _parse_patterns(text: str) -> Iterator[tuple[str, bool]]:
+    """Yield a doublestar glob for each gitignore pattern, and whether it excludes files."""
+    for line in map(str.rstrip, text.splitlines()):
+        pattern = line.removeprefix("!").rstrip("/")
+        if pattern and not line.startswith("#"):
+            glob = pattern.removeprefix("/") if "/" in pattern else f"**/{pattern}"
+            suffix = "/*/**" if line.endswith("/") else "/**"
+            yield glob.replace("{", r"\{") + suffix, not line.startswith("!")

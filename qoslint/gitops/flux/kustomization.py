@@ -1,0 +1,227 @@
+"""Flux Kustomizations: the generated kustomization and the `postBuild` variables."""
+
+from __future__ import annotations
+
+import json
+import posixpath
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
+
+from qoslint.core.fields import (
+    Fields,
+    as_mapping,
+    as_string_map,
+    get_field,
+    get_str,
+    is_true,
+    iter_mappings,
+)
+from qoslint.core.findings import Notice
+from qoslint.gitops.flux import artifacts
+from qoslint.gitops.flux.ignore import IgnoreRules, find_ignore_rules
+from qoslint.gitops.flux.references import (
+    FluxContext,
+    check_source_revision,
+    find_data_object,
+    find_source,
+    find_version_field,
+    parse_source_ref,
+    reject_object,
+)
+from qoslint.gitops.flux.substitution import is_variable_name
+from qoslint.gitops.objects import GitOpsObject
+from qoslint.gitops.repository import (
+    ReferencedPath,
+    UnresolvedTargetError,
+    find_patch_origins,
+)
+from qoslint.render.kustomize.inputs import collect_build_inputs
+from qoslint.render.records import Overlay
+from qoslint.render.target import RenderTarget
+from qoslint.source.remote import is_mounted
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
+
+
+def translate_common_metadata(metadata: object) -> dict[str, object]:
+    """Return kustomization fields that apply `commonMetadata` to top-level metadata only.
+
+    `commonLabels` and `commonAnnotations` would also change selectors and pod templates.
+    """
+    fields: dict[str, object] = {}
+    labels, annotations = (
+        as_string_map(get_field(metadata, "labels")),
+        as_string_map(get_field(metadata, "annotations")),
+    )
+    if labels:
+        fields["labels"] = [{"pairs": labels, "includeSelectors": False}]
+    if annotations:
+        transformer = {
+            "apiVersion": "builtin",
+            "kind": "AnnotationsTransformer",
+            "metadata": {"name": "common-metadata"},
+            "annotations": annotations,
+            "fieldSpecs": [{"path": "metadata/annotations", "create": True}],
+        }
+        # Kustomize would treat a single line as a path.
+        fields["transformers"] = [json.dumps(transformer, indent=1)]
+    return fields
+
+
+KUSTOMIZATION_GROUP = "kustomize.toolkit.fluxcd.io"
+
+_COPIED_FIELDS = ("patches", "patchesStrategicMerge", "patchesJson6902", "images")
+
+
+class PostBuildVariables(NamedTuple):
+    """The values for `${NAME}`: None for an encrypted one, or None to disable substitution."""
+
+    known: Mapping[str, str | None] | None
+    missing: tuple[Fields, ...] = ()
+    """The `substituteFrom` entries that are not in the repository."""
+
+
+def iter_kustomization_paths(obj: GitOpsObject, context: FluxContext) -> Iterator[ReferencedPath]:
+    """Yield the repository paths that a Kustomization refers to."""
+    spec = as_mapping(get_field(obj.data, "spec"))
+    source_ref = parse_source_ref(obj, spec.get("sourceRef"))
+    yield from artifacts.iter_source_paths(source_ref, get_str(spec, "path"), obj, context)
+
+
+def resolve_kustomization(
+    obj: GitOpsObject, context: FluxContext
+) -> Iterator[RenderTarget | Notice]:
+    """Yield the target of a Kustomization, after a notice about unavailable variables.
+
+    Raises:
+        UnresolvedTargetError: The directory is not available, or a variable name is invalid.
+    """
+    spec = as_mapping(get_field(obj.data, "spec"))
+    source_ref = parse_source_ref(obj, spec.get("sourceRef"))
+    path = get_str(spec, "path")
+    directory = artifacts.resolve_source_path(source_ref, path, obj, context, "spec", "sourceRef")
+    if "${" in path:
+        reject_object(obj, f"path '{path}' contains a variable that is not in Git", "spec", "path")
+    source = find_source(source_ref, obj, context.objects)
+    if not context.repository.is_directory(directory):
+        missing = obj.build_unresolved(f"directory '{path}' does not exist", "spec", "path")
+        # Other artifacts may contain generated directories, and a suspended object is not built.
+        if source and source.kind == "GitRepository" and not (obj.caveat or spec.get("suspend")):
+            url = get_str(source.data, "spec", "url")
+            is_error = context.repository.is_certainly_missing(url, directory)
+            missing = missing._replace(is_error=is_error)
+        raise UnresolvedTargetError(missing)
+    variables = _collect_variables(obj, spec, context)
+    for reference in variables.missing:
+        yield Notice(
+            f"{get_str(reference, 'kind')} {get_str(reference, 'name')} is not in the repository, "
+            "so the Flux variables that it sets are unknown.",
+            *obj.locate("spec", "postBuild", "substituteFrom"),
+        )
+    rules = find_ignore_rules(source_ref, obj, context)
+    additions = _build_additions(spec, directory, rules, context)
+    for file in collect_build_inputs(directory, context.kustomizations, additions).files:
+        if rules.is_ignored(file, context):
+            message = f"the build needs '{file}', which {source_ref.title} ignores"
+            reject_object(obj, message, "spec", "path")
+    if source and get_field(source.data, "spec", "include"):
+        obj = obj._replace(assumption=f"The files that {source.title} includes are missing")
+    origins = find_patch_origins(obj, ("spec",), context.repository)
+    overlay = Overlay(directory, additions, origins, load_restrictor_none=True)
+    yield obj.build_target(overlay, "spec", "path")._replace(
+        namespace=get_str(spec, "targetNamespace") or None,
+        variables=variables.known,
+        version_field=find_version_field(source_ref, obj, context.objects)
+        if is_mounted(directory)
+        else None,
+        is_other_revision=any(check_source_revision(source, context)),
+        all_variables_known=not variables.missing,
+        use_variable_defaults=bool(variables.missing)
+        and all(is_true(item, "optional") for item in variables.missing),
+    )
+
+
+def _build_additions(
+    spec: Fields, directory: str, rules: IgnoreRules, context: FluxContext
+) -> dict[str, object]:
+    """Return the fields that Flux adds (fluxcd/pkg kustomize GenerateManifest).
+
+    They include `resources` if the directory has no kustomization.
+    """
+    repository = context.repository
+    fields: dict[str, object] = {}
+    names = {"namespace": "targetNamespace", "namePrefix": "namePrefix", "nameSuffix": "nameSuffix"}
+    fields.update({key: get_str(spec, name) for key, name in names.items()})
+    fields.update({key: list(iter_mappings(spec.get(key))) for key in _COPIED_FIELDS})
+    fields["components"] = repository.list_components(spec, directory)
+    fields.update(translate_common_metadata(spec.get("commonMetadata")))
+    if not any(
+        repository.is_file(posixpath.join(directory, name)) for name in KUSTOMIZATION_FILE_NAMES
+    ):
+        if (directory, rules) not in context.resources_cache:
+            context.budget.spend(len(repository.list_files(directory)))
+            files = [
+                file
+                for file in repository.list_files(directory)
+                if not rules.is_ignored(file, context)
+            ]
+            context.resources_cache[directory, rules] = list(_scan_manifests(directory, files))
+        fields["resources"] = context.resources_cache[directory, rules]
+    return {key: value for key, value in fields.items() if value or key == "resources"}
+
+
+def _scan_manifests(directory: str, files: list[str]) -> Iterator[str]:
+    """Yield the YAML files; a directory with a kustomization is one entry (scanManifests)."""
+    start = len(directory) + 1 if directory else 0
+    relative_paths = [path[start:] for path in files]
+    kustomization_directories = {
+        posixpath.dirname(path)
+        for path in relative_paths
+        if posixpath.basename(path) in KUSTOMIZATION_FILE_NAMES
+    }
+    seen: set[str] = set()
+    for path in relative_paths:
+        parent = posixpath.dirname(path)
+        ancestors = [parent[:end] for end in _iter_segment_ends(parent)]
+        outermost = next(
+            (ancestor for ancestor in ancestors if ancestor in kustomization_directories), None
+        )
+        if outermost is None:
+            if path.endswith((".yaml", ".yml")):
+                yield f"./{path}"
+        elif outermost not in seen:
+            seen.add(outermost)
+            yield f"./{outermost}"
+
+
+def _iter_segment_ends(directory: str) -> Iterator[int]:
+    yield from (index for index, char in enumerate(directory) if char == "/")
+    if directory:
+        yield len(directory)
+
+
+def _collect_variables(obj: GitOpsObject, spec: Fields, context: FluxContext) -> PostBuildVariables:
+    """Collect the `postBuild` variables. Later references win, and inline ones win overall."""
+    post_build = spec.get("postBuild")
+    if not isinstance(post_build, Mapping):
+        return PostBuildVariables(None)
+    variables: dict[str, str | None] = {}
+    missing = []
+    for reference in iter_mappings(post_build.get("substituteFrom")):
+        data_object = find_data_object(
+            get_str(reference, "kind"), get_str(reference, "name"), obj, context
+        )
+        if data_object is not None:
+            variables.update({**data_object.entries, **dict.fromkeys(data_object.encrypted)})
+        else:
+            missing.append(reference)
+    variables.update(as_string_map(post_build.get("substitute")))
+    for name in variables:
+        if not is_variable_name(name):
+            message = f"Flux rejects the postBuild variable name '{name}'"
+            reject_object(obj, message, "spec", "postBuild")
+    always = get_str(post_build, "substituteStrategy") == "Always"
+    if not variables and not always and not missing:
+        return PostBuildVariables(None)
+    return PostBuildVariables(
+        {key: value and value.replace("\n", "") for key, value in variables.items()}, tuple(missing)
+    )

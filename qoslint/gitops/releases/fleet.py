@@ -1,0 +1,166 @@
+"""Fleet bundles (rancher/fleet internal/bundlereader)."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections.abc import Iterator, Sequence
+
+from qoslint.core.fields import as_list, as_mapping, get_field, get_str, is_true, iter_strings
+from qoslint.gitops.flux.references import reject_object
+from qoslint.gitops.objects import GitOpsObject, TargetResolution
+from qoslint.gitops.releases.file_names import FLEET_FILES
+from qoslint.gitops.releases.release import (
+    COMMAND_ADVICE,
+    Release,
+    get_child,
+    label_targets,
+    parse_remote_chart,
+    read_values_file,
+    resolve_path,
+    resolve_release,
+)
+from qoslint.gitops.repository import LocalRepository, RemoteChart
+from qoslint.render.records import Overlay, ValuesLayer
+from qoslint.render.secrets import UNKNOWN_VALUE
+from qoslint.render.target import DirectorySpec, UnresolvedTarget
+from qoslint.source.document import Document, InvalidDocument, Source, parse_documents
+
+_BUNDLE_KEY = re.compile(
+    r"^(?:defaultNamespace|namespace|helm|kustomize|targetCustomizations):", re.MULTILINE
+)
+_CLUSTER_VALUE = re.compile(r"\$\{[^{}\n]*\}|global\.fleet\.clusterLabels\.[\w./-]+")
+_CLUSTER_FILTERS = ("clusterName", "clusterGroup", "clusterGroupSelector")
+
+
+def resolve_bundle(file: str, repository: LocalRepository) -> Iterator[TargetResolution]:
+    """Yield a target for each target customization, and one for all other clusters."""
+    text, name = repository.read(file) or "", f"bundle {posixpath.dirname(file) or '.'}"
+    if not _BUNDLE_KEY.search(text):
+        return  # Other tools use the file name too.
+    document = next(parse_documents(Source(file, file, text), ()), None)
+    if isinstance(document, InvalidDocument):
+        yield UnresolvedTarget(f"Fleet {name}", file, document.span.start.line, document.message)
+    if isinstance(document, Document):
+        for variant, options in _iter_variants(
+            GitOpsObject(document, as_mapping(document.data), ())
+        ):
+            chart = _find_chart(options, repository)
+            targets = _resolve_options(options, chart, repository)
+            yield from label_targets(targets, "Fleet", name, variant, chart)
+
+
+def _iter_variants(bundle: GitOpsObject) -> Iterator[tuple[str, Sequence[GitOpsObject]]]:
+    """Yield each variant's name and options. Later options take precedence."""
+    caveat = ""
+    for index, entry in enumerate(as_list(bundle.data.get("targetCustomizations"))):
+        caveat = "These defaults apply only to clusters that no target customization matches"
+        if not is_true(entry, "doNotDeploy"):
+            name = get_str(entry, "name") or get_str(entry, "clusterName") or f"target{index:03}"
+            yield name, (bundle, get_child(bundle, "targetCustomizations", index))
+        # The first match wins, and an empty selector matches every cluster.
+        if get_field(entry, "clusterSelector") == {} and not any(
+            get_field(entry, key) for key in _CLUSTER_FILTERS
+        ):
+            return
+    yield "", (bundle._replace(assumption=caveat),)
+
+
+def _get_option(options: Sequence[GitOpsObject], *path: str) -> object:
+    return next(filter(None, (get_field(item.data, *path) for item in reversed(options))), None)
+
+
+def _get_text(options: Sequence[GitOpsObject], *path: str) -> str:
+    return get_str(_get_option(options, *path))
+
+
+def _find_chart(
+    options: Sequence[GitOpsObject], repository: LocalRepository
+) -> str | RemoteChart | None:
+    name, url = (_get_text(options, "helm", key) for key in ("chart", "repo"))
+    path = resolve_path(options[0], name)
+    if not url and path is not None and repository.is_file(posixpath.join(path, "Chart.yaml")):
+        return path
+    if url or re.match(r"\w+[.:@]", name):
+        return parse_remote_chart(url, name, _get_option(options, "helm", "version"))
+    return None
+
+
+def _resolve_options(
+    options: Sequence[GitOpsObject], chart: str | RemoteChart | None, repository: LocalRepository
+) -> Iterator[TargetResolution]:
+    owner, directory = options[-1], posixpath.dirname(options[0].file)
+    namespace = _get_text(options, "namespace") or _get_text(options, "defaultNamespace")
+    overlay = resolve_path(owner, _get_text(options, "kustomize", "dir"))
+    if overlay is not None and not repository.is_file(
+        posixpath.join(overlay, "kustomization.yaml")
+    ):
+        overlay = None
+    if overlay is None and _get_text(options, "kustomize", "dir"):
+        reject_object(owner, "kustomize.dir has no kustomization.yaml", "kustomize", "dir")
+    if chart is None:
+        if name := _get_text(options, "helm", "chart"):
+            reject_object(owner, f"directory '{name}' has no Chart.yaml", "helm", "chart")
+        if _get_option(options, "yaml", "overlays"):
+            reject_object(owner, f"yaml.overlays is not supported; {COMMAND_ADVICE}", "yaml")
+        if overlay is not None:
+            yield owner.build_target(Overlay(overlay))._replace(namespace=namespace or None)
+        elif not owner.assumption or not _has_custom_sources(owner):
+            spec = _select_manifests(owner, repository)
+            yield owner.build_target(spec)._replace(namespace=namespace or None)
+        return
+    if overlay is not None:
+        reject_object(
+            owner, f"Kustomize on top of a chart is not supported; {COMMAND_ADVICE}", "kustomize"
+        )
+    # Fleet prefixes the default name with that of the GitRepo, which is usually not in Git.
+    default_name = re.sub(r"[^a-z0-9]+", "-", directory.lower())[-53:].strip("-") or "bundle"
+    release = Release(
+        _get_text(options, "helm", "releaseName") or _get_text(options[:1], "name") or default_name,
+        namespace or "default",
+        chart,
+        tuple(_iter_layers(options, repository)),
+        missing_values="valuesFrom" if _get_option(options, "helm", "valuesFrom") else "",
+        skip_schema=bool(_get_option(options, "helm", "skipSchemaValidation")),
+    )
+    yield from resolve_release(owner, ("helm", "chart"), release, repository)
+
+
+def _has_custom_sources(bundle: GitOpsObject) -> bool:
+    """Return whether the files are inputs of the customizations rather than manifests."""
+    return any(
+        get_field(entry, "kustomize", "dir") or get_field(entry, "helm", "chart")
+        for entry in as_list(bundle.data.get("targetCustomizations"))
+    )
+
+
+def _select_manifests(owner: GitOpsObject, repository: LocalRepository) -> DirectorySpec:
+    """Select the bundle's files, except overlays and directories that are rendered separately."""
+    directory = posixpath.dirname(owner.file)
+    excluded = {"overlays"}
+    for file in repository.list_files(directory):
+        parent, name = posixpath.split(file.removeprefix(posixpath.join(directory, "")))
+        if name == ".fleetignore":
+            reject_object(owner, f".fleetignore is not supported; {COMMAND_ADVICE}")
+        if parent and name in (*FLEET_FILES, "Chart.yaml", "kustomization.yaml"):
+            excluded.add(parent)
+    return DirectorySpec(directory, recurse=True, skipped=frozenset(excluded))
+
+
+def _iter_layers(
+    options: Sequence[GitOpsObject], repository: LocalRepository
+) -> Iterator[ValuesLayer]:
+    """Yield the values. Files override inline values (resources.go generateValues)."""
+    is_literal = _get_option(options, "helm", "disablePreProcess")
+    for item in options:
+        layers = (
+            [item.build_layer("helm", "values")] if get_field(item.data, "helm", "values") else []
+        )
+        for name in iter_strings(get_field(item.data, "helm", "valuesFiles")):
+            layers.append(read_values_file(item, name, ("helm", "valuesFiles"), repository))
+        for layer in layers:
+            yield (
+                layer
+                if is_literal
+                else layer._replace(text=_CLUSTER_VALUE.sub(UNKNOWN_VALUE, layer.text))
+            )

@@ -1,0 +1,377 @@
+"""The releases of helmfiles (helmfile pkg/state).
+
+A helmfile is resolved in one of three ways:
+
+- A plain one is read directly, so findings point at its fields.
+- With --allow-exec, one with templates is evaluated by `helmfile_build`, once per environment.
+- Otherwise it is unchecked. Its local charts are recorded, so that they are not mistaken for
+  standalone charts and checked with their default values.
+"""
+
+from __future__ import annotations
+
+import json
+import posixpath
+import re
+from collections.abc import Container, Iterable, Iterator, Sequence
+from fnmatch import fnmatchcase
+
+from qoslint.core.fields import (
+    Fields,
+    as_list,
+    as_mapping,
+    get_field,
+    get_str,
+    is_true,
+    iter_strings,
+)
+from qoslint.core.findings import Notice
+from qoslint.core.span import get_at_path
+from qoslint.core.text import join_truncated
+from qoslint.gitops.flux.references import reject_object
+from qoslint.gitops.objects import GitOpsObject, TargetResolution
+from qoslint.gitops.releases.file_names import HELMFILE
+from qoslint.gitops.releases.helmfile_build import (
+    DEFAULT_ENVIRONMENT,
+    BuiltHelmfile,
+    HelmfileError,
+    HelmfileProgram,
+    list_environments,
+    trace_values,
+)
+from qoslint.gitops.releases.release import (
+    COMMAND_ADVICE,
+    Release,
+    build_parameter,
+    format_scalar,
+    get_child,
+    label_targets,
+    parse_remote_chart,
+    read_values_file,
+    resolve_path,
+    resolve_release,
+)
+from qoslint.gitops.repository import LimitError, LocalRepository, RemoteChart, ScanBudget
+from qoslint.render.records import HelmParameter, ValuesLayer
+from qoslint.render.secrets import UNKNOWN_VALUE
+from qoslint.render.target import UnresolvedTarget
+from qoslint.source.document import Document, Source, parse_documents
+from qoslint.source.paths import join_path
+
+_TEMPLATE = re.compile(r"^[ \t]*+(?!#).*\{\{", re.MULTILINE)
+_CHART_LINE = re.compile(r"^[ -]*+chart: *+[\"']?([\w./-]+)", re.MULTILINE)
+_SECRET_REFERENCE = re.compile(r"\bref\+\w+://[^\s\"']+")
+_FILE_REFERENCE = re.compile(r"(?<![\w./*-])[\w./*-]+\.(?:ya?ml|gotmpl)\b")
+_NEEDS_PROGRAM = re.compile(r"\.gotmpl|(?:condition|inherit|Template|helmfiles):")
+_EXEC_ADVICE = "pass --allow-exec to run helmfile"
+_MAX_PARTS = 100
+_EVALUATED_FIELDS = ("condition", "inherit", "installedTemplate", "setTemplate", "valuesTemplate")
+"""The fields of a release that need the helmfile program."""
+_UNSUPPORTED_FIELDS = (
+    "dependencies",
+    "forceNamespace",
+    "jsonPatches",
+    "postRenderer",
+    "strategicMergePatches",
+    "transformers",
+)
+
+
+class HelmfileResolver:
+    """A resolver for helmfiles and those that they include."""
+
+    def __init__(self, repository: LocalRepository, program: HelmfileProgram | None) -> None:
+        """Start with no files read. `program` is None if it may not run."""
+        self._program = program
+        self._repository = repository
+        self._budget = ScanBudget()
+        self.resolved_files: set[str] = set()
+        """The helmfiles whose releases were all yielded."""
+        self.templated_charts: set[str] = set()
+        """The chart directories of the other helmfiles, whose values are unknown."""
+
+    def resolve(self, files: Sequence[str], skipped: Container[str]) -> Iterator[TargetResolution]:
+        """Yield a target for each installed release and environment, except in `skipped` files."""
+        pending = [file for file in self._find_entry_points(files) if file not in skipped]
+        seen = set()
+        for file in pending:  # `_resolve_plain` appends to it.
+            if file in seen or file in self.resolved_files:
+                continue
+            seen.add(file)
+            text, parts = self._repository.read(file) or "", self._read_parts(file)
+            try:
+                if self._program and (parts is None or _NEEDS_PROGRAM.search(text)):
+                    yield from self._resolve_with_program(file, self._program)
+                elif parts is None:
+                    self._claim_charts(file)
+                else:
+                    yield from self._resolve_plain(file, parts, pending)
+            except LimitError as error:
+                yield UnresolvedTarget(f"helmfile {file}", file, 1, str(error))
+            # A helmfile with the usual name gets the notice about other tools instead.
+            if file not in self.resolved_files and not HELMFILE.search(file):
+                message = f"it is templated, invalid or has selectors; {_EXEC_ADVICE}"
+                yield UnresolvedTarget(f"helmfile {file}", file, 1, message)
+
+    def _find_entry_points(self, files: Sequence[str]) -> list[str]:
+        """Omit the fragments that other helmfiles include, and put parents before children."""
+        included = {path for file in files for path in self._list_references(file)}
+        roots = [file for file in files if file not in included]
+        children = [file for file in files if file in included and HELMFILE.search(file)]
+        return [*roots, *children] or list(files)
+
+    def _list_references(self, file: str) -> list[str]:
+        """Return the other files that a helmfile names, even if it does not parse."""
+        names = []
+        for line in (self._repository.read(file) or "").split("\n"):
+            without_comment, _, _ = line.partition("#")
+            names += _FILE_REFERENCE.findall(without_comment)
+        try:
+            return [path for name in names for path in self._glob(file, name) if path != file]
+        except LimitError:
+            return []
+
+    def _claim_charts(self, file: str) -> None:
+        """Record the charts of a helmfile that cannot be evaluated, by searching its text."""
+        for path in {file, *self._list_references(file)}:
+            for chart in _CHART_LINE.findall(self._repository.read(path) or ""):
+                self.templated_charts.add(join_path(posixpath.dirname(path), chart))
+
+    def _resolve_plain(
+        self, file: str, parts: Sequence[GitOpsObject], pending: list[str]
+    ) -> Iterator[TargetResolution]:
+        """Yield the releases of a helmfile, and add those that it includes to `pending`."""
+        self.resolved_files.add(file)
+        # For each top-level key, the last part that sets it wins.
+        owners = {key: part for part in parts for key in part.data}
+        settings = {key: part.data[key] for key, part in owners.items()}
+        for item in as_list(settings.get("helmfiles")):
+            included = self._glob(file, get_str(item) or get_str(item, "path"))
+            if included and not get_field(item, "selectors"):
+                pending += included
+            else:
+                self.resolved_files.discard(file)
+        for index, _ in enumerate(as_list(settings.get("releases"))):
+            entry = get_child(owners["releases"], "releases", index)
+            yield from self._resolve_entry(entry, settings, self._iter_layers(entry))
+
+    def _resolve_with_program(
+        self, file: str, program: HelmfileProgram
+    ) -> Iterator[TargetResolution]:
+        self.resolved_files.add(file)
+        names: list[str] = []
+        for path in (file, *self._list_references(file)):
+            names += list_environments(self._repository.read(path) or "")
+        environments = list(dict.fromkeys(names)) or [DEFAULT_ENVIRONMENT]
+        for environment in environments:
+            variant = "" if environment == DEFAULT_ENVIRONMENT else environment
+            try:
+                helmfiles = program.build(file, environment)
+            except HelmfileError as error:
+                self._claim_charts(file)
+                name = f"helmfile {file} ({environment})"
+                yield UnresolvedTarget(name, file, 1, str(error), variant=variant)
+                continue
+            for built in helmfiles:
+                self.resolved_files.add(built.file)
+                # Templates can generate further environments.
+                generated = as_mapping(built.settings.get("environments")).keys() - environments
+                if len(environments) < _MAX_PARTS:
+                    environments += sorted(generated)
+                yield from self._resolve_built(built, variant)
+        if program.placeholders:
+            variables = join_truncated(sorted(program.placeholders))
+            yield Notice(f"Using placeholders for environment variables: {variables}.", file)
+
+    def _resolve_built(self, built: BuiltHelmfile, variant: str) -> Iterator[TargetResolution]:
+        text = self._repository.read(built.file) or ""
+        for index, release in enumerate(map(as_mapping, as_list(built.settings.get("releases")))):
+            condition = get_str(release, "condition")
+            if condition and not is_true(built.settings, "renderedvalues", *condition.split(".")):
+                continue
+            entry = _build_evaluated_entry(release, built.file, text)
+            embedded = as_list(get_at_path(built.embedded, ("releases", index, "values")))
+            layers = self._iter_layers(entry, embedded)
+            yield from self._resolve_entry(entry, built.settings, layers, variant)
+
+    def _read_parts(self, file: str, *, is_base: bool = False) -> list[GitOpsObject] | None:
+        """Return the documents, each after its `bases`, or None if only helmfile can read them."""
+        text = self._repository.read(file)
+        if text is None or _TEMPLATE.search(text):
+            return None
+        parts: list[GitOpsObject] = []
+        for document in parse_documents(Source(file, file, text), ()):
+            if not isinstance(document, Document):
+                return None
+            part = GitOpsObject(document, as_mapping(document.data), ())
+            if is_base and part.data.keys() & {"bases", "releases", "helmfiles"}:
+                return None
+            for name in iter_strings(part.data.get("bases")):
+                base = self._read_parts(resolve_path(part, name) or "", is_base=True)
+                if base is None or len(parts) > _MAX_PARTS:
+                    return None
+                parts += base
+            parts.append(part)
+        # How several lists of releases combine depends on the version of helmfile.
+        release_lists = [part for part in parts if "releases" in part.data]
+        return parts if len(release_lists) <= 1 else None
+
+    def _glob(self, helmfile: str, pattern: str) -> list[str]:
+        path = join_path(posixpath.dirname(helmfile), pattern)
+        prefix = re.split(r"[*?[]", path)[0]
+        if prefix == path:
+            return [path] if self._repository.is_file(path) else []
+        files = self._repository.list_files(posixpath.dirname(prefix))
+        self._budget.spend(len(files))
+        # `fnmatchcase` lets `*` match a slash, so the depth is compared too.
+        return [
+            file for file in files if file.count("/") == path.count("/") and fnmatchcase(file, path)
+        ]
+
+    def _resolve_entry(
+        self,
+        entry: GitOpsObject,
+        settings: Fields,
+        layers: Iterable[ValuesLayer],
+        variant: str = "",
+    ) -> Iterator[TargetResolution]:
+        if entry.data.get("installed") is False:
+            return
+        defaults = as_mapping(settings.get("helmDefaults"))
+        namespace = get_str(settings, "namespace") or get_str(entry.data, "namespace") or "default"
+        chart = self._find_chart(entry, settings)
+        fields = {**settings, **defaults, **entry.data}
+        yield from label_targets(
+            self._resolve_release(entry, fields, namespace, chart, layers),
+            "helmfile",
+            f"release {namespace}/{get_str(entry.data, 'name')}",
+            variant or get_str(entry.data, "kubeContext"),
+            chart,
+        )
+
+    def _find_chart(self, entry: GitOpsObject, settings: Fields) -> str | RemoteChart | None:
+        """Return a local chart directory, a remote chart, or None if `chart` names neither."""
+        name, version = get_str(entry.data, "chart"), entry.data.get("version")
+        path = resolve_path(entry, name)
+        if path is None:
+            return None
+        if name and self._repository.is_file(posixpath.join(path, "Chart.yaml")):
+            return path
+        if name.startswith(".") or "/" not in name or self._repository.exists(path):
+            return None
+
+        alias, _, chart = name.partition("/")
+        for item in as_list(settings.get("repositories")):
+            if get_str(item, "name") != alias:
+                continue
+            url = get_str(item, "url").rstrip("/")
+            if is_true(item, "oci"):
+                registry = url.removeprefix("oci://")
+                return parse_remote_chart("", f"oci://{registry}/{chart}", version)
+            return parse_remote_chart(url, chart, version)
+        return parse_remote_chart("", name, version)
+
+    def _resolve_release(
+        self,
+        entry: GitOpsObject,
+        fields: Fields,
+        namespace: str,
+        chart: str | RemoteChart | None,
+        layers: Iterable[ValuesLayer],
+    ) -> Iterator[TargetResolution]:
+        for field in filter(fields.get, _EVALUATED_FIELDS):
+            reject_object(entry, f"{field} is not supported; {_EXEC_ADVICE}", field)
+        for field in filter(fields.get, _UNSUPPORTED_FIELDS):
+            reject_object(entry, f"{field} is not supported; {COMMAND_ADVICE}", field)
+        if chart is None:
+            message = f"'{get_str(fields, 'chart')}' is not a chart directory in the repository"
+            reject_object(entry, message, "chart")
+        release = Release(
+            get_str(fields, "name"),
+            namespace,
+            chart,
+            tuple(
+                layer._replace(text=_SECRET_REFERENCE.sub(UNKNOWN_VALUE, layer.text))
+                for layer in layers
+            ),
+            tuple(self._iter_parameters(entry)),
+            "secrets" if entry.data.get("secrets") else "",
+            tuple(iter_strings(fields.get("apiVersions"))),
+            skip_schema=is_true(fields, "skipSchemaValidation"),
+        )
+        yield from resolve_release(entry, ("chart",), release, self._repository)
+
+    def _iter_layers(
+        self, entry: GitOpsObject, embedded: Sequence[object] | None = None
+    ) -> Iterator[ValuesLayer]:
+        """Yield a release's values.
+
+        If helmfile evaluated them, `embedded` has the content of each item that exists, in order.
+        """
+        contents = iter(embedded or ())
+        for index, item in enumerate(as_list(entry.data.get("values"))):
+            if not isinstance(item, str):
+                next(contents, None)
+                if embedded is None:
+                    yield entry.build_layer("values", index)
+                else:
+                    yield _build_evaluated_layer(entry, item)
+                continue
+
+            file = self._find_values_file(entry, item, index)
+            if file is None:
+                continue
+            text, content = self._repository.read(file), next(contents, None)
+            if text is not None and not (file.endswith(".gotmpl") and "{{" in text):
+                yield ValuesLayer(file, text)
+            elif text and embedded:
+                yield _build_evaluated_layer(entry, content)
+                # This layer changes nothing, but lets findings point into the template.
+                yield ValuesLayer(file, trace_values(text, as_mapping(content)))
+            else:
+                advice = COMMAND_ADVICE if self._program else _EXEC_ADVICE
+                message = f"values file '{file}' is not plain YAML; {advice}"
+                reject_object(entry, message, "values", index)
+
+    def _find_values_file(self, entry: GitOpsObject, name: str, index: int) -> str | None:
+        """Return the file that an item of `values` names, or None if it may be missing and is."""
+        files = self._glob(entry.file, get_str(entry.data, "valuesPathPrefix") + name)
+        if len(files) > 1:
+            message = f"'{name}' matches several files, which helmfile rejects"
+            reject_object(entry, message, "values", index)
+        if files:
+            return files[0]
+        if get_str(entry.data, "missingFileHandler") in ("", "Error"):
+            reject_object(entry, f"values file '{name}' is not in the repository", "values", index)
+        return None
+
+    def _iter_parameters(self, entry: GitOpsObject) -> Iterator[HelmParameter]:
+        for field in ("set", "setString"):
+            for index, item in enumerate(as_list(entry.data.get(field))):
+                value, file = format_scalar(get_field(item, "value")), get_str(item, "file")
+                value = _SECRET_REFERENCE.sub(UNKNOWN_VALUE, value)
+                if file:
+                    value = read_values_file(entry, file, (field, index), self._repository).text
+                elif values := as_list(get_field(item, "values")):
+                    value = "{" + ",".join(map(format_scalar, values)) + "}"
+                if value:
+                    parameter = build_parameter(
+                        entry, get_str(item, "name"), value, field, index, "value"
+                    )
+                    yield parameter._replace(force_string=field == "setString", literal=bool(file))
+
+
+def _build_evaluated_entry(release: Fields, file: str, template: str) -> GitOpsObject:
+    """Wrap a release that the program printed. `template` is the text of its helmfile."""
+    fields = {key: release[key] for key in release if key not in _EVALUATED_FIELDS}
+    # As one line of JSON, all fields are located where the template names the release.
+    name = re.search(rf"name: *\W?{re.escape(get_str(release, 'name'))}(?![\w-])", template)
+    line = template.count("\n", 0, name.start()) + 1 if name else 1
+    source = Source(file, file, json.dumps(fields))
+    return GitOpsObject(Document(source, 0, line, fields), fields, ())
+
+
+def _build_evaluated_layer(release: GitOpsObject, values: object) -> ValuesLayer:
+    return ValuesLayer(
+        release.file, json.dumps(values), line=release.document.line, is_generated=True
+    )

@@ -1,0 +1,149 @@
+"""The steps that all declarations of a Helm release share."""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from qoslint.core.fields import as_mapping
+from qoslint.core.findings import Location, Notice
+from qoslint.core.span import FieldPath, Position, Span, get_at_path
+from qoslint.gitops.flux.references import reject_object
+from qoslint.gitops.objects import GitOpsObject, TargetResolution
+from qoslint.gitops.repository import (
+    LocalRepository,
+    RemoteChart,
+    UnresolvedTargetError,
+    find_vendored_chart,
+    format_vendoring_advice,
+    resolve_source_roots,
+)
+from qoslint.remote.references import build_chart_source
+from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
+from qoslint.render.secrets import UNKNOWN_VALUE
+from qoslint.source.paths import join_under_root
+from qoslint.source.remote import is_mounted
+
+COMMAND_ADVICE = "add a `commands` entry that prints its manifests"
+
+
+class Release(NamedTuple):
+    """A Helm release. `chart` is a root-relative directory or a remote chart."""
+
+    name: str
+    namespace: str
+    chart: str | RemoteChart
+    layers: tuple[ValuesLayer, ...]
+    parameters: tuple[HelmParameter, ...] = ()
+    missing_values: str = ""
+    """The field whose values are encrypted or in the cluster, if there is one."""
+    api_versions: tuple[str, ...] = ()
+    skip_schema: bool = False
+
+
+def get_child(owner: GitOpsObject, *path: str | int) -> GitOpsObject:
+    """Return the mapping at `path`, which is empty if the field is absent."""
+    return owner._replace(data=as_mapping(get_at_path(owner.data, path)), root=(*owner.root, *path))
+
+
+def resolve_path(owner: GitOpsObject, path: str) -> str | None:
+    """Resolve a path against the owner's file. Return None if it leaves the repository."""
+    return None if path.startswith("/") else join_under_root(posixpath.dirname(owner.file), path)
+
+
+def read_values_file(
+    owner: GitOpsObject, name: str, field: FieldPath, repository: LocalRepository
+) -> ValuesLayer:
+    """Read a file relative to the owner's, or raise UnresolvedTargetError at `field`."""
+    path = resolve_path(owner, name)
+    if path is None or (text := repository.read(path)) is None:
+        reject_object(owner, f"values file '{name}' is not in the repository", *field)
+    return ValuesLayer(path, text)
+
+
+def format_scalar(value: object) -> str:
+    """Write a YAML scalar as in a `--set` argument. Anything else gives ""."""
+    if isinstance(value, str):
+        return value
+    return str(value).lower() if isinstance(value, int | float) else ""
+
+
+def build_parameter(owner: GitOpsObject, name: str, value: str, *path: str | int) -> HelmParameter:
+    """Return the `--set` parameter that the field `path` declares."""
+    file, line = owner.locate(*path)
+    start = Position(line, 1)
+    return HelmParameter(name, value, location=Location(file, Span(start, start)))
+
+
+def parse_remote_chart(url: str, chart: str, version: object) -> RemoteChart:
+    """Describe a chart by repository and name. Either may be a complete URL instead."""
+    is_named = bool(url and chart) and "://" not in chart
+    if not is_named:
+        is_named = (chart or url).startswith("oci://")
+        url, _, chart = (chart or url).partition("?")[0].rstrip("/").rpartition("/")
+        chart, _, tag = chart.replace("@", ":").partition(":")
+        version = tag or version
+    # Archive and Git URLs do not name a chart in a repository.
+    source = build_chart_source(url, chart, format_scalar(version)) if is_named else None
+    return RemoteChart(url, chart, format_scalar(version), source)
+
+
+def resolve_release(
+    owner: GitOpsObject, field: FieldPath, release: Release, repository: LocalRepository
+) -> Iterator[TargetResolution]:
+    """Yield the target of a release whose chart is named at `field`, and any notice."""
+    chart = release.chart
+    if isinstance(chart, RemoteChart):
+        directory = find_vendored_chart(chart, repository, resolve_source_roots(repository, ()))
+        if directory is None:
+            title = f"{chart.name} {chart.version}".strip()
+            message = (
+                f"chart {title} is not in the repository; "
+                f"{format_vendoring_advice(chart, repository)}"
+            )
+            remote = build_chart_remote(chart.url, chart.name, chart.source)
+            unresolved = owner.build_unresolved(message, *field, remote=remote)
+            yield unresolved._replace(layers=release.layers)
+            return
+        chart = directory
+    if release.missing_values:
+        message = f"Release {release.name} is rendered without its {release.missing_values}."
+        yield Notice(message, *owner.locate(*field))
+    spec = ChartSpec(
+        chart,
+        release.name,
+        release.namespace,
+        repository.kubernetes,
+        release.layers,
+        release.parameters,
+        release.api_versions,
+        skip_tests=True,
+        skip_schema=release.skip_schema,
+        has_unknown_values=bool(release.missing_values)
+        or any(UNKNOWN_VALUE in layer.text for layer in release.layers),
+    )
+    yield owner.build_target(spec, *field)._replace(
+        namespace=release.namespace,
+        version_field=owner.build_query(*field[:-1], "version") if is_mounted(chart) else None,
+    )
+
+
+def label_targets(
+    resolutions: Iterator[TargetResolution],
+    deployer: str,
+    name: str,
+    variant: str,
+    chart: str | RemoteChart | None,
+) -> Iterator[TargetResolution]:
+    """Name the targets of one declaration, turning an UnresolvedTargetError into one."""
+    try:
+        items = list(resolutions)
+    except UnresolvedTargetError as error:
+        items = [error.unresolved._replace(directory=chart if isinstance(chart, str) else None)]
+    title = f"{deployer} {name} ({variant})" if variant else f"{deployer} {name}"
+    for item in items:
+        if isinstance(item, Notice):
+            yield item
+        else:
+            yield item._replace(name=title, deployer=deployer, variant=variant)

@@ -1,0 +1,460 @@
+"""The local repository, and the mapping of repository and chart URLs to its directories.
+
+A GitOps object names its source by URL, even if that is the repository that it is in. The URL is
+looked up in `remotes` of the configuration, then among the Git remotes. Failing that, its paths are
+evidence: in a fork whose origin is github.com/me/infra, the URL github.com/acme/infra is taken for
+this repository if most of the paths that are deployed from it exist here.
+"""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from bisect import bisect_left
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from fnmatch import fnmatchcase
+from types import MappingProxyType
+from typing import NamedTuple, TypeAlias
+
+from qoslint.core.fields import Fields, get_str, is_true, iter_strings
+from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.span import FieldPath, get_at_path
+from qoslint.gitops.go_templates import GoTemplateEngine
+from qoslint.gitops.objects import GitOpsObject, TargetResolution
+from qoslint.remote.references import format_remedy, normalize_repo_url
+from qoslint.render.kustomize.documents import parse_valid_documents
+from qoslint.render.records import ArgoCluster, DocumentOrigin
+from qoslint.render.target import UnresolvedTarget
+from qoslint.source.document import load_yaml
+from qoslint.source.loader import YamlError
+from qoslint.source.paths import iter_parents, join_under_root
+from qoslint.source.remote import RemoteSource, redact_url, split_mount
+
+ReadText: TypeAlias = Callable[[str], str | None]
+"""A function from a root-relative path to the file's text, or None if unreadable."""
+
+PIPE_ADVICE = "pipe the rendered manifests into `qoslint check -`"
+REMOTES_ADVICE = "map its URL to a local directory under `remotes`"
+
+MAX_TARGETS = 20_000
+_MAX_TOP_ENTRIES = 200
+_FLUX_SYNC_FILE = "flux-system/gotk-sync.yaml"
+"""The file in which `flux bootstrap` records the repository's own URL."""
+_LITERAL_PATH = re.compile(r"[\w./-]+")
+_REMOTE_SECTION = re.compile(r'\s*\[\s*remote\s+"[^"]*"\s*\]', re.IGNORECASE)
+_URL = re.compile(r"\s*url\s*=\s*(.*?)\s*", re.IGNORECASE)
+
+
+class LimitError(Exception):
+    """A GitOps object exceeds a resource limit. The message has no final period."""
+
+
+class ScanBudget:
+    """A limit on the file names that all GitOps objects together may scan."""
+
+    def __init__(self, limit: int = 20_000_000) -> None:
+        """Set the limit. The default takes about half a minute to use up."""
+        self._remaining = limit
+
+    def spend(self, count: int) -> None:
+        """Deduct `count` file names, or raise LimitError if too few remain."""
+        if count > self._remaining:
+            raise LimitError("the GitOps objects of this repository scan too many files")
+        self._remaining -= count
+
+
+def limit_targets(resolutions: Iterable[TargetResolution]) -> Iterator[TargetResolution]:
+    """Yield at most `MAX_TARGETS` targets, then an unresolved one that represents the rest.
+
+    Of the notices with the same message, only the first is kept.
+    """
+    count, messages = 0, set()
+    for item in resolutions:
+        if isinstance(item, Notice):
+            if item.message in messages:
+                continue
+            messages.add(item.message)
+        elif count < MAX_TARGETS:
+            count += 1
+        else:
+            message = f"this and all later targets exceed the limit of {MAX_TARGETS:,} targets"
+            yield UnresolvedTarget(item.name, item.file, item.line, message)
+            return
+        yield item
+
+
+class LocalRepository(NamedTuple):
+    """The repository being checked. Paths are relative to its root, which is ""."""
+
+    files: Sequence[str]
+    """All files, sorted."""
+    read: ReadText
+    kubernetes: str
+    """The Kubernetes version passed to charts, such as `1.36`; "" if the caller sets it later."""
+    remotes: Mapping[str, str] = MappingProxyType({})
+    """The directories of vendored repositories and charts, by URL."""
+    origins: tuple[str, ...] = ()
+    """The URLs of this repository's Git remotes."""
+    revisions: tuple[str, ...] = ()
+    """The branches and tags that the files represent, besides HEAD, main and master."""
+    argo_clusters: tuple[ArgoCluster, ...] = ()
+    """The Argo CD clusters from the configuration."""
+    templates: GoTemplateEngine = GoTemplateEngine()
+    has_load_restrictor_none: Callable[[], bool] = lambda: False
+    """Whether Argo CD runs Kustomize with `--load-restrictor LoadRestrictionsNone`."""
+    find_plugin_commands: Callable[[], Mapping[str, str]] = dict
+    """The commands of Argo CD's config management plugins, by name."""
+    list_mount: Callable[[str], Sequence[str]] = lambda _: ()
+    """A function from the id of a remote source to its sorted files, which `files` omits."""
+    may_be_unlisted: Callable[[str], bool] = lambda _: False
+    """Whether Git may have a directory that `files` omits, as in a sparse checkout."""
+
+    def find_fetched(self, source: RemoteSource | None) -> str | None:
+        """Return the path of a remote source, or None if it has not been fetched."""
+        return source.path if source and self.list_mount(source.id) else None
+
+    def _get_listing(self, path: str) -> Sequence[str]:
+        source_id, _ = split_mount(path)
+        return self.list_mount(source_id) if source_id else self.files
+
+    def is_file(self, path: str) -> bool:
+        """Return whether the file exists."""
+        files = self._get_listing(path)
+        index = bisect_left(files, path)
+        return index < len(files) and files[index] == path
+
+    def is_directory(self, directory: str) -> bool:
+        """Return whether the directory exists and contains a file."""
+        files = self._get_listing(directory)
+        if not directory:
+            return bool(files)
+        index = bisect_left(files, f"{directory}/")
+        return index < len(files) and files[index].startswith(f"{directory}/")
+
+    def exists(self, path: str) -> bool:
+        """Return whether the path is a file, a directory or the root."""
+        return not path or self.is_file(path) or self.is_directory(path)
+
+    def is_certainly_missing(self, url: str, path: str) -> bool:
+        """Return whether `url` is known to be this repository, and cannot contain `path`."""
+        mapped = {normalize_repo_url(key): value for key, value in self.remotes.items()}
+        roots = dict.fromkeys(map(normalize_repo_url, self.origins), ".") | mapped
+        submodules = _LITERAL_PATH.findall(self.read(".gitmodules") or "")
+        return (
+            roots.get(normalize_repo_url(url)) in ("", ".")
+            and _LITERAL_PATH.fullmatch(path) is not None
+            and not (self.is_directory(path) or self.may_be_unlisted(path))
+            # A symlink that was not followed is listed as a file.
+            and not any(p in submodules or self.is_file(p) for p in (path, *iter_parents(path)))
+        )
+
+    def list_files(self, directory: str) -> Sequence[str]:
+        """Return the sorted paths of the files under a directory, recursively."""
+        if not directory:
+            return self.files
+        files = self._get_listing(directory)
+        start = bisect_left(files, f"{directory}/")
+        # "0" is the character after "/".
+        return files[start : bisect_left(files, f"{directory}0")]
+
+    def list_top_directories(self) -> list[str]:
+        """Return the directories in the root, or nothing if there are too many to search."""
+        names: list[str] = []
+        index = 0
+        for _entry in range(_MAX_TOP_ENTRIES):
+            if index == len(self.files):
+                return names
+            name, slash, _ = self.files[index].partition("/")
+            if slash:
+                names.append(name)
+                index = bisect_left(self.files, f"{name}0")  # Skip the files in it.
+            else:
+                index += 1
+        return []
+
+    def list_components(self, options: Fields, directory: str) -> list[str]:
+        """Return the Kustomize `components` in `options`, applying `ignoreMissingComponents`."""
+        components = list(iter_strings(options.get("components")))
+        if not is_true(options, "ignoreMissingComponents"):
+            return components
+        existing = []
+        for component in components:
+            path = join_under_root(directory, component)
+            if path is not None and self.is_directory(path):
+                existing.append(component)
+        return existing
+
+    def list_file_names(self, directory: str) -> list[str]:
+        """Return the sorted names of the files directly in a directory."""
+        start = len(directory) + 1 if directory else 0
+        return [path[start:] for path in self.list_files(directory) if "/" not in path[start:]]
+
+
+def find_patch_origins(
+    owner: GitOpsObject, path: FieldPath, repository: LocalRepository
+) -> dict[str, DocumentOrigin]:
+    """Return the `Overlay.addition_origins` for the `patches` below `path`, if written verbatim."""
+    path = (*path, "patches")
+    if patches := get_at_path(owner.data, path):
+        file, line = owner.locate(*path)
+        for document in reversed(parse_valid_documents(file, repository.read(file) or "")):
+            if document.line <= line and get_at_path(document.data, path) == patches:
+                return {"patches": DocumentOrigin(file, document.number, path)}
+    return {}
+
+
+def parse_remote_urls(git_config: str) -> tuple[str, ...]:
+    """Return the URLs of the remotes in the text of a `.git/config`."""
+    urls = []
+    in_remote_section = False
+    for line in git_config.splitlines():
+        if line.lstrip().startswith("["):
+            in_remote_section = _REMOTE_SECTION.match(line) is not None
+        elif in_remote_section and (match := _URL.fullmatch(line)):
+            urls.append(match[1])
+    return tuple(dict.fromkeys(urls))
+
+
+class UnresolvedTargetError(Exception):
+    """A GitOps object cannot be resolved to a render target."""
+
+    def __init__(self, unresolved: UnresolvedTarget) -> None:
+        """Store the description of the failure."""
+        super().__init__(unresolved.message)
+        self.unresolved = unresolved
+
+
+class ReferencedPath(NamedTuple):
+    """A path in a source repository that a GitOps object refers to."""
+
+    source: str
+    """A URL or, if unknown, a title such as `GitRepository flux-system/flux-system`."""
+    path: str
+
+
+class SourceRoots(NamedTuple):
+    """The local directories of source repositories."""
+
+    roots: Mapping[str, str]
+    """Directories by normalized URL."""
+    notices: tuple[Notice, ...] = ()
+    """Notices about assumptions."""
+    find_fetched: Callable[[RemoteSource | None], str | None] = lambda _: None
+
+    def find_root(self, url: str, source: RemoteSource | None = None) -> str | None:
+        """Return the local root of a repository: "" for this one, None if it has no copy.
+
+        A local copy takes precedence over the fetched `source`.
+        """
+        key = normalize_repo_url(url)
+        if key in self.roots:
+            return self.roots[key]
+        # A URL prefix, such as a registry or a group, may be mapped as a whole.
+        parent, relative_path = key, ""
+        while "/" in parent:
+            parent, _, name = parent.rpartition("/")
+            relative_path = f"{name}/{relative_path}" if relative_path else name
+            if self.roots.get(parent):
+                return join_under_root(self.roots[parent], relative_path)
+        return self.find_fetched(source)
+
+
+class _ReferencedSource(NamedTuple):
+    """A source as it is first written, and all paths that are deployed from it."""
+
+    url: str
+    paths: set[str]
+
+
+def resolve_source_roots(
+    repository: LocalRepository, references: Iterable[ReferencedPath]
+) -> SourceRoots:
+    """Map source URLs to local directories, using the config and the Git remotes.
+
+    A source whose URL is not in Git, such as Flux's bootstrap source, is assumed to be this
+    repository if most of its referenced paths exist here. If no referenced URL is known to be this
+    repository, the same applies to the only URL that qualifies. If there are Git remotes, as in a
+    fork, that URL must share its name with one. So must a mirror on another host.
+    """
+    known = _index_known_roots(repository)
+    sources = _group_references(references)
+    has_local_source = any(known.get(key) == "" for key in sources)
+    unknown = {key: source for key, source in sources.items() if key not in known}
+
+    assumed = _assume_roots(unknown, repository, has_local_source=has_local_source)
+    notices = [_report_assumed_root(unknown[key].url, root) for key, root in assumed.items()]
+    if not assumed and not has_local_source:
+        notices += _suggest_remotes(unknown.values(), repository)
+    return SourceRoots(known | assumed, tuple(notices), repository.find_fetched)
+
+
+def _index_known_roots(repository: LocalRepository) -> dict[str, str]:
+    roots = {}
+    for url, path in repository.remotes.items():
+        directory = join_under_root(path)
+        if directory is not None:
+            roots[normalize_repo_url(url)] = directory
+    for url in repository.origins:
+        roots.setdefault(normalize_repo_url(url), "")
+    return roots
+
+
+def _group_references(references: Iterable[ReferencedPath]) -> dict[str, _ReferencedSource]:
+    sources: dict[str, _ReferencedSource] = {}
+    for url, path in references:
+        source = sources.setdefault(normalize_repo_url(url), _ReferencedSource(url, set()))
+        source.paths.add(join_under_root(path) or "")
+    return sources
+
+
+def _assume_roots(
+    sources: Mapping[str, _ReferencedSource], repository: LocalRepository, *, has_local_source: bool
+) -> dict[str, str]:
+    """Return the directory of each source that is taken to be here, by normalized URL."""
+    # The directory that a local clone was made from says nothing about the repository's name.
+    origins = [
+        normalize_repo_url(url)
+        for url in repository.origins
+        if not url.startswith(("/", ".", "file://"))
+    ]
+    names = set(map(_get_repo_name, origins))
+    hosts = tuple(f"{origin.partition('/')[0]}/" for origin in origins)
+
+    plausible, assumed = {}, {}
+    for key, source in sources.items():
+        is_unknown = _is_url_unknown(key)
+        if origins and not is_unknown and _get_repo_name(key) not in names:
+            continue
+        root = _guess_root(source.url, source.paths, repository)
+        if root is None:
+            continue
+        plausible[key] = root
+        is_mirror = bool(hosts) and not key.startswith(hosts)
+        if is_unknown or is_mirror:
+            assumed[key] = root
+
+    has_one_other = len(plausible) == len(assumed) + 1
+    return plausible if has_one_other and not has_local_source else assumed
+
+
+def _report_assumed_root(url: str, root: str) -> Notice:
+    url = redact_url(url)
+    place = f"{root}/ in this repository" if root else "this repository"
+    return Notice(
+        f"'{url}' is assumed to be {place} because its paths exist here. "
+        f'To confirm, configure `remotes: {{"{url}": {root or "."}}}`.',
+        kind=NoticeKind.ASSUMPTION,
+    )
+
+
+def _suggest_remotes(
+    sources: Iterable[_ReferencedSource], repository: LocalRepository
+) -> Iterator[Notice]:
+    # A renamed repository, or a copy of a template, still refers to the old URL.
+    for source in sources:
+        if _guess_root(source.url, source.paths, repository) == "":
+            url = redact_url(source.url)
+            yield Notice(
+                f"'{url}' is not a Git remote, but its paths exist here. If it is this "
+                f'repository, add `remotes: {{"{url}": .}}` to the configuration.'
+            )
+
+
+def _guess_root(source: str, paths: set[str], repository: LocalRepository) -> str | None:
+    """Return the only directory that has the paths. An artifact is often a top-level directory."""
+    # The root exists in every repository.
+    paths = {path for path in paths if path and "${" not in path}
+    is_bootstrap = _is_bootstrap_source(source, paths, repository)
+
+    def has_paths(root: str) -> bool:
+        count = sum(repository.exists(posixpath.join(root, path)) for path in paths)
+        if is_bootstrap and not root:
+            return count > 0
+        return count > len(paths) / 2
+
+    if has_paths(""):
+        return ""
+    if not source.startswith(("oci://", "OCIRepository ", "Bucket ")):
+        return None
+    found = [*filter(has_paths, repository.list_top_directories())]
+    return found[0] if len(found) == 1 else None
+
+
+def _is_bootstrap_source(source: str, paths: Iterable[str], repository: LocalRepository) -> bool:
+    """Return whether `flux bootstrap` created the source, judging by its name or its sync file."""
+    if _is_url_unknown(source) and source.endswith("flux-system"):
+        return True
+    for path in paths:
+        file = f"{path}/{_FLUX_SYNC_FILE}"
+        if repository.is_file(file) and source in (repository.read(file) or "").split():
+            return True
+    return False
+
+
+def _is_url_unknown(source: str) -> bool:
+    """Return whether a source is the title of a missing object, or contains a placeholder."""
+    return " " in source or "${" in source
+
+
+def report_revision_mismatch(
+    owner: GitOpsObject, path: FieldPath, revision: str, repository: LocalRepository
+) -> Iterator[UnresolvedTarget]:
+    """Yield an unresolved target if the checked files do not represent `revision`.
+
+    `path` is the field of `owner` that sets the revision.
+    """
+    name = revision.removeprefix("refs/heads/").removeprefix("refs/tags/")
+    is_checked = name in ("", "HEAD", "main", "master") or "${" in name
+    if not is_checked and not any(fnmatchcase(name, item) for item in repository.revisions):
+        message = f"it deploys revision '{revision}', but the working tree was checked instead"
+        yield owner.build_unresolved(message, *path)._replace(is_other_revision=True)
+
+
+def _get_repo_name(key: str) -> str:
+    return key.rpartition("/")[2]
+
+
+class RemoteChart(NamedTuple):
+    """A chart in the repository or registry at `url`. `version` may be a range."""
+
+    url: str
+    name: str
+    version: str = ""
+    source: RemoteSource | None = None
+
+
+def find_vendored_chart(
+    chart: RemoteChart, repository: LocalRepository, sources: SourceRoots
+) -> str | None:
+    """Return the directory that `remotes` maps the chart to, or else its fetched copy, or None.
+
+    A local chart with the same name and version is not used: the controller would not read it.
+    """
+    mapped = sources.find_root(chart.url)
+    candidates = [sources.find_root(f"{chart.url.rstrip('/')}/{chart.name}")]
+    if mapped is not None:
+        candidates += [join_under_root(mapped, chart.name), mapped]
+    for path in candidates:
+        if path is not None and _read_chart_name(path, repository):
+            return path
+    root = repository.find_fetched(chart.source)
+    # In an OCI artifact that Helm did not push, the chart is in a subdirectory.
+    files = repository.list_files(root) if root else ()
+    directories = (file.rpartition("/")[0] for file in files if file.endswith("/Chart.yaml"))
+    return min(directories, key=len, default=None)
+
+
+def format_vendoring_advice(chart: RemoteChart, repository: LocalRepository) -> str:
+    """Explain how to make a remote chart available for rendering."""
+    url = redact_url(chart.url)
+    advice = f"map {url or chart.name} to a local directory under `remotes`"
+    if url and repository.is_file(f"charts/{chart.name}/Chart.yaml"):
+        advice = f'set `remotes: {{"{url}": charts}}` if charts/{chart.name} is its source'
+    return format_remedy(chart.source, advice)
+
+
+def _read_chart_name(path: str, repository: LocalRepository) -> str:
+    try:
+        return get_str(load_yaml(repository.read(posixpath.join(path, "Chart.yaml")) or ""), "name")
+    except YamlError:
+        return ""

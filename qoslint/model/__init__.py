@@ -1,1 +1,0 @@
-"""The model of a project: manifests, nodes, clusters and pod admission."""

@@ -1,1 +1,0 @@
-"""Text and Markdown output of the commands other than `check` and `explain`."""

@@ -1,0 +1,142 @@
+"""JSON types and serializers that several results share."""
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from types import MappingProxyType
+from typing import Annotated, NotRequired, TypeAlias, TypedDict, TypeVar, cast
+
+from qoslint.cluster.admission.rejections import WorkloadRejection
+from qoslint.core.findings import FieldRef, Location
+from qoslint.core.span import format_field_path
+from qoslint.k8s.api.pod import ResourceList
+from qoslint.k8s.api.qos import QOSClass
+
+_Document = TypeVar("_Document")
+
+
+class Choices:
+    """The possible values of a string, for its generated schema: `Annotated[str, Choices(...)]`.
+
+    Unlike `Literal`, this can take the members of an enum.
+    """
+
+    def __init__(self, *values: str) -> None:
+        """Store the values as plain strings."""
+        self._values = [str(value) for value in values]
+
+    def __get_pydantic_json_schema__(self, *_: object) -> dict[str, object]:
+        """Return the schema. Only docs/generate_schemas.py calls this, through pydantic."""
+        return {"type": "string", "enum": self._values}
+
+
+QosClassJson: TypeAlias = Annotated[str, Choices(*QOSClass)]
+QuantitiesJson: TypeAlias = dict[str, str]
+"""Canonical quantities by resource name."""
+
+
+class LocationJson(TypedDict):
+    """A position in a source file. Lines and columns start at 1."""
+
+    file: str
+    """Path relative to the root."""
+    line: int
+    column: int
+    """In code points."""
+    valuesKey: NotRequired[str]
+    """The Helm value that controls the field, if there is one."""
+
+
+class HelmValueJson(TypedDict):
+    """The Helm value that controls a field, as the key to set in a file of the repository."""
+
+    key: str
+    file: str | None
+    """None if no file can set it. The key is then relative to the values of the chart."""
+
+
+@dataclass(frozen=True)
+class _DeferredHelmValue:
+    ref: FieldRef
+
+
+class RejectionJson(TypedDict):
+    """The admission stage that rejects a pod, and the API server's message."""
+
+    by: Annotated[
+        str,
+        Choices("Decode", "Validation", "LimitRanger", "Priority", "RuntimeClass", "ResourceQuota"),
+    ]
+    message: str
+    """The API server's message."""
+
+
+def serialize_quantities(resources: ResourceList | None) -> QuantitiesJson:
+    """Map resource names to canonical quantities."""
+    return {name: quantity.canonical() for name, quantity in (resources or {}).items()}
+
+
+def serialize_rejections(rejections: Iterable[WorkloadRejection]) -> list[RejectionJson]:
+    """Serialize the stage and message of each rejection."""
+    return [{"by": str(rejection.stage), "message": rejection.message} for rejection in rejections]
+
+
+def serialize_location(location: Location) -> LocationJson:
+    """Serialize the start of a location."""
+    line, column = location.span.start
+    result: LocationJson = {"file": location.file, "line": line, "column": column}
+    if location.values_key:
+        result["valuesKey"] = format_field_path(location.values_key)
+    return result
+
+
+def defer_location(ref: FieldRef) -> LocationJson:
+    """Return a placeholder that `resolve_document_refs` replaces with the location of `ref`.
+
+    Locating a field can render its chart again, so a document's fields are located in one batch.
+    """
+    return cast("LocationJson", ref)
+
+
+def defer_helm_value(ref: FieldRef) -> HelmValueJson | None:
+    """Return a placeholder for the Helm value that controls `ref`; see `defer_location`."""
+    return cast("HelmValueJson", _DeferredHelmValue(ref))
+
+
+def _iter_deferred(value: object) -> Iterator[FieldRef | _DeferredHelmValue]:
+    if isinstance(value, FieldRef | _DeferredHelmValue):
+        yield value
+    elif isinstance(value, dict | list):
+        for item in value.values() if isinstance(value, dict) else value:
+            yield from _iter_deferred(item)
+
+
+def iter_document_refs(document: object) -> Iterator[FieldRef]:
+    """Yield the field of every deferred location and Helm value in a document."""
+    for item in _iter_deferred(document):
+        yield item if isinstance(item, FieldRef) else item.ref
+
+
+def iter_helm_value_refs(document: object) -> Iterator[FieldRef]:
+    """Yield the field of every deferred Helm value in a document."""
+    return (item.ref for item in _iter_deferred(document) if isinstance(item, _DeferredHelmValue))
+
+
+def resolve_document_refs(
+    document: _Document,
+    locations: Mapping[FieldRef, Location],
+    helm_values: Mapping[FieldRef, HelmValueJson] = MappingProxyType({}),
+) -> _Document:
+    """Return a copy of a document with its deferred locations and Helm values filled in."""
+
+    def resolve(value: object) -> object:
+        if isinstance(value, FieldRef):
+            return serialize_location(locations[value])
+        if isinstance(value, _DeferredHelmValue):
+            return helm_values.get(value.ref)
+        if isinstance(value, dict):
+            return {key: resolve(item) for key, item in value.items()}
+        if isinstance(value, list):
+            return [resolve(item) for item in value]
+        return value
+
+    return cast("_Document", resolve(document))

@@ -1,0 +1,1 @@
+"""Loading of a project, and the commands that run on it."""

@@ -1,0 +1,440 @@
+"""`qoslint.load` and the questions that a loaded project answers.
+
+Each method imports its own analysis, so that a command does not wait for those of the others.
+"""
+
+from __future__ import annotations
+
+import os
+import shlex
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import TYPE_CHECKING, Generic, TypeAlias, TypeVar, Unpack
+
+from qoslint.cluster.admission.assumptions import report_assumptions
+from qoslint.cluster.admission.cluster_evaluation import (
+    EvaluatedCluster,
+    find_workload,
+    include_context,
+    iter_namespaces,
+)
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.manifests.selectors import parse_selector_argument
+from qoslint.config.baseline_file import read_baseline
+from qoslint.config.loader import Config
+from qoslint.config.lookup import find_project
+from qoslint.config.overrides import (
+    Options,
+    configure,
+    find_charts,
+    has_chart_values,
+    load_configured_baseline,
+)
+from qoslint.core.errors import UsageError, format_suggestion
+from qoslint.core.findings import Coverage, Notice
+from qoslint.core.text import join_truncated
+from qoslint.k8s.kubelet.thresholds import Signal
+from qoslint.project.check import CheckResult, check_state
+from qoslint.project.fetching import Fetcher, FetchResult
+from qoslint.project.plugin_loader import load_plugins
+from qoslint.project.selection import Selection
+from qoslint.project.state import ProjectState, load_state, prepare_discovery
+from qoslint.source.locations import locate_refs
+from qoslint.source.worktree import WorkTree
+from qoslint.targets.shared_renders import SharedRenders
+
+if TYPE_CHECKING:
+    from qoslint.eviction.node_ranking import RankingQuery
+    from qoslint.reports.clusters.document import ClustersDocument
+    from qoslint.reports.explain.document import ExplainDocument
+    from qoslint.reports.explain.eviction_message import EvictedDocument
+    from qoslint.reports.facts.document import FactsDocument
+    from qoslint.reports.nodes.document import NodesDocument
+    from qoslint.reports.pods.document import PodsDocument
+    from qoslint.reports.rank.document import RankDocument
+    from qoslint.reports.simulate.document import SimulationDocument
+    from qoslint.usage.readers.loader import LoadedUsage
+
+Paths: TypeAlias = str | os.PathLike[str] | Iterable[str | os.PathLike[str]]
+SIGNALS = tuple(str(signal) for signal in Signal if signal is not Signal.ALLOCATABLE_MEMORY)
+_Matches: TypeAlias = tuple[tuple[EvaluatedWorkload, EvaluatedCluster], ...]
+_Document = TypeVar("_Document")
+
+
+@dataclass(frozen=True, slots=True)
+class Result(Generic[_Document]):
+    """The document that a command prints as JSON, with its coverage and caveats."""
+
+    document: _Document
+    coverage: Coverage
+    notices: tuple[Notice, ...]
+
+
+def list_paths(paths: Paths) -> tuple[str, ...]:
+    """Convert one or more paths to a tuple of strings."""
+    items = [paths] if isinstance(paths, str | os.PathLike) else paths
+    return tuple(os.fspath(path) for path in items)
+
+
+def load(
+    paths: Paths = ".",
+    *,
+    context: Paths = (),
+    cluster: str = "",
+    **options: Unpack[Options],
+) -> Project:
+    """Find the configuration and installed plugins for files and directories.
+
+    `paths` and `cluster` select what is reported; the whole project is read as context.
+    `context` supplies LimitRanges, quotas and PriorityClasses without being checked.
+
+    Raises:
+        QoslintError: A path, an option, the configuration or a plugin is invalid.
+    """
+    inputs = find_project(list_paths(paths), options.get("config"), list_paths(context))
+    if has_chart_values(options) and not find_charts(inputs):
+        raise UsageError("--values, --set and --release-namespace require a chart directory")
+    config = configure(inputs, load_plugins(), options, inputs.root)
+    if baseline := options.get("baseline"):
+        selection = config.selection._replace(
+            baseline=read_baseline(baseline), baseline_file=baseline
+        )
+        config = config._replace(selection=selection)
+    else:
+        config = load_configured_baseline(config, config.root)
+    return Project(inputs.paths, config, cluster)
+
+
+@dataclass(frozen=True, eq=False, repr=False)
+class Project:
+    """Manifests and their configuration. They are rendered once, on first use.
+
+    The methods correspond to the commands, and raise QoslintError for an invalid argument.
+    """
+
+    paths: Sequence[str]
+    """Relative to `config.root`."""
+    config: Config
+    cluster: str = ""
+    """The cluster or variant to report; "" for all."""
+    is_ranked: bool = True
+    """Whether to load all pods of the selected clusters, which `rank` needs and `check` may not."""
+    is_brief: bool = False
+    """Whether the result of `check` is only printed as the default text; see `Selection`."""
+    loaded: ProjectState | None = None
+    """The state, if a comparison has loaded it already."""
+
+    @property
+    def selection(self) -> Selection:
+        """The part of the project that the methods report."""
+        return Selection(
+            tuple(self.paths), self.cluster, is_ranked=self.is_ranked, is_brief=self.is_brief
+        )
+
+    @cached_property
+    def state(self) -> ProjectState:
+        """The rendered documents and evaluated clusters. Not part of the stable API."""
+        state = self.loaded or load_state(self.selection, self.config)
+        state.require_selected_cluster()
+        return state
+
+    def fetch(self, *, update: bool = False) -> FetchResult:
+        """Download the remote sources into the cache. Call this before the other methods.
+
+        `update` resolves all versions again, ignoring the lock file. No lock file is written.
+        """
+        tree = WorkTree(self.config.root, stdin=self.config.stdin)
+        options = self.config.rendering.fetch._replace(enabled=True)
+        fetcher = Fetcher(tree, self.paths, options, "update" if update else "all")
+        fetcher.run(prepare_discovery(self.selection, self.config, tree, SharedRenders()))
+        return fetcher.build_result()
+
+    def check(self) -> CheckResult:
+        """Run the selected rules."""
+        return check_state(self.state)
+
+    def clusters(self) -> Result[ClustersDocument]:
+        """List the clusters, how each was found, and its rendered and unchecked targets."""
+        from qoslint.reports.clusters.document import build_clusters_document
+
+        clusters = [evaluated.cluster for evaluated in self.state.clusters]
+        return self._build_result(build_clusters_document(clusters, self.state.selected.statuses))
+
+    def cluster_names(self) -> list[str]:
+        """List the values of `cluster` that together cover the project. This needs few renders."""
+        state = load_state(
+            Selection(() if self.config.directory else tuple(self.paths)), self.config
+        )
+        return sorted({*state.cluster_names, state.selector.router.name_variant("")})
+
+    def facts(self) -> Result[FactsDocument]:
+        """Describe every pod after admission, with the origin of each value."""
+        from qoslint.reports.facts.document import build_facts_document
+
+        return self._build_result(self._locate(build_facts_document(self.state.clusters)))
+
+    def pods(
+        self,
+        *,
+        namespace: str | None = None,
+        cluster: str | None = None,
+        selector: str | None = None,
+        qos: str | None = None,
+        usage: Paths = (),
+    ) -> Result[PodsDocument]:
+        """List the QoS class, priority and OOM score of each pod template.
+
+        `selector` is a label selector in kubectl's syntax. `qos` is a comma-separated list of QoS
+        classes, `Rejected` and `Unknown`, in any case. `usage` lists measurement files.
+        """
+        from qoslint.reports.pods.document import QOS_VALUES, PodsDocument, iter_pod_rows
+
+        requirements = parse_selector_argument(selector or "")
+        names = {name.lower(): name for name in QOS_VALUES}
+        classes = [names.get(name.lower(), name) for name in qos.split(",")] if qos else QOS_VALUES
+        for name in classes:
+            _require_known("QoS class", name, QOS_VALUES)
+        clusters = self._select_clusters(cluster, namespace)
+        measured = self._load_usage(clusters, usage)
+        rows = iter_pod_rows(clusters, requirements, measured.for_cluster)
+        pods = [
+            row for row in rows if namespace in (None, row["namespace"]) and row["qos"] in classes
+        ]
+        return self._build_result(PodsDocument(schemaVersion=1, pods=pods), measured.notices)
+
+    def nodes(self) -> NodesDocument:
+        """Describe the allocatable resources and eviction thresholds of the node profiles."""
+        from qoslint.output.documents import iter_document_refs, resolve_document_refs
+        from qoslint.reports.nodes.document import build_nodes_document
+
+        document = build_nodes_document(self.config.clusters)
+        return resolve_document_refs(document, self.config.locate(iter_document_refs(document)))
+
+    def rank(
+        self,
+        *,
+        cluster: str | None = None,
+        signal: str = Signal.MEMORY,
+        scenario: str = "peak",
+        usage: Paths = (),
+        pods: Sequence[str] = (),
+    ) -> Result[RankDocument]:
+        """Rank the pods of each node profile, or else of a generic node, in eviction order.
+
+        `scenario` is `peak`, `requests`, `usage` or `leak:WORKLOAD`. `usage` lists measurement
+        files. For the workloads in `pods`, the result has the usage that gives each extreme rank.
+        """
+        from qoslint.eviction.node_ranking import rank_nodes
+        from qoslint.reports.rank.document import build_rank_document
+
+        selected = self._select_clusters(cluster)
+        detailed = tuple(workload for name in pods for workload, _ in find_workload(name, selected))
+        clusters = [include_context(item) for item in selected]
+        query, notices = _build_query(clusters, signal, scenario, self._load_usage(clusters, usage))
+        rankings = rank_nodes(self._add_generic_nodes(clusters), query)
+        own = {workload for item in selected for workload in item.workloads}
+
+        def is_listed(item: EvaluatedWorkload) -> bool:
+            # A variant also lists the pods of the targets that have none.
+            return item in own or self.state.selector.has_document(item.workload.object.document)
+
+        document = build_rank_document(rankings, scenario, is_listed, detailed)
+        return self._build_result(document, notices)
+
+    def explain(
+        self,
+        workload: str,
+        *,
+        namespace: str | None = None,
+        cluster: str | None = None,
+        what_if: Sequence[str] = (),
+        signal: str = Signal.MEMORY,
+        scenario: str = "peak",
+        usage: Paths = (),
+    ) -> Result[ExplainDocument]:
+        """Derive the QoS class and priority of a workload, such as `shop/web` or `deploy/web`.
+
+        `what_if` holds assignments such as `limits.cpu=2`. The result has the eviction group, and
+        in a cluster with one node profile the rank; the remaining arguments are those of `rank`.
+        """
+        from qoslint.cluster.admission.what_if import parse_what_if
+        from qoslint.reports.explain.document import build_explain_document
+
+        assignments = tuple(map(parse_what_if, what_if))
+        selected = self._select_clusters(cluster, namespace)
+        found = find_workload(workload, selected, namespace)
+        whole = {owner: include_context(owner) for _, owner in found}
+        clusters = [whole.get(item, item) for item in selected]
+        matches = tuple((match, whole[owner]) for match, owner in found)
+        if self.config.has_node_option:
+            matches = self._keep_matches_on_node(matches, workload)
+        if scenario != "peak" and not any(len(owner.kubelets) == 1 for _, owner in matches):
+            raise UsageError("--scenario requires --node")
+        query, notices = _build_query(clusters, signal, scenario, self._load_usage(clusters, usage))
+        document = build_explain_document(matches, assignments, query)
+        # What is assumed about other workloads does not concern this answer.
+        general = set(report_assumptions(self.state.clusters))
+        shared = (item for item in self.state.notices if item not in general)
+        own = report_assumptions(replace(owner, workloads=(match,)) for match, owner in matches)
+        # An unread target or file may hold a LimitRange, but other pods change nothing.
+        coverage = self.state.coverage
+        unread = tuple(group for group in coverage.unchecked if group.kind in ("target", "file"))
+        coverage = replace(coverage, unchecked=unread)
+        return Result(self._locate(document), coverage, (*shared, *own, *notices))
+
+    def explain_eviction(
+        self,
+        message: str,
+        workload: str,
+        *,
+        namespace: str | None = None,
+        cluster: str | None = None,
+    ) -> Result[EvictedDocument]:
+        """Compare the evictions and OOM kills in `message` with the manifests of a workload.
+
+        `message` is a status message, output of kubectl or a kernel log. `workload` can also be the
+        name of a pod. Events of other workloads' pods are left out.
+        """
+        from qoslint.eviction.incidents import parse_incidents, select_incidents
+        from qoslint.reports.explain.eviction_message import build_evicted_document
+
+        incidents = parse_incidents(message)
+        matches = find_workload(workload, self._select_clusters(cluster, namespace), namespace)
+        document = build_evicted_document(select_incidents(incidents, workload, matches), matches)
+        return self._build_result(self._locate(document))
+
+    def simulate(
+        self,
+        *,
+        cluster: str | None = None,
+        scenario: str | None = None,
+        usage: Paths = (),
+        ramps: Sequence[str] = (),
+        daemons: str | None = None,
+        seconds: int | None = None,
+    ) -> Result[SimulationDocument]:
+        """Simulate growing memory usage on the only node profile of the project or `cluster`.
+
+        `ramps` are like `api=900Mi..2Gi@10Mi/s`, and `daemons` like `512Mi..2Gi@5Mi/s`. `scenario`
+        sets the usage of the other pods; it defaults to `usage` if measured, else to `requests`.
+        """
+        from qoslint.eviction.simulation import (
+            SimulationPlan,
+            parse_growth,
+            parse_ramp,
+            run_simulation,
+            select_node,
+        )
+        from qoslint.reports.simulate.document import build_simulation_document
+
+        has_usage = usage or self.config.usage or self.config.snapshots
+        scenario = scenario or ("usage" if has_usage else "requests")
+        _parse_scenario(scenario)
+        if scenario == "usage" and not has_usage:
+            raise UsageError("--scenario usage requires --usage FILE")
+        if daemons is not None:
+            parse_ramp(daemons)  # Report a mistake before the project is rendered.
+        plan = SimulationPlan(scenario, tuple(map(parse_growth, ramps)), daemons, seconds)
+        selected, kubelet = select_node(self._select_clusters(cluster))
+        owner = include_context(selected)
+        measured = self._load_usage((owner,), usage)
+        simulation = run_simulation(owner, kubelet, plan, measured.for_cluster(owner))
+        return self._build_result(build_simulation_document(simulation), measured.notices)
+
+    def report(self, *, usage: Paths = ()) -> Result[str]:
+        """Build the self-contained HTML report. `usage` lists measurement files."""
+        from qoslint.reports.html.document import build_explorer_document
+        from qoslint.reports.html.page import render_html
+
+        listed = {workload for item in self.state.clusters for workload in item.workloads}
+        clusters = [include_context(item) for item in self.state.clusters]
+        measured = self._load_usage(clusters, usage)
+        clusters_with_nodes = self._add_generic_nodes(clusters)
+        document = build_explorer_document(clusters_with_nodes, measured.for_cluster, listed)
+        title = ", ".join((self.config.root / path).name for path in self.paths[:3])
+        checked = self.check()
+        page = render_html(document, checked.report, checked.texts, title, shlex.join(self.paths))
+        return self._build_result(page, measured.notices)
+
+    def _select_clusters(
+        self, name: str | None, namespace: str | None = None
+    ) -> Sequence[EvaluatedCluster]:
+        """Return the named cluster, or all, after checking that `namespace` exists there."""
+        _require_known("cluster", name, self.state.cluster_names)
+        clusters = [item for item in self.state.clusters if name in (None, item.cluster.name)]
+        if namespace is not None:
+            known = {entry.name for item in clusters for entry in iter_namespaces(item)}
+            _require_known("namespace", namespace, known)
+        return clusters
+
+    def _keep_matches_on_node(self, matches: _Matches, workload: str) -> _Matches:
+        """Return the matches in the clusters that have the profile that --node names."""
+        names = {kubelet.node.name for item in self.state.clusters for kubelet in item.kubelets}
+        if len(names) != 1:
+            raise UsageError("an eviction rank requires exactly one --node")
+        on_node = tuple((match, owner) for match, owner in matches if owner.kubelets)
+        if not on_node:
+            name = names.pop()
+            raise UsageError(f"no cluster that runs {workload!r} has the node profile {name!r}")
+        return on_node
+
+    def _add_generic_nodes(
+        self, clusters: Sequence[EvaluatedCluster]
+    ) -> Sequence[EvaluatedCluster]:
+        from qoslint.eviction.generic_node import add_generic_node
+
+        if self.config.has_node_option:
+            return clusters
+        return [add_generic_node(cluster) for cluster in clusters]
+
+    def _load_usage(self, clusters: Sequence[EvaluatedCluster], files: Paths = ()) -> LoadedUsage:
+        from qoslint.usage.readers.loader import load_usage
+
+        return load_usage(list_paths(files or self.config.usage), clusters, self.config.snapshots)
+
+    def _locate(self, document: _Document) -> _Document:
+        from qoslint.output.documents import (
+            iter_document_refs,
+            iter_helm_value_refs,
+            resolve_document_refs,
+        )
+        from qoslint.project.helm_values import find_helm_values
+
+        locations = locate_refs(iter_document_refs(document), self.state.documents)
+        helm_values = find_helm_values(iter_helm_value_refs(document), locations, self.state)
+        return resolve_document_refs(document, locations, helm_values)
+
+    def _build_result(
+        self, document: _Document, notices: Iterable[Notice] = ()
+    ) -> Result[_Document]:
+        return Result(document, self.state.coverage, (*self.state.notices, *notices))
+
+
+def _require_known(noun: str, name: str | None, known: Collection[str]) -> None:
+    if name is not None and name not in known:
+        choices = f"; choose from {join_truncated(sorted(known))}" if known else ""
+        raise UsageError(f"unknown {noun} {name!r}{format_suggestion(name, known) or choices}")
+
+
+def _parse_scenario(scenario: str) -> str | None:
+    """Validate a scenario and return the workload that leaks in it, if any."""
+    kind, _, workload = scenario.partition(":")
+    if kind == "leak" and workload:
+        return workload
+    if scenario not in ("peak", "requests", "usage"):
+        raise UsageError(
+            f"unknown scenario {scenario!r}; use peak, requests, usage or leak:WORKLOAD"
+        )
+    return None
+
+
+def _build_query(
+    clusters: Sequence[EvaluatedCluster], signal: str, scenario: str, measured: LoadedUsage
+) -> tuple[RankingQuery, tuple[Notice, ...]]:
+    from qoslint.eviction.node_ranking import RankingQuery
+
+    _require_known("signal", signal, SIGNALS)
+    name = _parse_scenario(scenario)
+    leaking = tuple(workload for workload, _ in find_workload(name, clusters)) if name else ()
+    return RankingQuery(Signal(signal), scenario, leaking, measured.by_cluster), measured.notices

@@ -1,0 +1,1 @@
+"""Comparison of two revisions of a project: `diff`, `--since` and `--staged`."""

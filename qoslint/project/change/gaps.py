@@ -1,0 +1,194 @@
+"""The unchecked content that a change adds, for `--since --require-complete`."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections import Counter
+from collections.abc import Hashable, Iterator
+from dataclasses import replace
+
+from qoslint.core.findings import Notice, NoticeKind
+from qoslint.diff.coverage import CoverageLoss, find_coverage_losses
+from qoslint.project.selection import get_route
+from qoslint.project.state import ProjectState
+from qoslint.render.parsing import UnreadReason
+from qoslint.source.document import InvalidDocument, Route
+
+_TOLERATED = (UnreadReason.STANDALONE, UnreadReason.UNSUPPORTED)
+
+
+def find_new_gaps(base: ProjectState, head: ProjectState) -> tuple[str, ...]:
+    """Describe what is unchecked at `head` and was absent, different or checked at `base`."""
+    known = Counter(key for key, _ in _iter_gaps(base))
+    new = []
+    for key, description in _iter_gaps(head):
+        known[key] -= 1
+        if known[key] < 0:
+            new.append(description)
+    return tuple(dict.fromkeys(new))
+
+
+def select_coverage_losses(base: ProjectState, head: ProjectState) -> Iterator[CoverageLoss]:
+    """Yield the workloads that `head` checks less, if they are selected at either revision."""
+    selected = {item for cluster in (*base.clusters, *head.clusters) for item in cluster.workloads}
+    entry_points = {route.file for route in head.discovery.graph.routes}
+    for loss in find_coverage_losses(base.all_clusters, head.all_clusters, entry_points):
+        if loss.before in selected or loss.after in selected:
+            yield loss
+
+
+def find_reassigned_entries(base: ProjectState, head: ProjectState) -> Iterator[str]:
+    """Describe each entry point that still exists, but has left a cluster of `base`.
+
+    Clusters are detected from all files, so adding one could otherwise separate existing pods from
+    their LimitRanges, quotas and configured nodes.
+    """
+    graph = head.discovery.graph
+    for route, before in base.discovery.graph.routes.items():
+        if route in graph.routes:
+            routes = [route]
+        elif route.destination or route.variant:
+            continue
+        else:  # Either it was deleted, or another entry point now deploys it.
+            routes = [
+                item.route
+                for item in head.discovery.statuses
+                if route.file in (*item.files, *item.inputs)
+            ]
+        if routes and (lost := before.difference(*map(graph.find_clusters, routes))):
+            yield f"{route.file} (no longer in cluster {min(lost)})"
+
+
+def promote_new_failures(base: ProjectState, head: ProjectState) -> ProjectState:
+    """Return `head` with errors for the targets and files that the change breaks."""
+    broken = {*_iter_new_failures(base, head), *_iter_failures_by_deletion(base, head)}
+    invalid = [_require(item) if item in broken else item for item in head.discovery.invalid]
+    invalid += _iter_new_missing_values(base, head)
+    failed = set(map(_identify_target, broken))
+    statuses = tuple(
+        item._replace(reason=UnreadReason.RENDER_FAILED)
+        if item.reason in _TOLERATED and (item.name, item.route) in failed
+        else item
+        for item in head.discovery.statuses
+    )
+    discovery = head.discovery._replace(invalid=tuple(invalid), statuses=statuses)
+    return replace(head, discovery=discovery)
+
+
+def _iter_new_failures(base: ProjectState, head: ProjectState) -> Iterator[InvalidDocument]:
+    known = {*map(_identify_failure, base.discovery.invalid)}
+    # A file that does not parse also fails the build that reads it. One finding is enough.
+    builds = (item for item in head.discovery.invalid if item.reason is UnreadReason.RENDER_FAILED)
+    explained = {
+        file for item in builds if item.source.rendered for file in item.source.rendered.inputs
+    }
+    for item in head.discovery.invalid:
+        is_broken = item.reason is UnreadReason.RENDER_FAILED or (
+            item.reason is None and item.source.path not in explained
+        )
+        if is_broken and _identify_failure(item) not in known:
+            yield item
+
+
+def _iter_failures_by_deletion(base: ProjectState, head: ProjectState) -> Iterator[InvalidDocument]:
+    """Yield the failures that name a file which the target read until the change deleted it.
+
+    A missing values file is otherwise only a warning, because a pipeline may generate it.
+    """
+    working = {(item.name, item.route): item for item in base.discovery.statuses}
+    for item in base.discovery.unrendered:
+        working.pop((item.name, item.route), None)
+    for failure in head.discovery.invalid:
+        before = working.get(_identify_target(failure))
+        if before is None or failure.reason is not UnreadReason.UNSUPPORTED:
+            continue
+        named = (file for file in before.inputs if posixpath.basename(file) in failure.message)
+        if any(head.read_text(file) is None for file in named):
+            yield failure
+
+
+def _identify_target(failure: InvalidDocument) -> tuple[str, Route]:
+    rendered = failure.source.rendered
+    return rendered.target if rendered else "", get_route(failure)
+
+
+def _require(failure: InvalidDocument) -> InvalidDocument:
+    """Make a failure an error. A syntax error, which has no reason, stays one."""
+    reason = UnreadReason.RENDER_FAILED if failure.reason else None
+    return replace(failure, reason=reason, is_optional=False)
+
+
+def _iter_new_missing_values(base: ProjectState, head: ProjectState) -> Iterator[InvalidDocument]:
+    """Yield a failure for each Helm value that no pipeline had to supply before the change."""
+    before = {(item.name, item.route): item for item in base.discovery.statuses}
+    supplied = {(item.files, key) for item in before.values() for key in item.missing_values}
+    for target in head.discovery.statuses:
+        old = before.get((target.name, target.route))
+        for key, failure in target.missing_values.items():
+            # A new environment is deployed like the other ones of its chart.
+            is_known = key in old.missing_values if old else (target.files, key) in supplied
+            if not is_known:
+                yield failure
+
+
+def _identify_failure(failure: InvalidDocument) -> Hashable:
+    # Messages may contain line numbers, which an unrelated edit shifts.
+    source = failure.source
+    return (
+        source.path,
+        source.rendered and source.rendered.target,
+        re.sub(r"\d+", "", failure.message),
+    )
+
+
+def promote_new_assumptions(
+    notices: tuple[Notice, ...], base: ProjectState, head: ProjectState
+) -> Iterator[Notice]:
+    """Yield the notices, making the rendering assumptions that a change adds visible."""
+    known = {replace(item, line=None) for item in base.discovery.assumptions}
+    new = {item for item in head.discovery.assumptions if replace(item, line=None) not in known}
+    for notice in notices:
+        is_new = notice in new and notice.kind is NoticeKind.ASSUMPTION
+        yield replace(notice, kind=NoticeKind.UNCHECKED) if is_new else notice
+
+
+def _iter_gaps(state: ProjectState) -> Iterator[tuple[Hashable, str]]:
+    """Yield the identity and description of each unchecked target, file and pod."""
+    discovery, coverage = state.selected, state.coverage
+    # The message names the missing source, so a second one in the same target is a new gap.
+    for invalid in discovery.invalid:
+        if rendered := invalid.source.rendered:
+            yield (rendered.target, invalid.message), rendered.target
+    # The files of a withheld target count as read, so an edit shows only in its content.
+    for target in discovery.statuses:
+        if target.blocked_by:
+            yield (target.name, target.content), target.name
+    files = {
+        **discovery.not_understood,
+        "in no cluster": coverage.unassigned_files,
+        "needs another tool": discovery.tool_files,
+    }
+    # A file is identified by its content: an edit is unchecked too, but a move adds nothing.
+    for cause, paths in files.items():
+        for path in dict.fromkeys(paths):
+            yield (cause, state.read_text(path) or path), f"{path} ({cause})"
+    for group in coverage.unchecked:
+        if group.kind in ("object", "pod"):
+            for name in group.names:
+                yield (group.cause, name), f"{name} ({group.cause})"
+    tool_files = set(files["needs another tool"])
+    for notice in state.notices:
+        if notice.kind is NoticeKind.UNCHECKED and notice.file not in tool_files:
+            for subject in notice.subjects or [notice.message]:
+                yield subject, subject.rstrip(".")
+    # A condition that only the cluster can answer may hide the pod that it encloses.
+    for notice in discovery.assumptions:
+        text = state.read_text(notice.file) if notice.file else None
+        if notice.kind is NoticeKind.ASSUMPTION and text and _may_template_pods(text):
+            yield notice.message, f"{notice.file} (depends on the live cluster)"
+
+
+def _may_template_pods(text: str) -> bool:
+    """Search the text, because a pod under a false condition is not in the rendered output."""
+    return "{{" in text and "containers" in text

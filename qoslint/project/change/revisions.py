@@ -1,0 +1,521 @@
+"""Checkout of the two revisions to compare, each with its configuration.
+
+Up to three revisions take part. For `check --since main --config-from main`, the base is the merge
+base with main, the head is the working tree, and main itself supplies the configuration of both.
+Without --config-from, each side uses its own.
+
+That third revision is *trusted*: a pull request that adds `rules: {ignore: [QOS101]}` is still
+checked with that rule. The configuration of the head is loaded too, as its *own* configuration, so
+that the change can be reported.
+"""
+
+from __future__ import annotations
+
+import os
+import posixpath
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import NamedTuple, Unpack
+
+from qoslint.config.baseline_file import read_baseline
+from qoslint.config.lookup import (
+    CONFIG_FILE_NAME,
+    ProjectInputs,
+    find_project,
+    parse_remote_context,
+)
+from qoslint.config.overrides import Options, configure, has_chart_values, load_configured_baseline
+from qoslint.config.paths import find_git_root, format_relative_path, is_regular_file, make_absolute
+from qoslint.config.plugins import PluginRegistry
+from qoslint.core.errors import ConfigError, QoslintError, UsageError
+from qoslint.core.fields import as_mapping
+from qoslint.core.findings import Baseline, Notice
+from qoslint.core.text import join_truncated
+from qoslint.engine.registry import select_rules
+from qoslint.git.process import Git, find_git
+from qoslint.git.revision_copies import RevisionCopies
+from qoslint.git.revisions import (
+    INDEX,
+    Commit,
+    find_merge_base,
+    require_no_conflicts,
+    resolve_head,
+    resolve_revision,
+)
+from qoslint.project.api import Paths, list_paths
+from qoslint.project.change.comparison import DiffResult, RevisionInput, diff_revisions
+from qoslint.project.plugin_loader import load_plugins
+from qoslint.remote.context import is_git_url
+from qoslint.remote.lock import read_lock
+from qoslint.reports.diff.document import WORK_TREE, ComparedRevision
+from qoslint.source.paths import iter_parents
+from qoslint.source.worktree import WorkTree
+
+_KEYS_WITHOUT_PATHS = frozenset(
+    {
+        *("exclude", "expect", "featureGates", "fetch", "headroom", "helmVersion", "injectors"),
+        *("kinds", "kubernetes", "mutators", "renderer", "revisions", "rules"),
+    }
+)
+"""Config keys that can be loaded without opening another file or directory."""
+_OPTIONS_WITH_PATHS = ("allow_exec", "nodes", "snapshot")
+
+
+class ComparisonRequest(NamedTuple):
+    """The revisions, paths and configuration of a comparison."""
+
+    options: Options
+    base: str
+    head: str | None = None
+    """None for the working tree."""
+    paths: tuple[str, ...] = ()
+    config_from: str | None = None
+    exact: bool = False
+    """Whether to compare with `base` itself rather than with the merge base."""
+    staged: bool = False
+    """Whether to compare the index with the last commit, ignoring `base` and `head`."""
+    no_merge_base_hint: str = "choose a revision that shares history with HEAD"
+    """The remedy to suggest if the revisions have unrelated histories."""
+    context: tuple[str, ...] = ()
+    """The arguments of --context."""
+
+    @property
+    def config_file(self) -> str | None:
+        """The config file for both revisions."""
+        return self.options.get("config")
+
+    @property
+    def baseline(self) -> str | None:
+        """The baseline file, read from the same revision as the configuration."""
+        return self.options.get("baseline")
+
+
+def compare(
+    base: str,
+    head: str | None = None,
+    *,
+    paths: Paths = ".",
+    exact: bool = False,
+    config_from: str | None = None,
+    **options: Unpack[Options],
+) -> DiffResult:
+    """Compare the pods of two Git revisions. `head` defaults to the working tree.
+
+    The comparison starts at the merge base unless `exact`. `base` may be a range, `A..B` or
+    `A...B`, which means the same as passing both. `config_from` names a revision whose
+    configuration applies to both sides.
+
+    Raises:
+        QoslintError: A revision, a path, an option or the configuration is invalid.
+    """
+    hint = "use --exact to compare them directly"
+    request = ComparisonRequest(
+        options, base, head, list_paths(paths), config_from, exact, no_merge_base_hint=hint
+    )
+    with check_out_revisions(request, load_plugins()) as revisions:
+        return diff_revisions(*revisions)
+
+
+def _split_range(request: ComparisonRequest) -> ComparisonRequest:
+    """Split `A..B` or `A...B` into base and head. As in Git, an omitted side is HEAD."""
+    base, dots, head = request.base.partition("..")
+    if not dots:
+        return request
+    if request.head is not None:
+        raise UsageError(f"the range {request.base!r} cannot be followed by another revision")
+    return request._replace(base=base or "HEAD", head=head.removeprefix(".") or "HEAD")
+
+
+@dataclass(frozen=True, slots=True)
+class _Checkout:
+    """A revision and its files."""
+
+    revision: ComparedRevision
+    tree: WorkTree
+
+
+@dataclass(frozen=True, slots=True)
+class _Checkouts:
+    """The revisions of a request. `paths` and `context` are relative to `root`, the work tree."""
+
+    request: ComparisonRequest
+    root: Path
+    paths: tuple[str, ...]
+    context: tuple[str, ...]
+    copies: RevisionCopies
+    base: _Checkout
+    head: _Checkout
+    trusted: _Checkout | None
+    """The revision of --config-from."""
+
+    @property
+    def argument_root(self) -> Path:
+        """The directory that --config and --baseline are read from: the index or working tree."""
+        return self.head.tree.root if self.request.staged else self.root
+
+
+@contextmanager
+def check_out_revisions(
+    request: ComparisonRequest, plugins: PluginRegistry
+) -> Iterator[tuple[RevisionInput, RevisionInput]]:
+    """Yield the base and head revisions. Temporary files are removed on exit.
+
+    Raises:
+        UsageError: A revision or path does not exist, or there is no Git repository.
+        ConfigError: The configuration that the head is checked with is invalid.
+    """
+    with ExitStack() as stack:
+        checkouts = _open_checkouts(_split_range(request), stack)
+        _extract_config_inputs(checkouts)
+        _validate_paths(checkouts)
+        base, head = _load_effective_configs(checkouts, plugins)
+        base, head = _load_own_configs(base, head, checkouts, plugins)
+        base, head = _limit_lock_files(base, head, checkouts)
+        notices = (*_report_missing_config(checkouts), *_report_checkout_gaps(checkouts.copies))
+        yield base, _replace_notices(head, (*head.config.notices, *notices))
+
+
+def _replace_notices(revision: RevisionInput, notices: tuple[Notice, ...]) -> RevisionInput:
+    return revision._replace(config=revision.config._replace(notices=notices))
+
+
+def _open_checkouts(request: ComparisonRequest, stack: ExitStack) -> _Checkouts:
+    requested = request.paths or (".",)
+    root = _find_repository(requested[0])
+    local_context = tuple(path for path in request.context if not is_git_url(path))
+    paths, context = _make_relative(requested, root), _make_relative(local_context, root)
+    git = find_git(root)
+    copies = RevisionCopies(
+        git,
+        stack,
+        from_work_tree=request.head is None,
+        is_complete=_needs_all_files(request),
+        context=context,
+    )
+
+    def check_out(commit: Commit) -> _Checkout:
+        return _Checkout(ComparedRevision(commit.name, commit.id), copies.open_commit(commit))
+
+    base_commit, head_commit = _resolve_commits(git, request)
+    base = check_out(base_commit)
+    if request.head or request.staged:
+        head = check_out(head_commit)
+    else:
+        head = _Checkout(WORK_TREE, copies.open_work_tree())
+    trusted = None
+    if request.config_from:
+        trusted = check_out(resolve_revision(git, request.config_from))
+    return _Checkouts(request, root, paths, context, copies, base, head, trusted)
+
+
+def _extract_config_inputs(checkouts: _Checkouts) -> None:
+    """Write the files that loading the configuration opens. Manifests are read from memory."""
+    request = checkouts.request
+    paths = list(checkouts.paths)
+    for file in filter(None, (request.config_file, request.baseline)):
+        paths.append(format_relative_path(file, checkouts.root))
+    for path in checkouts.paths:
+        for directory in (path, *iter_parents(path), ""):
+            paths.append(directory)
+            paths.append(posixpath.join(directory, CONFIG_FILE_NAME))
+            paths.append(posixpath.join(directory, "Chart.yaml"))
+    for tree in checkouts.copies.trees:
+        tree.extract(dict.fromkeys(paths))
+    if _may_name_other_paths(checkouts):
+        for tree in checkouts.copies.trees:
+            tree.extract_all()
+
+
+def _may_name_other_paths(checkouts: _Checkouts) -> bool:
+    """Return whether an option, or the config file of any revision, may refer to more files."""
+    request = checkouts.request
+    if checkouts.context or any(map(request.options.get, _OPTIONS_WITH_PATHS)):
+        return True
+    for root in (checkouts.root, *(tree.root for tree in checkouts.copies.trees)):
+        paths = _list_existing(checkouts.paths, root)
+        if len(paths) < len(checkouts.paths):
+            return True  # Which config file applies then depends on the role of the revision.
+        name = request.config_file
+        if name:
+            name = _map_into_checkout(name, checkouts.root, root)
+        try:
+            file = find_project(paths, name).file
+        except QoslintError:
+            return True
+        if file and not _KEYS_WITHOUT_PATHS.issuperset(as_mapping(file.data)):
+            return True
+    return False
+
+
+def _validate_paths(checkouts: _Checkouts) -> None:
+    """Raise UsageError for a path that suits neither revision: it is probably a typo."""
+    roots = (checkouts.base.tree.root, checkouts.head.tree.root)
+    for path in (*checkouts.paths, *checkouts.context):
+        if not any(os.path.lexists(root / path) for root in roots):
+            raise UsageError(f"'{path}' does not exist in either revision")
+    if has_chart_values(checkouts.request.options):
+        chart_files = [f"{path}/Chart.yaml" for path in checkouts.paths]
+        if not any(is_regular_file(root, file) for root in roots for file in chart_files):
+            raise UsageError("--values, --set and --release-namespace require a chart directory")
+
+
+def _load_effective_configs(
+    checkouts: _Checkouts, plugins: PluginRegistry
+) -> tuple[RevisionInput, RevisionInput]:
+    """Load both revisions with the configuration that this run uses."""
+    trusted = checkouts.trusted
+    if trusted is None:
+        try:
+            base = _load_revision(checkouts.base, None, checkouts, plugins)
+        except QoslintError as error:
+            return _fall_back_to_head_config(error, checkouts, plugins)
+    else:
+        try:
+            _validate_config(trusted, checkouts, plugins)
+        except QoslintError as error:
+            return _fall_back_to_head_config(error, checkouts, plugins)
+        base = _load_revision(checkouts.base, trusted, checkouts, plugins)
+    return base, _load_revision(checkouts.head, trusted, checkouts, plugins)
+
+
+def _validate_config(checkout: _Checkout, checkouts: _Checkouts, plugins: PluginRegistry) -> None:
+    """Raise QoslintError if a revision's config does not load, or names an unknown rule."""
+    config = _load_revision(checkout, checkout, checkouts, plugins).config
+    select_rules(config.selection, config.plugins.rule_packs)
+
+
+def _fall_back_to_head_config(
+    error: QoslintError, checkouts: _Checkouts, plugins: PluginRegistry
+) -> tuple[RevisionInput, RevisionInput]:
+    """Replace an invalid older configuration, so that a change can repair it."""
+    try:
+        base = _load_revision(checkouts.base, checkouts.head, checkouts, plugins)
+        head = _load_revision(checkouts.head, checkouts.head, checkouts, plugins)
+    except QoslintError as head_error:
+        # Both are invalid. Report the one that the head should have been checked with.
+        if checkouts.trusted:
+            raise error from None
+        raise head_error from None
+    notice = Notice(f"Using the new configuration, because the old one is invalid {error}")
+    head = _replace_notices(head, (notice, *head.config.notices))
+    if checkouts.trusted:
+        # An untrusted configuration must not choose the hosts to contact.
+        return _disable_fetch(base), _disable_fetch(head)
+    return base, head
+
+
+def _load_own_configs(
+    base: RevisionInput, head: RevisionInput, checkouts: _Checkouts, plugins: PluginRegistry
+) -> tuple[RevisionInput, RevisionInput]:
+    """Add its own configuration to the revision that is checked with that of another."""
+    if checkouts.trusted:
+        # The head's own config is not used for this check, but takes effect after merging.
+        head = _add_own_config(head, checkouts.head, replace(checkouts, trusted=None), plugins)
+    elif checkouts.request.config_file or checkouts.request.baseline:
+        base = _add_own_config(base, checkouts.base, checkouts, plugins)
+    return base, head
+
+
+def _disable_fetch(revision: RevisionInput) -> RevisionInput:
+    fetch = revision.config.rendering.fetch._replace(enabled=False, locked=False)
+    return revision._replace(config=revision.config.with_fetch(fetch))
+
+
+def _limit_lock_files(
+    base: RevisionInput, head: RevisionInput, checkouts: _Checkouts
+) -> tuple[RevisionInput, RevisionInput]:
+    """Tolerate a stale lock file at the base, and distrust the entries that a change edits."""
+    base = base._replace(config=base.config.as_base())
+    fetch = head.config.rendering.fetch
+    if checkouts.trusted and fetch.enabled:
+        # Changed entries are resolved again: they could select content that is not deployed.
+        base_lock = read_lock(checkouts.base.tree, skip_invalid=True) or {}
+        fetch = fetch._replace(trusted_lock=tuple(base_lock.values()))
+        head = head._replace(config=head.config.with_fetch(fetch))
+    return base, head
+
+
+def _needs_all_files(request: ComparisonRequest) -> bool:
+    """Return whether files with any suffix matter, because the configuration may name them."""
+    if request.config_from or request.options.get("allow_exec"):
+        return True
+    try:
+        file = find_project(request.paths, request.config_file).file
+    except QoslintError:
+        return True
+    return file is not None and "commands" in as_mapping(file.data)
+
+
+def _resolve_commits(git: Git, request: ComparisonRequest) -> tuple[Commit, Commit]:
+    """Return the base and head commits. HEAD stands for the working tree."""
+    if request.staged:
+        require_no_conflicts(git)
+        return resolve_head(git), INDEX
+    base = resolve_revision(git, request.base)
+    head_name = request.head or "HEAD"
+    head = base if base.name == head_name else resolve_revision(git, head_name)
+    if not request.exact:
+        base = find_merge_base(git, base, head, request.no_merge_base_hint)
+    return base, head
+
+
+def _find_repository(path: str) -> Path:
+    root = find_git_root(make_absolute(path))
+    if root is None:
+        raise UsageError(
+            f"'{make_absolute(path)}' is not in a Git repository; "
+            "run qoslint inside a clone to compare revisions"
+        )
+    return root
+
+
+def _make_relative(paths: tuple[str, ...], root: Path) -> tuple[str, ...]:
+    """Return `paths` relative to the repository. They need not exist."""
+    resolved = [make_absolute(path) for path in paths]
+    for path in resolved:
+        if not path.is_relative_to(root):
+            raise UsageError(f"'{path}' is outside of '{root}'")
+    return tuple(path.relative_to(root).as_posix() for path in resolved)
+
+
+def _list_existing(paths: tuple[str, ...], root: Path) -> list[str]:
+    return [str(root / path) for path in paths if os.path.lexists(root / path)]
+
+
+def _report_checkout_gaps(copies: RevisionCopies) -> Iterator[Notice]:
+    """Yield notices about submodules, omitted files and Git LFS pointers."""
+    if copies.submodules:
+        names = join_truncated(tuple(copies.submodules), len(copies.submodules))
+        if copies.from_work_tree:
+            effect = "are read from the working tree for both revisions"
+        else:
+            effect = "are not compared"
+        yield Notice(
+            f"Manifests in submodule {names} {effect}. Run qoslint in the submodule to compare "
+            "its revisions."
+        )
+    if count := len(copies.omitted_files):
+        files = "file is" if count == 1 else "files are"
+        yield Notice(
+            f"{count:,} ignored or submodule {files} over the copy limit; "
+            "targets that use them may appear changed."
+        )
+    for commit, pointers in copies.lfs_pointers.items():
+        yield Notice(
+            f"Git LFS files at {commit.name} were not compared: "
+            f"{join_truncated(pointers)}. Keep manifests and charts out of LFS."
+        )
+
+
+def _load_revision(
+    checkout: _Checkout,
+    config_from: _Checkout | None,
+    checkouts: _Checkouts,
+    plugins: PluginRegistry,
+) -> RevisionInput:
+    """Load the config and baseline for a checkout, from `config_from` if that is set."""
+    request, revision, tree = checkouts.request, checkout.revision, checkout.tree
+    config_root = config_from.tree.root if config_from else None
+    existing_paths = _list_existing(checkouts.paths, tree.root)
+    context = tuple(path for path in checkouts.context if os.path.lexists(tree.root / path))
+    try:
+        project = _locate_config(checkouts, config_root, existing_paths or [str(tree.root)])
+        project = project._replace(
+            context_paths=context, remote_context=parse_remote_context(request.context)
+        )
+        config = configure(project, plugins, request.options, checkouts.root, config_root)
+        if request.baseline:
+            selection = config.selection._replace(
+                baseline=_load_baseline(request.baseline, checkouts, config_root),
+                baseline_file=format_relative_path(request.baseline, checkouts.root),
+            )
+            config = config._replace(selection=selection)
+        else:
+            config = load_configured_baseline(config, config_root or tree.root)
+    except ConfigError as error:
+        raise ConfigError(f"at {revision.name or 'the working tree'}: {error}") from error
+    return RevisionInput(revision, config, project.paths if existing_paths else (), tree=tree)
+
+
+def _add_own_config(
+    revision: RevisionInput, checkout: _Checkout, checkouts: _Checkouts, plugins: PluginRegistry
+) -> RevisionInput:
+    """Load a revision's own config. If that fails, assume it suppresses nothing."""
+    try:
+        own = _load_revision(checkout, checkout, checkouts, plugins)
+        return revision._replace(own_config=own.config)
+    except QoslintError as error:
+        selection = revision.config.selection._replace(exceptions=(), baseline=None)
+        return revision._replace(
+            own_config=revision.config._replace(selection=selection),
+            config_error=str(error) if isinstance(error, ConfigError) else "",
+        )
+
+
+def _report_missing_config(checkouts: _Checkouts) -> Iterator[Notice]:
+    """Yield a notice if the revision of --config-from lacks the config file or the baseline."""
+    trusted, root = checkouts.trusted, checkouts.root
+    if trusted is None:
+        return
+    for file, effect in (
+        (checkouts.request.config_file, "using the default configuration"),
+        (checkouts.request.baseline, "using no baseline"),
+    ):
+        if file and not os.path.lexists(_map_into_checkout(file, root, trusted.tree.root)):
+            yield Notice(f"'{file}' does not exist at {trusted.revision.label}; {effect}.")
+
+
+def _locate_config(
+    checkouts: _Checkouts, config_root: Path | None, existing_paths: list[str]
+) -> ProjectInputs:
+    """Locate a revision's paths and config file, which may come from `config_root`."""
+    argument = checkouts.request.config_file
+    if config_root is None and argument is None:
+        return find_project(existing_paths)
+    project = find_project(existing_paths, search=False)
+
+    config_file = argument
+    if argument:
+        config_file = _resolve_file_argument(argument, checkouts, config_root)
+        if config_root and not os.path.lexists(config_file):
+            if not os.path.lexists(argument):
+                raise UsageError(f"'{argument}' does not exist")
+            return project._replace(file=None)  # The change adds it.
+
+    # A PATH that the change adds does not exist at the revision of the config file.
+    source = config_root or checkouts.argument_root
+    starts = [str(_find_existing_ancestor(source / path)) for path in checkouts.paths]
+    file = find_project(starts, config_file).file
+    if file is None:
+        return project._replace(file=None)
+    is_borrowed = checkouts.trusted is not None or config_root != project.root
+    origin = config_root if is_borrowed else None
+    return project._replace(file=file._replace(root=project.root, origin=origin))
+
+
+def _load_baseline(file: str, checkouts: _Checkouts, config_root: Path | None) -> Baseline | None:
+    """Load the baseline, or return None if there is none at the config revision."""
+    resolved = _resolve_file_argument(file, checkouts, config_root)
+    if os.path.lexists(file) and not os.path.lexists(resolved):
+        return None
+    return read_baseline(file, Path(resolved))
+
+
+def _resolve_file_argument(file: str, checkouts: _Checkouts, config_root: Path | None) -> str:
+    """Return the path from which to read the argument of --config or --baseline."""
+    if config_root:
+        return _map_into_checkout(file, checkouts.root, config_root)
+    resolved = _map_into_checkout(file, checkouts.root, checkouts.argument_root)
+    # An untracked file applies to all revisions.
+    return resolved if os.path.lexists(resolved) else file
+
+
+def _map_into_checkout(file: str, root: Path, source: Path) -> str:
+    """Return the path of `file` in the checkout `source`, unless it is outside `root`."""
+    return str(source / format_relative_path(file, root))
+
+
+def _find_existing_ancestor(path: Path) -> Path:
+    return next(candidate for candidate in (path, *path.parents) if os.path.lexists(candidate))

@@ -1,0 +1,155 @@
+"""The part of a project that a change can affect, for `--since` and `--staged`.
+
+Targets are compared by the hash of their inputs, not by a list of edited files. That also finds a
+release whose values come from an edited ConfigMap, and a directory that a glob now matches. The
+objects that differ then give the footprint: a new LimitRange selects its namespace, and a new
+PriorityClass its cluster.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable, Iterator, Mapping
+from dataclasses import replace
+from itertools import chain
+from typing import TypeVar
+
+from qoslint.config.loader import Config
+from qoslint.core.progress import stage
+from qoslint.project.footprint import Footprint, collect_context_paths
+from qoslint.project.selection import Change, Selector
+from qoslint.project.state import DiscoveredProject
+from qoslint.render.parsing import UnreadReason
+from qoslint.render.summary import ANY
+from qoslint.source.document import Document, Route, SkippedDocument
+from qoslint.source.encoding import read_text
+from qoslint.source.stream import CRD_KIND
+
+_Value = TypeVar("_Value")
+
+
+def can_select_change(base: Config, head: Config) -> bool:
+    """Return whether only the objects that differ can alter a result."""
+    if head.clusters[0].expectations:  # Whether an entry matches no pod depends on all clusters.
+        return False
+    return (
+        (base.file and base.file.data) == (head.file and head.file.data)
+        and (base.clusters, base.selection) == (head.clusters, head.selection)
+        and base.snapshots == head.snapshots
+    )
+
+
+@stage("finding the change")
+def find_change(before: DiscoveredProject, after: DiscoveredProject) -> Change:
+    """Return what differs between two revisions. This loads the changed targets in both."""
+    targets = _load_changed_targets(before, after)
+    files = frozenset(_iter_differences(_index_files(before), _index_files(after)))
+    change = Change(targets, files)
+
+    footprints = set(
+        _iter_differences(_index_objects(before, change), _index_objects(after, change))
+    )
+    if any(revision.build_selector().reader.has_related_pods for revision in (before, after)):
+        footprints = {_widen_to_clusters(footprints, targets, after)}
+    return replace(change, footprints=frozenset(footprints))
+
+
+def _load_changed_targets(
+    before: DiscoveredProject, after: DiscoveredProject
+) -> frozenset[tuple[str, Route]]:
+    """Load the targets that differ at both revisions, and return their names and routes."""
+    while True:  # A chart that fails is tried with other values, as another target.
+        targets = frozenset(_iter_differences(_index_targets(before), _index_targets(after)))
+        has_loaded_before = _load_targets(before, targets)
+        has_loaded_after = _load_targets(after, targets)
+        if not has_loaded_before and not has_loaded_after:
+            return targets
+
+
+def _widen_to_clusters(
+    footprints: Iterable[Footprint], targets: Iterable[tuple[str, Route]], head: DiscoveredProject
+) -> Footprint:
+    """Return a footprint that covers all namespaces of the clusters that a change touches."""
+    router = head.build_selector().router
+    names: set[str] = set()
+    for footprint in footprints:
+        names |= footprint.clusters
+    # Even a target without objects counts, because it may have failed.
+    for _, route in targets:
+        names |= router.find_names(route)
+    return Footprint(frozenset(names), frozenset(), is_cluster_wide=True)
+
+
+def _load_targets(revision: DiscoveredProject, changed: frozenset[tuple[str, Route]]) -> bool:
+    """Load the changed targets, and those that relate pods. Return whether there were any."""
+    reader = revision.build_selector().reader
+    needed = [
+        target
+        for target in revision.discovery.statuses
+        if target.summary
+        and ((target.name, target.route) in changed or reader.relates_pods(target.summary))
+    ]
+    revision.discovery = revision.discovery.load_targets(needed)
+    return bool(needed)
+
+
+def _iter_differences(
+    before: Mapping[Hashable, _Value], after: Mapping[Hashable, _Value]
+) -> Iterator[_Value]:
+    """Yield the values whose key is in only one of the mappings."""
+    yield from (before[key] for key in before.keys() - after.keys())
+    yield from (after[key] for key in after.keys() - before.keys())
+
+
+def _index_targets(revision: DiscoveredProject) -> dict[Hashable, tuple[str, Route]]:
+    selector = revision.build_selector()
+    index: dict[Hashable, tuple[str, Route]] = {}
+    for target in revision.discovery.statuses:
+        settings = None
+        if definition := target.definition:
+            settings = definition.namespace, definition.server_side_apply, definition.caveat
+        key = target.name, _locate(target.route, selector), target.content, settings
+        index[key] = target.name, target.route
+    return index
+
+
+def _index_files(revision: DiscoveredProject) -> dict[Hashable, str]:
+    """Index the plain files by content and role. An edit of another file can change the role."""
+    discovery, selector = revision.discovery, revision.build_selector()
+    index: dict[Hashable, str] = {}
+    for documents in (discovery.documents, discovery.invalid, discovery.unparsed):
+        for source in (item.source for item in documents if item.source.rendered is None):
+            index[_locate(source.route, selector), source.text] = source.path
+    unread = {
+        **discovery.not_understood,
+        UnreadReason.VALUES: discovery.skipped.get(UnreadReason.VALUES, ()),
+        UnreadReason.CONFIG: discovery.skipped.get(UnreadReason.CONFIG, ()),
+        UnreadReason.UNSUPPORTED: discovery.tool_files,
+    }
+    for reason, files in unread.items():
+        for file in files:
+            index[reason, file, read_text(revision.tree, file)] = file
+    return index
+
+
+def _index_objects(revision: DiscoveredProject, change: Change) -> dict[Hashable, Footprint]:
+    """Index the footprints of the objects in the changed targets and files by their content."""
+    discovery, selector = revision.discovery, revision.build_selector()
+    context = collect_context_paths(revision.config)
+    documents: Iterator[Document | SkippedDocument] = chain(discovery.documents, discovery.unparsed)
+    index: dict[Hashable, Footprint] = {}
+    for document in filter(change.has_source_of, documents):
+        source = document.source
+        footprint = selector.reader.read_document(document)
+        if isinstance(document, SkippedDocument) and document.kind == CRD_KIND:
+            footprint = replace(footprint, is_cluster_wide=True)  # Charts test for it.
+        is_shared = selector.router.is_standalone(source.route) or discovery.graph.environments
+        if is_shared or context.contains(source.path):
+            footprint = replace(footprint, clusters=frozenset([ANY]))
+        target = source.rendered.target if source.rendered else ""
+        index[target, _locate(source.route, selector), footprint, document.text] = footprint
+    return index
+
+
+def _locate(route: Route, selector: Selector) -> Hashable:
+    """Return all that decides where the objects of a route apply."""
+    return route, selector.router.find_names(route), selector.reader.graph.is_ignored(route)

@@ -1,0 +1,191 @@
+"""Reporting of the suppressions that a change adds (QOS007, not suppressible).
+
+A comment or annotation is new if its line changed. Exceptions, the baseline and the rule settings
+are compared with those of the base revision. Neither needs another run of the rules.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from functools import cached_property, partial
+
+from qoslint.cluster.manifests.suppressions import NewSuppression, SuppressionForm
+from qoslint.config.loader import Config
+from qoslint.config.lookup import CONFIG_FILE_NAME
+from qoslint.core.errors import UsageError
+from qoslint.core.findings import FieldRef, Finding, Location
+from qoslint.core.span import FILE_START, FieldPath, Span
+from qoslint.core.text import format_count, join_truncated
+from qoslint.engine.deduplication import build_findings, group_violations
+from qoslint.engine.registry import Rule, select_rules
+from qoslint.engine.runner import AffectedObject, CheckSubject, Violation, run_checks
+from qoslint.engine.suppression.changes import (
+    SelectedRules,
+    count_new_baseline_entries,
+    find_relaxations,
+    iter_new_exceptions,
+)
+from qoslint.engine.suppression.matching import ScopedSuppression
+from qoslint.project.change.findings import SpanChangedPredicate
+from qoslint.project.check import CheckResult, RuleRun
+from qoslint.project.state import ProjectState
+from qoslint.source.document import Document
+from qoslint.source.locations import DocumentIndex, locate_refs
+
+_CHECK_NAME = "check_new_suppression"
+
+
+@dataclass(frozen=True)
+class AuditedChange:
+    """A change, with each revision's own configuration, whichever one the check used."""
+
+    base_name: str
+    base_config: Config
+    base_state: ProjectState | None
+    head_config: Config
+    head_state: ProjectState
+    head_run: RuleRun
+    touches: SpanChangedPredicate
+
+    @cached_property
+    def documents(self) -> DocumentIndex:
+        """The documents of the head revision."""
+        return self.head_state.documents
+
+    @cached_property
+    def base_texts(self) -> frozenset[str]:
+        """The text of each document of the base revision."""
+        documents = self.base_state.documents.values() if self.base_state else ()
+        return frozenset(item.text for item in documents if isinstance(item, Document))
+
+
+def report_new_suppressions(result: CheckResult, change: AuditedChange) -> CheckResult:
+    """Add findings about new suppressions, new baseline entries and relaxed rules to `result`.
+
+    The rule runs if either revision selects it, and the settings of the base win, so a change
+    cannot disable its own audit.
+    """
+    head_rules = _select_rules(change.head_config)
+    try:
+        base_rules = _select_rules(change.base_config)
+    except UsageError:
+        base_rules = head_rules  # An invalid selection cannot be compared.
+    for rule in (*base_rules.rules, *head_rules.rules):
+        if rule.check.name == _CHECK_NAME:
+            subjects = [
+                *_describe_inline_suppressions(change),
+                *_describe_exceptions(change),
+                *_describe_baseline(change),
+                *_describe_relaxations(change, base_rules, head_rules),
+            ]
+            return _add_findings(result, rule, subjects, change)
+    return result
+
+
+def _select_rules(config: Config) -> SelectedRules:
+    rules = select_rules(config.selection, config.plugins.rule_packs)
+    return SelectedRules(config.selection, rules)
+
+
+def _describe_inline_suppressions(change: AuditedChange) -> Iterator[CheckSubject]:
+    """Yield each changed comment or annotation that hides findings."""
+    hidden: dict[ScopedSuppression, list[Violation]] = defaultdict(list)
+    for violation, suppressions in change.head_run.filtered.suppressed:
+        for scoped in suppressions:
+            if scoped.form is not SuppressionForm.EXCEPTION:
+                hidden[scoped].append(violation)
+    refs = [scoped.origin for scoped in hidden if isinstance(scoped.origin, FieldRef)]
+    locations = locate_refs(refs, change.documents)
+
+    # One line can name several rules, and be rendered for several clusters.
+    by_line: dict[tuple[Location, str, str], list[ScopedSuppression]] = defaultdict(list)
+    for scoped, violations in hidden.items():
+        origin = scoped.origin
+        location = origin if isinstance(origin, Location) else locations[origin]
+        ref = origin if isinstance(origin, FieldRef) else violations[0].ref
+        if _is_changed(location, ref, change):
+            by_line[location, scoped.suppression.reason, scoped.suppression.until].append(scoped)
+
+    for (location, _, _), group in by_line.items():
+        violations = [violation for scoped in group for violation in hidden[scoped]]
+        findings = build_findings(group_violations(violations), change.documents)
+        first = group[0]
+        new = NewSuppression(
+            f"this {first.form} suppresses",
+            change.base_name,
+            first.suppression,
+            tuple(sorted(findings, key=lambda finding: -finding.severity)),
+        )
+        yield CheckSubject(new, (AffectedObject(first.owner, ""),), location)
+
+
+def _is_changed(location: Location, ref: FieldRef, change: AuditedChange) -> bool:
+    if location.exact:
+        return change.touches(location.file, location.span)
+    # A template can assemble a suppression that is on no line. Its whole object stands in for it.
+    document = change.documents[ref.object.source, ref.object.document]
+    return not isinstance(document, Document) or document.text not in change.base_texts
+
+
+def _describe_exceptions(change: AuditedChange) -> Iterator[CheckSubject]:
+    before, after = change.base_config.selection, change.head_config.selection
+    for index, exception in iter_new_exceptions(before, after):
+        description = f"this exception suppresses {exception.rule} on {exception.object}"
+        new = NewSuppression(description, change.base_name, exception.suppression)
+        yield _build_file_subject(new, _locate_setting(("rules", "exceptions", index), change))
+
+
+def _describe_baseline(change: AuditedChange) -> Iterator[CheckSubject]:
+    before, after = change.base_config.selection, change.head_config.selection
+    if added := count_new_baseline_entries(before.baseline, after.baseline):
+        count = format_count(added.total(), "more finding")
+        names = join_truncated(dict.fromkeys(f"{key.rule} on {key.object}" for key in added))
+        new = NewSuppression(f"the baseline suppresses {count}: {names}", change.base_name)
+        yield _build_file_subject(new, Location(after.baseline_file, FILE_START))
+
+
+def _describe_relaxations(
+    change: AuditedChange, base_rules: SelectedRules, head_rules: SelectedRules
+) -> Iterator[CheckSubject]:
+    for relaxation, codes in find_relaxations(base_rules, head_rules).items():
+        description = f"the configuration {relaxation.verb} {join_truncated(codes)}"
+        new = NewSuppression(description, change.base_name)
+        yield _build_file_subject(new, _locate_setting(relaxation.path, change))
+
+
+def _locate_setting(path: FieldPath, change: AuditedChange) -> Location:
+    if change.head_config.file:
+        return change.head_config.file.locate(path)
+    deleted = change.base_config.file
+    return Location(deleted.name if deleted else CONFIG_FILE_NAME, FILE_START)
+
+
+def _build_file_subject(new: NewSuppression, location: Location) -> CheckSubject:
+    return CheckSubject(new, (AffectedObject(location.file, ""),), location)
+
+
+def _add_findings(
+    result: CheckResult, rule: Rule, subjects: list[CheckSubject], change: AuditedChange
+) -> CheckResult:
+    """Run `rule` on `subjects`, and merge its findings and their files into `result`."""
+    locate = partial(locate_refs, documents=change.documents)
+    run = run_checks((rule,), {_CHECK_NAME: subjects}, locate)
+    findings = build_findings(group_violations(run.violations), change.documents)
+    texts = dict(result.texts)
+    for finding in findings:
+        if (text := change.head_state.read_text(finding.location.file)) is not None:
+            texts.setdefault(finding.location.file, text)
+    rules = {item.code: item for item in (rule.describe(), *result.report.rules)}
+    report = replace(
+        result.report,
+        findings=tuple(sorted((*result.report.findings, *findings), key=_get_sort_key)),
+        rules=tuple(rules[code] for code in sorted(rules)),
+        failed_checks=(*result.report.failed_checks, *run.failures),
+    )
+    return CheckResult(report, texts)
+
+
+def _get_sort_key(finding: Finding) -> tuple[str, Span, str, str]:
+    return finding.location.file, finding.location.span, finding.rule, finding.message

@@ -1,0 +1,147 @@
+"""The skipped targets that a selection needs: those that it selects, and their context.
+
+Suppose that the selection is one Deployment, in the namespace shop of cluster prod. The run then
+loads the targets of prod that have:
+
+- any object in shop: a LimitRange, an autoscaler, another user of the quota;
+- an object that acts on all namespaces: a PriorityClass, a webhook, an operator's configuration.
+
+If pods are compared across namespaces, as on a node, it loads all of prod. It never loads staging.
+For the charts of a collection, see `project.footprint`.
+"""
+
+from __future__ import annotations
+
+import logging
+from dataclasses import dataclass
+
+from qoslint.cluster.manifests.kinds import SCOPE_KINDS
+from qoslint.config.loader import Config
+from qoslint.core.progress import stage
+from qoslint.discovery.result import Discovery, TargetStatus
+from qoslint.discovery.variants import split_variant
+from qoslint.engine.registry import select_rules
+from qoslint.project.footprint import Footprint, FootprintReader, collect_context_paths
+from qoslint.project.selection import Selection, Selector
+from qoslint.render.summary import TargetSummary
+from qoslint.source.paths import PathSet
+
+_LOGGER = logging.getLogger(__name__)
+_GROUP_CHECKS = ("check_cluster", "check_repository")
+
+
+def can_skip_targets(config: Config) -> bool:
+    """Return whether it is known what the rules read. An optional one may read any object."""
+    if config.rendering.fetch.locked:  # Only a full run can tell that the lock file is stale.
+        return False
+    return not any(
+        rule.check.name in _GROUP_CHECKS
+        and not (rule.page.code.startswith("QOS") and rule.page.preset == "default")
+        for rule in select_rules(config.selection, config.plugins.rule_packs)
+    )
+
+
+@stage("loading the selection and its context")
+def load_needed_targets(discovery: Discovery, selection: Selection, config: Config) -> Discovery:
+    """Render skipped targets until the selection needs none of the remaining ones.
+
+    That takes several steps, because the context is derived from the selected objects that are
+    loaded: first the selected targets, then those that share a namespace with their objects.
+    """
+    while needed := _find_needed(discovery, selection, config):
+        discovery = discovery.load_targets(needed)
+    for target in discovery.statuses:
+        if target.summary:
+            _LOGGER.debug("skipped %s: it cannot affect the selection", target.name)
+    return discovery
+
+
+def _find_needed(discovery: Discovery, selection: Selection, config: Config) -> list[TargetStatus]:
+    skipped = [(target, target.summary) for target in discovery.statuses if target.summary]
+    if not skipped:
+        return []
+    selector = Selector(selection, discovery, config)
+    if _needs_all_clusters(selector, discovery):
+        return [target for target, _ in skipped]
+    demand = _build_demand(selector, config)
+    return [
+        target
+        for target, summary in skipped
+        if selector.may_have_objects(target) or demand.is_context(target, summary)
+    ]
+
+
+def _needs_all_clusters(selector: Selector, discovery: Discovery) -> bool:
+    """Return whether --cluster names one that cannot be evaluated apart from the others."""
+    cluster = selector.selection.cluster
+    if not cluster:
+        return False
+    if selector.has_cluster(""):  # Findings without a cluster depend on all clusters.
+        return True
+    # An unknown one may have been renamed.
+    return not any(cluster in selector.router.find_names(item.route) for item in discovery.statuses)
+
+
+@dataclass(frozen=True)
+class _Demand:
+    """What the selected documents that are loaded so far need from other targets."""
+
+    reader: FootprintReader
+    footprint: Footprint
+    variants: frozenset[frozenset[str]]
+    """The words of the variant of each standalone document."""
+    context_paths: PathSet
+
+    def is_context(self, target: TargetStatus, summary: TargetSummary) -> bool:
+        """Return whether a skipped target may change the results for the selected objects."""
+        if self.context_paths.contains_any(target.files):
+            return True
+        reader = self.reader
+        if not self._can_reach(target, summary):
+            return False
+        if self.footprint.is_cluster_wide or reader.relates_pods(summary):
+            return True
+        other = reader.read_target(target, summary)
+        return other.is_cluster_wide or self.footprint.shares_namespace(other)
+
+    def _can_reach(self, target: TargetStatus, summary: TargetSummary) -> bool:
+        """Return whether the objects of a target may apply in a cluster of the selection."""
+        router, graph, clusters = self.reader.router, self.reader.graph, self.footprint.clusters
+        if not clusters:
+            return False
+        if clusters & router.find_names(target.route):
+            return True
+        if router.is_standalone(target.route):
+            # `prod` is related to `prod-eu`, and the empty variant to every other.
+            words = split_variant(graph.variants.find(target.route))
+            is_related = any(words <= other or other <= words for other in self.variants)
+            return is_related or summary.has_any_kind(SCOPE_KINDS)
+        # The hub shares context with the environments that were split from it.
+        detected = router.find_detected(target.route)
+        if graph.hub in detected:
+            return bool(graph.environments)
+        return router.name_cluster(graph.hub) in clusters and bool(detected & graph.environments)
+
+
+def _build_demand(selector: Selector, config: Config) -> _Demand:
+    reader, selected = selector.reader, selector.restrict_discovery()
+    clusters: set[str] = set()
+    namespaces: set[str] = set()
+    has_only_charts = True
+    routes = set()
+    for document in (*selected.documents, *selected.values):
+        footprint = reader.read_document(document)
+        clusters |= footprint.clusters
+        namespaces |= footprint.namespaces
+        has_only_charts &= footprint.is_independent_chart
+        routes.add(document.source.route)
+    is_cluster_wide = selector.selection.is_ranked or reader.has_related_pods
+
+    standalone = filter(selector.router.is_standalone, routes)
+    variants = frozenset(split_variant(reader.graph.variants.find(route)) for route in standalone)
+    return _Demand(
+        reader,
+        Footprint(frozenset(clusters), frozenset(namespaces), is_cluster_wide, has_only_charts),
+        variants,
+        collect_context_paths(config),
+    )

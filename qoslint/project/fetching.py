@@ -1,0 +1,227 @@
+"""Discovery with remote sources: render, fetch what is missing, and repeat.
+
+One pass is not enough, because a fetched source can name others:
+
+    round 1   an Application needs a remote Git repository
+    round 2   the chart in that repository needs a dependency
+    round 3   nothing is missing
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import cache
+from typing import Literal, TypeAlias
+
+from qoslint.core.errors import UsageError
+from qoslint.core.findings import Notice
+from qoslint.core.scratch import remove_abandoned_directories
+from qoslint.core.span import FileLine
+from qoslint.core.text import format_count, join_truncated
+from qoslint.discovery.result import Discovery
+from qoslint.project.cache import prune_cache, read_size_limit
+from qoslint.remote.lock import LOCK_FILE, format_lock, read_lock
+from qoslint.remote.options import FetchOptions
+from qoslint.remote.packages import RendererPackage
+from qoslint.remote.store import FetchFailure, Mounts, SourceStore, StoredSource
+from qoslint.render.parsing import UnreadReason
+from qoslint.reports.fetch.document import FetchDocument, RendererRow, SourceRow, SourceStatus
+from qoslint.source.remote import RemoteSource
+from qoslint.source.worktree import WorkTree
+
+MAX_SOURCES = 2000
+_MAX_ROUNDS = 10
+Discover: TypeAlias = Callable[[Mounts], Discovery]
+FetchMode: TypeAlias = Literal["missing", "all", "update"]
+"""`missing` starts with the pinned sources in the cache. `all` starts with none, which takes more
+rounds but finds every reference. `update` also ignores the cache and the lock file."""
+
+
+@dataclass(frozen=True, slots=True)
+class FetchResult:
+    """The `fetch` document, and the text of a lock file for it."""
+
+    document: FetchDocument
+    lock: str
+    notices: tuple[Notice, ...]
+
+
+def discover_with_sources(
+    discover: Discover, tree: WorkTree, paths: Sequence[str], options: FetchOptions
+) -> tuple[Discovery, Mounts]:
+    """Run `discover` with the cached sources, after fetching if `options` enables that."""
+    if options.enabled or options.locked:
+        fetcher = Fetcher(tree, paths, options, "all" if options.locked else "missing")
+        return fetcher.run(discover), fetcher.mounts
+    mounts = Mounts()
+    if options.directory:
+        store = SourceStore(options.directory, options.mirrors)
+        lock = read_lock(tree, skip_invalid=options.skip_invalid_lock) or {}
+        mounts = Mounts(cache(lambda source_id: store.find(source_id, lock.get(source_id))))
+    return discover(mounts), mounts
+
+
+class Fetcher:
+    """The state of fetching for one revision."""
+
+    def __init__(
+        self, tree: WorkTree, paths: Sequence[str], options: FetchOptions, mode: FetchMode
+    ) -> None:
+        """Read the lock file. Raise QoslintError if it or the cache directory is unusable."""
+        if options.directory is None:
+            raise UsageError("fetching needs a cache outside the project; set --cache-dir")
+        self._root, self._options, self._mode = tree.root, options, mode
+        self._is_partial = "." not in paths and "" not in paths
+        self._store = SourceStore(options.directory, options.mirrors)
+        lock = read_lock(tree, skip_invalid=mode == "update" or options.skip_invalid_lock)
+        if lock is None and options.locked:
+            raise UsageError(f"{LOCK_FILE} does not exist; run `qoslint fetch --lock`")
+        self._previous = lock or {}
+        """All entries of the lock file, by source id."""
+        trusted = () if mode == "update" else options.trusted_lock
+        self._lock = {
+            key: item for key, item in self._previous.items() if trusted is None or item in trusted
+        }
+        """The entries that decide which version is used."""
+        self._references: dict[RemoteSource, FileLine] = {}
+        self._stored: dict[str, StoredSource] = {}
+        self._statuses: dict[str, SourceStatus] = {}
+        self._errors: dict[str, FetchFailure] = {}
+        self._notices: list[Notice] = []
+        self._unrendered: list[UnreadReason] = []
+        self._installations: dict[RendererPackage, str] = {}
+        """The error message, or "", of each attempt to install a renderer."""
+        self._cache, self._size_limit = options.directory.parent, read_size_limit()
+        remove_abandoned_directories(*filter(None, (options.directory, options.renderer_directory)))
+        self.mounts = Mounts(
+            self._find_mount, self._errors, self._install if options.enabled else None
+        )
+
+    def run(self, discover: Discover) -> Discovery:
+        """Fetch until the rendered output names no new source, and return that output.
+
+        Raises:
+            UsageError: `locked` is set and the lock file is stale.
+        """
+        discovery, depth = discover(self.mounts), 0
+        while new := sorted(discovery.missing_sources.keys() - self._references.keys()):
+            depth += 1
+            unlocked = [item.title for item in new if item.id not in self._previous]
+            self._require_locked(unlocked, "lacks")
+            limit = max(MAX_SOURCES - len(self._references), 0)
+            if depth > _MAX_ROUNDS:
+                limit = 0
+            self._references |= {source: discovery.missing_sources[source] for source in new}
+            for source in new[limit:]:
+                self._errors[source.id] = FetchFailure(
+                    f"the limit of {MAX_SOURCES} sources or {_MAX_ROUNDS} levels is exceeded"
+                )
+            self._fetch(new[:limit])
+            discovery = discover(self.mounts)
+        self._unrendered = [target.reason for target in discovery.statuses if target.reason]
+        if self._is_complete:
+            unused = [item.url for item in self._previous.values() if item.id not in self._stored]
+            self._require_locked(unused, "has unused entries for")
+        if self._installations or "fetched" in self._statuses.values():
+            with suppress(OSError):
+                prune_cache(self._cache, self._size_limit, keep_recent=True)
+        return discovery.amend(
+            lambda found: found._replace(assumptions=(*found.assumptions, *self._notices))
+        )
+
+    def build_result(self) -> FetchResult:
+        """Describe the sources. The lock keeps old entries unless they are certainly unused."""
+        entries = {} if self._is_complete else dict(self._previous)
+        for key, stored in self._stored.items():
+            entries[key] = stored.resolved
+        rows = sorted(self._iter_rows(), key=lambda row: (row["url"], row["requested"]))
+        renderers = [
+            RendererRow(program=package.program, version=package.version, error=error or None)
+            for package, error in self._installations.items()
+        ]
+        document = FetchDocument(schemaVersion=1, sources=rows, renderers=renderers)
+        notices = list(self._notices)
+        if count := len(self._unrendered) - self._unrendered.count(UnreadReason.FETCH_FAILED):
+            targets = format_count(count, "target")
+            notices.append(Notice(f"{targets} still cannot be rendered; see `qoslint check -v`."))
+        return FetchResult(document, format_lock(entries.values()), tuple(notices))
+
+    @property
+    def _is_complete(self) -> bool:
+        """Whether every reference was seen. A source or target that failed can hide others."""
+        return (
+            not self._is_partial
+            and len(self._stored) == len(self._references)
+            and not any(self._installations.values())
+            and {UnreadReason.RENDER_FAILED, UnreadReason.NO_RENDERER}.isdisjoint(self._unrendered)
+        )
+
+    def _require_locked(self, urls: Sequence[str], problem: str) -> None:
+        if urls and self._options.locked:
+            raise UsageError(
+                f"{LOCK_FILE} is stale: it {problem} {join_truncated(urls)}; "
+                "run `qoslint fetch --lock`"
+            )
+
+    def _install(self, package: RendererPackage) -> str:
+        if package not in self._installations:
+            from qoslint.remote.download.conda import install_renderer
+
+            self._installations[package] = install_renderer(package, self._options)
+        return self._installations[package]
+
+    def _find_mount(self, source_id: str) -> StoredSource | None:
+        if source_id in self._stored or self._mode != "missing":
+            return self._stored.get(source_id)
+        return self._find_current(source_id)
+
+    def _find_cached(self, source_id: str) -> StoredSource | None:
+        if self._mode == "update":
+            return None
+        return self._store.find(source_id, self._lock.get(source_id))
+
+    def _find_current(self, source_id: str) -> StoredSource | None:
+        """Return a cached source that needs no request because it is locked or pinned."""
+        stored = self._find_cached(source_id)
+        if stored and (source_id in self._lock or stored.is_pinned):
+            return stored
+        return None
+
+    def _fetch(self, sources: Sequence[RemoteSource]) -> None:
+        for source in sources:
+            if stored := self._find_current(source.id):
+                self._stored[source.id], self._statuses[source.id] = stored, "cached"
+        pending = [source for source in sources if source.id not in self._stored]
+        if not pending or not self._options.enabled:
+            return
+        # Offline runs never load the network libraries.
+        from qoslint.remote.download.downloader import download_sources
+
+        results = download_sources(pending, self._lock, self._store, self._options, self._root)
+        for source, result in results.items():
+            if isinstance(result, StoredSource):
+                self._stored[source.id], self._statuses[source.id] = result, "fetched"
+            elif result.is_unreachable and (stored := self._find_cached(source.id)):
+                self._stored[source.id], self._statuses[source.id] = stored, "cached"
+                message = f"Using a cached copy of {source.title}: {result.message}."
+                self._notices.append(Notice(message, *self._references[source]))
+            else:
+                self._errors[source.id] = result
+
+    def _iter_rows(self) -> Iterator[SourceRow]:
+        for source, (file, line) in self._references.items():
+            stored = self._stored.get(source.id)
+            failure = self._errors.get(source.id)
+            yield SourceRow(
+                kind=source.kind,
+                url=source.title,
+                requested=source.ref or source.range,
+                version=stored.resolved.version if stored else None,
+                digest=stored.resolved.digest if stored else None,
+                status=self._statuses.get(source.id, "failed"),
+                error=failure.message if failure else None,
+                file=file,
+                line=line,
+            )

@@ -1,0 +1,156 @@
+"""Footprints: the clusters and namespaces in which an object or target has an effect.
+
+Standalone charts are all rendered into `default`, yet nothing that one puts there reaches another.
+They do not count as sharing it, so checking one chart of a collection does not render the rest.
+Only a quota makes their pods depend on each other.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+from itertools import chain
+
+from qoslint.cluster.assembly.assignment import ClusterRouter
+from qoslint.cluster.assembly.spec import (
+    EXPECTATION_KEYWORD,
+    PRIORITY_KEYWORD,
+    build_kind_filter,
+    list_mutator_kinds,
+)
+from qoslint.cluster.manifests.autoscalers import VPA_KIND
+from qoslint.cluster.mutation.generation import GENERATOR_KINDS
+from qoslint.config.loader import Config
+from qoslint.discovery.result import Discovery, TargetStatus
+from qoslint.engine.registry import select_rules
+from qoslint.render.parsing import get_kind
+from qoslint.render.summary import ANY, TargetSummary, summarize_document
+from qoslint.render.target import RenderTarget
+from qoslint.source.document import Document, RenderInfo, Route, SkippedDocument
+from qoslint.source.paths import PathSet
+
+_CHART_NAMESPACES = frozenset({"default"})
+_QUOTA_KINDS = frozenset({"ResourceQuota", *(kind for _, kind in GENERATOR_KINDS)})
+_BATCH_KINDS = ("Job", "CronJob")
+
+
+@dataclass(frozen=True, slots=True)
+class Footprint:
+    """Where something is. Both sets may contain `ANY`."""
+
+    clusters: frozenset[str]
+    namespaces: frozenset[str]
+    is_cluster_wide: bool
+    """Whether it also concerns the other namespaces of those clusters."""
+    is_independent_chart: bool = False
+    """Whether its objects in `default` are hidden from other standalone charts."""
+
+    def shares_namespace(self, other: Footprint) -> bool:
+        """Return whether both may have an object in the same namespace."""
+        own, others = self.namespaces, other.namespaces
+        if self.is_independent_chart and other.is_independent_chart:
+            own, others = own - _CHART_NAMESPACES, others - _CHART_NAMESPACES
+            if not own or not others:
+                return False
+        return ANY in own or ANY in others or not own.isdisjoint(others)
+
+    def affects(self, other: Footprint) -> bool:
+        """Return whether a change with this footprint can alter the results in `other`."""
+        is_same_cluster = ANY in self.clusters or not self.clusters.isdisjoint(other.clusters)
+        return is_same_cluster and (self.is_cluster_wide or self.shares_namespace(other))
+
+
+def collect_context_paths(config: Config) -> PathSet:
+    """Return the paths that --context or any cluster names, whose objects may apply anywhere."""
+    paths = list(config.context_paths)
+    for cluster in config.clusters:
+        paths += cluster.context
+    return PathSet.from_paths(paths)
+
+
+class FootprintReader:
+    """The footprints of the documents and targets of one revision."""
+
+    def __init__(self, discovery: Discovery, router: ClusterRouter, config: Config) -> None:
+        """Collect what acts on a whole cluster under this configuration."""
+        self.graph, self.router = discovery.graph, router
+        self._discovery, self._config = discovery, config
+        self._keywords = build_kind_filter(config.plugins.kinds, config.clusters).keywords
+        self._operator_keywords = config.plugins.kinds.lookup_keywords
+        mutator_kinds = list_mutator_kinds(config.clusters) - {VPA_KIND}
+        self._wide_kinds = {"PriorityClass", "RuntimeClass", *mutator_kinds}
+        self._default_namespaces = {spec.namespace for spec in config.clusters}
+
+    def read_document(self, document: Document | SkippedDocument) -> Footprint:
+        """Return the footprint of a document."""
+        source = document.source
+        summary = summarize_document(document, self._keywords)
+        return self._build(summary, source.route, source.rendered)
+
+    def read_target(self, target: TargetStatus, summary: TargetSummary) -> Footprint:
+        """Return the footprint of a skipped target."""
+        return self._build(summary, target.route, target.definition)
+
+    def relates_pods(self, summary: TargetSummary) -> bool:
+        """Return whether a target may make `has_related_pods` true."""
+        if EXPECTATION_KEYWORD in summary.keywords:
+            return True
+        return PRIORITY_KEYWORD in summary.keywords and summary.has_any_kind(_BATCH_KINDS)
+
+    @cached_property
+    def has_related_pods(self) -> bool:
+        """Whether a rule compares pods of different namespaces.
+
+        They share nodes, appear in each other's expectations, or can be preempted by a Job. In a
+        complete cluster, any target that fails makes a missing class uncertain.
+        """
+        config = self._config
+        if config.usage or config.snapshots:
+            return True
+        if any(spec.nodes or spec.expectations or spec.complete for spec in config.clusters):
+            return True
+        return any(
+            self.relates_pods(summarize_document(item, self._keywords))
+            for item in self._discovery.documents
+            if get_kind(item.data).endswith(("Job", "List")) or EXPECTATION_KEYWORD in item.text
+        )
+
+    @cached_property
+    def _are_charts_independent(self) -> bool:
+        """Whether nothing adds up the pods that standalone charts create in `default`."""
+        config, discovery = self._config, self._discovery
+        has_context = bool(collect_context_paths(config).paths or config.remote_context)
+        if has_context or self._default_namespaces != _CHART_NAMESPACES:
+            return False
+        for rule in select_rules(config.selection, config.plugins.rule_packs):
+            if rule.check.name == "check_namespace" and not rule.page.code.startswith("QOS"):
+                return False  # A plugin may add up the pods of a namespace.
+        summaries = chain(
+            (target.summary for target in discovery.statuses if target.summary),
+            (summarize_document(item, self._keywords) for item in discovery.documents),
+        )
+        return not any(summary.has_any_kind(_QUOTA_KINDS) for summary in summaries)
+
+    def _is_independent_chart(
+        self, summary: TargetSummary, route: Route, target: RenderTarget | RenderInfo | None
+    ) -> bool:
+        if target is None or not target.is_standalone_chart or summary.has_any_kind(["Namespace"]):
+            return False
+        return self.router.is_standalone(route) and self._are_charts_independent
+
+    def _build(
+        self, summary: TargetSummary, route: Route, target: RenderTarget | RenderInfo | None
+    ) -> Footprint:
+        is_wide = summary.has_any_kind(self._wide_kinds) or bool(
+            summary.keywords & self._operator_keywords
+        )
+        namespace = target.namespace if target else None
+        namespaces = summary.namespaces
+        is_independent = self._is_independent_chart(summary, route, target)
+        if "" in namespaces:  # Some objects state none.
+            defaults = {namespace} if namespace else self._default_namespaces
+            namespaces = (namespaces - {""}) | defaults
+            # Without a namespace, these may apply in any.
+            has_policy = summary.has_any_kind(("LimitRange", "ResourceQuota"))
+            is_wide |= has_policy and not namespace and not is_independent
+        return Footprint(self.router.find_names(route), namespaces, is_wide, is_independent)

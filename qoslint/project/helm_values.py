@@ -1,0 +1,47 @@
+"""The values file and key at which to make a suggested edit of a rendered workload."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+from qoslint.core.findings import FieldRef, Location
+from qoslint.core.span import format_field_path
+from qoslint.output.documents import HelmValueJson
+from qoslint.project.state import ProjectState
+from qoslint.source.document import LocationQuery
+from qoslint.source.edit.fields import SourceFiles
+from qoslint.source.paths import PathSet
+from qoslint.targets.field_sources import FieldSources
+
+
+def find_helm_values(
+    refs: Iterable[FieldRef], locations: Mapping[FieldRef, Location], state: ProjectState
+) -> dict[FieldRef, HelmValueJson]:
+    """Return where to set each of the fields that a Helm value controls.
+
+    The location of such a field is not enough: for an unset value, it is in the chart.
+    """
+    queries = {}
+    for ref in refs:
+        if locations[ref].values_key:
+            document = state.documents[ref.object.source, ref.object.document]
+            queries[ref] = LocationQuery(document, (*ref.object.root, *ref.path))
+    if not queries:
+        return {}
+    editable = PathSet.from_paths([state.config.directory or "."])
+    sources = build_field_sources(state, SourceFiles(state.read_text), editable)
+    fields = sources.find(queries.values())
+    values: dict[FieldRef, HelmValueJson] = {}
+    for ref, query in queries.items():
+        field = fields[query]
+        if field and field.path:
+            values[ref] = {"key": format_field_path(field.path), "file": field.file}
+        else:
+            values[ref] = {"key": format_field_path(locations[ref].values_key), "file": None}
+    return values
+
+
+def build_field_sources(state: ProjectState, files: SourceFiles, editable: PathSet) -> FieldSources:
+    """Prepare a search for the source fields of the selected documents."""
+    vendored = [path for path in state.config.rendering.remotes.values() if path != "."]
+    return FieldSources(state.selected.documents, files, editable, vendored)

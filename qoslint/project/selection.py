@@ -1,0 +1,282 @@
+"""The selection: the part of a project that a command reports.
+
+A selection never changes a result. Clusters are assembled and evaluated from the whole project, and
+the selection is applied to the outcome.
+
+Its three parts narrow each other. `check apps/web --cluster prod --since main` reports an object if
+
+- it is written or rendered from a file under apps/web,
+- its route ends in prod, and
+- its own target or file changed, or another change can affect it, such as a new LimitRange in its
+  namespace; see `project.change.scope`.
+
+`project.demand` decides which targets must be loaded for that.
+"""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+from itertools import chain
+
+from qoslint.cluster.assembly.assignment import ClusterRouter
+from qoslint.config.loader import Config
+from qoslint.core.findings import OBJECT, Notice, NoticeKind
+from qoslint.discovery.path_filter import PathFilter
+from qoslint.discovery.result import Discovery, TargetStatus
+from qoslint.discovery.variants import DEFAULT_VARIANT
+from qoslint.project.footprint import Footprint, FootprintReader
+from qoslint.render.parsing import UnreadReason
+from qoslint.source.document import AnyDocument, Document, InvalidDocument, Route
+from qoslint.source.paths import PathSet
+
+_DEPLOYING_KIND = re.compile(
+    r"""kind["']?: *["']?(Application|ApplicationSet|HelmRelease)\b"""
+    r"|kustomize\.toolkit\.fluxcd\.io/v"
+)
+"""Matches text, even invalid YAML, that may deploy other targets."""
+_CONTEXT_KIND = re.compile(
+    r"""kind["']?: *["']?(LimitRange|ResourceQuota|PriorityClass|RuntimeClass|Namespace"""
+    rf"|Mutating\w+|ClusterPolicy)\b|{_DEPLOYING_KIND.pattern}"
+)
+"""Matches text that may affect the pods of other files."""
+_BROKEN = (None, UnreadReason.RENDER_FAILED, UnreadReason.UNREACHED)
+"""The reasons of documents that are invalid, not merely unsupported. None is a syntax error."""
+
+
+@dataclass(frozen=True)
+class Change:
+    """What differs between two revisions; see `project.change.scope`."""
+
+    targets: frozenset[tuple[str, Route]]
+    """The name and route of each target that was added, removed or changed."""
+    files: frozenset[str]
+    """The same for the files that no target reads."""
+    footprints: frozenset[Footprint] = frozenset()
+    """Those of the objects that differ."""
+
+    def has_source_of(self, document: AnyDocument) -> bool:
+        """Return whether the target or file of a document changed."""
+        if rendered := document.source.rendered:
+            return (rendered.target, get_route(document)) in self.targets
+        return document.source.path in self.files
+
+    def affects(self, footprint: Footprint) -> bool:
+        """Return whether the change can alter the results within a footprint."""
+        return any(changed.affects(footprint) for changed in self.footprints)
+
+
+@dataclass(frozen=True)
+class Selection:
+    """What to report. Each field narrows it further."""
+
+    paths: tuple[str, ...] = (".",)
+    """Files and directories, relative to the root."""
+    cluster: str = ""
+    """The name of a cluster or variant; "" for all."""
+    change: Change | None = None
+    is_ranked: bool = field(default=False, compare=False)
+    """Whether the selected pods may be ranked, which needs the other pods of their clusters."""
+    is_brief: bool = field(default=False, compare=False)
+    """Whether the output only counts the notes on chart defaults, so that they need no lines."""
+
+
+class Selector:
+    """A selection, applied to the documents and targets of one revision."""
+
+    def __init__(self, selection: Selection, discovery: Discovery, config: Config) -> None:
+        """Store the arguments."""
+        self.selection = selection
+        self.router = ClusterRouter(config.clusters, discovery.graph, discovery.detected_variants)
+        self.paths = PathSet.from_paths(selection.paths)
+        self._discovery = discovery
+        self._config = config
+        self._is_release = config.is_release
+        self._affected: dict[Document, bool] = {}
+        sources = (item.source for item in discovery.documents)
+        self._filter = PathFilter(self.paths, sources, discovery.kustomization_data)
+
+    @cached_property
+    def reader(self) -> FootprintReader:
+        """The footprints of the documents and targets."""
+        return FootprintReader(self._discovery, self.router, self._config)
+
+    def has_cluster(self, name: str) -> bool:
+        """Return whether a cluster is selected.
+
+        What belongs to no cluster ("") goes with the targets that have no variant, so that the runs
+        for all names add up to a single run.
+        """
+        if not self.selection.cluster:
+            return True
+        return self.selection.cluster == (name or self.router.name_variant(""))
+
+    def has_route(self, route: Route) -> bool:
+        """Return whether a route ends in a selected cluster."""
+        if self._is_release and route.variant != DEFAULT_VARIANT:
+            return False
+        return not self.selection.cluster or self.selection.cluster in self.router.find_names(route)
+
+    def has_document(self, document: AnyDocument) -> bool:
+        """Return whether the paths and the change select a document, in whichever cluster."""
+        return self._is_under_paths(document) and self._is_affected(document)
+
+    def _is_under_paths(self, document: AnyDocument) -> bool:
+        if (
+            self._is_release
+            and document.source.rendered
+            and not self.has_route(get_route(document))
+        ):
+            return False
+        if isinstance(document, InvalidDocument) and self.paths.contains_any(document.inputs):
+            return True
+        return self._filter.has_document(document.source, document.number)
+
+    def _is_affected(self, document: AnyDocument) -> bool:
+        change = self.selection.change
+        if change is None or change.has_source_of(document):
+            return True
+        if not isinstance(document, Document):
+            return False
+        if document not in self._affected:
+            self._affected[document] = change.affects(self.reader.read_document(document))
+        return self._affected[document]
+
+    def has_target(self, target: TargetStatus) -> bool:
+        """Return whether a target itself is selected."""
+        change = self.selection.change
+        if change and (target.name, target.route) not in change.targets:
+            return False
+        return self.has_route(target.route) and self._filter.has_target(target)
+
+    def may_have_objects(self, target: TargetStatus) -> bool:
+        """Return whether a skipped target may have selected objects."""
+        change = self.selection.change
+        if change and target.summary:
+            footprint = self.reader.read_target(target, target.summary)
+            if not change.affects(footprint):
+                return False
+        return self.has_route(target.route) and self._filter.has_target(target)
+
+    def has_path(self, file: str) -> bool:
+        """Return whether the paths and the change select a file."""
+        change = self.selection.change
+        return (change is None or file in change.files) and self.paths.contains(file)
+
+    def _has_file(self, file: str) -> bool:
+        """Return whether a file is selected, and it or a target that reads it is in the cluster."""
+        if not self.has_path(file):
+            return False
+        if not self.selection.cluster:
+            return True
+        routes = self._routes_by_file.get(file) or [Route(file)]
+        return any(map(self.has_route, routes))
+
+    @cached_property
+    def _routes_by_file(self) -> Mapping[str, set[Route]]:
+        routes = defaultdict(set)
+        for target in self._discovery.statuses:
+            for file in (*target.files, *target.inputs):
+                routes[file].add(target.route)
+        return routes
+
+    def restrict_discovery(self) -> Discovery:
+        """Return the selected documents, targets, files and notices."""
+        discovery = self._discovery
+        if self.selection == Selection() and not self._is_release:
+            return discovery
+
+        def has_document(document: AnyDocument) -> bool:
+            return self.has_document(document) and self.has_route(get_route(document))
+
+        targets = tuple(filter(self.has_target, discovery.statuses))
+        inputs = {file for target in targets for file in target.inputs}
+
+        def has_notice(notice: Notice) -> bool:
+            if not notice.file or notice.file in inputs or self._has_file(notice.file):
+                return True
+            # A summary names only one of its files, so a change is found in its subjects.
+            return bool(self.selection.change and notice.subjects)
+
+        not_understood = _filter_files(discovery.not_understood, self._has_file)
+        directories = {posixpath.dirname(file) or "." for file in chain(*not_understood.values())}
+        return discovery._replace(
+            documents=tuple(filter(has_document, discovery.documents)),
+            invalid=tuple(filter(has_document, discovery.invalid)),
+            unparsed=tuple(filter(has_document, discovery.unparsed)),
+            values=tuple(filter(has_document, discovery.values)),
+            statuses=targets,
+            read=tuple(filter(self._has_file, discovery.read)),
+            skipped=_filter_files(discovery.skipped, self._has_file),
+            not_understood=not_understood,
+            charts=tuple(filter(self.paths.contains, discovery.charts)),
+            kustomizations=tuple(item for item in discovery.kustomizations if item in directories),
+            assumptions=tuple(filter(has_notice, discovery.assumptions)),
+        )
+
+    def iter_broken_context(
+        self, selected: Discovery, read: Callable[[str], str | None]
+    ) -> Iterator[InvalidDocument]:
+        """Yield, as warnings, the unselected failures that may hide context of the selection.
+
+        `selected` is the result of `restrict_discovery`. `read` returns a file's text, or None.
+        """
+        routes = {item.source.route for item in selected.documents}
+        if not routes:
+            return
+        clusters = {name for route in routes for name in self.router.find_names(route)}
+        has_standalone = any(map(self.router.is_standalone, routes))
+        for item in self._discovery.invalid:
+            if item.reason not in _BROKEN or item.is_optional or self._is_under_paths(item):
+                continue
+            route = get_route(item)
+            if self._discovery.graph.is_ignored(route):
+                continue
+            may_apply = self._may_apply_in(route, clusters)
+            is_context = may_apply and _mentions_kind(item, _CONTEXT_KIND, read)
+            # A target may look standalone only because what deploys it is broken.
+            if is_context or (has_standalone and _mentions_kind(item, _DEPLOYING_KIND, read)):
+                problem = item.message if item.route else f"Cannot parse {OBJECT}: {item.message}"
+                message = f"{problem}. It is not selected, but may affect the selected pods"
+                yield replace(item, message=message, reason=UnreadReason.UNSUPPORTED)
+
+    def _may_apply_in(self, route: Route, clusters: set[str]) -> bool:
+        graph = self._discovery.graph
+        # A standalone target without a variant is common to all variants.
+        if self.router.is_standalone(route) and not graph.variants.find(route):
+            return True
+        return not clusters.isdisjoint(self.router.find_names(route))
+
+    def has_cluster_notice(self, notice: Notice) -> bool:
+        """Return whether a notice of a selected cluster is a gap, or concerns a selected file."""
+        return not notice.file or notice.kind is NoticeKind.UNCHECKED or self.has_path(notice.file)
+
+
+def get_route(document: AnyDocument) -> Route:
+    """Return the route of a document, or of the target that failed to render it."""
+    if isinstance(document, InvalidDocument) and document.route:
+        return document.route
+    return document.source.route
+
+
+def _mentions_kind(
+    item: InvalidDocument, pattern: re.Pattern[str], read: Callable[[str], str | None]
+) -> bool:
+    """Search an invalid file, or the inputs of a failed target but not its declaration."""
+    if not item.route and pattern.search(item.source.text):
+        return True
+    return any(pattern.search(read(file) or "") for file in item.inputs)
+
+
+def _filter_files(
+    by_reason: Mapping[str, tuple[str, ...]], is_selected: Callable[[str], bool]
+) -> Mapping[str, tuple[str, ...]]:
+    filtered = {}
+    for reason, files in by_reason.items():
+        if selected := tuple(filter(is_selected, files)):
+            filtered[reason] = selected
+    return filtered

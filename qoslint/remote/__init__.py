@@ -1,0 +1,1 @@
+"""Remote sources: references, the lock file, the cache and downloads."""

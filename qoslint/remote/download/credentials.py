@@ -1,0 +1,106 @@
+"""The user's Helm and Docker credentials."""
+
+from __future__ import annotations
+
+import base64
+import json
+import os
+import sys
+from collections.abc import Mapping
+from contextlib import suppress
+from pathlib import Path
+
+from qoslint.core.fields import Fields, as_mapping, get_field, get_str, iter_mappings
+from qoslint.core.process import ProcessLimits, ProcessResult, run_process
+from qoslint.core.programs import find_on_path
+from qoslint.remote.download.errors import FetchError
+from qoslint.source.document import load_yaml
+from qoslint.source.loader import YamlError
+
+_REPOSITORY_VARIABLES = frozenset(
+    {"GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_COMMON_DIR", "GIT_OBJECT_DIRECTORY"}
+    | {"GIT_ALTERNATE_OBJECT_DIRECTORIES", "GIT_SHALLOW_FILE", "GIT_NAMESPACE", "GIT_PREFIX"}
+)
+"""Git sets these for hooks. They would direct a fetch into the user's repository."""
+_NO_PROMPTS = {"GIT_TERMINAL_PROMPT": "0", "SSH_ASKPASS_REQUIRE": "never", "GCM_INTERACTIVE": "0"}
+_DOCKER_HUB = "https://index.docker.io/v1/"
+
+
+def run_as_user(
+    command: list[str],
+    root: Path,
+    limits: ProcessLimits,
+    stdin: bytes = b"",
+    variables: Mapping[str, str] | None = None,
+    *,
+    summary: str = "",
+) -> ProcessResult:
+    """Run a program with the user's environment. Raise FetchError unless it is outside `root`."""
+    name, *arguments = command
+    program = next((item for item in find_on_path(name, root) if isinstance(item, Path)), None)
+    if program is None:
+        raise FetchError(f"{name} is not on the PATH")
+    inherited = {
+        key: value for key, value in os.environ.items() if key not in _REPOSITORY_VARIABLES
+    }
+    return run_process(
+        [str(program), *arguments],
+        stdin=stdin,
+        cwd=Path("/"),
+        environment={**inherited, **_NO_PROMPTS, "LC_ALL": "C", **(variables or {})},
+        limits=limits._replace(is_isolated=False),
+        summary=summary,
+    )
+
+
+def load_helm_repositories() -> list[Fields]:
+    """Return the entries that `helm repo add` has written."""
+    config = _read_config(_find_helm_file("HELM_REPOSITORY_CONFIG", "repositories.yaml"))
+    return list(iter_mappings(config.get("repositories")))
+
+
+def find_registry_login(registry: str, root: Path) -> str:
+    """Return the Authorization header from `helm registry login` or `docker login`, or ""."""
+    keys = [registry, f"https://{registry}", f"https://{registry}/v1/"]
+    if registry == "registry-1.docker.io":
+        keys = [_DOCKER_HUB, "docker.io", *keys]
+    for file in (
+        _find_helm_file("HELM_REGISTRY_CONFIG", "registry/config.json"),
+        f"{os.environ.get('DOCKER_CONFIG') or '~/.docker'}/config.json",
+    ):
+        config = _read_config(file)
+        for key in keys:
+            entry = get_field(config, "auths", key)
+            store = "" if entry is None else get_str(config, "credsStore")
+            if helper := get_str(config, "credHelpers", key) or store:
+                command = [f"docker-credential-{helper}", "get"]
+                # A missing or failing helper must not prevent anonymous access.
+                with suppress(FetchError, ValueError):
+                    result = run_as_user(command, root, ProcessLimits(), key.encode())
+                    login = json.loads(result.stdout)
+                    return _encode_login(get_str(login, "Username"), get_str(login, "Secret"))
+            if token := get_str(entry, "identitytoken"):
+                return _encode_login("<token>", token)
+            if encoded := get_str(entry, "auth"):
+                return f"Basic {encoded}"
+    return ""
+
+
+def _encode_login(user: str, password: str) -> str:
+    # `az acr login` stores an identity token, which Azure accepts as the password of this user.
+    user = "00000000-0000-0000-0000-000000000000" if user == "<token>" else user
+    return "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
+
+
+def _find_helm_file(variable: str, name: str) -> str:
+    default = "~/Library/Preferences" if sys.platform == "darwin" else "~/.config"
+    base = os.environ.get("XDG_CONFIG_HOME") or default
+    home = os.environ.get("HELM_CONFIG_HOME") or f"{base}/helm"
+    return os.environ.get(variable) or f"{home}/{name}"
+
+
+def _read_config(file: str) -> Fields:
+    try:
+        return as_mapping(load_yaml(Path(file).expanduser().read_text("utf-8") or "{}"))
+    except (OSError, RuntimeError, ValueError, YamlError):
+        return {}

@@ -1,0 +1,164 @@
+"""Parallel downloads into the cache."""
+
+from __future__ import annotations
+
+import logging
+import multiprocessing
+import re
+import threading
+from collections.abc import Mapping, Sequence
+from contextlib import closing, suppress
+from functools import lru_cache
+from http import HTTPStatus
+from multiprocessing.pool import ThreadPool
+from pathlib import Path
+
+from qoslint.core.progress import stage
+from qoslint.remote.download.charts import resolve_chart, resolve_file
+from qoslint.remote.download.credentials import load_helm_repositories
+from qoslint.remote.download.errors import FetchError, MissingVersionError, UnreachableError
+from qoslint.remote.download.git import resolve_revision
+from qoslint.remote.download.http import GuardedAdapter, require_success
+from qoslint.remote.download.job import EXACT_VERSION, Job
+from qoslint.remote.download.oci import resolve_artifact
+from qoslint.remote.download.policy import UrlPolicy
+from qoslint.remote.lock import LOCK_FILE, ResolvedSource
+from qoslint.remote.options import FetchOptions
+from qoslint.remote.semver import is_version_in_range
+from qoslint.remote.store import FetchFailure, SourceStore, StoredIndex, StoredSource
+from qoslint.source.remote import RemoteSource
+
+_LOGGER = logging.getLogger(__name__)
+
+_MAX_PARALLEL_DOWNLOADS = 6
+_RESOLVERS = {
+    "chart": resolve_chart,
+    "oci": resolve_artifact,
+    "git": resolve_revision,
+    "file": resolve_file,
+}
+_IMMUTABLE_REF = re.compile(r"\d\.\d+\.\d|[0-9a-f]{40}|^[0-9a-f]{7,}$")
+_UPDATE_ADVICE = "run `qoslint fetch --update` if this is expected"
+
+
+def download_sources(
+    sources: Sequence[RemoteSource],
+    lock: Mapping[str, ResolvedSource],
+    store: SourceStore,
+    options: FetchOptions,
+    root: Path,
+) -> Mapping[RemoteSource, StoredSource | FetchFailure]:
+    """Download sources into `store`, at their locked versions. A failure affects only its source.
+
+    No program is run from `root`, the checked repository.
+    """
+    policy = UrlPolicy(options)
+    results: dict[RemoteSource, StoredSource | FetchFailure] = dict.fromkeys(
+        sources, FetchFailure("the download timed out", is_unreachable=True)
+    )
+    # Unlike an executor's threads, these do not delay the exit after Ctrl-C or a stalled download.
+    with (
+        closing(GuardedAdapter(policy, load_helm_repositories())) as adapter,
+        ThreadPool(_MAX_PARALLEL_DOWNLOADS) as pool,
+        suppress(multiprocessing.TimeoutError),
+    ):
+        downloader = _Downloader(policy, adapter, store, root)
+        finished = pool.imap_unordered(
+            lambda source: (source, downloader.try_download(source, lock.get(source.id))), sources
+        )
+        for count in range(len(sources)):
+            with stage(f"fetching remote sources ({count} of {len(sources)} done)"):
+                results.update([finished.next(2 * options.deadline)])
+    return results
+
+
+class _Downloader:
+    def __init__(
+        self, policy: UrlPolicy, adapter: GuardedAdapter, store: SourceStore, root: Path
+    ) -> None:
+        self._policy = policy
+        self._adapter = adapter
+        self._store = store
+        self._root = root
+        self._locks: dict[str, threading.Lock] = {}
+        # Indexes are large. Sources are sorted by URL, so only the latest are needed again.
+        self._read_cached = lru_cache(2 * _MAX_PARALLEL_DOWNLOADS)(self._try_read)
+
+    def try_download(
+        self, source: RemoteSource, locked: ResolvedSource | None
+    ) -> StoredSource | FetchFailure:
+        try:
+            with self._store.create_scratch() as scratch:
+                return self._download(source, locked, scratch)
+        except FetchError as error:
+            return FetchFailure(
+                str(error),
+                is_unreachable=isinstance(error, UnreachableError),
+                is_missing=isinstance(error, MissingVersionError),
+            )
+        except (OSError, ValueError, RecursionError) as error:
+            # The full message can contain a URL or header with credentials.
+            reason = getattr(error, "strerror", None)
+            return FetchFailure(reason or f"invalid URL or response ({type(error).__name__})")
+
+    def _download(
+        self, source: RemoteSource, locked: ResolvedSource | None, scratch: Path
+    ) -> StoredSource:
+        _LOGGER.debug("fetching %s %s %s", source.kind, source.title, source.ref or source.range)
+        request = _apply_lock(source, locked) if locked else source
+        request = request._replace(url=self._policy.apply_mirror(source.url))
+        self._policy.check(request.url)
+        session = self._adapter.create_session()
+        job = Job(request, self._policy, session, self._read_shared, self._root, scratch)
+        version, digest, write = _RESOLVERS[source.kind](job)
+        if locked and digest != locked.digest:
+            raise FetchError(f"digest {digest[:19]} does not match {LOCK_FILE}; {_UPDATE_ADVICE}")
+        key = f"{source.kind} {digest} {source.name}"
+        with self._locks.setdefault(key, threading.Lock()):
+            directory = self._store.add_tree(key, write)
+        requested = source.ref or source.range
+        resolved = locked or ResolvedSource(source.title, requested, version, digest, source.id)
+        stored = StoredSource(resolved, directory, _is_pinned(source))
+        self._store.record(stored, is_latest=locked is None)
+        return stored
+
+    def _read_shared(self, url: str) -> bytes:
+        with self._locks.setdefault(url, threading.Lock()):
+            result = self._read_cached(url)
+        if isinstance(result, FetchError):
+            raise result
+        return result
+
+    def _try_read(self, url: str) -> bytes | FetchError:
+        try:
+            return self._read_index(url)
+        except FetchError as error:
+            return error
+
+    def _read_index(self, url: str) -> bytes:
+        """Download an index, unless the server confirms that the cached one is current."""
+        stored = self._store.find_index(url)
+        headers = {"If-None-Match": stored.etag} if stored else {}
+        response = self._adapter.create_session().get(url, headers=headers)
+        if stored and response.status_code == HTTPStatus.NOT_MODIFIED:
+            return stored.content
+        content = require_success(response).content
+        if etag := response.headers.get("ETag"):
+            self._store.record_index(url, StoredIndex(etag, content))
+        return content
+
+
+def _is_pinned(source: RemoteSource) -> bool:
+    if source.range:
+        return EXACT_VERSION.fullmatch(source.range.lstrip("= ")) is not None
+    name = source.url.split("/", 3)[-1] if source.kind == "file" else source.ref
+    return "refs/heads/" not in name and _IMMUTABLE_REF.search(name) is not None
+
+
+def _apply_lock(source: RemoteSource, locked: ResolvedSource) -> RemoteSource:
+    """Narrow a reference to its locked version. An edited lock cannot select any other."""
+    if source.range:
+        if locked.version != source.range and not is_version_in_range(locked.version, source.range):
+            raise FetchError(f"{LOCK_FILE} has version {locked.version!r}; {_UPDATE_ADVICE}")
+        return source._replace(range=locked.version)
+    return source if _is_pinned(source) else source._replace(ref=locked.digest)

@@ -1,0 +1,138 @@
+"""Revisions of Git repositories.
+
+Objects are fetched into a new bare repository and exported with `git archive`. Nothing is checked
+out, so no hook, filter or submodule is involved.
+"""
+
+from __future__ import annotations
+
+import math
+import re
+
+import requests
+
+from qoslint.core.process import MIB, ExceededLimit, ProcessLimits
+from qoslint.remote.download.archives import extract_tar
+from qoslint.remote.download.credentials import run_as_user
+from qoslint.remote.download.errors import FetchError, NotFoundError, UnreachableError
+from qoslint.remote.download.job import Download, Job, select_version
+from qoslint.source.remote import abbreviate_url
+
+MAX_REPOSITORY_BYTES = 512 * MIB
+_REF = re.compile(r"\w[\w./+@-]*", re.ASCII)
+_COMMIT = re.compile(r"[0-9a-f]{7,40}")
+_DISCOVERY_PATH = "/info/refs?service=git-upload-pack"
+_CONFIG = (
+    "core.hooksPath=/dev/null",
+    "fetch.recurseSubmodules=false",
+    "fetch.unpackLimit=1",  # Keep one pack file, to which the size limit applies.
+    "gc.auto=0",
+    "maintenance.auto=false",
+    "transfer.bundleURI=false",
+    "http.followRedirects=false",
+    "http.lowSpeedLimit=1",
+)
+_ATTRIBUTES = "* -export-ignore -export-subst -filter -ident -text -working-tree-encoding\n"
+
+
+class _RedirectError(FetchError):
+    """The repository has moved."""
+
+
+_FAILURES: tuple[tuple[str, type[FetchError], str], ...] = (
+    (r"error: 30\d", _RedirectError, "the server redirects too often"),
+    (r"remote ref|not our ref|unadvertised|single revision", NotFoundError, "no such revision"),
+    (
+        r"Authentication|Username|Permission denied|error: 40[13]",
+        FetchError,
+        "access was denied; check your Git credentials",
+    ),
+    (r"Host key", FetchError, "the SSH host key is not in known_hosts"),
+    (r"not found|not appear to be", FetchError, "the repository was not found"),
+    (r"certificate", FetchError, "TLS failed; set GIT_SSL_CAINFO to trust a private CA"),
+    (r"too slow|timed out", UnreachableError, "the request timed out"),
+    (r"(?i)resolve|connect|error: 5\d\d", UnreachableError, "cannot connect to the server"),
+    (r"index-pack", FetchError, "the repository is corrupt or larger than 512 MiB"),
+)
+"""Git's own messages are not shown: a URL from the user's configuration can contain a token."""
+
+
+def resolve_revision(job: Job) -> Download:
+    """Fetch one commit, or raise FetchError."""
+    _run_git(job, "init", "--bare", "--template=")
+    (job.scratch / "info").mkdir()
+    (job.scratch / "info/attributes").write_text(_ATTRIBUTES, "utf-8")
+    try:
+        version, commit = _fetch_commit(job)
+    except UnreachableError:
+        version, commit = _fetch_commit(job)
+    except _RedirectError:
+        # Git would follow a redirect to any address.
+        moved = job.session.get(job.source.url + _DISCOVERY_PATH).url.removesuffix(_DISCOVERY_PATH)
+        version, commit = _fetch_commit(job._replace(source=job.source._replace(url=moved)))
+    return Download(version, commit, lambda to: extract_tar(_run_git(job, "archive", commit), to))
+
+
+def _fetch_commit(job: Job) -> tuple[str, str]:
+    url = job.source.url
+    origin, addresses = job.policy.check(url)
+    options = []
+    if addresses and origin.host not in addresses:
+        # A second DNS lookup could return a different address.
+        pinned = ",".join(f"[{item}]" if ":" in item else item for item in addresses)
+        options = ["-c", f"http.curloptResolve={origin.host}:{origin.port}:{pinned}"]
+    elif not addresses and origin.scheme == "https" and not job.policy.is_allowed(origin):
+        has_proxy = requests.utils.select_proxy(url, requests.utils.get_environ_proxies(url))
+        if (
+            not has_proxy
+            and not _run_git(job, "config", "--default=", "--get", "http.proxy").strip()
+        ):
+            raise UnreachableError(f"cannot connect to {origin.host}")
+    ref = job.source.ref
+    if not ref:
+        listing = _run_git(job, *options, "ls-remote", "--tags", "--refs", "--", url)
+        tags = re.findall(r"\trefs/tags/(.*)", listing.decode(errors="replace"))
+        ref = select_version(tags, job.source.range)
+    if not _REF.fullmatch(ref):
+        raise FetchError(f"{ref!r} is not a valid revision")
+    name = "refs/fetched"
+    fetch = (*options, "fetch", "--quiet", "--no-write-fetch-head")
+    try:
+        _run_git(job, *fetch, "--depth=1", "--no-tags", "--", url, f"{ref}:{name}")
+    except NotFoundError:
+        if not _COMMIT.fullmatch(ref):
+            raise
+        # An abbreviated commit can only be found in the history.
+        _run_git(job, *fetch, "--", url, "refs/heads/*:refs/branches/*")
+        name = ref
+    return ref, _run_git(job, "rev-parse", "--verify", f"{name}^{{commit}}").decode().strip()
+
+
+def _run_git(job: Job, *arguments: str) -> bytes:
+    options = job.policy.options
+    config = [*_CONFIG, f"http.lowSpeedTime={math.ceil(options.timeout)}"]
+    variables = {"GIT_DIR": str(job.scratch), "GIT_ALLOW_PROTOCOL": "https:http:ssh"}
+    if not job.policy.is_listed(job.source.url):
+        # CI systems pass tokens in these two ways, and Git would send them to any host.
+        # `http.<url>.extraHeader` is more specific, so it still applies.
+        config.append("http.extraHeader=")
+        variables["GIT_ASKPASS"] = ""
+    seconds = math.ceil(options.deadline)
+    result = run_as_user(
+        ["git", *(word for item in config for word in ("-c", item)), *arguments],
+        job.root,
+        ProcessLimits(seconds, seconds, 4096 * MIB, MAX_REPOSITORY_BYTES),
+        variables=variables,
+        summary=" ".join(map(abbreviate_url, arguments)),
+    )
+    if result.status == 0:
+        return result.stdout
+    if result.exceeded is ExceededLimit.OUTPUT:
+        raise FetchError("the repository is larger than 512 MiB")
+    if result.exceeded:
+        raise FetchError(f"git {result.exceeded}")
+    stderr = re.sub(r"'\S*'", "", result.stderr[-4096:].decode(errors="replace"))
+    for pattern, error, message in _FAILURES:
+        if re.search(pattern, stderr):
+            raise error(message)
+    raise FetchError(f"git exited with status {result.status}; try `git ls-remote` on the URL")

@@ -1,0 +1,185 @@
+"""An HTTP session that applies the URL policy and the limits to every request and redirect."""
+
+from __future__ import annotations
+
+import logging
+import os
+import socket
+import ssl
+import time
+from collections.abc import Sequence
+from http.cookiejar import DefaultCookiePolicy
+from typing import Any
+
+import requests
+import urllib3
+from requests.adapters import HTTPAdapter
+from urllib3.connection import HTTPSConnection
+
+from qoslint.core.fields import Fields, get_str
+from qoslint.core.process import MIB
+from qoslint.remote.download.errors import FetchError, NotFoundError, UnreachableError
+from qoslint.remote.download.policy import Origin, UrlPolicy, parse_origin, require_public_address
+from qoslint.source.remote import abbreviate_url
+
+_LOGGER = logging.getLogger(__name__)
+
+MAX_RESPONSE_BYTES = 128 * MIB
+_MAX_CONNECT_SECONDS = 5
+_TEMPORARY_STATUSES = (429, 500, 502, 503, 504)
+_RETRY_DELAYS = (0.2, 1, 3)
+"""Seconds to wait after each temporary status, unless the server asks for more."""
+_MAX_RETRY_SECONDS = 60
+"""The longest total wait for one request."""
+_RETRY = urllib3.Retry(total=2, connect=1, read=1, other=0, respect_retry_after_header=False)
+
+
+class _PublicConnection(HTTPSConnection):
+    """Checks the peer, because a second DNS lookup can return a different address."""
+
+    def _new_conn(self) -> socket.socket:
+        connection = super()._new_conn()
+        try:
+            require_public_address(self.host, connection.getpeername()[0])
+        except FetchError:
+            connection.close()
+            raise
+        return connection
+
+
+class _PublicPool(urllib3.HTTPSConnectionPool):
+    ConnectionCls = _PublicConnection
+
+
+class GuardedAdapter(HTTPAdapter):
+    """The transport of all sessions in a run."""
+
+    def __init__(self, policy: UrlPolicy, helm_repositories: Sequence[Fields]) -> None:
+        """Use the passwords and certificates of `helm_repositories` for their own servers."""
+        super().__init__(max_retries=_RETRY)
+        self._policy = policy
+        self._repositories = helm_repositories
+        self._unreachable: set[Origin] = set()
+        self._public = HTTPAdapter(max_retries=_RETRY)
+        self._public.poolmanager.pool_classes_by_scheme = {"https": _PublicPool}
+
+    def create_session(self) -> requests.Session:
+        """Return a session for one thread. Its requests raise FetchError."""
+        session = requests.Session()
+        session.adapters.clear()
+        session.mount("", self)
+        session.max_redirects = 10
+        session.headers["User-Agent"] = "qoslint"
+        session.cookies.set_policy(DefaultCookiePolicy(allowed_domains=[]))
+        # Helm ignores ~/.netrc, and its `default` entry would be sent to any host.
+        session.trust_env = False
+        return session
+
+    def close(self) -> None:
+        """Close all connections."""
+        self._public.close()
+        super().close()
+
+    def send(self, request: requests.PreparedRequest, *_: Any, **__: Any) -> requests.Response:  # noqa: ANN401
+        """Send a request, with retries. Only a response with status 200 has a body."""
+        # Before a retry of its own, urllib3 would read an error page of any size.
+        remaining: float = min(_MAX_RETRY_SECONDS, self._policy.options.deadline)
+        for delay in _RETRY_DELAYS:
+            response = self._send_once(request)
+            if response.status_code not in _TEMPORARY_STATUSES:
+                return response
+            seconds = max(delay, _parse_retry_after(response))
+            if seconds > remaining:
+                return response  # An earlier retry would fail, and can prolong a rate limit.
+            remaining -= seconds
+            time.sleep(seconds)
+        return self._send_once(request)
+
+    def _send_once(self, request: requests.PreparedRequest) -> requests.Response:
+        url, options = request.url or "", self._policy.options
+        origin, _addresses = self._policy.check(url)
+        if origin in self._unreachable:
+            raise UnreachableError(f"cannot connect to {origin.host}")
+        repository = self._find_repository(origin, url)
+        if get_str(repository, "password") and "Authorization" not in request.headers:
+            request.prepare_auth((get_str(repository, "username"), get_str(repository, "password")))
+        certificate = get_str(repository, "certFile"), get_str(repository, "keyFile")
+        send = super().send if self._policy.is_allowed(origin) else self._public.send
+        try:
+            response = send(
+                request,
+                stream=True,
+                timeout=(min(options.timeout, _MAX_CONNECT_SECONDS), options.timeout),
+                verify=get_str(repository, "caFile") or _find_ca_bundle() or True,
+                cert=certificate if all(certificate) else None,
+                proxies=requests.utils.get_environ_proxies(url),
+            )
+            with response:
+                response._content = _read_body(response, time.monotonic() + options.deadline)
+        # The messages of these errors contain URLs, which can be signed.
+        except requests.exceptions.SSLError as error:
+            message = f"TLS failed for {origin.host}; set SSL_CERT_FILE to trust a private CA"
+            raise FetchError(message) from error
+        except requests.exceptions.ProxyError as error:
+            raise UnreachableError(f"cannot connect to {origin.host} through the proxy") from error
+        except (OSError, urllib3.exceptions.HTTPError) as error:
+            cause = getattr(next(iter(error.args), None), "reason", error)
+            if isinstance(cause, urllib3.exceptions.ReadTimeoutError | TimeoutError):
+                raise UnreachableError(f"the request to {origin.host} timed out") from error
+            if isinstance(cause, urllib3.exceptions.ProtocolError):
+                raise UnreachableError(f"{origin.host} closed the connection") from error
+            if isinstance(cause, urllib3.exceptions.ConnectTimeoutError):
+                self._unreachable.add(origin)
+            raise UnreachableError(f"cannot connect to {origin.host}") from error
+        status, size = response.status_code, len(response.content)
+        _LOGGER.debug("%s %s: HTTP %d, %d bytes", request.method, abbreviate_url(url), status, size)
+        return response
+
+    def _find_repository(self, origin: Origin, url: str) -> Fields:
+        return max(
+            (item for item in self._repositories if parse_origin(get_str(item, "url")) == origin),
+            key=lambda item: -len(url.removeprefix(get_str(item, "url"))),
+            default={},
+        )
+
+
+def _parse_retry_after(response: requests.Response) -> float:
+    """Return the seconds that the server asks to wait, as a number or a date; 0 if it does not."""
+    try:
+        return _RETRY.parse_retry_after(response.headers.get("Retry-After", "0"))
+    except (urllib3.exceptions.InvalidHeader, ValueError, OverflowError):
+        return 0
+
+
+def _find_ca_bundle() -> str | None:
+    paths = ssl.get_default_verify_paths()
+    return os.environ.get("SSL_CERT_FILE") or os.environ.get("REQUESTS_CA_BUNDLE") or paths.cafile
+
+
+def _read_body(response: requests.Response, deadline: float) -> bytes:
+    if response.status_code != requests.codes.ok:
+        return b""
+    body = bytearray()
+    # Some servers declare a .tgz as gzip-encoded, but its digest is that of the compressed file.
+    decode = response.request.headers.get("Accept-Encoding") != "identity"
+    while chunk := response.raw.read1(MIB, decode_content=decode):
+        body += chunk
+        if len(body) > MAX_RESPONSE_BYTES:
+            raise FetchError(f"the download is larger than {MAX_RESPONSE_BYTES // MIB} MiB")
+        if time.monotonic() > deadline:
+            raise TimeoutError
+    return bytes(body)
+
+
+def require_success(response: requests.Response) -> requests.Response:
+    """Return a response with status 200, or raise FetchError."""
+    status = response.status_code
+    if status == requests.codes.ok:
+        return response
+    message = f"{urllib3.util.parse_url(response.url).host} returned HTTP {status}"
+    if status in (requests.codes.unauthorized, requests.codes.forbidden):
+        # Registries also answer this way if the repository does not exist.
+        raise FetchError(f"{message}; check the URL and your credentials")
+    if status in _TEMPORARY_STATUSES:
+        raise UnreachableError(message)
+    raise (NotFoundError if status == requests.codes.not_found else FetchError)(message)

@@ -1,0 +1,150 @@
+"""The cache of fetched sources.
+
+`trees/` holds unpacked content by digest, and `refs/` maps references to it. Both are written by
+renaming a complete temporary copy, so readers never see a partial entry.
+"""
+
+from __future__ import annotations
+
+import base64
+import errno
+import hashlib
+import json
+import zlib
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
+from types import MappingProxyType
+from typing import NamedTuple
+
+from qoslint.core.cache import Cache, mark_used
+from qoslint.core.scratch import ScratchDirectory
+from qoslint.remote.lock import ResolvedSource
+from qoslint.remote.packages import RendererPackage
+from qoslint.source.worktree import WorkTree
+
+MAX_NEW_BYTES = 4 << 30
+"""The most that fetching one revision may add to the cache."""
+
+
+class StoredSource(NamedTuple):
+    """A source in the cache."""
+
+    resolved: ResolvedSource
+    directory: Path
+    is_pinned: bool
+    """Whether the reference names one version, which is assumed never to change."""
+
+
+class StoredIndex(NamedTuple):
+    """The index of a chart repository, with the ETag that tells whether it is still current."""
+
+    etag: str
+    content: bytes
+
+
+class SourceStore:
+    """The fetched sources in a cache directory."""
+
+    def __init__(self, directory: Path, mirrors: Mapping[str, str]) -> None:
+        """Open the cache.
+
+        References are kept apart for each set of configured `mirrors`, so that one repository's
+        configuration cannot supply the content for another's.
+        """
+        self._directory = directory
+        self._refs = Cache(directory / "refs")
+        self._new_sizes: list[int] = []
+        self._mirrors = sorted(mirrors.items())
+
+    def find(self, source_id: str, locked: ResolvedSource | None = None) -> StoredSource | None:
+        """Return the `locked` version of a source, or else the latest one; None if not cached."""
+        data = self._refs.get(self._build_key(source_id, locked))
+        if data is None:
+            return None
+        resolved, name, is_pinned = data
+        stored = StoredSource(
+            ResolvedSource(*resolved), self._directory / "trees" / name, is_pinned
+        )
+        mark_used(stored.directory)
+        return stored if stored.directory.is_dir() else None
+
+    def record(self, stored: StoredSource, *, is_latest: bool) -> None:
+        """Remember what a reference resolved to. A version from a lock file is not the latest."""
+        resolved = stored.resolved
+        for locked in (resolved, None) if is_latest else (resolved,):
+            data = [resolved, stored.directory.name, stored.is_pinned]
+            self._refs.put(self._build_key(resolved.id, locked), data)
+
+    def find_index(self, url: str) -> StoredIndex | None:
+        """Return the index that was last downloaded from `url`, or None."""
+        data = self._refs.get(f"index {url}")
+        if data is None:
+            return None
+        etag, packed = data
+        return StoredIndex(etag, zlib.decompress(base64.b64decode(packed)))
+
+    def record_index(self, url: str, index: StoredIndex) -> None:
+        """Remember an index. It is compressed, because it can have tens of megabytes."""
+        packed = base64.b64encode(zlib.compress(index.content, level=1)).decode()
+        self._refs.put(f"index {url}", [index.etag, packed])
+
+    def add_tree(self, key: str, write: Callable[[Path], object]) -> Path:
+        """Return the directory for the content that `key` identifies, calling `write` if new.
+
+        Raises:
+            OSError: The cache is not writable, or `MAX_NEW_BYTES` is exceeded.
+        """
+        directory = self._directory / "trees" / hashlib.sha256(key.encode()).hexdigest()
+        if not directory.is_dir():
+            if sum(self._new_sizes) > MAX_NEW_BYTES:
+                raise OSError(errno.EDQUOT, "this run has already fetched more than 4 GiB")
+            with self.create_scratch() as scratch:
+                (scratch / "tree").mkdir()
+                write(scratch / "tree")
+                self._new_sizes.append(
+                    sum(max(path.lstat().st_size, 4096) for path in scratch.rglob("*"))
+                )
+                directory.parent.mkdir(exist_ok=True)
+                try:
+                    (scratch / "tree").rename(directory)
+                except OSError:
+                    if not directory.is_dir():  # Otherwise another process was faster.
+                        raise
+        mark_used(directory)
+        return directory
+
+    @contextmanager
+    def create_scratch(self) -> Iterator[Path]:
+        """Yield a temporary directory on the file system of the cache."""
+        for directory in (self._directory.parent, self._directory):
+            directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+        with ScratchDirectory(self._directory) as scratch:
+            yield scratch
+
+    def _build_key(self, source_id: str, locked: ResolvedSource | None) -> str:
+        return json.dumps([self._mirrors, source_id, locked])
+
+
+class FetchFailure(NamedTuple):
+    """The reason why a source was not fetched, without a final period."""
+
+    message: str
+    is_unreachable: bool = False
+    is_missing: bool = False
+    """Whether the server says that the version does not exist."""
+
+
+class Mounts(NamedTuple):
+    """The remote sources that are available to a run."""
+
+    find: Callable[[str], StoredSource | None] = lambda _: None
+    errors: Mapping[str, FetchFailure] = MappingProxyType({})
+    """The reason why a source could not be fetched, by id."""
+    install: Callable[[RendererPackage], str] | None = None
+    """While fetching, a function that installs a renderer and returns an error message or ""."""
+
+    def open(self, source_id: str) -> WorkTree | None:
+        """Return the files of a source, or None if it is not available."""
+        stored = self.find(source_id)
+        return WorkTree(stored.directory) if stored else None

@@ -1,1 +1,0 @@
-"""Rendering of targets, with caching and source maps."""

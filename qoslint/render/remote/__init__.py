@@ -1,1 +1,0 @@
-"""References to remote sources, the cache of fetched files and the lock file. Offline."""

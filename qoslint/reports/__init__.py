@@ -1,0 +1,1 @@
+"""One package per command, with its JSON document and its text."""

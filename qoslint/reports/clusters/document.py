@@ -1,0 +1,78 @@
+"""The document of `qoslint clusters`; see `schemas/clusters.schema.json`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import Literal, TypedDict
+
+from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.discovery.result import TargetStatus
+
+
+class TargetEntry(TypedDict):
+    """A target. `reason` explains why it was not fully rendered."""
+
+    name: str
+    """The directory or GitOps object."""
+    entryPoint: str
+    """The file from which the target is reached."""
+    rendered: bool
+    """Whether the target was fully rendered."""
+    reason: str | None
+    """The reason why the target was not fully rendered."""
+
+
+class ClusterEntry(TypedDict):
+    """A cluster or a variant of standalone targets. `workloads` counts pod templates."""
+
+    name: str
+    """The name to use in the configuration."""
+    standalone: bool
+    """Whether it is a variant of targets that are in no cluster."""
+    evidence: str
+    """How the cluster was found."""
+    kubernetes: str
+    """The Kubernetes minor version."""
+    workloads: int
+    """The number of pod templates."""
+    targets: list[TargetEntry]
+
+
+class ClustersDocument(TypedDict):
+    """The clusters of a project."""
+
+    schemaVersion: Literal[1]
+    clusters: list[ClusterEntry]
+    """The clusters and then the variants, sorted by name."""
+
+
+def build_clusters_document(
+    clusters: Sequence[Cluster], targets: Sequence[TargetStatus]
+) -> ClustersDocument:
+    """List the clusters by name with their targets, followed by the variants."""
+    routes = {target.route for target in targets}
+    entries = []
+    for cluster in sorted(clusters, key=lambda item: (item.variant is not None, item.name)):
+        reached = set(filter(cluster.contains, routes))
+        entry = ClusterEntry(
+            name=cluster.name,
+            standalone=cluster.variant is not None,
+            evidence=cluster.evidence,
+            kubernetes=str(cluster.features.version),
+            workloads=len(cluster.workloads),
+            targets=_list_targets(target for target in targets if target.route in reached),
+        )
+        entries.append(entry)
+    return {"schemaVersion": 1, "clusters": entries}
+
+
+def _list_targets(targets: Iterable[TargetStatus]) -> list[TargetEntry]:
+    return [
+        TargetEntry(
+            name=target.name,
+            entryPoint=target.route.file,
+            rendered=not target.failure,
+            reason=target.failure or None,
+        )
+        for target in sorted(targets, key=lambda target: (target.name, target.route))
+    ]

@@ -1,0 +1,66 @@
+"""The text output of `qoslint clusters`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from qoslint.core.escaping import sanitize_text
+from qoslint.core.style import Style
+from qoslint.core.text import join_truncated
+from qoslint.output.console import Block, Column, Table, join, render, styled
+from qoslint.reports.clusters.document import ClusterEntry, ClustersDocument, TargetEntry
+
+_COLUMNS = (
+    *(Column(header, "right") for header in ("WORKLOADS", "RENDERED", "UNCHECKED")),
+    Column("EVIDENCE", shrink=1),
+)
+
+
+def render_clusters(document: ClustersDocument, style: Style) -> str:
+    """Return tables of the clusters and variants, then their gaps or, if verbose, all targets."""
+    blocks: list[Block] = []
+    for header, is_standalone in (("CLUSTER", False), ("VARIANT", True)):
+        entries = [item for item in document["clusters"] if item["standalone"] == is_standalone]
+        if entries and blocks:
+            blocks.append("")
+        if entries:
+            blocks.append(Table((Column(header), *_COLUMNS), [*map(_build_row, entries)]))
+    if style.verbosity > 0:
+        blocks += _iter_details(document)
+    elif style.verbosity == 0 and (gaps := [*_iter_gaps(document)]):
+        blocks += ["", *gaps, styled("Use -v to list every target, with reasons.", "faint")]
+    return render(blocks, style)
+
+
+def render_cluster_names(names: Sequence[str], _: Style) -> str:
+    """Return one name per line, without wrapping."""
+    return "".join(f"{sanitize_text(name)}\n" for name in names)
+
+
+def _build_row(cluster: ClusterEntry) -> list[str]:
+    rendered = sum(target["rendered"] for target in cluster["targets"])
+    counts = cluster["workloads"], rendered, len(cluster["targets"]) - rendered
+    return [cluster["name"], *map(str, counts), cluster["evidence"]]
+
+
+def _iter_gaps(document: ClustersDocument) -> Iterator[Block]:
+    targets = (target for cluster in document["clusters"] for target in cluster["targets"])
+    if names := {target["name"] for target in targets if not target["rendered"]}:
+        yield join(styled("Unchecked: ", "strong"), join_truncated(sorted(names)))
+
+
+def _iter_details(document: ClustersDocument) -> Iterator[Block]:
+    for cluster in document["clusters"]:
+        yield from _iter_section(cluster["name"], cluster["targets"])
+
+
+def _iter_section(title: str, targets: Sequence[TargetEntry]) -> Iterator[Block]:
+    if targets:
+        yield from ("", styled(title, "strong"))
+    for target in targets:
+        failure = (
+            ()
+            if target["reason"] is None
+            else (styled(" unchecked: ", "warning"), target["reason"])
+        )
+        yield join("- ", target["name"], *failure)

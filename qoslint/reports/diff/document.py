@@ -1,0 +1,356 @@
+"""The result of `qoslint diff` (`schemas/changes.schema.json`)."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Annotated, Final, Literal, NamedTuple, TypedDict
+
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.core.findings import Location
+from qoslint.diff.impact import CauseImpact, get_change_ref, group_by_cause
+from qoslint.diff.properties import find_changed_container
+from qoslint.diff.records import (
+    CauseKind,
+    Comparison,
+    FieldChange,
+    InputChangeType,
+    NodeChange,
+    PropertyChange,
+    PropertyValue,
+    RankChange,
+    RankRange,
+    ResizeAssessment,
+    RevisionRef,
+    RevisionSide,
+    WorkloadChange,
+    WorkloadChangeType,
+)
+from qoslint.eviction.node_ranking import format_qualified_name
+from qoslint.k8s.api.pod import ContainerType
+from qoslint.output.documents import (
+    Choices,
+    LocationJson,
+    QosClassJson,
+    RejectionJson,
+    serialize_location,
+    serialize_rejections,
+)
+
+SCHEMA_VERSION: Final = 1
+"""Incremented on incompatible changes."""
+
+
+class RevisionJson(TypedDict):
+    """A compared revision. The working tree has no commit."""
+
+    name: str
+    """The revision as specified. Empty for the working tree."""
+    commit: str | None
+    """The commit ID. None for the working tree."""
+
+
+class RevisionLocationJson(LocationJson):
+    """A location in the `base` or `head` revision."""
+
+    revision: Annotated[str, Choices(*RevisionSide)]
+
+
+class ValueChangeJson(TypedDict):
+    """A changed value; None means absent or unknown."""
+
+    field: str
+    before: PropertyValue
+    after: PropertyValue
+
+
+class EditJson(TypedDict):
+    """A changed manifest field. `field` is empty if the whole object was added or deleted."""
+
+    field: str
+    """Empty if the whole object was added or deleted."""
+    before: str | None
+    """None if the field was added."""
+    after: str | None
+    """None if the field was removed."""
+    at: RevisionLocationJson
+
+
+class DifferenceJson(ValueChangeJson):
+    """A changed property of the admitted pod."""
+
+    container: str | None
+    containerType: Annotated[str, Choices(*ContainerType)] | None
+    node: str | None
+
+
+class WorkloadNameJson(TypedDict):
+    """A workload's cluster and `namespace/Kind/name`."""
+
+    cluster: str
+    pod: str
+    """Namespace, kind and name of the workload: shop/Deployment/api."""
+
+
+class CauseJson(TypedDict):
+    """A changed input and the workloads that it affects."""
+
+    kind: Annotated[str, Choices(*CauseKind)]
+    name: str
+    changeType: Annotated[str, Choices(*InputChangeType)]
+    edits: list[EditJson]
+    workloads: list[WorkloadNameJson]
+
+
+class PodSummaryJson(TypedDict):
+    """A workload's admission result in one revision."""
+
+    admitted: bool | None
+    """None if unknown."""
+    rejections: list[RejectionJson]
+    qosClasses: list[QosClassJson]
+    """The possible QoS classes. Empty for rejected pods."""
+    priority: int | None
+
+
+class ResizeJson(TypedDict):
+    """The ways in which a resource change can reach running pods."""
+
+    rollout: bool
+    """Whether a rollout replaces all pods."""
+    inPlace: bool
+    """Whether the resize subresource can bring running pods to the new resources."""
+    obstacles: list[str]
+    restarted: list[str]
+    notes: list[str]
+
+
+class RankRangeJson(TypedDict):
+    """The bounds of an eviction rank over all usage."""
+
+    earliest: int
+    latest: int
+
+
+class RankChangeJson(TypedDict):
+    """A changed memory eviction rank among `pods` pods."""
+
+    node: str
+    pods: int
+    """The number of ranked pods: one for each workload that is eligible in both revisions."""
+    before: RankRangeJson
+    after: RankRangeJson
+    overtaken: list[str]
+    """Up to five workloads that are no longer certain to be evicted first."""
+
+
+class WorkloadChangeJson(TypedDict):
+    """A changed workload. `causes` are indexes into the document's causes."""
+
+    cluster: str
+    namespace: str
+    kind: str
+    name: str
+    changeType: Annotated[str, Choices(*WorkloadChangeType)]
+    previousName: str | None
+    """The namespace/Kind/name in the base revision. None for a new workload."""
+    at: RevisionLocationJson
+    before: PodSummaryJson | None
+    after: PodSummaryJson | None
+    differences: list[DifferenceJson]
+    causes: list[int]
+    """Indexes in the list of causes."""
+    resize: ResizeJson | None
+    ranks: list[RankChangeJson]
+
+
+class NodeChangeJson(TypedDict):
+    """A changed node profile and the workloads that can run on it."""
+
+    cluster: str
+    name: str
+    changeType: Annotated[str, Choices(*InputChangeType)]
+    differences: list[ValueChangeJson]
+    edits: list[EditJson]
+    pods: list[str]
+
+
+class DiffDocument(TypedDict):
+    """The result of `qoslint diff`."""
+
+    schemaVersion: Literal[1]
+    base: RevisionJson
+    head: RevisionJson
+    causes: list[CauseJson]
+    workloads: list[WorkloadChangeJson]
+    nodes: list[NodeChangeJson]
+    unchanged: int
+    """The number of unchanged workloads."""
+
+
+class ComparedRevision(NamedTuple):
+    """One side of a comparison, as the user named it."""
+
+    name: str
+    """The name of a revision; empty for the work tree."""
+    commit: str | None
+    """None for the work tree."""
+
+    @property
+    def label(self) -> str:
+        """The name of a base revision in messages."""
+        if self.commit and COMMIT_ID.fullmatch(self.name):
+            return f"the base {self.commit[:SHORT_ID_LENGTH]}"
+        return self.name
+
+
+WORK_TREE = ComparedRevision("", None)
+COMMIT_ID = re.compile(r"[0-9a-f]{7,64}")
+SHORT_ID_LENGTH = 12
+
+
+def build_diff_document(
+    base: ComparedRevision,
+    head: ComparedRevision,
+    comparison: Comparison,
+    locations: Mapping[RevisionRef, Location],
+) -> DiffDocument:
+    """Build the document, with causes by impact and workloads by cluster and name."""
+    impacts = group_by_cause(comparison.workloads, locations)
+    numbers: dict[WorkloadChange, list[int]] = {}
+    for number, impact in enumerate(impacts):
+        for change in impact.changes:
+            numbers.setdefault(change, []).append(number)
+    return {
+        "schemaVersion": SCHEMA_VERSION,
+        "base": {"name": base.name, "commit": base.commit},
+        "head": {"name": head.name, "commit": head.commit},
+        "causes": [_serialize_cause(impact, locations) for impact in impacts],
+        "workloads": [
+            _serialize_workload(change, numbers.get(change, ()), locations)
+            for change in comparison.workloads
+        ],
+        "nodes": [_serialize_node(node, locations) for node in comparison.nodes],
+        "unchanged": comparison.unchanged,
+    }
+
+
+def _serialize_cause(impact: CauseImpact, locations: Mapping[RevisionRef, Location]) -> CauseJson:
+    cause = impact.cause
+    return {
+        "kind": str(cause.kind),
+        "name": cause.name,
+        "changeType": str(cause.change_type),
+        "edits": _serialize_edits(cause.edits, locations),
+        "workloads": [_serialize_name(change) for change in impact.changes],
+    }
+
+
+def _serialize_name(change: WorkloadChange) -> WorkloadNameJson:
+    return {"cluster": change.subject.cluster, "pod": format_qualified_name(change.subject)}
+
+
+def _serialize_edits(
+    edits: Iterable[FieldChange], locations: Mapping[RevisionRef, Location]
+) -> list[EditJson]:
+    return [
+        {
+            "field": edit.field,
+            "before": edit.before,
+            "after": edit.after,
+            "at": _serialize_location(edit.ref, locations),
+        }
+        for edit in edits
+    ]
+
+
+def _serialize_location(
+    ref: RevisionRef, locations: Mapping[RevisionRef, Location]
+) -> RevisionLocationJson:
+    return {"revision": str(ref.side), **serialize_location(locations[ref])}
+
+
+def _serialize_workload(
+    change: WorkloadChange, causes: Sequence[int], locations: Mapping[RevisionRef, Location]
+) -> WorkloadChangeJson:
+    subject, before = change.subject, change.before
+    obj = subject.workload.object
+    return {
+        "cluster": subject.cluster,
+        "namespace": subject.namespace,
+        "kind": obj.kind,
+        "name": subject.workload.name,
+        "changeType": str(change.change_type),
+        "previousName": None if before is None else format_qualified_name(before),
+        "at": _serialize_location(get_change_ref(change), locations),
+        "before": _serialize_summary(before) if before else None,
+        "after": _serialize_summary(change.after) if change.after else None,
+        "differences": [_serialize_difference(entry, change) for entry in change.differences],
+        "causes": list(causes),
+        "resize": change.resize and _serialize_resize(change.resize),
+        "ranks": list(map(_serialize_rank_change, change.ranks)),
+    }
+
+
+def _serialize_summary(evaluated: EvaluatedWorkload) -> PodSummaryJson:
+    effective = evaluated.effective
+    created = effective if effective and effective.admitted is not False else None
+    return {
+        "admitted": evaluated.admitted,
+        "rejections": serialize_rejections(evaluated.rejections),
+        "qosClasses": [str(qos) for qos in created.possible_classes] if created else [],
+        "priority": created.pod.priority if created else None,
+    }
+
+
+def _serialize_difference(difference: PropertyChange, change: WorkloadChange) -> DifferenceJson:
+    key = difference.key
+    container = find_changed_container(change, key.container)
+    return {
+        "field": key.field,
+        "container": key.container or None,
+        "containerType": str(container.type) if container else None,
+        "node": key.node or None,
+        "before": difference.before,
+        "after": difference.after,
+    }
+
+
+def _serialize_resize(resize: ResizeAssessment) -> ResizeJson:
+    return {
+        "rollout": resize.rollout,
+        "inPlace": not resize.obstacles,
+        "obstacles": list(resize.obstacles),
+        "restarted": list(resize.restarted),
+        "notes": list(resize.remarks),
+    }
+
+
+def _serialize_rank_change(change: RankChange) -> RankChangeJson:
+    return {
+        "node": change.node,
+        "pods": change.pods,
+        "before": _serialize_ranks(change.before),
+        "after": _serialize_ranks(change.after),
+        "overtaken": list(change.overtaken),
+    }
+
+
+def _serialize_ranks(ranks: RankRange) -> RankRangeJson:
+    return {"earliest": ranks.earliest, "latest": ranks.latest}
+
+
+def _serialize_node(
+    change: NodeChange, locations: Mapping[RevisionRef, Location]
+) -> NodeChangeJson:
+    return {
+        "cluster": change.cluster,
+        "name": change.name,
+        "changeType": str(change.change_type),
+        "differences": [
+            {"field": entry.key.field, "before": entry.before, "after": entry.after}
+            for entry in change.differences
+        ],
+        "edits": _serialize_edits(change.edits, locations),
+        "pods": [format_qualified_name(entry) for entry in change.pods],
+    }

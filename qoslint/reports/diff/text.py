@@ -1,0 +1,305 @@
+"""Text and Markdown output of `qoslint diff`."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+
+from qoslint.cluster.manifests.objects import truncate_label
+from qoslint.core.escaping import MAX_MARKDOWN_ROWS, take_fitting_lines
+from qoslint.core.findings import Finding
+from qoslint.core.style import PLAIN_STYLE, Style
+from qoslint.core.text import format_count, join_with_and
+from qoslint.diff.messages import ADMISSION_LABELS, NO_MEMORY_EVICTION, format_transition
+from qoslint.diff.records import MEMORY_THRESHOLD
+from qoslint.output.console import Cell, render, styled
+from qoslint.output.markdown_blocks import escape_cell
+from qoslint.output.prose import format_container_label, format_file_line
+from qoslint.reports.diff.document import (
+    COMMIT_ID,
+    SHORT_ID_LENGTH,
+    CauseJson,
+    DiffDocument,
+    DifferenceJson,
+    EditJson,
+    NodeChangeJson,
+    ResizeJson,
+    RevisionJson,
+    RevisionLocationJson,
+    ValueChangeJson,
+    WorkloadChangeJson,
+)
+from qoslint.reports.rank.prose import format_rank_range
+
+_MAJOR_FIELDS = {"admitted": "admission", "qosClass": "QoS class", "priority": "priority"}
+"""Labels of the properties that are reported first, most important first."""
+_CAUSE_PREFIXES = {
+    "template": "Template of ",
+    "namespace": "Namespace of ",
+    "unknown": "Inputs of ",
+}
+_MAX_TABLE_LENGTH = 40_000
+_MAX_CAUSES_LENGTH = 15_000
+_MAX_CELL_LENGTH = 4000
+"""Prevents one workload from crowding out the others."""
+
+
+def render_diff(document: DiffDocument, style: Style) -> str:
+    """Render changed workloads grouped by cause, most important first."""
+    return render(_build_text(document, style.verbosity), style)
+
+
+def render_diff_markdown(document: DiffDocument, style: Style = PLAIN_STYLE) -> str:
+    """Render a diff as escaped Markdown that fits a pull request comment."""
+    return "\n".join(_build_markdown(document, style.verbosity > 0)) + "\n"
+
+
+def render_other_changes(document: DiffDocument, findings: Sequence[Finding]) -> str:
+    """Render as Markdown the changes that `findings`, which are shown above, do not describe."""
+    return "\n".join(_build_markdown(document, verbose=False, findings=findings)) + "\n"
+
+
+def _build_text(document: DiffDocument, verbosity: int) -> Iterator[Cell]:
+    yield styled(_format_totals(document), "strong")
+    if verbosity < 0:
+        return
+    show_cluster = _has_several_clusters(document)
+    groups: dict[tuple[int, ...], list[WorkloadChangeJson]] = defaultdict(list)
+    for workload in sorted(document["workloads"], key=_rank_importance):
+        groups[tuple(workload["causes"])].append(workload)
+    for numbers, workloads in groups.items():
+        yield ""
+        causes = [document["causes"][number] for number in numbers]
+        for cause in causes:
+            title, *edits = _describe_cause(cause)
+            yield styled(title, "strong")
+            yield from (f"  {line}" for line in edits)
+        if not causes:
+            yield styled("Other workloads" if document["causes"] else "Workloads", "strong")
+        printed = {_format_edit(edit) for cause in causes for edit in cause["edits"]}
+        for workload in workloads:
+            yield f"  {_format_name(workload, show_cluster)} ({_format_location(workload['at'])})"
+            for line in _describe_workload(workload, verbosity > 0):
+                if verbosity > 0 or len(workloads) > 1 or line not in printed:
+                    yield f"    {line}"
+    for node in document["nodes"]:
+        title, *lines = _describe_node(node, show_cluster)
+        yield from ("", styled(title, "strong"))
+        yield from (f"  {line}" for line in lines)
+    if groups or document["nodes"]:
+        yield ""
+    hint = " Details: -v" if groups and not verbosity else ""
+    yield styled(f"{_format_revisions(document)}{hint}", "faint")
+
+
+def _build_markdown(
+    document: DiffDocument, verbose: bool, findings: Sequence[Finding] = ()
+) -> Iterator[str]:
+    yield from ("<!-- qoslint diff -->", f"### {_format_totals(document)}", "")
+    show_cluster = _has_several_clusters(document)
+    workloads = [item for item in document["workloads"] if not _has_finding(item, findings)]
+    if described := len(document["workloads"]) - len(workloads):
+        yield from (f"The findings above describe {described} of them.", "")
+    rows = []
+    for workload in sorted(workloads, key=_rank_importance):
+        lines = [escape_cell(line) for line in _describe_workload(workload, verbose)]
+        rows.append(
+            f"| {escape_cell(_format_name(workload, show_cluster))} "
+            f"| {'<br>'.join(_truncate(lines, _MAX_CELL_LENGTH, 'and {} more'))} "
+            f"| {escape_cell(_format_location(workload['at']))} |"
+        )
+    if rows:
+        yield from ("| Workload | Change | Location |", "|---|---|---|")
+        yield from (*_truncate(rows, _MAX_TABLE_LENGTH, "\n{} more not shown."), "")
+    named = {label for finding in findings for label in finding.objects}
+    unlisted = _iter_unlisted_causes(document["causes"], workloads)
+    causes = [
+        *(_describe_cause(cause) for cause in unlisted if cause["name"] not in named),
+        *(_describe_node(node, show_cluster) for node in document["nodes"]),
+    ]
+    if items := [f"- {escape_cell('; '.join(cause))}" for cause in causes]:
+        yield from ("**Causes**", "", *_truncate(items, _MAX_CAUSES_LENGTH, "- and {} more"), "")
+    yield escape_cell(_format_revisions(document))
+
+
+def _has_finding(workload: WorkloadChangeJson, findings: Sequence[Finding]) -> bool:
+    label = truncate_label(_format_name(workload, show_cluster=False))
+    return any(label in item.objects and workload["cluster"] in item.clusters for item in findings)
+
+
+def _iter_unlisted_causes(
+    causes: Sequence[CauseJson], workloads: Sequence[WorkloadChangeJson]
+) -> Iterator[CauseJson]:
+    """Yield the causes of `workloads`, except one that only repeats the row of its one workload."""
+    listed = {}
+    for workload in workloads:
+        for number in workload["causes"]:
+            listed[number] = set(map(_format_difference, workload["differences"]))
+    for number, differences in sorted(listed.items()):
+        cause = causes[number]
+        edits = set(map(_format_edit, cause["edits"]))
+        if len(cause["workloads"]) > 1 or not edits.issubset(differences):
+            yield cause
+
+
+def _truncate(lines: Sequence[str], budget: int, notice: str) -> list[str]:
+    shown = list(take_fitting_lines(budget, lines[:MAX_MARKDOWN_ROWS]))
+    return shown if len(shown) == len(lines) else [*shown, notice.format(len(lines) - len(shown))]
+
+
+def _has_several_clusters(document: DiffDocument) -> bool:
+    clusters = {workload["cluster"] for workload in document["workloads"]}
+    return len(clusters | {node["cluster"] for node in document["nodes"]}) > 1
+
+
+def _is_newly_rejected(workload: WorkloadChangeJson) -> bool:
+    before, after = (
+        side is not None and side["admitted"] is False
+        for side in (workload["before"], workload["after"])
+    )
+    return after and not before
+
+
+def _rank_importance(workload: WorkloadChangeJson) -> tuple[bool, ...]:
+    fields = {difference["field"] for difference in workload["differences"]}
+    major = (field not in fields for field in _MAJOR_FIELDS)
+    return not _is_newly_rejected(workload), *major, not fields
+
+
+def _format_totals(document: DiffDocument) -> str:
+    workloads, unchanged = document["workloads"], document["unchanged"]
+    if not workloads and not document["nodes"]:
+        return (
+            "No QoS, admission, resource or eviction changes in "
+            f"{format_count(unchanged, 'workload')}"
+        )
+    counts = {
+        "rejected": sum(map(_is_newly_rejected, workloads)),
+        "with a new QoS class": sum(
+            item["field"] == "qosClass" and None not in (item["before"], item["after"])
+            for workload in workloads
+            for item in workload["differences"]
+        ),
+    }
+    text = f"{format_count(len(workloads), 'workload')} changed"
+    if major := ", ".join(f"{count} {label}" for label, count in counts.items() if count):
+        text += f" ({major})"
+    nodes = f"{format_count(len(document['nodes']), 'node profile')} changed; "
+    return f"{nodes if document['nodes'] else ''}{text}, {unchanged} unchanged"
+
+
+def _format_revisions(document: DiffDocument) -> str:
+    return (
+        f"Compared {_format_revision(document['base'])} with {_format_revision(document['head'])}."
+    )
+
+
+def _format_revision(revision: RevisionJson) -> str:
+    name, commit = revision["name"], revision["commit"]
+    if commit is None:
+        return name or "the working tree"
+    short = commit[:SHORT_ID_LENGTH]
+    return short if COMMIT_ID.fullmatch(name) else f"{name} ({short})"
+
+
+def _format_location(at: RevisionLocationJson) -> str:
+    return f"{'base ' if at['revision'] == 'base' else ''}{format_file_line(at)}"
+
+
+def _format_name(workload: WorkloadChangeJson, show_cluster: bool) -> str:
+    cluster = f" in cluster {workload['cluster']}" if show_cluster else ""
+    return f"{workload['kind']} {workload['namespace']}/{workload['name']}{cluster}"
+
+
+def _describe_cause(cause: CauseJson) -> Iterator[str]:
+    """Yield a title and the edits."""
+    name = f"{_CAUSE_PREFIXES.get(cause['kind'], '')}{cause['name']}"
+    count = len(cause["workloads"])
+    if cause["kind"] == "template" and count > 1:
+        name = "Shared template"
+    impact = f": affects {count} workloads" if count > 1 else ""
+    yield f"{name} {cause['changeType']} ({_format_location(cause['edits'][0]['at'])}){impact}"
+    yield from _describe_edits(cause["edits"])
+
+
+def _describe_edits(edits: Sequence[EditJson]) -> Iterator[str]:
+    for edit in edits:
+        if edit["field"] and (edit["before"], edit["after"]) != (None, None):
+            is_in_title = edit["at"] == edits[0]["at"]
+            yield _format_edit(edit) + ("" if is_in_title else f" ({_format_location(edit['at'])})")
+
+
+def _format_edit(edit: EditJson | ValueChangeJson) -> str:
+    return f"{edit['field']}: {format_transition(edit['before'], edit['after'])}"
+
+
+def _describe_node(node: NodeChangeJson, show_cluster: bool) -> Iterator[str]:
+    """Yield a title, the edits and their effects."""
+    cluster = f" in cluster {node['cluster']}" if show_cluster else ""
+    yield (
+        f"Node profile {node['name']}{cluster} {node['changeType']} "
+        f"({_format_location(node['edits'][0]['at'])}): affects "
+        f"{format_count(len(node['pods']), 'workload')}"
+    )
+    yield from dict.fromkeys(
+        [*_describe_edits(node["edits"]), *map(_format_edit, node["differences"])]
+    )
+    if any(
+        item["field"] == MEMORY_THRESHOLD and item["after"] is None for item in node["differences"]
+    ):
+        yield NO_MEMORY_EVICTION
+
+
+def _describe_workload(workload: WorkloadChangeJson, verbose: bool) -> Iterator[str]:
+    change_type, summary = workload["changeType"], workload["after"] or workload["before"]
+    if change_type in ("renamed", "moved"):
+        yield f"{change_type} from {workload['previousName']}"
+    elif summary and change_type != "retained":
+        classes = " or ".join(summary["qosClasses"]) or "unknown QoS class"
+        priority = "unknown" if summary["priority"] is None else summary["priority"]
+        state = "rejected" if summary["admitted"] is False else f"{classes}, priority {priority}"
+        yield f"{change_type}: {state}"
+    differences = workload["differences"]
+    if not verbose:
+        differences = [
+            item for item in differences if item["field"] != "oomScoreAdj"
+        ] or differences
+    yield from map(_format_difference, differences)
+    if summary and _is_newly_rejected(workload):
+        yield from (f"{item['by']}: {item['message']}" for item in summary["rejections"])
+    if resize := workload["resize"]:
+        yield from _describe_resize(resize, verbose)
+    for change in workload["ranks"]:
+        before, after = (
+            format_rank_range(ranks["earliest"], ranks["latest"])
+            for ranks in (change["before"], change["after"])
+        )
+        line = f"eviction rank on {change['node']}: {before} → {after} of {change['pods']}"
+        overtaken = join_with_and(change["overtaken"])
+        yield f"{line}, can now be evicted before {overtaken}" if overtaken else line
+
+
+def _format_difference(difference: DifferenceJson) -> str:
+    field, before, after = difference["field"], difference["before"], difference["after"]
+    if field == "admitted":
+        before, after = ADMISSION_LABELS[before], ADMISSION_LABELS[after]
+    values = format_transition(before, after)
+    if difference["container"] is None:
+        return f"{_MAJOR_FIELDS.get(field, field)}: {values}"
+    owner = format_container_label(difference["container"], difference["containerType"] or "")
+    if field == "container" and None in (before, after):
+        return f"{owner} {'added' if before is None else 'removed'}"
+    labels = {"container": "type", "oomScoreAdj": f"oom_score_adj on {difference['node']}"}
+    return f"{owner} {labels.get(field, field)}: {values}"
+
+
+def _describe_resize(resize: ResizeJson, verbose: bool) -> Iterator[str]:
+    if not resize["rollout"]:
+        yield f"running pods: unchanged until replaced{' or resized' if resize['inPlace'] else ''}"
+    elif verbose:
+        yield "running pods: replaced by the rollout"
+    if verbose and resize["inPlace"]:
+        restarted = join_with_and(resize["restarted"]) or "no container"
+        yield "; ".join([f"in-place resize: possible, restarts {restarted}", *resize["notes"]])
+    elif verbose:
+        yield f"in-place resize: not possible ({resize['obstacles'][0]})"

@@ -1,0 +1,55 @@
+"""Labels, lists and headings that the parts of an explanation share."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+
+from qoslint.output.console import Block, styled
+from qoslint.reports.explain.document import NodeScoresJson, PodExplanation
+from qoslint.reports.facts.document import ContainerJson
+
+_MAX_LISTED = 3
+
+
+def build_section(title: str, blocks: Iterable[Block]) -> list[Block]:
+    """Put a heading above `blocks`, unless there are none."""
+    body = list(blocks)
+    return ["", styled(title, "strong"), *body] if body else []
+
+
+def abridge(items: Iterable[str], verbose: bool, limit: int = _MAX_LISTED) -> list[str]:
+    """Format a bulleted list, of only the first few items unless `verbose`."""
+    lines = [f"  - {item}" for item in items]
+    if verbose or len(lines) <= limit:
+        return lines
+    return [*lines[: limit - 1], f"  - and {len(lines) - limit + 1} more"]
+
+
+def label_container(pod: PodExplanation, name: str | None) -> str:
+    """Return a label such as `app` or `setup (init)`. None refers to the pod itself."""
+    if name is None or pod["authored"] is None:
+        return name or "(pod)"
+    types = (entry["type"] for entry in pod["authored"]["containers"] if entry["name"] == name)
+    kind = next(types, "injected")
+    return name if kind == "container" else f"{name} ({kind})"
+
+
+def select_nodes(pod: PodExplanation) -> list[NodeScoresJson]:
+    """Return the node profile of `--node`, or else all of them."""
+    rank = pod["rank"]
+    return [node for node in pod["nodes"] if rank is None or node["name"] == rank["node"]]
+
+
+def format_scores(container: ContainerJson, nodes: Collection[str]) -> str:
+    """Format the oom_score_adj on `nodes` as `969` or `969..985`, or "" if there is none."""
+    by_node = (
+        *container["oomScoreAdj"].items(),
+        *container.get("oomScoreAdjOfLargest", {}).items(),
+    )
+    scores = sorted({score for node, score in by_node if node in nodes})
+    return "..".join(map(str, scores[:1] + scores[1:][-1:]))
+
+
+def format_optional(value: str | int | None) -> str:
+    """Format a value that may be unknown."""
+    return "unknown" if value is None else str(value)

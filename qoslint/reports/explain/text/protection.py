@@ -1,0 +1,102 @@
+"""A workload's eviction group, and how to protect it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.core.text import join_with_and
+from qoslint.eviction.groups import EvictionGroup
+from qoslint.k8s.api.pod import MEMORY
+from qoslint.output.console import Block, Role, join, styled
+from qoslint.reports.explain.document import PodExplanation
+from qoslint.reports.explain.protection import PriorityAdviceJson, ProtectionJson, ResizeJson
+from qoslint.reports.explain.text.edits import (
+    describe_cost,
+    format_assignment,
+    format_edit_set,
+    format_source,
+)
+from qoslint.reports.explain.text.labels import abridge
+
+_MAX_LISTED_EDITS = 5
+
+GROUP_NAMES: dict[str, str] = {
+    EvictionGroup.EXPOSED: "exposed",
+    EvictionGroup.WITHIN_REQUEST: "within request",
+    EvictionGroup.NEVER_EVICTED: "never evicted",
+}
+
+
+def describe_group(protection: ProtectionJson) -> Block:
+    """State the group and its reason in one sentence."""
+    role: Role = "warning" if protection["group"] == EvictionGroup.EXPOSED else "good"
+    name = styled(GROUP_NAMES[protection["group"]], role)
+    return join("Eviction: ", name, f". {_explain_group(protection)}")
+
+
+def _explain_group(protection: ProtectionJson) -> str:
+    group, request = protection["group"], f"{protection['resource']} request"
+    if group == EvictionGroup.NEVER_EVICTED:
+        return "It is critical, so the kubelet skips it."
+    if protection["resource"] is None:
+        return "No request protects against this signal."
+    if group == EvictionGroup.WITHIN_REQUEST:
+        verb = "was measured within" if protection["measured"] else "cannot exceed"
+        return f"It {verb} its {request}, so it goes late."
+    if not protection["hasRequest"]:
+        return f"It has no {request}, so it is among the first to go."
+    if protection["measured"]:
+        return f"It was measured over its {request}, so it goes first."
+    return f"It can exceed its {request}, and then goes first."
+
+
+def describe_remedies(
+    pod: PodExplanation, protection: ProtectionJson, verbose: bool
+) -> Iterator[str]:
+    """Describe the change of resources, and then that of the priority."""
+    resize, priority = protection["resize"], protection["priority"]
+    if pod["result"]["unknowns"] and protection["group"] != EvictionGroup.NEVER_EVICTED:
+        yield "  This assumes that the unknown input changes neither resources nor priority."
+    is_resolved = resize is not None and resize["obstacle"] is None
+    if resize:
+        yield "To protect it, set:"
+        yield from abridge(format_edit_set(pod, resize), verbose, _MAX_LISTED_EDITS)
+        yield from _describe_consequences(pod, protection, resize, verbose)
+    if not is_resolved and (fixed := join_with_and(protection["fixedContainers"])):
+        owner = "injector" if pod["builtIn"] else "operator or injector"
+        yield (
+            f"To protect it, the {owner} must give {fixed} a {protection['resource']} request "
+            "equal to its limit."
+        )
+    # A new PriorityClass is too much to ask for as long as a simpler step is open.
+    if priority and (priority["next"] or not is_resolved):
+        yield from _describe_priority(priority, is_second_step=is_resolved)
+
+
+def _describe_consequences(
+    pod: PodExplanation, protection: ProtectionJson, resize: ResizeJson, verbose: bool
+) -> Iterator[str]:
+    if resize["obstacle"]:
+        yield f"  But {resize['obstacle']}."
+        return
+    yield from describe_cost(pod, resize["cost"], verbose)
+    effect = "OOM-killed" if protection["resource"] == MEMORY else "evicted"
+    if any(change["after"] is None for change in resize["changes"]):
+        yield f"  Use one value for both. Beyond it, the pod is {effect}."
+    elif any("limits." in change["field"] for change in resize["changes"]):
+        yield f"  Beyond the limit it is {effect}. If it needs more, raise both values."
+
+
+def _describe_priority(advice: PriorityAdviceJson, *, is_second_step: bool) -> Iterator[str]:
+    change, chosen, highest = advice["change"], advice["next"], advice["highestRival"]
+    assignment = format_assignment(change, "<name>")
+    if chosen is None:
+        yield f"To be last in its group, create a PriorityClass above {highest} and set:"
+        yield f"  - {assignment} ({format_source(change)})"
+        return
+    is_last = chosen["value"] > highest
+    yield f"To be {'last' if is_last else 'later'} in its group, {'also ' * is_second_step}set:"
+    yield f"  - {assignment} (priority {chosen['value']}; {format_source(change)})"
+    if not is_last:
+        example = f", such as that of {advice['last']['name']}" if advice["last"] else ""
+        yield f"  To be last, it needs a priority above {highest}{example}."

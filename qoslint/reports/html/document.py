@@ -1,0 +1,379 @@
+"""The workloads and nodes of the HTML report (`reports/html/static/types/d/ts`)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
+from typing import TypedDict
+
+from qoslint.analysis.priorities import has_raised_priority, is_stateful
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import (
+    EffectivePod,
+    EvaluatedWorkload,
+    explain_unknown_rank,
+)
+from qoslint.cluster.nodes.fit import select_fitting
+from qoslint.cluster.nodes.kubelet import Kubelet
+from qoslint.cluster.nodes.placement import DAEMON_SET
+from qoslint.core.text import format_count
+from qoslint.eviction.generic_node import build_generic_kubelet
+from qoslint.eviction.groups import classify_candidate
+from qoslint.eviction.node_ranking import build_candidate_set
+from qoslint.eviction.observed_pods import find_node_sample, observe_population
+from qoslint.eviction.population import (
+    NodePod,
+    Population,
+    build_population,
+    create_population,
+    get_allocatable,
+)
+from qoslint.eviction.usage import compute_max_memory
+from qoslint.k8s.api.features import Features
+from qoslint.k8s.api.pod import CPU, MEMORY, NO_RESOURCES, FieldPath, Pod, Resources
+from qoslint.k8s.api.pod_resources import pod_limits, pod_requests
+from qoslint.k8s.api.qos import iter_qos_blocks, uses_pod_level_qos
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, ZERO
+from qoslint.k8s.kubelet.thresholds import Signal, get_threshold_quantity
+from qoslint.output.documents import QuantitiesJson, serialize_quantities
+from qoslint.reports.pods.document import iter_pod_rows
+from qoslint.reports.usage import ContainerUsageJson, serialize_usage
+from qoslint.usage.measurements import ClusterMeasurements
+
+
+class ExplorerBlock(TypedDict):
+    """The resources of a container, or those of the pod if `type` is `pod`."""
+
+    name: str
+    type: str
+    requests: QuantitiesJson
+    limits: QuantitiesJson
+    sources: dict[str, str]
+    """The LimitRange or injector that supplied each field."""
+
+
+class ExplorerPod(TypedDict):
+    """The fields of an admitted pod that determine its class, scores and rank."""
+
+    containers: list[ExplorerBlock]
+    """Init containers and sidecars first."""
+    podLevel: ExplorerBlock | None
+    """Set only if pod-level resources determine the class."""
+    overhead: str
+    """The memory overhead of the RuntimeClass."""
+    priority: int
+    priorityClass: str
+    static: bool
+
+
+class ExplorerEviction(TypedDict):
+    """A pod's group under memory pressure, and the amounts in bytes that decide it."""
+
+    group: str
+    request: int
+    limit: int | None
+    peak: int | None
+    """The measured maximum, if any."""
+    concerns: list[str]
+    """Why its eviction would be costly or unexpected."""
+
+
+class ExplorerWorkload(TypedDict):
+    """A pod template. `pod` is None if it is rejected or unknown."""
+
+    cluster: str
+    namespace: str
+    kind: str
+    name: str
+    isListed: bool
+    """False if it only shares the nodes: it is not selected, or belongs to another variant."""
+    status: str
+    reason: str
+    priority: int | None
+    pod: ExplorerPod | None
+    eviction: ExplorerEviction | None
+    """None if no node would run the pod, as with zero replicas."""
+    usage: dict[str, ContainerUsageJson]
+
+
+class ExplorerThreshold(TypedDict):
+    """A memory threshold in bytes: of the node, or of the kubepods cgroup if `podsOnly`."""
+
+    capacity: int
+    podsOnly: bool
+    level: int
+    minReclaim: int
+
+
+class ExplorerTotal(TypedDict):
+    """Sums over a node's members, in cores or bytes. `unlimited` counts pods without a limit."""
+
+    resource: str
+    allocatable: float
+    requests: float
+    limits: float
+    unlimited: int
+
+
+class ExplorerNode(TypedDict):
+    """A Linux node profile. Memory is in bytes."""
+
+    name: str
+    cluster: str
+    isGeneric: bool
+    minor: int
+    podLevelResources: bool
+    memory: int
+    daemons: int
+    thresholds: list[ExplorerThreshold]
+    totals: list[ExplorerTotal]
+    members: list[tuple[int, int, bool]]
+    """For each eligible pod: its workload's index, its usage, and whether it starts on the node."""
+    assumptions: list[str]
+
+
+class ExplorerDocument(TypedDict):
+    """The workloads and node profiles of all clusters."""
+
+    clusters: list[str]
+    """The names, that with the most listed workloads first."""
+    workloads: list[ExplorerWorkload]
+    nodes: list[ExplorerNode]
+
+
+def build_explorer_document(
+    clusters: Sequence[EvaluatedCluster],
+    get_usage: Callable[[EvaluatedCluster], ClusterMeasurements],
+    listed: Set[EvaluatedWorkload],
+) -> ExplorerDocument:
+    """Collect the inputs of the report's overview and node explorer.
+
+    The nodes run all workloads of `clusters`. The overview shows only the `listed` ones.
+    """
+    by_size = sorted(clusters, key=lambda cluster: -len(listed & set(cluster.modeled_workloads)))
+    document: ExplorerDocument = {
+        "clusters": [cluster.cluster.name for cluster in by_size],
+        "workloads": [],
+        "nodes": [],
+    }
+    for cluster in clusters:
+        usage, offset = get_usage(cluster), len(document["workloads"])
+        indexes = {item: index for index, item in enumerate(cluster.modeled_workloads, offset)}
+        document["workloads"] += _serialize_workloads(cluster, usage, listed)
+        for kubelet in cluster.kubelets:
+            if kubelet.node.os == "linux":
+                document["nodes"].append(_serialize_node(cluster, kubelet, usage, indexes))
+    return document
+
+
+def serialize_pod(
+    pod: Pod, features: Features, sources: Iterable[tuple[FieldPath, str, str]] = ()
+) -> ExplorerPod:
+    """Serialize a pod. `sources` has the path, field name and origin of each added value."""
+    by_block: dict[FieldPath, dict[str, str]] = {}
+    for path, field, origin in sources:
+        by_block.setdefault(() if path[0] == "resources" else path[:2], {})[field] = origin
+
+    def serialize(path: FieldPath, name: str, kind: str, resources: Resources) -> ExplorerBlock:
+        return {
+            "name": name,
+            "type": kind,
+            "requests": serialize_quantities(resources.requests),
+            "limits": serialize_quantities(resources.limits),
+            "sources": by_block.get(path, {}),
+        }
+
+    pod_level = None
+    if pod.resources is not None and uses_pod_level_qos(pod.resources, features):
+        pod_level = serialize((), "", "pod", pod.resources)
+    return {
+        "containers": [
+            serialize(path, container.name, container.type, container.resources)
+            for path, container in pod.containers_with_paths()
+        ],
+        "podLevel": pod_level,
+        "overhead": (pod.overhead or NO_RESOURCES).get(MEMORY, ZERO).canonical(),
+        "priority": pod.priority or 0,
+        "priorityClass": pod.priority_class_name,
+        "static": pod.static or pod.mirror,
+    }
+
+
+def _iter_sources(effective: EffectivePod) -> Iterator[tuple[FieldPath, str, str]]:
+    for path, injector in effective.injected_containers:
+        yield path, "container", f"injector {injector}"
+    for step in effective.steps:
+        if step.path[-1] in (CPU, MEMORY):
+            yield step.path, step.field, step.actor
+
+
+def _serialize_workloads(
+    cluster: EvaluatedCluster, usage: ClusterMeasurements, listed: Set[EvaluatedWorkload]
+) -> Iterator[ExplorerWorkload]:
+    pods: dict[EvaluatedWorkload, ExplorerPod] = {}
+    for evaluation, workloads in cluster.evaluations:
+        effective = evaluation.effective
+        pod = serialize_pod(effective.pod, evaluation.features, _iter_sources(effective))
+        pods |= dict.fromkeys(workloads, pod)
+    evictions = _classify_workloads(cluster, usage)
+    rows = iter_pod_rows([cluster], (), lambda _: usage)
+    for workload, row in zip(cluster.modeled_workloads, rows, strict=True):
+        yield {
+            "cluster": row["cluster"],
+            "namespace": row["namespace"],
+            "kind": row["kind"],
+            "name": row["name"],
+            "isListed": workload in listed,
+            "status": row["qos"],
+            "reason": row["reason"],
+            "priority": row["priority"],
+            "pod": pods.get(workload),
+            "eviction": evictions.get(workload),
+            "usage": serialize_usage(workload, usage),
+        }
+
+
+def _classify_workloads(
+    cluster: EvaluatedCluster, measured: ClusterMeasurements
+) -> dict[EvaluatedWorkload, ExplorerEviction]:
+    """Classify each workload on the first profile that can run it, or else on a generic node."""
+    evictions: dict[EvaluatedWorkload, ExplorerEviction] = {}
+    for kubelet in (*cluster.kubelets, build_generic_kubelet(cluster)):
+        population = build_population(cluster, kubelet)
+        candidate_set = build_candidate_set(population, kubelet, Signal.MEMORY, measured, ())
+        for index, member in enumerate(population.members):
+            if member.evaluated in evictions:
+                continue
+            candidate = candidate_set.candidates[index]
+            evictions[member.evaluated] = {
+                "group": str(classify_candidate(candidate, Signal.MEMORY)),
+                "request": candidate.request.value(),
+                "limit": compute_max_memory(member.pod, kubelet.features),
+                "peak": candidate.usage.hi if index in candidate_set.measured else None,
+                "concerns": list(_iter_concerns(member)),
+            }
+    return evictions
+
+
+def _iter_concerns(member: NodePod) -> Iterator[str]:
+    if is_stateful(member.evaluated):
+        yield "stateful"
+    if has_raised_priority(member.evaluation.effective):
+        yield "high priority"
+
+
+def _serialize_node(
+    cluster: EvaluatedCluster,
+    kubelet: Kubelet,
+    measured: ClusterMeasurements,
+    indexes: Mapping[EvaluatedWorkload, int],
+) -> ExplorerNode:
+    observed = observe_population(cluster, kubelet, measured)
+    # The explorer ranks by usage, which only a running pod has.
+    running = [member for member in observed.members if member.has_stats]
+    population = create_population(observed.kind, running, observed.excluded, kubelet)
+    assumptions = []
+    if stopped := len(observed.members) - len(running):
+        assumptions.append(
+            f"Omitted: {format_count(stopped, 'pod')} without a running container, which the "
+            "kubelet evicts first."
+        )
+    daemons = kubelet.node.daemons.get(MEMORY, ZERO).value()
+    sample = find_node_sample(cluster, kubelet, measured)
+    if sample is not None and sample.daemons is not None:
+        daemons = sample.daemons
+    candidates = build_candidate_set(population, kubelet, Signal.MEMORY, measured, ())
+    selected = set(_select_fitting_members(population, kubelet))
+    assumptions += _describe_assumptions(population, kubelet, len(candidates.measured))
+    return {
+        "name": kubelet.node.name,
+        "cluster": cluster.cluster.name,
+        "isGeneric": kubelet.node.is_generic,
+        "minor": kubelet.features.version.minor,
+        "podLevelResources": kubelet.features.is_enabled("PodLevelResources"),
+        "memory": kubelet.node.memory_bytes,
+        "daemons": daemons,
+        "thresholds": list(_serialize_thresholds(kubelet)),
+        "totals": [
+            _sum_resource(name, population, kubelet)
+            for name in (CPU, MEMORY)
+            if get_allocatable(kubelet).get(name, ZERO).nanos
+        ],
+        "members": [
+            (indexes[member.evaluated], candidates.baseline[index], index in selected)
+            for index, member in enumerate(population.members)
+        ],
+        "assumptions": assumptions,
+    }
+
+
+def _select_fitting_members(population: Population, kubelet: Kubelet) -> Iterator[int]:
+    """Yield the indexes of the pods known to share the node, or else of a set that fits on it."""
+    members = population.members
+    if population.known:
+        yield from range(len(members))
+        return
+
+    def get_precedence(index: int) -> tuple[bool, bool]:
+        """Put DaemonSets first, because every node has them, and Jobs last."""
+        kind = members[index].evaluated.workload.object.kind
+        return kind != DAEMON_SET, members[index].pod.restart_policy in ("Never", "OnFailure")
+
+    order = sorted(range(len(members)), key=get_precedence)
+    requests = (members[index].requests for index in order)
+    for position in select_fitting(requests, get_allocatable(kubelet)):
+        yield order[position]
+
+
+def _serialize_thresholds(kubelet: Kubelet) -> Iterator[ExplorerThreshold]:
+    kubepods = kubelet.resources.kubepods
+    capacities = {
+        Signal.MEMORY: kubelet.node.memory_bytes,
+        Signal.ALLOCATABLE_MEMORY: kubepods.memory_max if kubepods else None,
+    }
+    for threshold in kubelet.resources.thresholds or ():
+        if capacity := capacities.get(threshold.signal):
+            reclaim = threshold.min_reclaim
+            yield {
+                "capacity": capacity,
+                "podsOnly": threshold.signal is Signal.ALLOCATABLE_MEMORY,
+                "level": threshold.resolve(capacity).value(),
+                "minReclaim": get_threshold_quantity(reclaim, capacity).value() if reclaim else 0,
+            }
+
+
+def _sum_resource(name: str, population: Population, kubelet: Kubelet) -> ExplorerTotal:
+    requests = limits = unlimited = 0
+    for member in population.members:
+        pod, features = member.evaluation.effective.pod, kubelet.features
+        requests += pod_requests(pod, features).get(name, ZERO).nanos
+        limits += pod_limits(pod, features).get(name, ZERO).nanos
+        unlimited += any(
+            name not in block.resources.limits for block in iter_qos_blocks(pod, features)
+        )
+    return {
+        "resource": name,
+        "allocatable": get_allocatable(kubelet)[name].nanos / NANOS_PER_UNIT,
+        "requests": requests / NANOS_PER_UNIT,
+        "limits": limits / NANOS_PER_UNIT,
+        "unlimited": unlimited,
+    }
+
+
+def _describe_assumptions(population: Population, kubelet: Kubelet, measured: int) -> Iterator[str]:
+    if kubelet.node.is_generic:
+        yield "The cluster has no node profile, so this node is generic. Pass --node to choose one."
+    if not population.known:
+        yield "The node starts with one pod of each eligible workload, as far as the requests fit."
+    if measured < len(population.members):
+        yield "Pods without measured usage (--usage) start at their memory request."
+    if excluded := len(population.excluded):
+        yield f"Omitted: {format_count(excluded, 'workload')} (rejected, unknown or not eligible)."
+    if uncertain := sum(bool(explain_unknown_rank(pod.evaluated)) for pod in population.members):
+        yield (
+            f"The rank of {format_count(uncertain, 'pod')} depends on objects outside the "
+            "repository."
+        )
+    if any(not threshold.is_hard for threshold in kubelet.resources.thresholds or ()):
+        yield "Soft thresholds are applied as if their grace period had passed."
+    if kubelet.node.approximate:
+        yield "The memory capacity of this profile is approximate."

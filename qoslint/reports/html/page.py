@@ -1,0 +1,112 @@
+"""Assembly of the report's data and front end into one HTML file."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import json
+import re
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from string import Template
+
+from qoslint.core.escaping import escape_hidden_multiline
+from qoslint.core.findings import Location, Report
+from qoslint.output.formats.findings import (
+    LineLookup,
+    describe_affected,
+    format_location,
+    join_sentences,
+    make_line_lookup,
+    prepare_findings_by_severity,
+)
+from qoslint.output.formats.summary import describe_unchecked
+from qoslint.reports.html.document import ExplorerDocument
+
+_STATIC = Path(__file__).with_name("static")
+_MAX_EXCERPT_LINES = 8
+_MAX_LINE_LENGTH = 160
+
+# Reports are shared more widely than repositories. An excerpt is therefore cut off at the first
+# text that is not a name or a resource setting, and messages that can quote values are replaced.
+_PUBLIC_PREFIX = re.compile(
+    r"""(?:
+        [-\s{}\[\],]
+      | (?:cpu|memory|memory\.available|ephemeral-storage|sizeLimit|medium|replicas|kind|name
+          |namespace|priorityClassName|runtimeClassName):\ +["']?[\w.%-]+["']?
+      | (?:spec|metadata|template|containers|initContainers|resources|requests|limits|hard
+          |default|defaultRequest|min|max|emptyDir):
+    )*""",
+    re.VERBOSE,
+)
+_PRIVATE_FIELD = re.compile(r"\b(env|args|command|data|stringData)\b")
+
+
+def render_html(
+    document: ExplorerDocument, report: Report, texts: Mapping[str, str], title: str, arguments: str
+) -> str:
+    """Return the page. `arguments` is shell text to append to the suggested commands."""
+    data = {
+        **document,
+        "title": title,
+        "arguments": arguments,
+        "findings": list(_serialize_findings(report, make_line_lookup(texts.get))),
+        "unchecked": [
+            *(join_sentences(*gap) for gap in describe_unchecked(report, is_brief=False)),
+            *report.failed_checks,
+        ],
+    }
+    modules = {f"qoslint/{file.stem}": file for file in sorted(_STATIC.glob("*.js"))}
+    modules["lit-html"] = _STATIC / "vendor/lit-html.js"
+    imports = {
+        name: f"data:text/javascript;base64,{base64.b64encode(file.read_bytes()).decode()}"
+        for name, file in modules.items()
+    }
+    payload = json.dumps(_escape_strings(data), separators=(",", ":")).replace("<", "\\u003c")
+    return Template((_STATIC / "index.html").read_text("utf-8")).substitute(
+        # The output is reproducible, and the data cannot contain its own hash.
+        nonce=hashlib.sha256(payload.encode()).hexdigest(),
+        style=(_STATIC / "style.css").read_text("utf-8"),
+        imports=json.dumps({"imports": imports}),
+        data=payload,
+    )
+
+
+def _escape_strings(value: object) -> object:
+    if isinstance(value, dict):
+        return {key: _escape_strings(item) for key, item in value.items()}
+    if isinstance(value, list):
+        return list(map(_escape_strings, value))
+    return escape_hidden_multiline(value) if isinstance(value, str) else value
+
+
+def _serialize_findings(report: Report, lines: LineLookup) -> Iterator[dict[str, object]]:
+    rules = {rule.code: rule for rule in report.rules}
+    for finding in prepare_findings_by_severity(report):
+        rule = rules[finding.rule]
+        if rule.quotes_input or _PRIVATE_FIELD.search(finding.field):
+            message, advice, excerpt = rule.summary, "Run qoslint check for the details.", ""
+        else:
+            message, advice = finding.message, finding.help or rule.help
+            excerpt = "\n".join(_format_excerpt(finding.location, lines))
+        yield {
+            "rule": finding.rule,
+            "severity": finding.severity.name.lower(),
+            "message": join_sentences(message, *describe_affected(finding.objects, ())),
+            "clusters": list(finding.clusters),
+            "help": advice,
+            "location": format_location(finding.location),
+            "excerpt": excerpt,
+        }
+
+
+def _format_excerpt(location: Location, lines: LineLookup) -> Iterator[str]:
+    start, end = location.span
+    for number in range(start.line, end.line + 1)[:_MAX_EXCERPT_LINES]:
+        line = lines(location.file).line(number).rstrip()
+        public = _PUBLIC_PREFIX.findall(line[:_MAX_LINE_LENGTH])[0]
+        if public != line:
+            if public.strip():
+                yield f"{number} | {public}…"
+            return
+        yield f"{number} | {line}"

@@ -1,0 +1,140 @@
+"""Table and CSV output of `qoslint pods`."""
+
+from __future__ import annotations
+
+import csv
+import io
+from collections import Counter
+from dataclasses import replace
+
+from qoslint.cluster.admission.cluster_evaluation import SHORT_KIND_NAMES
+from qoslint.core.escaping import escape_hidden
+from qoslint.core.style import Style
+from qoslint.core.text import format_count, join_with_and
+from qoslint.output.console import Block, Cell, Column, Role, Table, render, styled
+from qoslint.reports.pods.document import QOS_VALUES, PodRow, PodsDocument
+
+_ROLES: dict[str, Role] = {"Guaranteed": "good", "BestEffort": "warning", "Rejected": "error"}
+_OPTIONAL_COLUMNS = ("REASON", "FILE", "PRIORITYCLASS", "REPLICAS")
+"""The columns of the wide table to hide, in this order, until it fits the terminal."""
+_MIN_REASON_WIDTH = 14
+
+
+def render_pods(document: PodsDocument, style: Style, *, wide: bool = False) -> str:
+    """Render one line per pod template, and the totals unless `style` is quiet."""
+    pods = document["pods"]
+    if not pods:
+        return "No pods found.\n" if style.verbosity >= 0 else ""
+    wide = wide or style.verbosity > 0
+    rows = [_build_cells(pod, wide=wide) for pod in pods]
+    identities = {(pod["cluster"], pod["namespace"], pod["kind"], pod["name"]) for pod in pods}
+    if len(identities) < len(pods):
+        rows = _prepend_column("TARGET", [pod["target"] for pod in pods], rows)
+    if any(pod["memoryPeak"] for pod in pods):
+        rows = [_add_memory_usage(row, pod, wide=wide) for row, pod in zip(rows, pods, strict=True)]
+    header = "VARIANT" if all(pod["standalone"] for pod in pods) else "CLUSTER"
+    has_clusters = len({pod["cluster"] for pod in pods}) > 1
+    headings: dict[int, Cell] = {}
+    if style.is_terminal and has_clusters:
+        headings = _build_cluster_headings(pods, header.capitalize())
+    elif not style.is_terminal and (wide or has_clusters):
+        rows = _prepend_column(header, [pod["cluster"] for pod in pods], rows)
+    hidden = _choose_hidden_columns(rows, style.width, wide=wide) if style.is_terminal else []
+    blocks: list[Block] = [replace(_build_table(rows, hidden), headings=headings)]
+    if style.verbosity >= 0:
+        counts = Counter(pod["qos"] for pod in pods)
+        totals = ", ".join(f"{counts[name]} {name}" for name in QOS_VALUES if counts[name])
+        blocks += ["", f"{format_count(len(pods), 'pod')}: {totals}"]
+        if any(pod["qos"] == "Burstable" and pod["minOomScoreAdj"] is None for pod in pods):
+            hint = "OOM scores of Burstable pods need a matching node, such as --node m6i.2xlarge."
+            blocks.append(styled(hint, "faint"))
+        if hidden:
+            hint = f"No room for {join_with_and(hidden[::-1])}: pipe to `less -S`."
+            blocks.append(styled(hint, "faint"))
+    return render(blocks, style)
+
+
+def _build_cluster_headings(pods: list[PodRow], noun: str) -> dict[int, Cell]:
+    """Name each cluster above its pods, which takes less room than a column."""
+    headings: dict[int, Cell] = {}
+    for index, pod in enumerate(pods):
+        if index == 0 or pod["cluster"] != pods[index - 1]["cluster"]:
+            headings[index] = styled(f"{noun} {pod['cluster']}", "note")
+    return headings
+
+
+def _choose_hidden_columns(rows: list[dict[Column, Cell]], width: int, *, wide: bool) -> list[str]:
+    """Return the headers of the columns to leave out, so that the names stay readable."""
+    if not wide:
+        has_reason = any(column.header == "REASON" for column in rows[0])
+        room = width - _build_table(rows, ["REASON"]).measure_width()
+        return ["REASON"] if has_reason and room < _MIN_REASON_WIDTH else []
+    hidden: list[str] = []
+    for header in _OPTIONAL_COLUMNS:
+        if _build_table(rows, hidden).measure_width() <= width:
+            break
+        hidden.append(header)
+    return hidden
+
+
+def _prepend_column(
+    header: str, values: list[str], rows: list[dict[Column, Cell]]
+) -> list[dict[Column, Cell]]:
+    column = Column(header, shrink=2, has_names=True)
+    return [{column: value, **row} for value, row in zip(values, rows, strict=True)]
+
+
+def _build_table(rows: list[dict[Column, Cell]], hidden: list[str]) -> Table:
+    columns = [column for column in rows[0] if column.header not in hidden]
+    return Table(columns, [[row[column] for column in columns] for row in rows])
+
+
+def _build_cells(pod: PodRow, *, wide: bool) -> dict[Column, Cell]:
+    low, high, kind = pod["minOomScoreAdj"], pod["maxOomScoreAdj"], pod["kind"].lower()
+    name = f"{SHORT_KIND_NAMES.get(kind, kind)}/{pod['name']}"
+    cells: dict[Column, Cell] = {
+        Column("NAMESPACE", shrink=1, has_names=True): pod["namespace"],
+        Column("WORKLOAD", shrink=1, has_names=True): name,
+        Column("QOS"): styled(pod["qos"], _ROLES.get(pod["qos"], "")),
+        Column("PRIO", "right"): _format_optional(pod["priority"]),
+        Column("OOM", "right"): _format_optional(low) if low == high else f"{low}..{high}",
+    }
+    if wide:
+        cells |= {
+            Column("REPLICAS", "right"): _format_optional(pod["replicas"]),
+            Column("CPU", "right"): _format_optional(pod["cpuRequest"]),
+            Column("MEMORY", "right"): _format_optional(pod["memoryRequest"]),
+            Column("PRIORITYCLASS"): _format_optional(pod["priorityClassName"]),
+            Column("FILE"): pod["file"],
+        }
+    return {**cells, Column("REASON", shrink=3): pod["reason"]}
+
+
+def _add_memory_usage(cells: dict[Column, Cell], pod: PodRow, *, wide: bool) -> dict[Column, Cell]:
+    """Put the peak, request and limit in place of the request or, for lack of room, the reason."""
+    amounts = map(_format_optional, (pod["memoryPeak"], pod["memoryRequest"], pod["memoryLimit"]))
+    usage = Column("MEM:PEAK/REQ/LIMIT"), "/".join(amounts)
+    replaced = "MEMORY" if wide else "REASON"
+    return dict(usage if column.header == replaced else (column, cells[column]) for column in cells)
+
+
+def _format_optional(value: object) -> str:
+    return "-" if value is None else str(value)
+
+
+def render_pods_csv(document: PodsDocument) -> str:
+    """Render the rows as CSV, with the JSON keys as the header."""
+    text = io.StringIO()
+    writer = csv.DictWriter(text, list(PodRow.__annotations__), lineterminator="\n")
+    writer.writeheader()
+    writer.writerows(
+        {key: _escape_cell(value) for key, value in pod.items()} for pod in document["pods"]
+    )
+    return text.getvalue()
+
+
+def _escape_cell(value: object) -> object:
+    """Keep a spreadsheet from evaluating text from a manifest as a formula."""
+    if not isinstance(value, str):
+        return value
+    return escape_hidden(f"'{value}" if value.lstrip().startswith(("=", "+", "-", "@")) else value)

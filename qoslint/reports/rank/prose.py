@@ -1,0 +1,153 @@
+"""Amounts and sentences shared by `rank`, `explain`, `simulate` and `nodes`."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Sequence
+
+from qoslint.core.text import format_count, join_with_and
+from qoslint.k8s.api.quantity import parse_quantity
+from qoslint.output.prose import format_mebibytes
+from qoslint.reports.rank.document import (
+    PopulationJson,
+    SignalPressureJson,
+    SortKeysJson,
+    ThresholdJson,
+)
+
+UNKNOWN_VALUE = "?"
+"""The placeholder for ranks and usage if the node's capacity is unknown."""
+
+
+def is_count_signal(signal: str) -> bool:
+    """Return whether a signal counts inodes or processes instead of bytes."""
+    return signal.endswith(("inodesFree", "pid.available"))
+
+
+def format_signal_amount(signal: str, text: str) -> str:
+    """Format a quantity in Mi, or unchanged for inode and PID signals."""
+    return text if is_count_signal(signal) else format_mebibytes(text).replace(".0Mi", "Mi")
+
+
+def format_rank_range(first: int | None, last: int | None) -> str:
+    """Format a range of ranks as `2..5`, or `-` if there is none."""
+    if first is None or last is None:
+        return "-"
+    return str(first) if first == last else f"{first}..{last}"
+
+
+_BUILTIN_KINDS = frozenset(
+    {"Pod", "Job", "CronJob", "Deployment", "StatefulSet", "DaemonSet", "ReplicaSet"}
+)
+
+
+def shorten_pod_names(names: Sequence[str]) -> list[str]:
+    """Drop the kind from each `namespace/Kind/name` that is unique without it.
+
+    Custom kinds stay, because names such as `main` say little without them.
+    """
+    parts = [name.split("/", 2) for name in names]
+    short = [
+        "/".join(part[::2] if _BUILTIN_KINDS.issuperset(part[1:2]) else part) for part in parts
+    ]
+    counts = Counter(short)
+    return [new if counts[new] == 1 else old for old, new in zip(names, short, strict=True)]
+
+
+def format_scenario(name: str, *, measured: bool) -> str:
+    """Return a phrase for the usage that a scenario assumes."""
+    steady = "measured usage" if measured else "request"
+    return {
+        "peak": f"every pod at its {'measured ' if measured else ''}maximum",
+        "requests": "every pod at its request",
+        "usage": f"every pod at its {steady}",
+    }.get(name, f"{name.partition(':')[2]} at its maximum, every other pod at its {steady}")
+
+
+def describe_scenario(name: str, pressure: SignalPressureJson) -> str:
+    """Describe the usage that a scenario assumes, and whether it is feasible on the node."""
+    phrase = format_scenario(name, measured=bool(pressure["measured"]))
+    return f"Scenario {name}: {phrase}. {describe_infeasibility(pressure)}".rstrip()
+
+
+def describe_infeasibility(pressure: SignalPressureJson) -> str:
+    """Explain why total usage is too high for the node or too low for eviction, if it is."""
+    limits, signal = pressure["limits"], pressure["signal"]
+    if limits is None or pressure["feasible"]:
+        return ""
+    total, low, high, safe = (
+        parse_quantity(text).value()
+        for text in (pressure["total"], limits["min"], limits["max"], limits["withDaemons"])
+    )
+
+    def amount(count: int) -> str:
+        return format_signal_amount(signal, str(count))
+
+    if low > high:
+        return "No pod usage can meet the threshold, so no pod is evicted."
+    if total > high:
+        return (
+            f"The pods would use {amount(total)} of the {amount(high)} available to them, so they "
+            "cannot all peak at once. The order of any two pods still holds."
+        )
+    text = f"No eviction at this usage: pods use {amount(total)}, eviction starts at {amount(low)}"
+    if limits["daemons"] is None or is_count_signal(signal) or safe < total:
+        return f"{text}."
+    return f"{text} or when system daemons exceed {amount(safe - total)}."
+
+
+def describe_thresholds(pressure: SignalPressureJson) -> str:
+    """Describe the eviction thresholds of a signal."""
+    signal = pressure["signal"]
+    if values := [format_threshold(threshold, signal) for threshold in pressure["thresholds"]]:
+        return f"The kubelet evicts when {signal} is below {' or '.join(values)}."
+    return describe_missing_threshold(signal)
+
+
+def describe_missing_threshold(signal: str) -> str:
+    """Describe the consequence of a signal without a threshold."""
+    kernel = " The OOM killer acts instead." if signal.startswith("memory") else ""
+    return f"No threshold for {signal}: the kubelet never evicts for it.{kernel}"
+
+
+def format_threshold(threshold: ThresholdJson, signal: str) -> str:
+    """Format a threshold: `5% = 819.2Mi (hard)`, `1Gi (soft, for 1m30s)`."""
+    resolved, value = threshold["resolved"], threshold["value"]
+    amount = value
+    if resolved is not None and resolved != value:
+        amount += f" = {format_signal_amount(signal, resolved)}"
+    kind = f"soft, for {threshold['gracePeriod']}" if threshold["kind"] == "soft" else "hard"
+    return f"{amount} ({kind})"
+
+
+def describe_population(population: PopulationJson, count: int) -> str:
+    """Describe how the `count` pods on the node were selected."""
+    pods = format_count(count, "pod")
+    text = {
+        "listed": f"The node profile lists {pods}.",
+        "all": f"This is the only node (count: 1) and runs {pods}.",
+        "measured": f"The stats summary of the node determines its {pods}.",
+        "possible": f"Assumes that one pod of each eligible workload shares the node ({pods}).",
+    }[population["kind"]]
+    excess = join_with_and(
+        f"{item['resource']} {item['requested']} of {item['allocatable']}"
+        for item in population["excess"]
+    )
+    return f"{text} Their requests exceed allocatable: {excess}." if excess else text
+
+
+def describe_deciding_key(
+    first: SortKeysJson, second: SortKeysJson, signal: str, format_value: Callable[[str], str] = str
+) -> str:
+    """Return a clause that explains why `first` is evicted before `second`."""
+    inodes = signal.endswith("inodesFree")
+    if first["exceedsRequest"] != second["exceedsRequest"]:
+        return f"it {'uses inodes' if inodes else 'exceeds its request'} and the other pod does not"
+    if first["priority"] != second["priority"]:
+        return f"its priority {first['priority']} is below {second['priority']}"
+    key = "inode count minus ephemeral-storage request" if inodes else "usage minus request"
+    return (
+        f"both have priority {first['priority']}, and its "
+        f"{'process count' if signal.startswith('pid') else key} is larger "
+        f"({format_value(first['overage'])} > {format_value(second['overage'])})"
+    )

@@ -1,0 +1,1 @@
+"""The output of `qoslint rules` and `qoslint explain RULE`."""

@@ -1,0 +1,44 @@
+"""The measured usage of a workload's containers, for `explain` and the report."""
+
+from __future__ import annotations
+
+from typing import TypedDict
+
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.pod_names import build_pod_owner
+from qoslint.core.measurements import MeasuredRange, UsageResource
+from qoslint.usage.measurements import ClusterMeasurements
+from qoslint.usage.sizing import MEBIBYTE, round_up
+
+
+class ContainerUsageJson(TypedDict):
+    """The highest usage of any replica, as quantities. None if it was not measured."""
+
+    cpu: str | None
+    memory: str | None
+    oomKilled: bool
+
+
+def serialize_usage(
+    evaluated: EvaluatedWorkload, measurements: ClusterMeasurements
+) -> dict[str, ContainerUsageJson]:
+    """Return the usage of each measured container, by name."""
+    owner = build_pod_owner(evaluated)
+    usage: dict[str, ContainerUsageJson] = {}
+    for name in sorted(owner.running | owner.completed):
+        cpu = measurements.containers.get((owner, name, UsageResource.CPU))
+        memory = measurements.containers.get((owner, name, UsageResource.MEMORY))
+        if cpu or memory:
+            usage[name] = {
+                "cpu": UsageResource.CPU.format_amount(cpu.peak) if cpu and cpu.peak else None,
+                "memory": format_memory_peak(memory),
+                "oomKilled": memory is not None and memory.oom_limit is not None,
+            }
+    return usage
+
+
+def format_memory_peak(measured: MeasuredRange | None) -> str | None:
+    """Return the peak as a quantity, rounded up to mebibytes, or None if there is none."""
+    if measured is None or not measured.peak:
+        return None
+    return UsageResource.MEMORY.format_amount(round_up(measured.peak, MEBIBYTE))

@@ -1,1 +1,0 @@
-"""JSON result documents of the commands."""

@@ -1,0 +1,1 @@
+"""Rendering of targets into documents, with caching and source maps."""

@@ -1,0 +1,270 @@
+"""A temporary copy of the files that renderers read.
+
+Files are read through the work tree, which resolves symlinks and excludes paths outside the root.
+The copy has no links, and a renderer that is tricked into reading other files finds none.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import posixpath
+from collections.abc import Iterable, Iterator, Mapping
+from functools import cached_property, partial
+from itertools import islice
+from pathlib import Path
+from types import MappingProxyType
+
+from qoslint.core.errors import raise_if_exhausted
+from qoslint.core.fields import get_str
+from qoslint.core.scratch import ScratchDirectory
+from qoslint.core.span import FileLine
+from qoslint.render.errors import RenderError
+from qoslint.render.helm.charts import MAX_CHARTS, iter_available_dependencies
+from qoslint.render.kustomize.documents import parse_valid_documents
+from qoslint.render.kustomize.inputs import BuildInputs, KustomizationLoader, collect_build_inputs
+from qoslint.render.records import BuiltOverlay, ChartSpec, Overlay
+from qoslint.render.target import RenderTarget
+from qoslint.source.encoding import NotTextError, decode_text, read_text
+from qoslint.source.locations import find_field_line, locate_query
+from qoslint.source.remote import is_mounted, split_mount
+from qoslint.source.worktree import (
+    KUSTOMIZATION_FILE_NAMES,
+    SkippedFile,
+    SkipReason,
+    UnreadableFileError,
+    WorkTree,
+)
+from qoslint.targets.local_dependencies import DEPENDENCY_FILES, redirect_dependencies
+
+MAX_BYTES = 512 * 1024 * 1024
+MAX_FILES = 50_000
+
+_CHART_PATHS = (
+    *("Chart.yaml", "Chart.lock", "requirements.yaml", "requirements.lock"),
+    *("values.yaml", "values.schema.json", "templates/", "crds/", "charts/"),
+)
+_REWRITTEN_FILES = (*DEPENDENCY_FILES, *KUSTOMIZATION_FILE_NAMES)
+
+
+class CopyLimitError(Exception):
+    """The render inputs exceed `MAX_BYTES` or `MAX_FILES`."""
+
+    def __init__(self) -> None:
+        """State the limits in the message."""
+        super().__init__(f"render inputs exceed {MAX_FILES:,} files or {MAX_BYTES >> 20} MiB")
+
+
+class Checkout:
+    """A temporary mirror of selected files, deleted on garbage collection."""
+
+    def __init__(self, tree: WorkTree, remotes: Mapping[str, str] = MappingProxyType({})) -> None:
+        """Start with an empty checkout. `remotes` has local copies of dependencies, by URL."""
+        self._remotes = remotes
+        self._tree = tree
+        self._copied_bytes = 0
+        self._added: dict[str, bool] = {}
+        """Whether the copy succeeded, by path."""
+        self._digests: dict[str, str | None] = {}
+        self._hashed_bytes = 0
+        self._listings: dict[str, tuple[str, ...]] = {}
+        self._truncated_listings: set[str] = set()
+        self._chart_directories: dict[str, list[str]] = {}
+        self._chart_files: dict[str, tuple[str, ...]] = {}
+        self._overlay_inputs: dict[tuple[str, str], BuildInputs] = {}
+        self._kustomizations = KustomizationLoader(self.read_text)
+        self._references: dict[str, tuple[RenderTarget, dict[str, FileLine]]] = {}
+        """For each target id, the first reference to each remote source."""
+        self.builds: dict[str, BuiltOverlay | RenderError] = {}
+        """The result of each distinct Kustomize build of the copy."""
+        self.has_changed_files = False
+        """Whether any file changed between being hashed and being copied."""
+
+    @cached_property
+    def directory(self) -> Path:
+        """The temporary directory that corresponds to the root of the tree."""
+        self._scratch = ScratchDirectory()
+        return self._scratch.path
+
+    def add(self, files: Iterable[str]) -> None:
+        """Copy the files that are not copied yet, skipping unreadable ones.
+
+        Raises:
+            CopyLimitError: The files are too many or too large.
+        """
+        for file in files:
+            if file in self._added:
+                continue
+            self._added[file] = False
+            try:
+                content = self._read(file)
+            except UnreadableFileError:
+                continue
+            self._copied_bytes += len(content)
+            if self._copied_bytes > MAX_BYTES or len(self._added) > MAX_FILES:
+                raise CopyLimitError
+            self.has_changed_files |= self._digests.get(file, "") not in (
+                "",
+                _hash_content(content),
+            )
+            copy = self.directory / file
+            try:
+                copy.parent.mkdir(parents=True, exist_ok=True)
+                copy.write_bytes(content)
+            except OSError as error:
+                raise_if_exhausted(error)
+                # The path is too long, or a file became a directory during the run.
+                continue
+            self._added[file] = True
+
+    def add_chart(self, directory: str) -> tuple[str, ...]:
+        """Copy the directories of a chart and its dependencies; return the chart files.
+
+        Other files remain ordinary manifests: a chart at the root contains the whole repository.
+        """
+        self.add(self.list_chart_inputs(directory))
+        return self.filter_copied(self.list_chart_files(directory))
+
+    def list_chart_files(self, directory: str) -> tuple[str, ...]:
+        """Return the metadata, values and templates of a chart and its dependencies."""
+        if directory not in self._chart_files:
+            self._chart_files[directory] = tuple(
+                file
+                for chart in self._find_chart_directories(directory)
+                for file in self.list_files(chart)
+                if file.removeprefix(f"{chart}/").startswith(_CHART_PATHS)
+            )
+        return self._chart_files[directory]
+
+    def list_chart_inputs(self, directory: str) -> list[str]:
+        """Return all files under a chart and under its dependencies.
+
+        Raises:
+            CopyLimitError: Symlinks lead to too many files.
+        """
+        charts = self._find_chart_directories(directory)
+        files = [file for chart in charts for file in self.list_files(chart)]
+        if self._truncated_listings.intersection(charts):
+            raise CopyLimitError
+        return files
+
+    def _find_chart_directories(self, directory: str) -> list[str]:
+        if directory in self._chart_directories:
+            return self._chart_directories[directory]
+        directories = [directory]
+        for chart in islice(directories, MAX_CHARTS):
+            found = (item.directory for item in iter_available_dependencies(chart, self.read_text))
+            directories += [path for path in dict.fromkeys(found) if path not in directories]
+        self._chart_directories[directory] = directories
+        return directories
+
+    def list_files(self, directory: str) -> tuple[str, ...]:
+        """Return the sorted paths of all files under a directory, YAML or not."""
+        if directory not in self._listings:
+            reasons = {
+                item.path: item.reason if isinstance(item, SkippedFile) else None
+                for item in self._tree.walk_through_links(directory)
+            }
+            if SkipReason.TOO_MANY_LINKS in reasons.values():
+                self._truncated_listings.add(directory)
+            self._listings[directory] = tuple(
+                sorted(path for path in reasons if reasons[path] in (None, SkipReason.NOT_YAML))
+            )
+        return self._listings[directory]
+
+    def hash_file(self, file: str) -> str | None:
+        """Return the SHA-256 digest of a file, or None if it is unreadable.
+
+        Raises:
+            CopyLimitError: The hashed files are too many or too large.
+        """
+        if file not in self._digests:
+            try:
+                content = self._read(file)
+            except UnreadableFileError:
+                self._digests[file] = None
+            else:
+                self._digests[file] = _hash_content(content)
+                self._hashed_bytes += len(content)
+            if self._hashed_bytes > MAX_BYTES or len(self._digests) > MAX_FILES:
+                raise CopyLimitError
+        return self._digests[file]
+
+    def find_inputs(self, overlay: Overlay) -> BuildInputs:
+        """Return the inputs of a Kustomize build, without running or copying anything."""
+        key = overlay.directory, repr(overlay.additions)
+        if key not in self._overlay_inputs:
+            self._overlay_inputs[key] = collect_build_inputs(
+                overlay.directory, self._kustomizations, overlay.additions
+            )
+        return self._overlay_inputs[key]
+
+    def find_reference(
+        self, target: RenderTarget, location: FileLine, *, at_version: bool = False
+    ) -> FileLine:
+        """Map a line of a fetched input to the line of the repository that refers to its source.
+
+        Any other line is returned unchanged.
+        """
+        if not is_mounted(location.file):
+            return location
+        if target.id not in self._references or self._references[target.id][0] is not target:
+            pairs = [*self._iter_references(target)][::-1]
+            self._references[target.id] = target, {split_mount(path)[0]: at for path, at in pairs}
+        references = dict(self._references[target.id][1])
+        default = target.declaration or FileLine(target.file, target.line)
+        if at_version and target.version_field:
+            version = locate_query(target.version_field)
+            default = FileLine(version.file, version.span.start.line)
+        while location != default and (source_id := split_mount(location.file)[0]):
+            location = references.pop(source_id, default)
+        return location
+
+    def _iter_references(self, target: RenderTarget) -> Iterator[tuple[str, FileLine]]:
+        if isinstance(target.spec, Overlay):
+            for item in self.find_inputs(target.spec).fetched:
+                yield item.path, FileLine(item.file, item.line)
+        elif isinstance(target.spec, ChartSpec):
+            for chart in self._find_chart_directories(target.directory):
+                for path, file, number in iter_available_dependencies(chart, self.read_text):
+                    for document in parse_valid_documents(file, self.read_text(file) or "")[:1]:
+                        field = ("dependencies", number, "version")
+                        yield path, FileLine(file, find_field_line(document, field))
+
+    def resolve(self, file: str) -> str | None:
+        """Return the path behind any symlinks, or None if it is not in the work tree."""
+        return self._tree.resolve(file)
+
+    def filter_copied(self, files: Iterable[str]) -> tuple[str, ...]:
+        """Return those of `files` that were copied successfully."""
+        return tuple(file for file in files if self._added.get(file, False))
+
+    def read_text(self, file: str) -> str | None:
+        """Return the text of a file in the work tree, or None if it is unreadable."""
+        try:
+            return decode_text(self._read(file))
+        except (UnreadableFileError, NotTextError):
+            return None
+
+    def _read(self, file: str) -> bytes:
+        content = self._tree.read(file)
+        if not file.endswith(_REWRITTEN_FILES):
+            return content
+        directory, name = posixpath.split(file)
+        if self._remotes and name in DEPENDENCY_FILES:
+            text = redirect_dependencies(file, self._remotes, partial(read_text, self._tree))
+            return content if text is None else text.encode()
+        real = self._tree.resolve(directory) if name in KUSTOMIZATION_FILE_NAMES else None
+        if real is None or real == directory:
+            return content
+        # Kustomize resolves a linked directory before it follows `..`, so a copy of the
+        # kustomization would refer to the wrong files. Include the original instead.
+        _, original = self._kustomizations.load(real)
+        include = [posixpath.relpath(f"/{real}", f"/{directory}")]
+        if original is not None and get_str(original.data, "kind") == "Component":
+            return json.dumps({"kind": "Component", "components": include}).encode()
+        return json.dumps({"resources": include}).encode()
+
+
+def _hash_content(content: bytes) -> str:
+    return hashlib.sha256(content).hexdigest()

@@ -1,0 +1,80 @@
+"""Rendering by the commands in the configuration, which need `--allow-exec`."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from typing import NamedTuple
+
+from qoslint.core.findings import Location
+from qoslint.core.process import run_process
+from qoslint.core.span import FILE_START
+from qoslint.render.errors import RenderError
+from qoslint.render.target import (
+    CommandSpec,
+    RenderedText,
+    RenderOutput,
+    RenderResult,
+    RenderTarget,
+)
+from qoslint.source.document import LocationQuery
+from qoslint.targets.context import RenderContext
+from qoslint.targets.post_rendering import post_render_and_parse
+
+_MAX_ERROR_LENGTH = 500
+
+
+class _CommandSourceMap(NamedTuple):
+    """The source map of opaque output: every field comes from the command's main file."""
+
+    file: str
+
+    def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
+        return [self.guess_location(query) for query in queries]
+
+    def guess_location(self, query: LocationQuery) -> Location:
+        return Location(self.file, FILE_START, exact=False)
+
+
+def render_command_target(
+    target: RenderTarget, context: RenderContext, *, is_allowed: bool
+) -> RenderResult:
+    """Run a command under the renderer limits, and parse what it prints."""
+    spec = target.spec
+    assert isinstance(spec, CommandSpec)
+
+    def fail(message: str, caveat: str = "") -> RenderResult:
+        return context.fail(target._replace(caveat=caveat), RenderError(message, target.file, 1))
+
+    if not is_allowed:
+        return fail("commands are disabled", "Pass --allow-exec if you trust this revision")
+    environment = {name: os.environ[name] for name in ("PATH", *spec.env) if name in os.environ}
+    try:
+        process = run_process(spec.run, cwd=context.tree.root / spec.cwd, environment=environment)
+    except (OSError, ValueError) as error:
+        return fail(f"cannot run {spec.run[0]}: {getattr(error, 'strerror', error)}")
+    if process.exceeded:
+        return fail(f"it {process.exceeded}")
+    if process.status:
+        stderr = process.stderr.decode(errors="replace").replace(f"{context.tree.root}/", "")
+        details = " ".join(stderr.split())[-_MAX_ERROR_LENGTH:] or "no error output"
+        return fail(f"it exited with status {process.status}: {details}")
+    text = process.stdout.decode(errors="replace")
+    with suppress(ValueError, RecursionError):
+        text = "\n---\n".join(_iter_json_objects(json.loads(text)))
+    output = RenderOutput(spec.inputs, (RenderedText("", text),))
+    result = post_render_and_parse(target, output, _CommandSourceMap(target.file), context)
+    if any(file.documents or file.unparsed or file.invalid for file in result.parsed_files):
+        return result
+    return fail("it printed no Kubernetes objects", "It must write them to standard output")
+
+
+def _iter_json_objects(value: object) -> Iterator[str]:
+    """Yield the Kubernetes objects in nested lists and mappings, which Jsonnet and CUE print."""
+    if isinstance(value, dict) and {"apiVersion", "kind"} <= value.keys():
+        yield json.dumps(value, indent=1, ensure_ascii=False)
+    elif isinstance(value, dict | list):
+        for item in value.values() if isinstance(value, dict) else value:
+            yield from _iter_json_objects(item)

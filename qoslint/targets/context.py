@@ -1,0 +1,164 @@
+"""Shared render context and failure reporting."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from types import MappingProxyType
+from typing import NamedTuple
+
+from qoslint.core.findings import OBJECT, Location, Notice
+from qoslint.core.span import FileLine, get_line_span
+from qoslint.remote.store import FetchFailure
+from qoslint.render.errors import RenderError, RendererUnavailableError
+from qoslint.render.parsing import KindFilter, UnreadReason
+from qoslint.render.target import (
+    MissingValue,
+    RenderOutput,
+    RenderResult,
+    RenderTarget,
+    UnresolvedTarget,
+)
+from qoslint.source.document import InvalidDocument, RemoteDependency, RenderInfo, Source, SourceMap
+from qoslint.source.loader import AliasBudget
+from qoslint.source.locations import FileSourceMap
+from qoslint.source.remote import MOUNT_ROOT, is_mounted, split_mount, strip_mounts
+from qoslint.source.worktree import WorkTree
+from qoslint.targets.checkout import Checkout
+from qoslint.targets.renderers import Renderers
+
+
+class RenderContext(NamedTuple):
+    """The state shared by all renders of a run."""
+
+    tree: WorkTree
+    checkout: Checkout
+    renderers: Renderers
+    kind_filter: KindFilter
+    alias_budget: AliasBudget
+    source_map: SourceMap
+    """The source map for all rendered documents."""
+    fetch_errors: Mapping[str, FetchFailure] = MappingProxyType({})
+    """The reason why a remote source could not be fetched, by id."""
+
+    def relocate(self, target: RenderTarget, location: Location, at_version: bool) -> Location:
+        """Return a location that the user can edit: behind symlinks, and not in a remote source."""
+        if is_mounted(location.file):
+            file, line = self.checkout.find_reference(
+                target, FileLine(location.file, 1), at_version=at_version
+            )
+            span = get_line_span(self.checkout.read_text(file) or "", line)
+            location = Location(file, span, False, location.file, location.values_key)
+        return replace(location, file=self.tree.resolve(location.file) or location.file)
+
+    def relocate_notice(self, target: RenderTarget, notice: Notice) -> Notice:
+        """Move a notice about a fetched file to the reference to its source."""
+        if notice.file is None or not is_mounted(notice.file):
+            return notice
+        file, line = self.checkout.find_reference(target, FileLine(notice.file, 1))
+        return replace(notice, message=strip_mounts(notice.message), file=file, line=line)
+
+    def fail(self, target: RenderTarget, *errors: RenderError) -> RenderResult:
+        """Return the result of a target that failed with `errors`."""
+        failures = tuple(self._iter_failures(target, errors))
+        return RenderResult(target, failures=failures, output=RenderOutput(errors=errors))
+
+    def fail_at_declaration(self, target: RenderTarget, error: Exception) -> RenderResult:
+        """Return the result of a target that failed with an error that has no location."""
+        result = self.fail(target, RenderError(str(error), target.file, target.line))
+        if not isinstance(error, RendererUnavailableError):
+            return result
+        [failure] = result.failures
+        return result._replace(failures=(replace(failure, reason=UnreadReason.NO_RENDERER),))
+
+    def report_omitted(self, target: RenderTarget, error: RenderError) -> InvalidDocument:
+        """Represent a dependency that a partial render left out as an invalid document."""
+        [invalid] = self._iter_failures(target, [error])
+        message, _ = self._describe(error.message, error.remote)
+        return replace(invalid, message=f"{OBJECT} is only partly rendered: {message}")
+
+    def report_missing(
+        self, target: RenderTarget, value: MissingValue, inputs: tuple[str, ...]
+    ) -> InvalidDocument:
+        """Represent a Helm value that the target needs as an invalid document."""
+        [invalid] = self._iter_failures(target, [RenderError(value.key, value.file, value.line)])
+        message = f"{OBJECT} does not render without {value.key}, which no values file sets"
+        return replace(invalid, message=message, inputs=inputs)
+
+    def report_unresolved(self, targets: Sequence[UnresolvedTarget]) -> Iterator[InvalidDocument]:
+        """Represent each unresolved target as an invalid document, at the line to edit."""
+        fields = [*dict.fromkeys(target.field for target in targets if target.field)]
+        traced = dict(zip(fields, self.source_map.locate(fields), strict=True))
+        for target in targets:
+            message, remote = self._describe(target.message, target.remote)
+            if target.layers:
+                message += ". Only the quantities and PriorityClass names in its values are checked"
+            location = FileLine(target.file, target.line)
+            if target.field and (origin := traced[target.field]).exact:
+                location = FileLine(origin.file, origin.span.start.line)
+            reason = self._classify(target, remote) if remote else target.reason
+            files = tuple(dict.fromkeys((*target.files, location.file)))
+            invalid = self._build_invalid_document(target, message, location, reason, files)
+            yield replace(invalid, remote=remote)
+
+    def _iter_failures(
+        self, target: RenderTarget, errors: Iterable[RenderError]
+    ) -> Iterable[InvalidDocument]:
+        for error in errors:
+            local_reason = UnreadReason.UNSUPPORTED if target.caveat else UnreadReason.RENDER_FAILED
+            reason = self._classify(target, error.remote) if error.remote else local_reason
+            message, remote = self._describe(error.message, error.remote)
+            source_id, inner = split_mount(error.file)
+            if source_id:
+                message += f" (remote file {inner}:{error.line})"
+            message = f"{message}. {target.caveat}" if target.caveat else message
+            location = self.checkout.find_reference(target, FileLine(error.file, error.line))
+            if target.declaration and self.checkout.read_text(location.file) is None:
+                location = target.declaration  # Flux generates a missing kustomization.
+            invalid = self._build_invalid_document(
+                target, message, location, reason, (location.file,)
+            )
+            yield replace(invalid, remote=remote)
+
+    def _classify(
+        self, target: RenderTarget | UnresolvedTarget, remote: RemoteDependency
+    ) -> UnreadReason:
+        failure = self.fetch_errors.get(remote.source.id) if remote.source else None
+        if failure is None:
+            return UnreadReason.REMOTE
+        if failure.is_missing and target.deployer:  # The controller gets the same answer.
+            return UnreadReason.RENDER_FAILED
+        return UnreadReason.FETCH_FAILED
+
+    def _describe(
+        self, message: str, remote: RemoteDependency | None
+    ) -> tuple[str, RemoteDependency | None]:
+        """Replace the advice to fetch a source if fetching did not help."""
+        if remote and (source := remote.source):
+            name = f"{source.title} {source.ref or source.range}".rstrip()
+            failed = RemoteDependency(name, source=source)
+            if source.id in self.fetch_errors:
+                return f"cannot fetch {name}: {self.fetch_errors[source.id].message}", failed
+            if self.tree.is_directory(f"{MOUNT_ROOT}/{source.id}"):
+                return f"the referenced chart or path is missing or unreadable in {name}", failed
+        return strip_mounts(message), remote
+
+    def _build_invalid_document(
+        self,
+        target: RenderTarget | UnresolvedTarget,
+        message: str,
+        location: FileLine,
+        reason: UnreadReason,
+        affected_files: tuple[str, ...],
+    ) -> InvalidDocument:
+        file, line = self.tree.resolve(location.file) or location.file, location.line
+        text = self.checkout.read_text(file) or ""
+        key = f"{target.name}, {target.file}, not rendered: {file}:{line}: {message}"
+        render_info = RenderInfo(
+            target.name, FileSourceMap({key: file}), affected_files, declared_by=target.declared_by
+        )
+        source = Source(key, target.file, text, render_info)
+        full_message = f"{OBJECT} is not rendered: {message}"
+        return InvalidDocument(
+            source, 0, get_line_span(text, line), full_message, reason=reason, route=target.route
+        )

@@ -1,0 +1,193 @@
+"""The cache of source locations for rendered fields."""
+
+from __future__ import annotations
+
+import json
+from collections import defaultdict
+from collections.abc import Callable, Mapping, Sequence
+from itertools import chain
+from typing import Literal, NamedTuple, TypeAlias
+
+from qoslint.core.cache import Cache, CachedJson
+from qoslint.core.findings import FieldPart, Location
+from qoslint.core.span import FILE_START, Position, Span
+from qoslint.render.parsing import get_kind
+from qoslint.render.target import RenderResult, RenderTarget
+from qoslint.source.document import (
+    Document,
+    InvalidDocument,
+    LocationQuery,
+    SourceMap,
+    parse_documents,
+)
+from qoslint.targets.shared_renders import RenderKey
+
+_Precision: TypeAlias = Literal["exact", "likely"]
+_RenderInFull: TypeAlias = Callable[
+    [Mapping[RenderKey, RenderTarget]], Mapping[RenderKey, RenderResult]
+]
+
+
+class RenderedTextRef(NamedTuple):
+    """A rendered text, identified by its render's cache key and its name in that render."""
+
+    key: RenderKey
+    target: RenderTarget
+    name: str
+
+
+class CachedSourceMap:
+    """The source map for all renders of a run. Cache misses are located in batches."""
+
+    def __init__(
+        self,
+        render: Callable[[Sequence[RenderTarget]], list[RenderResult]],
+        render_in_full: _RenderInFull,
+        relocate: Callable[[RenderTarget, Location, bool], Location],
+        cache: Cache,
+        locations: dict[RenderKey, dict[str, Location]],
+    ) -> None:
+        """Start from the known `locations`, indexed by cache key and then by field.
+
+        `render_in_full` returns unredacted results, with their source maps, by cache key.
+        `relocate` is `RenderContext.relocate`. Its result depends on more than the cache key.
+        """
+        self.render = render
+        """Renders further targets, whose fields can then be located too."""
+        self._render_in_full = render_in_full
+        self._relocate = relocate
+        self._cache = cache
+        self._text_refs: dict[str, RenderedTextRef] = {}
+        self._locations = locations
+        self._dirty_keys: set[RenderKey] = set()
+
+    def register(self, key: RenderKey, result: RenderResult) -> None:
+        """Associate the texts of a result with its cache key."""
+        for source in result.sources:
+            self._text_refs[source.id] = RenderedTextRef(key, result.target, source.name)
+
+    def get_text_ref(self, document: Document | InvalidDocument) -> RenderedTextRef:
+        """Return the rendered text that contains the document."""
+        return self._text_refs[document.source.id]
+
+    def find_target(self, document: Document | InvalidDocument) -> RenderTarget | None:
+        """Return the target whose output contains the document, if any."""
+        text_ref = self._text_refs.get(document.source.id)
+        return text_ref.target if text_ref else None
+
+    def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
+        """Return the location to edit for each field, and save new ones to the cache."""
+        locations = self._look_up(queries, "exact")
+        self.save()
+        return locations
+
+    def guess_location(self, query: LocationQuery) -> Location:
+        """Return the most likely location of a field."""
+        [location] = self._look_up([query], "likely")
+        return location
+
+    def save(self) -> None:
+        """Write newly found locations to the cache."""
+        for key in sorted(self._dirty_keys):
+            encoded = {
+                field: _encode_location(location)
+                for field, location in self._locations[key].items()
+            }
+            self._cache.put(f"{key.digest} locations", encoded)
+        self._dirty_keys.clear()
+
+    def _look_up(self, queries: Sequence[LocationQuery], precision: _Precision) -> list[Location]:
+        missing = [
+            query
+            for query in queries
+            if self._build_field_key(query, precision) not in self._load_locations(query, precision)
+        ]
+        if missing:
+            self._locate_missing(missing, precision)
+        locations = [
+            self._load_locations(query, precision)[self._build_field_key(query, precision)]
+            for query in queries
+        ]
+        return [
+            self._relocate(self.get_text_ref(document).target, location, part is FieldPart.VERSION)
+            for (document, _, part), location in zip(queries, locations, strict=True)
+        ]
+
+    def _get_key(self, query: LocationQuery, precision: _Precision) -> RenderKey:
+        key = self.get_text_ref(query.document).key
+        # A guess points at a template, wherever the values come from.
+        return key._replace(origin="") if precision == "likely" else key
+
+    def _load_locations(self, query: LocationQuery, precision: _Precision) -> dict[str, Location]:
+        key = self._get_key(query, precision)
+        if key not in self._locations:
+            cached = self._cache.get(f"{key.digest} locations") if key.is_cacheable else None
+            self._locations[key] = {
+                field: _decode_location(data) for field, data in (cached or {}).items()
+            }
+        return self._locations[key]
+
+    def _build_field_key(self, query: LocationQuery, precision: _Precision) -> str:
+        name = self.get_text_ref(query.document).name
+        return json.dumps([precision, name, query.document.number, query.path, query.part])
+
+    def _locate_missing(self, missing: Sequence[LocationQuery], precision: _Precision) -> None:
+        text_refs = [self.get_text_ref(item.document) for item in missing]
+        results = self._render_in_full({item.key: item.target for item in text_refs})
+        by_source_map: defaultdict[SourceMap, list[tuple[LocationQuery, LocationQuery]]] = (
+            defaultdict(list)
+        )
+        for query, (key, target, name) in zip(missing, text_refs, strict=True):
+            result = results.get(key)
+            translated = result and _translate_query(query, name, result)
+            if result is None or result.source_map is None or translated is None:
+                # The cached render can no longer be reproduced.
+                self._record(query, precision, Location(target.file, FILE_START, exact=False))
+            else:
+                by_source_map[result.source_map].append((query, translated))
+        for source_map, pairs in by_source_map.items():
+            queries = [item for _, item in pairs]
+            locations = (
+                source_map.locate(queries)
+                if precision == "exact"
+                else map(source_map.guess_location, queries)
+            )
+            for (query, _), location in zip(pairs, locations, strict=True):
+                self._record(query, precision, location)
+
+    def _record(self, query: LocationQuery, precision: _Precision, location: Location) -> None:
+        self._load_locations(query, precision)[self._build_field_key(query, precision)] = location
+        key = self._get_key(query, precision)
+        if key.is_cacheable:
+            self._dirty_keys.add(key)
+
+
+def _translate_query(query: LocationQuery, name: str, result: RenderResult) -> LocationQuery | None:
+    """Return the query for the same field in the unredacted result, or None if absent."""
+    document = query.document
+    for source, parsed_file in zip(result.sources, result.parsed_files, strict=True):
+        if source.name != name:
+            continue
+        if (source.id, source.text) == (document.source.id, document.source.text):
+            return query
+        kind = document.kind if isinstance(document, InvalidDocument) else get_kind(document.data)
+        reparsed = parse_documents(source, frozenset({kind or ""}))
+        for item in chain(parsed_file.invalid, parsed_file.documents, reparsed):
+            if item.number == document.number and isinstance(item, Document | InvalidDocument):
+                return query._replace(document=item)
+    return None
+
+
+def _encode_location(location: Location) -> object:
+    (start, end) = location.span
+    return [location.file, *start, *end, location.exact, location.values_key]
+
+
+def _decode_location(data: CachedJson) -> Location:
+    file, line, column, end_line, end_column, exact, values_key = data
+    return Location(
+        file,
+        Span(Position(line, column), Position(end_line, end_column)),
+        exact,
+        values_key=tuple(values_key),
+    )

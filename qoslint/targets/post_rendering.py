@@ -1,0 +1,285 @@
+"""Processing of rendered text: Flux post renderers, variable substitution and parsing."""
+
+from __future__ import annotations
+
+import json
+import posixpath
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+from qoslint.core.findings import Location
+from qoslint.core.scratch import ScratchDirectory
+from qoslint.core.span import get_at_path, get_line_span
+from qoslint.core.text import join_truncated
+from qoslint.gitops.flux.substitution import (
+    SubstitutionError,
+    is_substitution_disabled,
+    substitute_variables,
+)
+from qoslint.gitops.skipped_objects import drop_skipped_objects
+from qoslint.render.errors import RenderError, RendererUnavailableError
+from qoslint.render.kustomize import documents
+from qoslint.render.kustomize.build import build_overlay
+from qoslint.render.kustomize.documents import parse_valid_documents
+from qoslint.render.kustomize.renderers import KustomizeRenderer
+from qoslint.render.parsing import ParsedFile, parse_source
+from qoslint.render.records import BuiltOverlay, Overlay
+from qoslint.render.target import (
+    DirectorySpec,
+    PostRenderer,
+    RenderedText,
+    RenderOutput,
+    RenderResult,
+    RenderTarget,
+)
+from qoslint.source.document import (
+    Document,
+    InvalidDocument,
+    LocationQuery,
+    RenderInfo,
+    Source,
+    SourceMap,
+    load_yaml,
+)
+from qoslint.source.loader import YamlError
+from qoslint.targets.context import RenderContext
+
+_VARIABLE = re.compile(r"(?<!\$)\$\{(\w+)\}")
+
+
+def parse_output(
+    target: RenderTarget, output: RenderOutput, context: RenderContext
+) -> RenderResult:
+    """Substitute Flux variables in a renderer's output and parse it.
+
+    A failure of the renderer or of the substitution gives a result with errors.
+    """
+    if output.errors:
+        return context.fail(target, *output.errors)
+    try:
+        substituted = [
+            RenderedText(key, _substitute_in_stream(text, target)) for key, text in output.texts
+        ]
+    except SubstitutionError as error:
+        return context.fail(target, _locate_expression(error, target, output, context))
+
+    render_info = _describe_render(target, output, context)
+    sources = tuple(_build_source(text, target, render_info, context) for text in substituted)
+    parsed_files = []
+    for source, original in zip(sources, output.texts, strict=True):
+        parsed = parse_source(source, context.kind_filter, context.alias_budget)
+        parsed_files.append(_name_unset_variables(parsed, original.text, target))
+
+    is_empty = not any(item.documents or item.unparsed or item.invalid for item in parsed_files)
+    if output.omitted and is_empty:
+        return context.fail(target, *output.omitted)
+    inputs = render_info.inputs
+    return RenderResult(
+        target=target,
+        inputs=inputs,
+        parsed_files=tuple(drop_skipped_objects(item, target.deployer) for item in parsed_files),
+        failures=tuple(context.report_omitted(target, error) for error in output.omitted),
+        sources=sources,
+        output=output,
+        missing_values={
+            item.key: context.report_missing(target, item, inputs) for item in output.missing_values
+        },
+    )
+
+
+def _describe_render(
+    target: RenderTarget, output: RenderOutput, context: RenderContext
+) -> RenderInfo:
+    link_targets = filter(None, map(context.tree.resolve, output.inputs))
+    has_encrypted_variables = None in (target.variables or {}).values()
+    return RenderInfo(
+        target=target.name,
+        source_map=context.source_map,
+        inputs=tuple(dict.fromkeys((*output.inputs, *link_targets))),
+        namespace=target.namespace,
+        variant=target.variant,
+        stubbed_documents=output.stubbed_documents,
+        in_chart_collection=_is_in_chart_collection(target, context),
+        destination=target.destination,
+        server_side_apply=target.server_side_apply,
+        has_unknown_variables=has_encrypted_variables or not target.all_variables_known,
+        uncertainty=target.output_caveat,
+        declared_by=target.declared_by,
+        origins=() if target.post_renderers else output.origins,
+        is_standalone_chart=target.is_standalone_chart,
+        assumed_release=target.assumed_release,
+    )
+
+
+def _build_source(
+    rendered: RenderedText, target: RenderTarget, render_info: RenderInfo, context: RenderContext
+) -> Source:
+    name, text = rendered
+    if isinstance(target.spec, DirectorySpec):  # Its files do not affect each other.
+        own_inputs = dict.fromkeys((name, context.tree.resolve(name) or name))
+        render_info = render_info._replace(inputs=tuple(own_inputs))
+    return Source(target.get_source_id(name), target.file, text, render_info, name)
+
+
+def _locate_expression(
+    error: SubstitutionError, target: RenderTarget, output: RenderOutput, context: RenderContext
+) -> RenderError:
+    """Point at the input that contains the invalid expression, or else at the Kustomization."""
+    if error.excerpt:
+        unescaped = re.compile(rf"(?<!\$){re.escape(error.excerpt)}")
+        for file in output.inputs:
+            text = context.checkout.read_text(file) or ""
+            if (match := unescaped.search(text)) and not _is_exempt(text):
+                message = f"{error}. Write `$${{` if it is not a Flux variable"
+                return RenderError(message, file, text.count("\n", 0, match.start()) + 1)
+    file, line = target.declaration or (target.file, target.line)
+    return RenderError(str(error), file, line)
+
+
+def _is_in_chart_collection(target: RenderTarget, context: RenderContext) -> bool:
+    """Return whether a standalone chart without a variant has other charts beside it."""
+    if not target.is_standalone_chart or target.variant or not target.directory:
+        return False
+    parent, name = posixpath.split(target.directory)
+    return any(
+        context.checkout.read_text(posixpath.join(parent, sibling, "Chart.yaml"))
+        for sibling in context.tree.list_subdirectories(parent)
+        if sibling != name
+    )
+
+
+def _name_unset_variables(parsed: ParsedFile, original: str, target: RenderTarget) -> ParsedFile:
+    """Explain parse errors that substitution caused, as in `image: app:${TAG}` without TAG."""
+    if not parsed.invalid or target.variables is None:
+        return parsed
+    texts = dict(enumerate(item.text for item in documents.split_build_output(original)))
+    invalid = []
+    for item in parsed.invalid:
+        names = dict.fromkeys(_VARIABLE.findall(texts.get(item.number, "")))
+        unset = [name for name in names if name not in target.variables]
+        message = f"{item.message} after Flux variable substitution" if names else item.message
+        if unset and target.all_variables_known:
+            message += f"; {target.name} does not set {join_truncated(unset)}"
+        invalid.append(replace(item, message=message))
+    return parsed._replace(invalid=tuple(invalid))
+
+
+def _substitute_in_stream(text: str, target: RenderTarget) -> str:
+    """Substitute variables object by object, because each can opt out."""
+    if target.variables is None or "$" not in text:
+        return text
+    parts = []
+    for document in documents.split_build_output(text):
+        part = document.text
+        if not _is_exempt(part):
+            part = substitute_variables(
+                part,
+                target.variables,
+                all_known=target.all_variables_known,
+                use_defaults=target.use_variable_defaults,
+            )
+        parts.append(part)
+    return documents.DOCUMENT_SEPARATOR.join(parts)
+
+
+def _is_exempt(text: str) -> bool:
+    """Return whether an object opts out of substitution. Most can be ruled out without parsing."""
+    if "disabled" not in text or "/substitute" not in text:
+        return False
+    try:
+        return is_substitution_disabled(load_yaml(text))
+    except YamlError:
+        return False
+
+
+_STREAM_FILE = "stream.yaml"
+
+
+def post_render_and_parse(
+    target: RenderTarget, output: RenderOutput, source_map: SourceMap, context: RenderContext
+) -> RenderResult:
+    """Apply the target's post renderers, then call `parse_output`."""
+    texts: Sequence[RenderedText] = output.texts
+    try:
+        for kustomization in target.post_renderers:
+            texts, source_map = _apply_post_renderer(
+                target, texts, source_map, kustomization, context
+            )
+    except RenderError as error:
+        return context.fail(target, error)
+    except RendererUnavailableError as error:
+        return context.fail_at_declaration(target, error)
+    result = parse_output(target, output._replace(texts=tuple(texts)), context)
+    return result._replace(source_map=source_map)
+
+
+def _apply_post_renderer(
+    target: RenderTarget,
+    texts: Sequence[RenderedText],
+    source_map: SourceMap,
+    kustomization: PostRenderer,
+    context: RenderContext,
+) -> tuple[Sequence[RenderedText], SourceMap]:
+    renderer = context.renderers.kustomize
+    stream = [
+        document
+        for name, text in texts
+        for document in parse_valid_documents(target.get_source_id(name), text, name)
+    ]
+    try:
+        output = _kustomize_documents(stream, kustomization, renderer)
+    except RenderError as error:
+        message = f"post renderer failed: {error.message}"
+        raise RenderError(message, target.file, target.line) from error
+    line = get_line_span(context.checkout.read_text(target.file) or "", target.line)
+    target_location = Location(target.file, line)
+    return [RenderedText("", output.text)], PostRenderSourceMap(
+        stream, source_map, output, target_location
+    )
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class PostRenderSourceMap:
+    """The source map of post-rendered output. Unchanged fields keep their location."""
+
+    inputs: Sequence[Document]
+    """The input documents, in stream order."""
+    input_map: SourceMap
+    output: BuiltOverlay
+    target_location: Location
+    """The location reported for fields that the post renderer sets."""
+
+    def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
+        """Return the location to edit for each field."""
+        translated = [self._translate_query(query) for query in queries]
+        input_queries = [query for query in translated if query is not None]
+        locations = iter(self.input_map.locate(input_queries) if input_queries else ())
+        return [self.target_location if query is None else next(locations) for query in translated]
+
+    def guess_location(self, query: LocationQuery) -> Location:
+        """Return the most likely location of a field."""
+        original = self._translate_query(query)
+        return self.target_location if original is None else self.input_map.guess_location(original)
+
+    def _translate_query(self, query: LocationQuery) -> LocationQuery | None:
+        """Return the query for the input document, or None if the field was changed."""
+        document, path, part = query
+        number = self.output.origins[document.number].number
+        if number is None or isinstance(document, InvalidDocument):
+            return None
+        original = self.inputs[number]
+        is_unchanged = get_at_path(original.data, path) == get_at_path(document.data, path)
+        return LocationQuery(original, path, part) if is_unchanged else None
+
+
+def _kustomize_documents(
+    stream: Sequence[Document], kustomization: PostRenderer, renderer: KustomizeRenderer
+) -> BuiltOverlay:
+    """Build a kustomization with `stream` as its resources. Raise RenderError on failure."""
+    with ScratchDirectory() as directory:
+        texts = (json.dumps(document.data) for document in stream)
+        (directory / _STREAM_FILE).write_text("\n---\n".join(texts), "utf-8")
+        content = json.dumps({**kustomization, "resources": [_STREAM_FILE]})
+        (directory / "kustomization.yaml").write_text(content, "utf-8")
+        return build_overlay(directory, Overlay(""), renderer)

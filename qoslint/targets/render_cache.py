@@ -1,0 +1,369 @@
+"""Keys and entries of the render cache.
+
+Entries contain only what the rules read. The data of ConfigMaps, Secrets and irrelevant objects is
+never stored. Fresh renders are redacted in the same way, so a cache hit cannot change a result.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import astuple
+from functools import cache, lru_cache
+from pathlib import Path
+
+from qoslint.core.cache import CachedJson
+from qoslint.core.fields import Fields, as_list, as_mapping, as_string_map, get_field, get_str
+from qoslint.core.findings import Location, Notice, NoticeKind
+from qoslint.gitops.argocd.clusters import read_cluster_secret, strip_credentials
+from qoslint.gitops.objects import DATA_KINDS, GITOPS_KINDS
+from qoslint.render.errors import RenderError
+from qoslint.render.helm.capabilities import list_builtin_apis, strip_crd_schemas
+from qoslint.render.kustomize.inputs import TextReader
+from qoslint.render.parsing import KindFilter, ParsedFile, UnreadReason, get_kind
+from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
+from qoslint.render.secrets import iter_scalars, iter_secret_fragments
+from qoslint.render.target import (
+    MissingValue,
+    RenderedText,
+    RenderOutput,
+    RenderResult,
+    RenderTarget,
+)
+from qoslint.source.document import (
+    Document,
+    RemoteDependency,
+    SkippedDocument,
+    load_yaml,
+    load_yaml_cached,
+)
+from qoslint.source.loader import YamlError
+from qoslint.source.remote import RemoteSource
+from qoslint.source.stream import CRD_KIND, split_documents
+from qoslint.targets.checkout import CopyLimitError
+from qoslint.targets.context import RenderContext
+from qoslint.targets.secret_references import hide_secrets, restore_secrets
+
+_PACKAGE_ROOT = Path(__file__).parents[1]
+_HASHED_PACKAGES = ("core", "gitops", "k8s", "remote", "render", "source", "targets")
+"""All qoslint code that rendering imports."""
+
+
+def compute_cache_key(target: RenderTarget, context: RenderContext) -> str | None:
+    """Hash everything that affects the target's output. Return None if uncacheable.
+
+    The target's name and declaration count only if they affect the result, so that targets can
+    share a render.
+    """
+    spec = target.spec
+    spec_parts: list[object]
+    try:
+        match spec:
+            case ChartSpec():
+                spec_parts = [
+                    "chart",
+                    list_builtin_apis(spec.kubernetes),
+                    spec._replace(layers=()),
+                    [_identify_layer(item) for item in spec.layers],
+                    context.renderers.helm_fingerprint,
+                    _hash_files(
+                        (
+                            *context.checkout.list_chart_inputs(spec.directory),
+                            *_iter_values_files(spec),
+                        ),
+                        context,
+                    ),
+                ]
+            case Overlay():
+                inputs = context.checkout.find_inputs(spec)
+                if inputs.errors:
+                    return None
+                chart_files = (
+                    file
+                    for item in inputs.charts
+                    for file in context.checkout.list_chart_inputs(item)
+                )
+                authored = (item.file for item in spec.addition_origins.values())
+                spec_parts = [
+                    "overlay",
+                    spec._replace(
+                        additions=dict(spec.additions), addition_origins=dict(spec.addition_origins)
+                    ),
+                    context.renderers.kustomize_fingerprint,
+                    context.renderers.helm_fingerprint if inputs.charts else "",
+                    context.renderers.kubernetes if inputs.charts else "",
+                    _hash_files((*chart_files, *inputs.files, *authored), context),
+                ]
+            case _:
+                return None
+    except CopyLimitError:
+        return None
+    # Fields that a post renderer sets are reported at the target's line.
+    post_renderers = [target.id, target.post_renderers] if target.post_renderers else []
+    renderer = context.renderers.kustomize_fingerprint if target.post_renderers else ""
+    variables = None if target.variables is None else dict(target.variables)
+    key_parts = [
+        hash_own_code(),
+        _hash_kind_filter(context.kind_filter),
+        spec_parts,
+        [post_renderers, renderer],
+        [variables, target.all_variables_known, target.use_variable_defaults],
+    ]
+    return hashlib.sha256(json.dumps(key_parts, default=_encode_key_part).encode()).hexdigest()
+
+
+def _encode_key_part(value: Location | Mapping[str, object]) -> object:
+    """Convert what JSON lacks: the location of a Helm parameter, or a read-only mapping."""
+    return astuple(value) if isinstance(value, Location) else dict(value)
+
+
+def _iter_values_files(chart: ChartSpec) -> Iterable[str]:
+    return (layer.file for layer in chart.layers if layer.document is None)
+
+
+def _identify_layer(layer: ValuesLayer) -> ValuesLayer:
+    """Leave out where a rendered layer comes from; see `RenderKey.origin`."""
+    return layer._replace(file="", line=0, document=None) if layer.document else layer
+
+
+def _hash_files(files: Iterable[str], context: RenderContext) -> Mapping[str, str | bool]:
+    """Map each path to its digest or, failing that, to whether it is a directory."""
+    return {
+        file: context.checkout.hash_file(file) or context.tree.is_directory(file)
+        for file in sorted({*files})
+    }
+
+
+@lru_cache(maxsize=4)
+def _hash_kind_filter(kind_filter: KindFilter) -> str:
+    return hashlib.sha256(json.dumps([*map(sorted, kind_filter)]).encode()).hexdigest()
+
+
+@cache
+def hash_own_code() -> str:
+    """Hash the rendering code, since the version does not change during development."""
+    digest = hashlib.sha256()
+    package_files = (
+        file for name in _HASHED_PACKAGES for file in sorted((_PACKAGE_ROOT / name).rglob("*.py"))
+    )
+    for file in package_files:
+        digest.update(file.read_bytes())
+    return digest.hexdigest()
+
+
+_IDENTITY_FIELDS = frozenset({"apiVersion", "kind", "name", "namespace"})
+_DATA_FIELDS = ("data", "stringData", "binaryData")
+_CACHEABLE_REASONS: frozenset[object] = frozenset({None, UnreadReason.EMPTY, UnreadReason.NO_KIND})
+
+
+class _UncacheableError(Exception):
+    """A text cannot be redacted safely."""
+
+
+def build_cache_entry(result: RenderResult, read: TextReader) -> RenderOutput | None:
+    """Return the redacted cache entry for a result, or None if it must not be cached.
+
+    A result is not cached if it uses `valuesFrom`, was not fully parsed, failed in a way that may
+    not recur, or repeats the value of a Secret in a form that none of its inputs has. `read`
+    returns the text of an input.
+    """
+    if result.target.has_values_from or not _CACHEABLE_REASONS.issuperset(
+        _iter_unread_reasons(result)
+    ):
+        return None
+    remotes = (error.remote for error in (*result.errors, *result.output.omitted))
+    if any(remote and remote.source and "?" in remote.source.url for remote in remotes):
+        return None  # The query string can hold a token.
+    if result.errors:
+        return result.output if all(error.cacheable for error in result.errors) else None
+    redacted: list[Fields] = []
+    try:
+        texts = tuple(
+            RenderedText(name, _redact_text(content, parsed_file, redacted))
+            for (name, content), parsed_file in zip(
+                result.output.texts, result.parsed_files, strict=True
+            )
+        )
+        entry = _hide_secret_values(result.output._replace(texts=texts), redacted, read)
+    except (_UncacheableError, YamlError):
+        return None
+    names = frozenset((get_str(obj, "kind"), get_str(obj, "metadata", "name")) for obj in redacted)
+    return entry._replace(redacted=names)
+
+
+def _hide_secret_values(
+    output: RenderOutput, objects: Iterable[Fields], read: TextReader
+) -> RenderOutput:
+    """Remove the values of the Secrets among `objects` from all other fields."""
+    secrets = {fragment for obj in objects for fragment in _iter_secret_values(obj)}
+    if not secrets:
+        return output
+    hidden = hide_secrets(output, secrets, read)
+    for content in _iter_searchable_texts(hidden.texts):
+        if any(fragment in content for fragment in secrets):
+            raise _UncacheableError
+    return hidden
+
+
+def encode_cache_entry(entry: RenderOutput) -> object:
+    """Convert a cache entry to JSON-compatible data."""
+    return {
+        **entry._asdict(),
+        "assumptions": [astuple(notice) for notice in entry.assumptions],
+        "omitted": [_encode_error(error) for error in entry.omitted],
+        "stubbed_documents": sorted(entry.stubbed_documents),
+        "tested_groups": sorted(entry.tested_groups),
+        "redacted": sorted(entry.redacted),
+        "errors": [_encode_error(error) for error in entry.errors],
+    }
+
+
+def decode_cache_entry(data: CachedJson, read: TextReader) -> RenderOutput:
+    """Invert `encode_cache_entry`. The checksum and the code hash in the key ensure the shape."""
+    entry = RenderOutput(
+        tuple(data["inputs"]),
+        tuple(RenderedText(*text) for text in data["texts"]),
+        tuple(map(_decode_notice, data["assumptions"])),
+        tuple(map(_decode_error, data["omitted"])),
+        frozenset(data["stubbed_documents"]),
+        frozenset((kind, name) for kind, name in data["redacted"]),
+        tuple(map(_decode_error, data["errors"])),
+        frozenset(data["tested_groups"]),
+        tuple(MissingValue(*item) for item in data["missing_values"]),
+        origins=tuple(data["origins"]),
+        secret_ranges=tuple(data["secret_ranges"]),
+    )
+    return restore_secrets(entry, read)
+
+
+def _decode_notice(data: CachedJson) -> Notice:
+    message, file, line, kind, subjects = data
+    return Notice(message, file, line, NoticeKind(kind), tuple(subjects))
+
+
+def _encode_error(error: RenderError) -> object:
+    return [error.message, error.file, error.line, error.remote]
+
+
+def _decode_error(data: CachedJson) -> RenderError:
+    message, file, line, remote = data
+    if remote:
+        url, is_chart, source = remote
+        remote = RemoteDependency(url, is_chart, source and RemoteSource(*source))
+    return RenderError(message, file, line, remote=remote, cacheable=True)
+
+
+def _iter_unread_reasons(result: RenderResult) -> Iterator[object]:
+    return (parsed_file.reason for parsed_file in result.parsed_files)
+
+
+def _redact_text(content: str, parsed_file: ParsedFile, redacted: list[Fields]) -> str:
+    """Redact a text, preserving document numbers. Append stripped objects to `redacted`."""
+    parsed: Iterable[Document | SkippedDocument] = (*parsed_file.documents, *parsed_file.unparsed)
+    by_number = {item.number: item for item in parsed}
+    documents = []
+    for number, piece in enumerate(split_documents(content)):
+        item = by_number.get(number)
+        is_crd = isinstance(item, SkippedDocument) and item.kind == CRD_KIND
+        text = strip_crd_schemas(piece.text) if is_crd else piece.text
+        document = _redact_document(text, item, redacted)
+        is_separated = number == 0 or document.startswith("---")
+        documents.append(document if is_separated else f"---\n{document}")
+    joined = "".join(documents)
+    if [piece.text for piece in split_documents(joined)] != documents:
+        raise _UncacheableError
+    return joined
+
+
+def _redact_document(
+    content: str, item: Document | SkippedDocument | None, redacted: list[Fields]
+) -> str:
+    if item is None:  # not a Kubernetes object
+        return "{}\n"
+    if isinstance(item, SkippedDocument) and item.kind not in (*GITOPS_KINDS, CRD_KIND):
+        return f"kind: {item.kind}\n"
+    data = (
+        item.data
+        if isinstance(item, Document) and item.text == content
+        else load_yaml_cached(content)
+    )
+    data_objects = list(_iter_data_objects(data))
+    if not data_objects:
+        return content
+    redacted += data_objects
+    # Argo CD finds cluster Secrets by label, so no reference would cause them to be restored.
+    if read_cluster_secret(data):
+        return _dump_document(strip_credentials(as_mapping(data)))
+    if any(map(read_cluster_secret, data_objects)):
+        raise _UncacheableError
+    if isinstance(item, SkippedDocument):
+        if item.kind not in DATA_KINDS:
+            raise _UncacheableError
+        return f"kind: {item.kind}\n"
+    return _dump_document(_strip_data(data))
+
+
+def _dump_document(data: object) -> str:
+    document = json.dumps(data, ensure_ascii=False) + "\n"
+    if load_yaml(document) != data:
+        raise _UncacheableError
+    return document
+
+
+def _is_data_object(value: object) -> bool:
+    """Return whether a value is a ConfigMap or Secret, as opposed to a reference to one."""
+    if get_kind(value) not in DATA_KINDS:
+        return False
+    # In a Kyverno `generate` rule, `data` is the object to create.
+    if get_field(value, "metadata") is None and as_mapping(get_field(value, "data", "metadata")):
+        value = get_field(value, "data")
+    return any(get_field(value, key) for key in _DATA_FIELDS)
+
+
+def _iter_data_objects(value: object) -> Iterator[Fields]:
+    """Yield the ConfigMaps and Secrets in a value, at any depth."""
+    if isinstance(value, dict):
+        if _is_data_object(value):
+            yield value
+        value = list(value.values())
+    for item in value if isinstance(value, list) else ():
+        yield from _iter_data_objects(item)
+
+
+def _strip_data(value: object) -> object:
+    """Remove the data of a ConfigMap or Secret, or of those in a List."""
+    if not isinstance(value, dict) or not any(_iter_data_objects(value)):
+        return value
+    if get_kind(value).endswith("List") and not any(_iter_data_objects({**value, "items": None})):
+        return {**value, "items": [_strip_data(item) for item in as_list(value.get("items"))]}
+    if not _is_data_object(value) or "items" in value:
+        # The data is mixed with other content, such as the values of a HelmRelease.
+        raise _UncacheableError
+    metadata = {
+        key: item
+        for key, item in as_string_map(value.get("metadata")).items()
+        if key in _IDENTITY_FIELDS
+    }
+    return {
+        **{key: value[key] for key in as_string_map(value) if key in _IDENTITY_FIELDS},
+        "metadata": metadata,
+    }
+
+
+def _iter_searchable_texts(texts: Iterable[RenderedText]) -> Iterator[str]:
+    """Yield each text both as written and with its scalars unescaped."""
+    for _, content in texts:
+        yield content
+        for piece in split_documents(content):
+            yield "\n".join(iter_scalars(load_yaml_cached(piece.text)))
+
+
+def _iter_secret_values(data: Fields) -> Iterator[str]:
+    """Yield the fragments by which a Secret's values can be recognized."""
+    if get_str(data, "kind") == "Secret":
+        for value in (
+            *as_string_map(get_field(data, "data")).values(),
+            *as_string_map(get_field(data, "stringData")).values(),
+        ):
+            yield from iter_secret_fragments(value)

@@ -1,0 +1,347 @@
+"""Rendering of chart, kustomization and directory targets into documents."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.parallel import map_parallel
+from qoslint.gitops.argocd.sources import iter_deployed_files
+from qoslint.gitops.objects import DEPLOYING_KINDS
+from qoslint.gitops.repository import LocalRepository
+from qoslint.render.errors import RenderError, RendererUnavailableError
+from qoslint.render.helm.rendering import MissingApiError, MissingValueError, render_charts
+from qoslint.render.helm.sourcemap.probes import RenderedRelease
+from qoslint.render.kustomize.build import build_overlay, find_kustomization_file
+from qoslint.render.kustomize.inputs import BuildInputs, Omission
+from qoslint.render.kustomize.kustomization import InputRole
+from qoslint.render.kustomize.missing_files import MissingGeneratorFiles, find_stubbable_files
+from qoslint.render.kustomize.renderers import KustomizeRenderer
+from qoslint.render.parsing import has_any_kind
+from qoslint.render.records import BuiltOverlay, ChartSpec, Overlay, RenderedChart
+from qoslint.render.target import (
+    DirectorySpec,
+    InlineSpec,
+    MissingValue,
+    RenderedText,
+    RenderOutput,
+    RenderResult,
+    RenderTarget,
+)
+from qoslint.source.locations import FileSourceMap
+from qoslint.targets.checkout import Checkout, CopyLimitError
+from qoslint.targets.context import RenderContext
+from qoslint.targets.post_rendering import post_render_and_parse
+from qoslint.targets.source_maps import (
+    ChartSourceMap,
+    InlineSourceMap,
+    OverlaySourceMap,
+    TemplateOutput,
+)
+
+_MAX_API_RETRIES = 4
+_MAX_VALUE_RETRIES = 12
+
+
+class _PreparedOverlay(NamedTuple):
+    """A kustomization whose input files have been copied to the checkout."""
+
+    target: RenderTarget
+    overlay: Overlay
+    inputs: tuple[str, ...]
+    absent: MissingGeneratorFiles | None
+    omissions: tuple[Omission, ...]
+
+    @property
+    def omission_errors(self) -> tuple[RenderError, ...]:
+        """An error for each remote or missing entry that the build leaves out."""
+        return tuple(item.to_error() for item in self.omissions if not item.is_secret)
+
+
+def _build_overlays(
+    targets: Sequence[RenderTarget], renderer: KustomizeRenderer, context: RenderContext
+) -> Iterator[RenderResult]:
+    """Copy the inputs of the kustomizations and build them concurrently."""
+    prepared = []
+    for target in targets:
+        candidate = _prepare_overlay(target, context)
+        if isinstance(candidate, RenderResult):
+            yield candidate
+        else:
+            prepared.append(candidate)
+    source_map = OverlaySourceMap(context.checkout, renderer, {})
+    # Clusters often deploy the same directory, and differ only in their Flux variables.
+    builds = context.checkout.builds
+    keys = [repr(job.overlay._replace(addition_origins={})) for job in prepared]
+    new = {key: job for key, job in zip(keys, prepared, strict=True) if key not in builds}
+    outputs = map_parallel(lambda job: _try_build(job.overlay, renderer, context), new.values())
+    for key, job in zip(keys, prepared, strict=True):
+        if key not in builds:
+            builds[key] = next(outputs)
+        output = builds[key]
+        if isinstance(output, RenderError):
+            # The failure may be due to the omitted objects, so it proves nothing.
+            errors = job.omission_errors or (output,)
+            for error in errors:
+                error.cacheable = output.cacheable
+            yield context.fail(job.target, *errors)
+        else:
+            yield _parse_overlay_output(job, output, source_map, context)
+
+
+def _prepare_overlay(
+    target: RenderTarget, context: RenderContext
+) -> _PreparedOverlay | RenderResult:
+    assert isinstance(target.spec, Overlay)
+    inputs = context.checkout.find_inputs(target.spec)
+    try:
+        helm = context.renderers.helm_command if inputs.charts else None
+        files = _copy_overlay_inputs(inputs, context.checkout)
+        context.checkout.add(
+            source_map.file for source_map in target.spec.addition_origins.values()
+        )
+    except (CopyLimitError, RendererUnavailableError) as error:
+        return context.fail_at_declaration(target, error)
+    missing = _find_missing_generator_files(inputs, context)
+    stubs = find_stubbable_files(inputs, missing, context.checkout.read_text) if missing else None
+    empty = stubs.files if stubs else frozenset()
+    return _PreparedOverlay(
+        target,
+        target.spec._replace(helm_command=helm, empty_files=empty),
+        files,
+        stubs,
+        inputs.omissions,
+    )
+
+
+def _find_missing_generator_files(inputs: BuildInputs, context: RenderContext) -> list[str]:
+    data_files = [file for file, role in inputs.files.items() if role is InputRole.DATA]
+    copied = set(context.checkout.filter_copied(data_files))
+    return [
+        file for file in data_files if file not in copied and not context.tree.is_directory(file)
+    ]
+
+
+def _copy_overlay_inputs(inputs: BuildInputs, checkout: Checkout) -> tuple[str, ...]:
+    chart_files = [checkout.add_chart(directory) for directory in inputs.charts]
+    checkout.add(inputs.files)
+    return tuple(
+        sorted(
+            {*checkout.filter_copied(inputs.files), *(f for files in chart_files for f in files)}
+        )
+    )
+
+
+def _try_build(
+    overlay: Overlay, renderer: KustomizeRenderer, context: RenderContext
+) -> BuiltOverlay | RenderError:
+    try:
+        return build_overlay(context.checkout.directory, overlay, renderer)
+    except RenderError as error:
+        return error
+
+
+def _parse_overlay_output(
+    prepared: _PreparedOverlay,
+    built: BuiltOverlay,
+    source_map: OverlaySourceMap,
+    context: RenderContext,
+) -> RenderResult:
+    source_map.builds[prepared.target.id] = prepared.overlay, built
+    skipped = tuple(
+        Notice(item.message, item.file, item.line, kind=NoticeKind.ASSUMPTION)
+        for item in prepared.omissions
+        if item.is_secret
+    )
+    output = RenderOutput(
+        prepared.inputs,
+        (RenderedText("", built.text),),
+        skipped,
+        prepared.omission_errors,
+        origins=tuple(origin.file for origin in built.origins),
+    )
+    if prepared.absent is not None:
+        kustomization = find_kustomization_file(
+            context.checkout.directory, prepared.overlay.directory
+        )
+        first, *others = sorted(prepared.absent.files)
+        more = f" and {len(others)} more" if others else ""
+        notice = Notice(
+            f"Missing generator input is assumed to be empty: {first}{more}.",
+            kustomization,
+            1,
+            kind=NoticeKind.ASSUMPTION,
+        )
+        output = output._replace(
+            assumptions=(*output.assumptions, notice),
+            stubbed_documents=prepared.absent.find_affected_documents(built.text),
+        )
+    return post_render_and_parse(prepared.target, output, source_map, context)
+
+
+class _PreparedChart(NamedTuple):
+    """A chart whose input files have been copied to the checkout."""
+
+    target: RenderTarget
+    chart: ChartSpec
+    inputs: tuple[str, ...]
+    assumptions: tuple[Notice, ...] = ()
+    value_errors: tuple[MissingValueError, ...] = ()
+    """The failures that led to placeholders."""
+
+    def add_placeholders(self, error: MissingValueError) -> _PreparedChart:
+        """Set the values that the chart lacks. A placeholder need not satisfy the schema."""
+        parameters = (*self.chart.parameters, *error.placeholders)
+        return self._replace(
+            chart=self.chart._replace(parameters=parameters, skip_schema=True),
+            value_errors=(*self.value_errors, error),
+        )
+
+    def assume_apis(self, error: MissingApiError) -> _PreparedChart:
+        """Add the APIs that the chart insists on. Their CRDs usually come from a remote chart."""
+        message = (
+            f"The cluster is assumed to serve {', '.join(error.apis)}, which a chart requires."
+        )
+        return self._replace(
+            chart=self.chart._replace(api_versions=(*self.chart.api_versions, *error.apis)),
+            assumptions=(*self.assumptions, Notice(message, error.file, error.line)),
+        )
+
+
+def render_chart_targets(
+    targets: Sequence[RenderTarget], context: RenderContext
+) -> Iterator[RenderResult]:
+    """Render the charts in one batch and yield a result for each, in no fixed order."""
+    try:
+        renderer = context.renderers.helm
+    except RendererUnavailableError as error:
+        yield from [context.fail_at_declaration(target, error) for target in targets]
+        return
+    prepared = []
+    for target in targets:
+        assert isinstance(target.spec, ChartSpec)
+        try:
+            prepared.append(
+                _PreparedChart(target, target.spec, _copy_chart_inputs(target.spec, context))
+            )
+        except CopyLimitError as error:
+            yield context.fail_at_declaration(target, error)
+    source_map = ChartSourceMap(context.checkout, renderer, {})
+    while prepared:
+        jobs, prepared = prepared, []
+        outputs = render_charts(context.checkout.directory, [job.chart for job in jobs], renderer)
+        for job, output in zip(jobs, outputs, strict=True):
+            if isinstance(output, MissingApiError) and len(job.assumptions) < _MAX_API_RETRIES:
+                prepared.append(job.assume_apis(output))
+            elif (
+                isinstance(output, MissingValueError) and len(job.value_errors) < _MAX_VALUE_RETRIES
+            ):
+                prepared.append(job.add_placeholders(output))
+            elif isinstance(output, RenderError):
+                # A later error may be the fault of a placeholder.
+                cause = job.value_errors[0] if job.value_errors and not output.remote else output
+                yield context.fail(job.target, cause, *cause.siblings)
+            else:
+                yield _parse_chart_output(job, output, source_map, context)
+
+
+def _copy_chart_inputs(chart: ChartSpec, context: RenderContext) -> tuple[str, ...]:
+    files = context.checkout.add_chart(chart.directory)
+    context.checkout.add(layer.file for layer in chart.layers)
+    # A file with inline values is a manifest in its own right, not just an input.
+    layers = (layer.file for layer in chart.layers if not layer.path and not layer.is_generated)
+    return tuple(sorted({*files, *context.checkout.filter_copied(layers)}))
+
+
+def _parse_chart_output(
+    prepared: _PreparedChart,
+    rendered: RenderedChart,
+    source_map: ChartSourceMap,
+    context: RenderContext,
+) -> RenderResult:
+    target = prepared.target
+    release = RenderedRelease(prepared.chart, rendered)
+    for template in rendered.templates:
+        source_map.outputs[target.get_source_id(template.name)] = TemplateOutput(release, template)
+    texts = tuple(RenderedText(template.name, template.text) for template in rendered.templates)
+    output = RenderOutput(
+        prepared.inputs,
+        texts,
+        (*prepared.assumptions, *rendered.assumptions),
+        rendered.omitted,
+        tested_groups=rendered.tested_groups,
+        missing_values=tuple(
+            MissingValue(parameter.name, error.file, error.line)
+            for error in prepared.value_errors
+            for parameter in error.placeholders
+        ),
+    )
+    result = post_render_and_parse(target, output, source_map, context)
+    # Placeholders can break the YAML, and in an Application they would invent clusters.
+    if prepared.value_errors and any(
+        file.invalid or has_any_kind(file, DEPLOYING_KINDS) for file in result.parsed_files
+    ):
+        return context.fail(target, prepared.value_errors[0])
+    return result._replace(release=release)
+
+
+def render_directory_targets(
+    targets: Sequence[RenderTarget], repository: LocalRepository, context: RenderContext
+) -> Iterator[RenderResult]:
+    """Parse the plain manifests of each directory target and yield its result."""
+    for target in targets:
+        assert isinstance(target.spec, DirectorySpec)
+        candidates = (
+            (file, repository.read(file)) for file in iter_deployed_files(target.spec, repository)
+        )
+        contents = {file: text for file, text in candidates if text is not None}
+        source_map = FileSourceMap({target.get_source_id(file): file for file in contents})
+        texts = tuple(RenderedText(file, text) for file, text in contents.items())
+        result = post_render_and_parse(
+            target, RenderOutput(tuple(contents), texts), source_map, context
+        )
+        reasons = zip(
+            contents, (parsed_file.reason for parsed_file in result.parsed_files), strict=True
+        )
+        yield result._replace(
+            unread={file: reason for file, reason in reasons if reason is not None}
+        )
+
+
+def render_overlay_targets(
+    targets: Sequence[RenderTarget], context: RenderContext
+) -> Iterator[RenderResult]:
+    """Build the kustomizations and yield a result for each, in no fixed order."""
+    buildable = []
+    for target in targets:
+        assert isinstance(target.spec, Overlay)
+        inputs = context.checkout.find_inputs(target.spec)
+        omission_errors = [item.to_error() for item in inputs.omissions if not item.is_secret]
+        if inputs.errors:
+            yield context.fail(target, *inputs.errors, *omission_errors)
+        else:
+            buildable.append(target)
+    if not buildable:
+        return  # Finding Kustomize starts it, which a warm run must not.
+    try:
+        renderer = context.renderers.kustomize
+    except RendererUnavailableError as error:
+        yield from [context.fail_at_declaration(target, error) for target in buildable]
+        return
+    yield from _build_overlays(buildable, renderer, context)
+
+
+def render_inline_targets(
+    targets: Sequence[RenderTarget], context: RenderContext
+) -> Iterator[RenderResult]:
+    """Parse the generated objects of each inline target and yield its result."""
+    for target in targets:
+        assert isinstance(target.spec, InlineSpec)
+        manifests = {str(number): item for number, item in enumerate(target.spec.manifests)}
+        texts = tuple(RenderedText(name, item.text) for name, item in manifests.items())
+        templates = {target.get_source_id(name): item.template for name, item in manifests.items()}
+        source_map = InlineSourceMap(target.spec.document, templates)
+        parent = target.spec.document.source.rendered
+        output = RenderOutput(parent.inputs if parent else (), texts)
+        yield post_render_and_parse(target, output, source_map, context)

@@ -1,0 +1,206 @@
+"""Deduplication and caching of renders."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import logging
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import TypeAlias
+
+from qoslint.core.cache import Cache
+from qoslint.core.findings import Location
+from qoslint.render.helm.sourcemap.probes import RenderedRelease
+from qoslint.render.parsing import preload_texts
+from qoslint.render.target import InlineSpec, RenderResult, RenderTarget
+from qoslint.source.document import Document, SourceMap
+from qoslint.source.encoding import read_text
+from qoslint.source.loader import AliasBudget
+from qoslint.targets.context import RenderContext
+from qoslint.targets.location_cache import CachedSourceMap
+from qoslint.targets.post_rendering import parse_output
+from qoslint.targets.render_cache import (
+    build_cache_entry,
+    compute_cache_key,
+    decode_cache_entry,
+    encode_cache_entry,
+)
+from qoslint.targets.shared_renders import RenderKey, SharedRenders
+from qoslint.targets.summaries import SummaryStore
+
+_LOGGER = logging.getLogger(__name__)
+
+_ContextFactory: TypeAlias = Callable[[SourceMap], RenderContext]
+RenderFunction: TypeAlias = Callable[
+    [Sequence[RenderTarget], RenderContext], Iterable[RenderResult]
+]
+
+
+class RenderRunner:
+    """A runner that renders each distinct input once, unless it is already cached.
+
+    A fresh render becomes a cache entry first, even if the cache is disabled, and the result is
+    parsed from that entry. Cold and warm runs therefore read the same data.
+    """
+
+    def __init__(
+        self,
+        make_context: _ContextFactory,
+        render: RenderFunction,
+        cache: Cache,
+        shared: SharedRenders,
+    ) -> None:
+        """Set up the context. `render` is called for cache misses."""
+        self._source_map = CachedSourceMap(
+            self.render, self._render_in_full, self._relocate, cache, shared.locations
+        )
+        self.context = make_context(self._source_map)
+        self._render = render
+        self._cache = cache
+        self._results = shared.results
+        self._entries = shared.entries
+        self._key_counter = shared.key_counter
+        self._summaries = SummaryStore(self.context, cache, shared.summaries)
+
+    def summarize(self, target: RenderTarget) -> RenderResult | None:
+        """Return a result with only the inputs and a summary, or None if there is no cache key."""
+        key = self.compute_key(target)
+        if not key.is_cacheable:
+            return None
+        files = self._summaries.list_inputs(target)
+        link_targets = filter(None, map(self.context.tree.resolve, files))
+        inputs = tuple(dict.fromkeys((*files, *link_targets)))
+        return RenderResult(
+            target, inputs, summary=self._summaries.find(key.id, target), digest=key.digest
+        )
+
+    def render(self, targets: Sequence[RenderTarget]) -> list[RenderResult]:
+        """Return the result of each target, in order. ConfigMaps and Secrets may be redacted."""
+        keyed = [(self.compute_key(target), target) for target in targets]
+        cacheable = [(key, target) for key, target in keyed if key.is_cacheable]
+        self._load_entries(cacheable)
+        missing = {key: target for key, target in cacheable if key.id not in self._entries}
+        fresh = self._render_and_store(missing)
+        # An uncacheable failure may be located at its target, so it is not shared either.
+        unshared = [
+            target
+            for key, target in keyed
+            if key.id not in self._entries and target.id not in fresh
+        ]
+        fresh |= {result.target.id: result for result in self._render(unshared, self.context)}
+        results = []
+        for key, target in keyed:
+            if key.id in self._entries:
+                result = parse_output(target, self._entries[key.id], self.context)
+            else:
+                result = self._results[key] = fresh[target.id]
+            self._source_map.register(key, result)
+            results.append(result._replace(digest=key.digest))
+        return results
+
+    def _load_entries(self, keyed: Iterable[tuple[RenderKey, RenderTarget]]) -> None:
+        """Read the entries that the cache has, and parse their texts ahead in parallel."""
+        texts = []
+        for key, target in keyed:
+            if key.id not in self._entries and (data := self._cache.get(key.id)):
+                self._entries[key.id] = decode_cache_entry(data, self.context.checkout.read_text)
+            if key.id not in self._entries:
+                continue
+            for _, text in self._entries[key.id].texts:
+                if target.variables is None or "$" not in text:  # Substitution changes the others.
+                    texts.append(text)
+        preload_texts(texts, self.context.kind_filter)
+
+    def render_unredacted(self, targets: Sequence[RenderTarget]) -> list[RenderResult]:
+        """Return the results of already rendered targets with their ConfigMap and Secret data."""
+        keyed = [(self.compute_key(target), target) for target in targets]
+        results = self._render_in_full(dict(keyed))
+        return [
+            parse_output(target, results[key].output, self.context)._replace(digest=key.digest)
+            for key, target in keyed
+        ]
+
+    def find_releases(self, targets: Sequence[RenderTarget]) -> list[RenderedRelease | None]:
+        """Return the complete output of each chart target, or None if it does not render."""
+        keys = [self.compute_key(target) for target in targets]
+        # A cached failure must not start the renderer.
+        results = zip(keys, self.render(targets), strict=True)
+        working = {key: result.target for key, result in results if not result.errors}
+        complete = self._render_in_full(working)
+        return [complete[key].release if key in working else None for key in keys]
+
+    def save_locations(self) -> None:
+        """Write the source locations found so far to the cache."""
+        self._source_map.save()
+
+    def _render_in_full(
+        self, targets: Mapping[RenderKey, RenderTarget]
+    ) -> Mapping[RenderKey, RenderResult]:
+        """Render the targets that have no unredacted result, and return all results by key."""
+        self._render_and_store(
+            {key: target for key, target in targets.items() if key not in self._results}
+        )
+        return self._results
+
+    def _relocate(self, target: RenderTarget, location: Location, at_version: bool) -> Location:
+        return self.context.relocate(target, location, at_version)
+
+    def compute_key(self, target: RenderTarget) -> RenderKey:
+        """Return the identity of a target's render."""
+        digest = compute_cache_key(target, self.context)
+        if digest is None:
+            return RenderKey(str(next(self._key_counter)), is_cacheable=False)
+        documents = [self._identify_document(item) for item in target.values_documents]
+        origin = hashlib.sha256(json.dumps(documents).encode()).hexdigest() if documents else ""
+        return RenderKey(digest, is_cacheable=True, origin=origin)
+
+    def _identify_document(self, document: Document) -> list[object]:
+        """Return everything that determines where the fields of a document are written."""
+        source = document.source
+        if source.rendered is None:
+            return [source.id, source.text]
+        key, target, name = self._source_map.get_text_ref(document)
+        if key.is_cacheable:
+            return [key.digest, name, document.number]
+        if isinstance(target.spec, InlineSpec):
+            authored = self._identify_document(target.spec.document)
+        else:
+            authored = [read_text(self.context.tree, file) for file in source.rendered.inputs]
+        return [source.id, source.text, document.number, authored]
+
+    def _render_and_store(
+        self, targets: Mapping[RenderKey, RenderTarget]
+    ) -> dict[str, RenderResult]:
+        """Render the targets, record their entries and return the results by target id."""
+        for key, target in targets.items():
+            reason = (
+                "its source map or Secret data is needed"
+                if key.id in self._entries
+                else "no entry has these inputs"
+            )
+            _LOGGER.debug("cache miss for %s: %s", target.name, reason)
+        # A warm run skips this step, so it must not count toward the budget of the run.
+        context = self.context._replace(alias_budget=AliasBudget())
+        results = {
+            result.target.id: result for result in self._render([*targets.values()], context)
+        }
+        for key, target in targets.items():
+            self._results[key] = results[target.id]
+            if key.is_cacheable and key.id not in self._entries:
+                self._store(key, results[target.id])
+        return results
+
+    def _store(self, key: RenderKey, result: RenderResult) -> None:
+        entry = build_cache_entry(result, self.context.checkout.read_text)
+        self._summaries.record(key.id, result)
+        if entry is not None:
+            data = encode_cache_entry(entry)
+            self._entries[key.id] = decode_cache_entry(data, self.context.checkout.read_text)
+            # The copied files may be newer than those that the key was computed from.
+            if not self.context.checkout.has_changed_files:
+                self._cache.put(key.id, data)
+            return
+        reason = "the failure may not recur" if result.errors else "it may contain secret data"
+        _LOGGER.debug("not caching %s: %s", result.target.name, reason)
+        if not result.errors:
+            self._entries[key.id] = result.output

@@ -1,0 +1,53 @@
+"""The renders that a process keeps in memory. Importing this loads no renderer."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterator
+from dataclasses import dataclass, field
+from itertools import count
+from typing import TYPE_CHECKING, NamedTuple
+
+from qoslint.core.findings import Location
+from qoslint.render.summary import TargetSummary
+from qoslint.render.target import RenderOutput, RenderResult
+
+if TYPE_CHECKING:
+    from qoslint.gitops.argocd.application_set import GeneratorOutput
+
+
+class RenderKey(NamedTuple):
+    """The identity of a render: a digest of its inputs, or a serial number if it has none."""
+
+    id: str
+    is_cacheable: bool
+    origin: str = ""
+    """For values that were rendered themselves, a digest of the renders that they come from.
+
+    It affects source locations, but not the output. So an edit to the values of an app-of-apps
+    chart invalidates only the output of the Applications that it changes.
+    """
+
+    @property
+    def digest(self) -> str:
+        """What identifies the output and its source locations across runs. Empty if nothing."""
+        return self.id + self.origin if self.is_cacheable else ""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class SharedRenders:
+    """Renders shared between the revisions of a comparison.
+
+    Sharing is safe because a cache key covers everything that affects the result.
+    """
+
+    results: dict[RenderKey, RenderResult] = field(default_factory=dict)
+    """The unredacted results of this process, by cache key."""
+    entries: dict[str, RenderOutput] = field(default_factory=dict)
+    """The outputs that the rules read, by `RenderKey.id`. Cacheable ones are redacted."""
+    locations: dict[RenderKey, dict[str, Location]] = field(default_factory=dict)
+    """Source locations by cache key and then by field."""
+    summaries: dict[str, TargetSummary] = field(default_factory=dict)
+    key_counter: Iterator[int] = field(default_factory=count)
+    """The source of unique keys for uncacheable renders."""
+    generator_outputs: dict[Hashable, GeneratorOutput] = field(default_factory=dict)
+    """The Applications of ApplicationSets; see `ExpansionCache`."""

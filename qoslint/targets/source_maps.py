@@ -1,0 +1,185 @@
+"""Source maps from the fields of rendered documents to the lines to edit."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from itertools import chain
+from typing import NamedTuple
+
+from qoslint.core.findings import FieldPart, Location
+from qoslint.core.parallel import map_parallel
+from qoslint.core.span import FILE_START, FieldPath, get_at_path, get_line_span
+from qoslint.render.helm.sourcemap.locations import HelmFieldOrigin, trace_charts
+from qoslint.render.helm.sourcemap.probes import RenderedRelease
+from qoslint.render.helm.sourcemap.template_lines import guess_template_span
+from qoslint.render.helm.sourcemap.value_keys import locate_key_in_layers
+from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
+from qoslint.render.kustomize.renderers import KustomizeRenderer
+from qoslint.render.kustomize.sourcemap import locations as kustomize_locations
+from qoslint.render.records import (
+    BuiltOverlay,
+    HelmRenderer,
+    Overlay,
+    RenderedTemplate,
+    ValuesLayer,
+)
+from qoslint.source.document import Document, LocationQuery
+from qoslint.source.locations import FileSourceMap, locate_field, locate_queries
+from qoslint.targets.checkout import Checkout
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class InlineSourceMap:
+    """The source map from generated objects to their templates in one document."""
+
+    document: Document
+    templates: Mapping[str, FieldPath]
+    """The paths of the templates by source id."""
+
+    def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
+        """Return the location of each field in its template."""
+        return [self.guess_location(query) for query in queries]
+
+    def guess_location(self, query: LocationQuery) -> Location:
+        """Return the location of one field. It is not exact, because templates are shared."""
+        source = self.document.source
+        outer = (
+            source.rendered.source_map
+            if source.rendered
+            else FileSourceMap({source.id: source.path})
+        )
+        path = (*self.templates[query.document.source.id], *query.path)
+        location = outer.guess_location(LocationQuery(self.document, path, query.part))
+        return replace(location, exact=False)
+
+
+class TemplateOutput(NamedTuple):
+    """The output of one chart template, with the render that produced it."""
+
+    release: RenderedRelease
+    template: RenderedTemplate
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class ChartSourceMap:
+    """The source map from Helm output to templates and values files."""
+
+    checkout: Checkout
+    renderer: HelmRenderer
+    outputs: dict[str, TemplateOutput]
+    """Outputs by source id, for all charts of one batch."""
+
+    def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
+        """Return the location to edit for each field. This renders the charts again."""
+        by_release: dict[RenderedRelease, list[LocationQuery]] = {}
+        for query in queries:
+            if isinstance(query.document, Document):
+                by_release.setdefault(self._get_output(query).release, []).append(query)
+        traced = trace_charts(self.checkout.directory, by_release, self.renderer)
+        origins = dict(zip(chain(*by_release.values()), chain(*traced), strict=True))
+        followed = self._follow_origins(
+            [(self._get_output(query).release, origin) for query, origin in origins.items()]
+        )
+        locations = dict(zip(origins, followed, strict=True))
+        return [locations.get(query) or self.guess_location(query) for query in queries]
+
+    def guess_location(self, query: LocationQuery) -> Location:
+        """Guess the template line that writes the field, falling back to the first line."""
+        document, path, _ = query
+        template = self._get_output(query).template
+        span = None
+        if isinstance(document, Document) and not template.archive_path:
+            value = get_at_path(document.data, path)
+            span = guess_template_span(self.checkout.read_text(template.file) or "", path, value)
+        return Location(template.file, span or FILE_START, exact=False)
+
+    def _get_output(self, query: LocationQuery) -> TemplateOutput:
+        return self.outputs[query.document.source.id]
+
+    def _follow_origins(
+        self, origins: Sequence[tuple[RenderedRelease, HelmFieldOrigin]]
+    ) -> Iterator[Location]:
+        """Follow locations in the values of rendered objects to the sources of those objects."""
+        steps = [self._follow_origin(release, origin) for release, origin in origins]
+        outer = locate_queries(step for step in steps if isinstance(step, LocationQuery))
+        for step, (_, origin) in zip(steps, origins, strict=True):
+            location = outer[step] if isinstance(step, LocationQuery) else step
+            # The key of a parent chart takes precedence, because that is where the value is set.
+            key = location.values_key or origin.key or ()
+            if location.remote_file:  # The line of the reference must not be cached.
+                location = Location(location.remote_file, FILE_START, exact=False)
+            yield replace(location, values_key=key)
+
+    def _follow_origin(
+        self, release: RenderedRelease, origin: HelmFieldOrigin
+    ) -> Location | LocationQuery:
+        for layer in release.chart.layers:
+            if layer.file == origin.location.file and (layer.is_generated or layer.document):
+                return follow_layer(layer, origin.key or (), self.checkout.read_text)
+        return origin.location
+
+
+def follow_layer(
+    layer: ValuesLayer,
+    key: FieldPath,
+    read_text: Callable[[str], str | None],
+    part: FieldPart = FieldPart.ENTRY,
+) -> Location | LocationQuery:
+    """Return the location of a key in a layer or, if the layer was rendered, the query for it."""
+    if layer.is_generated:
+        span = get_line_span(read_text(layer.file) or "", layer.line)
+        return Location(layer.file, span, exact=False)
+    if layer.document is None:
+        return locate_key_in_layers([layer], key, part)[1]
+    rendered = layer.document.source.rendered
+    assert rendered is not None, "a layer has a document only if it was rendered"
+    values = get_at_path(layer.document.data, layer.path)
+    # A ConfigMap generator copies a values file verbatim.
+    for file in rendered.inputs if isinstance(values, str) else ():
+        if (text := read_text(file)) and text == values:
+            return locate_key_in_layers([ValuesLayer(file, text)], key, part)[1]
+    return LocationQuery(layer.document, (*layer.path, *key), part)
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class OverlaySourceMap:
+    """The source map from Kustomize output to resources, patches and generators."""
+
+    checkout: Checkout
+    renderer: KustomizeRenderer
+    builds: dict[str, tuple[Overlay, BuiltOverlay]]
+    """Builds by source id."""
+
+    def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
+        """Return the location to edit for each field. This may run Kustomize again."""
+        by_source: dict[str, list[LocationQuery]] = {}
+        for query in queries:
+            by_source.setdefault(query.document.source.id, []).append(query)
+        located = map_parallel(lambda item: self._locate_in_build(*item), by_source.items())
+        iterators = {
+            key: iter(locations) for key, locations in zip(by_source, located, strict=True)
+        }
+        return [next(iterators[query.document.source.id]) for query in queries]
+
+    def _locate_in_build(self, source: str, fields: Sequence[LocationQuery]) -> Sequence[Location]:
+        overlay, output = self.builds[source]
+        return kustomize_locations.locate_overlay_fields(
+            self.checkout.directory, overlay, output, fields, self.renderer
+        )
+
+    def guess_location(self, query: LocationQuery) -> Location:
+        """Return the location of the field in the original resource, ignoring patches."""
+        _, output = self.builds[query.document.source.id]
+        origin = output.origins[query.document.number]
+        content = read_checkout_file(self.checkout.directory, origin.file)
+        if origin.number is None or content is None:
+            return Location(origin.file, FILE_START, exact=False)
+        authored = next(
+            document
+            for document in parse_valid_documents(origin.file, content)
+            if document.number == origin.number
+        )
+        return Location(
+            origin.file, *locate_field(authored, (*origin.root, *query.path), query.part)
+        )

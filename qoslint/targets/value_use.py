@@ -1,0 +1,197 @@
+"""The use that each release makes of its resource settings, cached under its render's key."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import cache
+from typing import NamedTuple
+
+from qoslint.core.cache import Cache, CachedJson
+from qoslint.core.span import FieldPath, get_at_path
+from qoslint.render.errors import RenderError
+from qoslint.render.helm.charts import ChartTree, load_chart
+from qoslint.render.helm.sourcemap.probes import RenderedRelease, search_releases
+from qoslint.render.helm.value_use import search
+from qoslint.render.helm.value_use.data_flow import TooComplexError, ValueReads, trace_reads
+from qoslint.render.helm.value_use.search import SearchResult, UnreadKey, is_under_any_key
+from qoslint.render.helm.value_use.settings import (
+    ChartDefaults,
+    Setting,
+    iter_layer_settings,
+    iter_own_defaults,
+    iter_release_settings,
+)
+from qoslint.render.helm.values import build_release_values, coalesce_values
+from qoslint.render.records import ChartSpec, ValuesLayer
+from qoslint.render.target import RenderTarget
+from qoslint.targets.checkout import CopyLimitError
+from qoslint.targets.runner import RenderRunner
+
+
+class ValueUse(NamedTuple):
+    """What is known about the settings of a release. It has keys, but never values."""
+
+    defaults: Sequence[ChartDefaults] = ()
+    unread: Sequence[UnreadKey] = ()
+    """The settings that are in force, and have no effect."""
+    inactive: Sequence[FieldPath] = ()
+    """Other settings that no template reads: overridden ones, and those of disabled components."""
+    failed: Sequence[FieldPath] = ()
+    """The settings whose effect could not be determined."""
+
+    @property
+    def unused(self) -> set[FieldPath]:
+        """The settings that are known not to be read."""
+        return {*self.inactive, *(item.key for item in self.unread)}
+
+
+class _Estimate(NamedTuple):
+    """What the templates alone show. Rendering must confirm the `candidates`."""
+
+    use: ValueUse
+    candidates: Sequence[FieldPath] = ()
+    reads: ValueReads = ValueReads((), ())
+
+
+class ValueUseFinder:
+    """The analysis of the releases of one revision."""
+
+    def __init__(
+        self, runner: RenderRunner, store: Cache, is_third_party: Callable[[str], bool]
+    ) -> None:
+        """Store the arguments. `is_third_party` tells by its directory that a chart is a copy."""
+        self._runner = runner
+        self._checkout = runner.context.checkout
+        self._store = store
+        self._is_third_party = is_third_party
+        self._known: dict[str, ValueUse] = {}
+
+    def find(self, targets: Sequence[RenderTarget]) -> list[ValueUse]:
+        """Return the use of the settings of each chart target. This may render again."""
+        keys, missing = [], {}
+        for target in targets:
+            key = self._runner.compute_key(target)
+            name = f"{key.id} value use {self._is_third_party(target.directory)}"
+            keys.append(name)
+            if name in self._known or not key.is_cacheable:
+                continue
+            if data := self._store.get(name):
+                self._known[name] = _decode_use(data)
+            else:
+                missing[name] = target
+        for name, use in self._analyze(missing):
+            self._known[name] = use
+            if not self._checkout.has_changed_files:
+                self._store.put(name, use)
+        return [self._known.get(name, ValueUse()) for name in keys]
+
+    def iter_settings(
+        self, chart: ChartSpec, defaults: Sequence[ChartDefaults]
+    ) -> Iterator[Setting]:
+        """Yield the settings in increasing precedence. Raise RenderError if values are invalid."""
+        for file, prefix in defaults:
+            layer = ValuesLayer(file, self._checkout.read_text(file) or "")
+            yield from iter_layer_settings(layer, prefix)
+        yield from iter_release_settings(chart)
+
+    def _analyze(self, targets: Mapping[str, RenderTarget]) -> Iterator[tuple[str, ValueUse]]:
+        """Yield the results by name, except for releases that must be rendered and cannot."""
+        # Releases of one chart are analyzed together, so that only one chart is held in memory.
+        by_chart: dict[str, list[str]] = {}
+        for name, target in targets.items():
+            by_chart.setdefault(target.directory, []).append(name)
+        pending: dict[str, _Estimate] = {}
+        for names in by_chart.values():
+            estimates = self._estimate_releases([targets[name] for name in names])
+            for name, estimate in zip(names, estimates, strict=True):
+                if estimate.candidates:
+                    pending[name] = estimate
+                else:
+                    yield name, estimate.use
+
+        releases = self._runner.find_releases([targets[name] for name in pending])
+        rendered = {item: name for name, item in zip(pending, releases, strict=True) if item}
+        results = self._confirm({release: pending[name] for release, name in rendered.items()})
+        for name, result in zip(rendered.values(), results, strict=True):
+            if result:
+                yield name, pending[name].use._replace(unread=result.unread, failed=result.failed)
+
+    def _estimate_releases(self, targets: Sequence[RenderTarget]) -> list[_Estimate]:
+        directory = targets[0].directory
+        try:
+            self._checkout.add_chart(directory)
+            tree = load_chart(self._checkout.directory, directory)
+        except (RenderError, CopyLimitError):
+            return [_Estimate(ValueUse())] * len(targets)
+
+        @cache
+        def trace(snippets: frozenset[str]) -> ValueReads | None:
+            try:
+                return trace_reads(tree, sorted(snippets))
+            except TooComplexError:
+                return None
+
+        return [self._estimate(target, tree, trace) for target in targets]
+
+    def _estimate(
+        self,
+        target: RenderTarget,
+        tree: ChartTree,
+        trace: Callable[[frozenset[str]], ValueReads | None],
+    ) -> _Estimate:
+        chart = target.spec
+        assert isinstance(chart, ChartSpec)
+        if chart.skip_default_values:
+            tree = tree._replace(files={**tree.files, "values.yaml": b""})
+        defaults = [] if self._is_third_party(chart.directory) else [*iter_own_defaults(tree)]
+        try:
+            # The last source of a key overrides the others.
+            settings = {item.key: item for item in self.iter_settings(chart, defaults)}
+            values = build_release_values(chart.layers, chart.parameters, chart.directory)
+        except RenderError:
+            return _Estimate(ValueUse())
+        if not settings:
+            return _Estimate(ValueUse(defaults))
+        merged = coalesce_values(tree, values)
+        reads = trace(frozenset(search.iter_snippets(merged)))
+        if reads is None:
+            return _Estimate(ValueUse(defaults, failed=[*settings]))
+
+        hidden = set(search.list_hidden_keys(tree, merged))
+        disabled = set(search.list_disabled_keys(tree, merged))
+        candidates, inactive = [], []
+        for key, setting in settings.items():
+            if is_under_any_key(key, hidden) or reads.has_setting(key):
+                continue
+            if is_under_any_key(key, disabled) or get_at_path(merged, key) != setting.value:
+                inactive.append(key)
+            else:
+                candidates.append(key)
+        if len(candidates) > search.MAX_CANDIDATES:
+            return _Estimate(ValueUse(defaults, inactive=inactive, failed=candidates))
+        return _Estimate(ValueUse(defaults, inactive=inactive), candidates, reads)
+
+    def _confirm(self, estimates: Mapping[RenderedRelease, _Estimate]) -> list[SearchResult | None]:
+        if not estimates:
+            return []  # Finding Helm starts it, which a warm run must not.
+        return search_releases(
+            self._checkout.directory,
+            self._runner.context.renderers.helm,
+            [*estimates],
+            lambda prober: search.confirm_unread(
+                prober, estimates[prober.release].candidates, estimates[prober.release].reads
+            ),
+        )
+
+
+def _decode_use(data: CachedJson) -> ValueUse:
+    defaults, unread, inactive, failed = data
+    return ValueUse(
+        [ChartDefaults(file, tuple(prefix)) for file, prefix in defaults],
+        [
+            UnreadKey(tuple(key), tuple(name), tuple(map(tuple, suggestions)))
+            for key, name, suggestions in unread
+        ],
+        [tuple(key) for key in inactive],
+        [tuple(key) for key in failed],
+    )

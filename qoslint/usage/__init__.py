@@ -1,0 +1,1 @@
+"""Measured usage: snapshots, usage files, and the sizes that fit them."""

@@ -1,0 +1,241 @@
+"""Loading of usage files: format detection and matching to workloads."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.pod_names import PodOwner, PodOwnerIndex, build_pod_owner
+from qoslint.config.file import ConfigFile, parse_config_text, read_input_text
+from qoslint.config.snapshot import Snapshot
+from qoslint.core.errors import ConfigError, format_suggestion_sentence
+from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.measurements import MeasuredUsage
+from qoslint.core.schema import Json
+from qoslint.core.span import FieldPath
+from qoslint.core.text import format_count, join_truncated
+from qoslint.usage.measurements import (
+    NO_MEASUREMENTS,
+    ClusterMeasurements,
+    MeasurementNotice,
+    NodeSample,
+    find_owners,
+    find_usage_above_capacity,
+    match_measurements,
+)
+from qoslint.usage.readers import krr, kubectl_top, native, prometheus, stats_summary
+
+
+class UsageFile(NamedTuple):
+    """The measurements of one file."""
+
+    name: str
+    usages: tuple[MeasuredUsage, ...]
+    unused: tuple[MeasurementNotice, ...]
+    """Entries that cannot be attributed to a pod."""
+    find_line: Callable[[FieldPath], int]
+    nodes: tuple[NodeSample, ...] = ()
+
+    def build_notice(self, unused: MeasurementNotice) -> Notice:
+        """Return a notice at the line of an unused entry."""
+        return Notice(unused.message, self.name, self.find_line(unused.ref.path))
+
+
+class _UsageFormat(NamedTuple):
+    """A YAML or JSON usage format."""
+
+    key: str
+    """The top-level key that identifies the format."""
+    description: str
+    parse: Callable[[ConfigFile], Iterable[MeasuredUsage | MeasurementNotice | NodeSample]]
+
+
+_FORMATS = (
+    _UsageFormat("usage", "a qoslint usage file (YAML with `usage`)", native.parse_entries),
+    _UsageFormat("data", "a Prometheus query response", prometheus.parse_response),
+    _UsageFormat("status", "a Prometheus query response", prometheus.parse_response),
+    _UsageFormat("scans", "KRR JSON (krr simple -f json)", krr.parse_scans),
+    _UsageFormat("pods", "a kubelet /stats/summary", stats_summary.parse_summary),
+)
+_KUBECTL_TOP_DESCRIPTION = "`kubectl top pod --containers` output"
+
+
+def read_usage(path: Path, name: str) -> UsageFile:
+    """Read a usage file of at most 20 MiB; `name` identifies it in messages.
+
+    Raises:
+        ConfigError: The file is unreadable, invalid or in an unknown format.
+    """
+    return parse_usage(read_input_text(path, name), name)
+
+
+def parse_usage(text: str, name: str) -> UsageFile:
+    """Parse the text of a usage file; see `read_usage`."""
+    if kubectl_top.is_table(text):
+        usages = tuple(kubectl_top.parse_table(name, text))
+        return UsageFile(name, usages, (), _find_table_line)
+    file = parse_config_text(text, Path(), name, "")
+    entries = tuple(_detect_format(file).parse(file))
+    return UsageFile(
+        name,
+        tuple(entry for entry in entries if isinstance(entry, MeasuredUsage)),
+        tuple(entry for entry in entries if isinstance(entry, MeasurementNotice)),
+        file.find_line if file.document is not None else _find_table_line,
+        tuple(entry for entry in entries if isinstance(entry, NodeSample)),
+    )
+
+
+def _detect_format(file: ConfigFile) -> _UsageFormat:
+    data: Json = file.data
+    keys = data if isinstance(data, dict) else {}
+    for usage_format in _FORMATS:
+        if usage_format.key in keys:
+            return usage_format
+    descriptions = list(
+        dict.fromkeys(
+            [*(usage_format.description for usage_format in _FORMATS), _KUBECTL_TOP_DESCRIPTION]
+        )
+    )
+    suggestions = (
+        format_suggestion_sentence(key, ["usage", "scans", "data"]) for key in list(keys)[:10]
+    )
+    raise ConfigError(
+        f"{file.name}:1: unknown usage format; expected {', '.join(descriptions[:-1])} or "
+        f"{descriptions[-1]}.{next(filter(None, suggestions), '')}"
+    )
+
+
+def _find_table_line(path: FieldPath) -> int:
+    return int(path[0]) + 1 if path else 1
+
+
+class LoadedUsage(NamedTuple):
+    """Measured usage by cluster name, and notices about unused measurements."""
+
+    by_cluster: Mapping[str, ClusterMeasurements]
+    notices: tuple[Notice, ...]
+
+    def for_cluster(self, cluster: EvaluatedCluster) -> ClusterMeasurements:
+        """Return the measured usage of a cluster's pods."""
+        return self.by_cluster.get(cluster.cluster.name, NO_MEASUREMENTS)
+
+
+def load_usage(
+    files: Iterable[str], clusters: Sequence[EvaluatedCluster], snapshots: Mapping[str, Snapshot]
+) -> LoadedUsage:
+    """Read usage files and match them to workloads; raise ConfigError for a bad file.
+
+    `CLUSTER=FILE` applies a file to one cluster only. Each cluster also gets its snapshot's usage.
+    """
+    names = {evaluated.cluster.name for evaluated in clusters}
+    targets: dict[str, set[str]] = {}
+    for argument in files:
+        prefix, _, rest = argument.partition("=")
+        name, selected = (rest, {prefix}) if rest and prefix in names else (argument, names)
+        targets.setdefault(name, set()).update(selected)
+    if not targets and not snapshots:
+        return LoadedUsage({}, ())
+    usage_files = {name: read_usage(Path(name), name) for name in targets}
+    owners = {cluster: list(map(build_pod_owner, cluster.workloads)) for cluster in clusters}
+    all_owners = {owner for group in owners.values() for owner in group}
+    unused = [entry for file in usage_files.values() for entry in file.unused]
+    by_cluster: dict[str, ClusterMeasurements] = {}
+    for cluster in clusters:
+        usages: list[MeasuredUsage] = []
+        nodes: list[NodeSample] = []
+        for file in usage_files.values():
+            if cluster.cluster.name in targets[file.name]:
+                usages += file.usages
+                nodes += file.nodes
+        if snapshot := snapshots.get(cluster.cluster.snapshot):
+            usages += _select_from_snapshot(snapshot, owners[cluster]).usages
+        joined = match_measurements(usages, owners[cluster], all_owners, nodes)
+        by_cluster[cluster.cluster.name] = joined
+        unused += joined.notices
+        for kubelet in cluster.kubelets:
+            unused += find_usage_above_capacity(joined, kubelet.node)
+    notices = [
+        usage_files[entry.ref.object.source].build_notice(entry)
+        for entry in dict.fromkeys(unused)
+        if entry.ref.object.source in usage_files
+    ]
+    for file in usage_files.values():
+        users = [cluster for cluster in clusters if cluster.cluster.name in targets[file.name]]
+        notices += _suggest_namespace(file.name, file.usages, users, by_cluster, all_owners)
+    for name, snapshot in snapshots.items():
+        users = [cluster for cluster in clusters if cluster.cluster.snapshot == name]
+        measured = {owner for user in users for owner, _ in by_cluster[user.cluster.name].pods}
+        unmeasured = {owner for user in users for owner in owners[user]} - measured
+        notices += _report_unmeasured(snapshot, unmeasured, has_matches=bool(measured))
+        notices += _suggest_namespace(
+            snapshot.file.name, snapshot.usages, users, by_cluster, all_owners
+        )
+    return LoadedUsage(by_cluster, tuple(notices))
+
+
+def _select_from_snapshot(snapshot: Snapshot, owners: Iterable[PodOwner]) -> UsageFile:
+    """Keep the usage of `owners`. A cluster runs much that a repository lacks."""
+    index = PodOwnerIndex(owners)
+    usages = tuple(
+        usage
+        for usage in snapshot.usages
+        if index.find_by_workload(usage.namespace, usage.kind, usage.name)
+    )
+    return UsageFile(snapshot.file.name, usages, (), snapshot.file.find_line)
+
+
+def _report_unmeasured(
+    snapshot: Snapshot, owners: Collection[PodOwner], *, has_matches: bool
+) -> Iterator[Notice]:
+    """Report workloads without usage: prominently if none has any."""
+    if not owners:
+        return
+    labels = join_truncated(sorted(owner.label for owner in owners))
+    message = f"No usage for {format_count(len(owners), 'workload')}: {labels}."
+    kind = NoticeKind.ASSUMPTION if has_matches else NoticeKind.INFO
+    yield Notice(message, snapshot.file.name, kind=kind)
+
+
+def _suggest_namespace(
+    file: str,
+    usages: Iterable[MeasuredUsage],
+    clusters: Sequence[EvaluatedCluster],
+    by_cluster: Mapping[str, ClusterMeasurements],
+    all_owners: Iterable[PodOwner],
+) -> Iterator[Notice]:
+    """Give the setting that matches usage to a workload whose namespace is not in Git.
+
+    Matching by name alone could size production from the usage of staging.
+    """
+    clusters_by_owner: dict[PodOwner, list[str]] = {}
+    for cluster in clusters:
+        measured = by_cluster[cluster.cluster.name].usages
+        for workload in cluster.workloads:
+            if (
+                not workload.stated_namespace
+                and (owner := build_pod_owner(workload)) not in measured
+            ):
+                clusters_by_owner.setdefault(owner, []).append(cluster.cluster.name)
+    if not clusters_by_owner:
+        return
+    has_matches = any(by_cluster[cluster.cluster.name].usages for cluster in clusters)
+    unmeasured, known = PodOwnerIndex(clusters_by_owner), PodOwnerIndex(all_owners)
+    for usage in usages:
+        owners = find_owners(unmeasured, usage._replace(namespace=None))
+        if usage.namespace is None or not owners or find_owners(known, usage):
+            continue
+        names = sorted({name for owner in owners for name in clusters_by_owner[owner]})
+        namespace = usage.namespace[:253]
+        name = names[0] if len(names) == 1 else "NAME"
+        choices = "" if len(names) == 1 else f", where NAME is one of {join_truncated(names)}"
+        yield Notice(
+            f"The usage of {owners[0].kind} {owners[0].name} is in namespace {namespace}, but its "
+            f"manifest names none. To match them, put `clusters: [{{name: {name}, "
+            f"namespace: {namespace}}}]` in .qoslint.yaml{choices}.",
+            file,
+            # If other workloads match, this one may only have the name of another team's.
+            kind=NoticeKind.INFO if has_matches else NoticeKind.UNCHECKED,
+        )
+        return

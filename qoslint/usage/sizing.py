@@ -1,0 +1,242 @@
+"""Requests and limits paired with their measured usage, and the sizes that fit it.
+
+    request = usage + headroom
+    limit   = max(usage, limit at the last OOM kill) + 2 * headroom
+
+With the default headroom of 15%, a container that peaks at 400Mi gets a request of 460Mi and a
+limit of 520Mi. If its request equals its limit, both become 520Mi, so that a Guaranteed pod stays
+Guaranteed. A missing limit is not added, because that could cause the first OOM kill.
+
+A recommendation of another tool already includes headroom, and is used as it is.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.pod_evaluation import PodEvaluation
+from qoslint.cluster.admission.pod_names import build_pod_owner
+from qoslint.cluster.admission.wording import format_resource_name
+from qoslint.core.findings import OBJECT, FieldRef, Problem, SuggestedSize
+from qoslint.core.measurements import MeasuredRange, UsageResource
+from qoslint.core.span import FieldPath
+from qoslint.core.text import join_with_and
+from qoslint.k8s.api.pod import MEMORY, Pod, ResourceList, Resources
+from qoslint.k8s.api.pod_resources import compute_eviction_requests, pod_requests
+from qoslint.usage.measurements import ClusterMeasurements
+
+SIZED_RESOURCES = (UsageResource.MEMORY, UsageResource.CPU)
+MEBIBYTE = 2**20
+_MIN_LIMIT_HEADROOM = 12
+"""Keeps the usage below 90% of the new limit, where QOS508 would report it again."""
+_STEPS = {UsageResource.MEMORY: MEBIBYTE, UsageResource.CPU: 5}
+_MINIMUMS = {UsageResource.MEMORY: 16 * MEBIBYTE, UsageResource.CPU: 10}
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class MeasuredRequest:
+    """The memory or CPU request of a container or whole pod, with its limit and usage.
+
+    Amounts are bytes or millicores, after admission. A missing request or limit is 0.
+    """
+
+    evaluated: EvaluatedWorkload
+    container: str | None
+    """None if the request or the measurement is for the whole pod."""
+    path: FieldPath | None
+    """The parent of `resources` in the pod; None if the request is a sum over containers."""
+    resource: UsageResource
+    request: int
+    limit: int
+    usage: MeasuredRange
+    headroom: int
+    """The configured percentage that suggestions add to the usage."""
+    is_init: bool = False
+    """Whether the container ends before the others start."""
+    risks_eviction: bool = False
+    """Whether peak memory is above both this request and the pod's total request."""
+
+    @property
+    def subject(self) -> str:
+        """The start of a message, with `OBJECT` for the workload's name."""
+        return f"Container {self.container!r} of {OBJECT}" if self.container else OBJECT
+
+    @property
+    def is_killed_at_limit(self) -> bool:
+        """Whether the container was OOM-killed with this memory limit or a higher one."""
+        return 0 < self.limit <= (self.usage.oom_limit or 0)
+
+    def ref(self, section: str) -> FieldRef:
+        """Return the field that sets, or would set, the amount in `requests` or `limits`."""
+        parent = ("containers", 0) if self.path is None else self.path
+        return self.evaluated.quantity_ref((*parent, "resources", section, self.resource.value))
+
+    def format_amount(self, amount: int) -> str:
+        """Format an amount for a message. Memory is rounded up to mebibytes, and 0 is `none`."""
+        if self.resource is UsageResource.MEMORY:
+            amount = round_up(amount, MEBIBYTE)
+        return self.resource.format_amount(amount) if amount else "none"
+
+    def fit_request(self) -> SuggestedSize:
+        """Set the request by the formula. The limit changes only if it must follow."""
+        if self.limit and self.limit == self.request:
+            return self.fit_limit()
+        request = self._add_headroom(self.usage.peak, self.headroom)
+        limit = self._compute_limit() if 0 < self.limit <= request else self.limit
+        return SuggestedSize(self.container, self.resource, request, limit)
+
+    def fit_limit(self) -> SuggestedSize:
+        """Set the limit by the formula. The request changes only if it equals the limit."""
+        limit = self._compute_limit()
+        request = limit if self.limit == self.request else self.request
+        return SuggestedSize(self.container, self.resource, request, limit)
+
+    def _compute_limit(self) -> int:
+        needed = max(self.usage.peak, self.usage.oom_limit or 0)
+        return self._add_headroom(needed, max(2 * self.headroom, _MIN_LIMIT_HEADROOM))
+
+    def _add_headroom(self, amount: int, percent: int) -> int:
+        padded = -(-amount * (100 + percent) // 100)
+        needed = max(padded, self.usage.recommended, _MINIMUMS[self.resource])
+        return round_up(needed, _STEPS[self.resource])
+
+    def describe_size(self, size: SuggestedSize) -> str:
+        """Return advice such as "Set the memory request to 460Mi and limit to 520Mi"."""
+        changes = []
+        if size.request != self.request:
+            changes.append(f"request to {self.format_amount(size.request)}")
+        if size.limit != self.limit:
+            changes.append(f"limit to {self.format_amount(size.limit)}")
+        if len(changes) > 1 and size.request == size.limit:
+            changes[0] = "request"
+        total = "" if self.container else "total "
+        resource = format_resource_name(self.resource)
+        return f"Set the {total}{resource} {join_with_and(changes)}."
+
+    def report_oversized(self, min_utilization: int, min_saving: int) -> Iterator[Problem]:
+        """Report a request of which less than `min_utilization` percent is used.
+
+        `min_saving` is the smallest reduction to report, in bytes or millicores.
+        """
+        usage = self.usage
+        is_bounded = usage.hi is not None or usage.recommended
+        if self.is_init or not is_bounded or usage.oom_limit is not None:
+            return
+        highest, size = max(usage.hi or 0, usage.recommended), self.fit_request()
+        is_underused = highest * 100 < self.request * min_utilization
+        if is_underused and self.request - size.request >= max(1, min_saving):
+            yield Problem(
+                self.ref("requests"),
+                f"{self.subject} requests {self.format_amount(self.request)} of "
+                f"{format_resource_name(self.resource)} but needs only "
+                f"{self.format_amount(max(1, highest))}.",
+                help=self.describe_size(size),
+                size=size,
+            )
+
+
+def round_up(amount: int, step: int) -> int:
+    """Round up to a multiple of `step`."""
+    return -(-amount // step) * step
+
+
+def get_amount(quantities: ResourceList, resource: UsageResource) -> int:
+    """Return the bytes or millicores in a list of requests or limits, or 0 if there are none."""
+    quantity = quantities.get(resource)
+    return 0 if quantity is None else -(-quantity.nanos // resource.unit_nanos)
+
+
+def iter_resources(pod: Pod) -> Iterator[tuple[FieldPath, str | None, Resources]]:
+    """Yield the path, name and resources of each container, and of the pod with the name None."""
+    for path, container in pod.containers_with_paths():
+        yield path, container.name, container.resources
+    if pod.resources is not None:
+        yield (), None, pod.resources
+
+
+def index_resources(pod: Pod) -> dict[str | None, Resources]:
+    """Return the result of `iter_resources` by name."""
+    return {name: resources for _, name, resources in iter_resources(pod)}
+
+
+def iter_measured_requests(
+    cluster: EvaluatedCluster, measurements: ClusterMeasurements, headroom: int
+) -> Iterator[MeasuredRequest]:
+    """Yield the known requests that have a measurement."""
+    if not measurements.pods:
+        return
+    for evaluation, workloads in cluster.evaluations:
+        for evaluated in workloads:
+            if not evaluated.workload.operator_changes:
+                measured_pod = _MeasuredPod(evaluated, evaluation, measurements, headroom)
+                for resource in SIZED_RESOURCES:
+                    yield from measured_pod.pair_requests(resource)
+
+
+class _MeasuredPod:
+    def __init__(
+        self,
+        evaluated: EvaluatedWorkload,
+        evaluation: PodEvaluation,
+        measurements: ClusterMeasurements,
+        headroom: int,
+    ) -> None:
+        self._evaluated = evaluated
+        self._evaluation = evaluation
+        self._measurements = measurements
+        self._headroom = headroom
+        self._owner = build_pod_owner(evaluated)
+        self._pod = evaluation.effective.pod
+        # An unknown sidecar adds to both the usage and the request of the pod.
+        self._is_total_known = not evaluation.effective.injection.unknown
+
+    def pair_requests(self, resource: UsageResource) -> list[MeasuredRequest]:
+        """Pair each measured container, or else the whole pod, with its usage."""
+        pod = self._pod
+        pod_usage = self._measurements.pods.get((self._owner, resource))
+        if pod_usage is None:
+            return []
+        if pod.resources is not None and resource in pod.resources.requests:
+            return [self._pair(None, (), pod.resources, resource, pod_usage)]
+        pairs = []
+        for path, container in pod.containers_with_paths():
+            if usage := self._measurements.containers.get((self._owner, container.name, resource)):
+                pairs.append(self._pair(container.name, path, container.resources, resource, usage))
+        if pairs or not self._is_total_known:
+            return pairs
+        if len(self._owner.running) == 1 and not pod.overhead:
+            only = pod.containers[0]
+            return [self._pair(only.name, ("containers", 0), only.resources, resource, pod_usage)]
+        total = Resources(requests=pod_requests(pod, self._evaluation.features))
+        return [self._pair(None, None, total, resource, pod_usage)]
+
+    def _pair(
+        self,
+        container: str | None,
+        path: FieldPath | None,
+        resources: Resources,
+        resource: UsageResource,
+        usage: MeasuredRange,
+    ) -> MeasuredRequest:
+        request = get_amount(resources.requests, resource)
+        is_above_request = resource is UsageResource.MEMORY and usage.peak > request
+        return MeasuredRequest(
+            self._evaluated,
+            container,
+            path,
+            resource,
+            request,
+            get_amount(resources.limits, resource),
+            usage,
+            self._headroom,
+            is_init=container in self._owner.completed,
+            risks_eviction=is_above_request and self._is_pod_above_request(),
+        )
+
+    def _is_pod_above_request(self) -> bool:
+        total = compute_eviction_requests(self._pod, self._evaluation.features)[MEMORY]
+        usage = self._measurements.pods[self._owner, UsageResource.MEMORY]
+        return self._is_total_known and usage.peak > total.value()

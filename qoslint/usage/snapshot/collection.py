@@ -1,0 +1,253 @@
+"""The steps of `qoslint snapshot`, and the text of the file."""
+
+from __future__ import annotations
+
+import datetime
+import re
+from collections.abc import Generator, Iterator, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+
+from qoslint.config.amounts import parse_amount
+from qoslint.config.annotated_yaml import format_flow_value
+from qoslint.config.snapshot import Snapshot, describe_incomplete
+from qoslint.core.errors import SnapshotError, UsageError
+from qoslint.core.measurements import UsageResource
+from qoslint.core.progress import stage
+from qoslint.core.schema import Json
+from qoslint.core.text import format_count, join_truncated
+from qoslint.k8s.api.features import KubernetesVersion
+from qoslint.usage.snapshot.kubectl import Kubectl, RequestError
+from qoslint.usage.snapshot.objects import build_pool_profiles, reduce_object
+from qoslint.usage.snapshot.prometheus import Prometheus
+from qoslint.usage.snapshot.usage import ContainerUsage, WorkloadUsage
+
+_HEADER = "# Written by `qoslint snapshot`. Run it again instead of editing this file."
+_WINDOW = re.compile(r"([1-9][0-9]{0,3})([mhdw])")
+_WINDOW_UNITS = {"m": "minutes", "h": "hours", "d": "days", "w": "weeks"}
+
+
+@dataclass(frozen=True)
+class ApiResource:
+    """A type of object to list."""
+
+    api_version: str
+    plural: str
+    kind: str
+    is_namespaced: bool = True
+    tolerated: tuple[str, ...] = ("Forbidden",)
+    """The Status reasons that leave a gap in the snapshot instead of failing it."""
+
+
+_OBJECTS = (
+    ApiResource("v1", "namespaces", "Namespace"),
+    ApiResource("v1", "limitranges", "LimitRange"),
+    ApiResource("v1", "resourcequotas", "ResourceQuota"),
+    ApiResource("scheduling.k8s.io/v1", "priorityclasses", "PriorityClass", is_namespaced=False),
+    ApiResource("node.k8s.io/v1", "runtimeclasses", "RuntimeClass", is_namespaced=False),
+    ApiResource("apps/v1", "daemonsets", "DaemonSet"),
+)
+_CONTROLLERS = (
+    ApiResource("apps/v1", "daemonsets", "DaemonSet"),
+    ApiResource("apps/v1", "deployments", "Deployment"),
+    ApiResource("apps/v1", "statefulsets", "StatefulSet"),
+    ApiResource("batch/v1", "cronjobs", "CronJob"),
+)
+"""Workloads that may have no pods at the moment. All others are found through their pods."""
+_NODES = ApiResource("v1", "nodes", "Node", is_namespaced=False)
+_PODS = ApiResource("v1", "pods", "Pod")
+_METRICS = ApiResource(
+    "metrics.k8s.io/v1beta1",
+    "pods",
+    "PodMetrics",
+    tolerated=("Forbidden", "NotFound", "ServiceUnavailable"),
+)
+
+
+@dataclass(frozen=True)
+class CollectedSnapshot:
+    """The data of a snapshot file, and sentences about what it lacks."""
+
+    data: dict[str, Json]
+    notes: tuple[str, ...]
+
+
+def collect_snapshot(
+    kubectl: Kubectl,
+    prometheus: Prometheus | None,
+    window: str,
+    namespaces: Sequence[str] = (),
+    previous: Snapshot | None = None,
+) -> CollectedSnapshot:
+    """Read a cluster, or only some `namespaces`. `window` is a duration such as `14d`.
+
+    Raises:
+        SnapshotError: A server fails, or expected usage is missing altogether.
+        UsageError: The window is invalid.
+    """
+    now = datetime.datetime.now(datetime.UTC)
+    usage = WorkloadUsage((now - _parse_window(window)).date())
+    version = _read_version(kubectl)
+    reader = _ClusterReader(kubectl, sorted(set(namespaces)))
+    nodes = build_pool_profiles(reader.list_objects(_NODES))
+    objects = _read_objects(reader)
+    _read_workloads(reader, usage)
+    if not (nodes or objects or usage.namespaces):
+        raise SnapshotError("found nothing to read; check your permissions, or pass --namespace")
+    if prometheus:
+        _read_history(prometheus, window, usage)
+    else:
+        _read_sample(reader, usage)
+    previous_entries = previous.file.data.get("usage", {}) if previous else {}
+    if not usage.has_measurements and any("memory" in item for item in previous_entries.values()):
+        raise SnapshotError(
+            "the metrics API has no usage to replace that of the existing snapshot; pass "
+            "--prometheus, or delete the file"
+        )
+    data = {
+        "snapshotVersion": 1,
+        "date": now.date().isoformat(),
+        "kubernetes": version,
+        "window": window,
+        "incomplete": dict(sorted(reader.incomplete.items())),
+        "nodes": nodes,
+        "objects": objects,
+        "usage": usage.build_entries(previous_entries),
+    }
+    return CollectedSnapshot(data, tuple(_describe_gaps(reader, usage, prometheus)))
+
+
+def format_snapshot(data: dict[str, Json]) -> str:
+    """Format a snapshot as YAML with one line per node pool, object and container."""
+    lines = [_HEADER]
+    for section, value in data.items():
+        if not value:
+            continue
+        if isinstance(value, list):
+            lines += [f"{section}:", *(f"  - {format_flow_value(item)}" for item in value)]
+        elif isinstance(value, dict):
+            lines.append(f"{section}:")
+            for key, item in value.items():
+                lines.append(f"  {format_flow_value(key)}: {format_flow_value(item)}")
+        else:
+            lines.append(f"{section}: {format_flow_value(value)}")
+    return "\n".join(lines) + "\n"
+
+
+class _ClusterReader:
+    """Lists as much as the user may read, and records the rest."""
+
+    def __init__(self, kubectl: Kubectl, namespaces: Sequence[str]) -> None:
+        self._kubectl = kubectl
+        self._requested = namespaces
+        self.incomplete: dict[str, list[str]] = {}
+        """For each resource that was not read everywhere, the namespaces in which it was."""
+
+    def list_objects(self, resource: ApiResource) -> Iterator[Json]:
+        """Yield the objects of the whole cluster, or else those of the user's namespaces."""
+        name = "metrics" if resource is _METRICS else resource.plural
+        with stage(f"reading {name}"):
+            is_restricted = self._requested and resource.is_namespaced
+            if not is_restricted and (yield from self._try_list(resource, "")):
+                return
+            self.incomplete[name] = []
+            for namespace in self._own_namespaces if resource.is_namespaced else ():
+                if (yield from self._try_list(resource, namespace)):
+                    self.incomplete[name].append(namespace)
+
+    @cached_property
+    def _own_namespaces(self) -> Sequence[str]:
+        return self._requested or [self._kubectl.find_default_namespace()]
+
+    def _try_list(self, resource: ApiResource, namespace: str) -> Generator[Json, None, bool]:
+        """Yield the objects, and return whether they were readable."""
+        try:
+            if namespace and resource.kind == "Namespace":
+                yield self._kubectl.get(f"/api/v1/namespaces/{namespace}")
+            else:
+                yield from self._kubectl.list_objects(
+                    resource.api_version, resource.plural, namespace
+                )
+        except RequestError as error:
+            if error.reason not in resource.tolerated:
+                raise
+            return False
+        return True
+
+
+def _parse_window(window: str) -> datetime.timedelta:
+    match = _WINDOW.fullmatch(window)
+    if match is None:
+        raise UsageError(f"--window {window!r} is not a duration such as 12h, 14d or 4w")
+    return datetime.timedelta(**{_WINDOW_UNITS[match[2]]: int(match[1])})
+
+
+@stage("connecting to the cluster")
+def _read_version(kubectl: Kubectl) -> str:
+    try:
+        return str(KubernetesVersion.parse(str(kubectl.get("/version").get("gitVersion"))))
+    except ValueError as error:
+        raise SnapshotError("the server does not report a Kubernetes version") from error
+
+
+def _read_objects(reader: _ClusterReader) -> list[Json]:
+    objects = []
+    for resource in _OBJECTS:
+        by_name = {}
+        for live in reader.list_objects(resource):
+            if reduced := reduce_object(resource.api_version, resource.kind, live):
+                by_name[live["metadata"].get("namespace", ""), live["metadata"]["name"]] = reduced
+        objects += [by_name[key] for key in sorted(by_name)]
+    return objects
+
+
+def _read_workloads(reader: _ClusterReader, usage: WorkloadUsage) -> None:
+    for resource in _CONTROLLERS:
+        group = resource.api_version.partition("/")[0]
+        for live in reader.list_objects(resource):
+            metadata = live["metadata"]
+            usage.add_controller(metadata["namespace"], group, resource.kind, metadata["name"])
+    for pod in reader.list_objects(_PODS):
+        usage.add_pod(pod)
+
+
+def _read_history(prometheus: Prometheus, window: str, usage: WorkloadUsage) -> None:
+    # One query for a whole cluster would exceed the server's limit on samples.
+    namespaces = usage.namespaces
+    for number, namespace in enumerate(namespaces, 1):
+        with stage(f"querying Prometheus, namespace {number} of {len(namespaces)}"):
+            usage.add_measurements(namespace, prometheus.measure(namespace, window))
+    if not usage.has_measurements:
+        raise SnapshotError(
+            "Prometheus has no values of container_memory_working_set_bytes for the workloads of "
+            "this cluster; check --prometheus and --prometheus-selector"
+        )
+
+
+def _read_sample(reader: _ClusterReader, usage: WorkloadUsage) -> None:
+    by_namespace: dict[str, list[tuple[str, str, ContainerUsage]]] = {}
+    for metrics in reader.list_objects(_METRICS):
+        namespace, pod = metrics["metadata"]["namespace"], metrics["metadata"]["name"]
+        for container in metrics.get("containers") or ():
+            sample = ContainerUsage(
+                parse_amount(container["usage"].get("memory"), UsageResource.MEMORY),
+                parse_amount(container["usage"].get("cpu"), UsageResource.CPU),
+            )
+            by_namespace.setdefault(namespace, []).append((pod, container["name"], sample))
+    for namespace, samples in by_namespace.items():
+        usage.add_measurements(namespace, samples)
+
+
+def _describe_gaps(
+    reader: _ClusterReader, usage: WorkloadUsage, prometheus: Prometheus | None
+) -> Iterator[str]:
+    if reader.incomplete:
+        yield describe_incomplete(reader.incomplete)
+    if not usage.has_measurements:
+        yield "The metrics API gave no usage; pass --prometheus URL."
+        return
+    if prometheus is None:
+        yield "Usage is one sample from the metrics API. For peaks, pass --prometheus URL."
+    if unmeasured := usage.list_unmeasured():
+        count = format_count(len(unmeasured), "workload")
+        yield f"No usable measurements for {count}: {join_truncated(unmeasured)}."

@@ -1,0 +1,145 @@
+"""The fields of cluster objects that a snapshot may contain. No other field is written."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable
+
+from qoslint.cluster.mutation.injectors import load_injectors
+from qoslint.cluster.nodes.live_nodes import POOL_LABELS, import_node_profiles
+from qoslint.cluster.nodes.placement import HOSTNAME_LABEL, WELL_KNOWN_LABELS
+from qoslint.core.fields import as_list, as_string_map, get_field, get_str
+from qoslint.core.schema import Json
+from qoslint.k8s.api.quantity import quantity_from_json
+
+_CONTAINER_FIELDS = ("name", "restartPolicy", "resources.requests", "resources.limits")
+_POD_FIELDS = (
+    "priorityClassName",
+    "runtimeClassName",
+    "os",
+    "resources",
+    "nodeSelector",
+    "affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution",
+    "tolerations",
+)
+_OBJECT_FIELDS = {
+    "Namespace": ("metadata.labels",),
+    "LimitRange": ("spec.limits",),
+    "ResourceQuota": ("spec.hard", "spec.scopes", "spec.scopeSelector"),
+    "PriorityClass": ("value", "globalDefault", "preemptionPolicy"),
+    "RuntimeClass": ("handler", "overhead", "scheduling"),
+    "DaemonSet": (),  # see _build_daemon_set_spec
+}
+_NODE_FIELDS = (
+    "spec.taints",
+    "status.capacity",
+    "status.allocatable",
+    "status.nodeInfo.operatingSystem",
+)
+_IP_ADDRESS = re.compile(r"[0-9]{1,3}([.-])[0-9]{1,3}\1[0-9]{1,3}\1[0-9]{1,3}")
+_ZONE_SUFFIXES = ("/zone", "/zone-id")
+
+
+def reduce_object(api_version: str, kind: str, live: Json) -> Json | None:
+    """Return an object with only the allowed fields, or None if it is not needed."""
+    if kind == "PriorityClass" and live["metadata"]["name"].startswith("system-"):
+        return None  # built in
+    fields = ("metadata.name", "metadata.namespace", *_OBJECT_FIELDS[kind])
+    reduced = {"apiVersion": api_version, "kind": kind, **_copy_fields(live, fields)}
+    if kind == "Namespace" and (annotations := _select_injector_annotations(live)):
+        reduced["metadata"]["annotations"] = annotations
+    if kind == "DaemonSet":
+        pod = live["spec"]["template"]["spec"]
+        if _selects_nodes_by_name(pod):
+            return None  # Node names are often addresses, and no pool has to reserve room for it.
+        reduced["spec"] = _build_daemon_set_spec(pod)
+    return reduced
+
+
+def _copy_fields(source: Json, fields: Iterable[str]) -> dict[str, Json]:
+    copy: dict[str, Json] = {}
+    for field in fields:
+        *parents, last = field.split(".")
+        if (value := get_field(source, *parents, last)) is not None:
+            target = copy
+            for parent in parents:
+                target = target.setdefault(parent, {})
+            target[last] = value
+    return copy
+
+
+def _select_injector_annotations(namespace: Json) -> dict[str, str]:
+    annotations = as_string_map(get_field(namespace, "metadata", "annotations"))
+    known = {
+        key for injector in load_injectors().values() for key in injector.inherited_annotations
+    }
+    return {key: value for key, value in annotations.items() if key in known}
+
+
+def _selects_nodes_by_name(pod: Json) -> bool:
+    placement = json.dumps(_copy_fields(pod, _POD_FIELDS))
+    return "nodeName" in pod or HOSTNAME_LABEL in placement or '"matchFields"' in placement
+
+
+def _build_daemon_set_spec(live_pod: Json) -> Json:
+    """Return a valid spec, with placeholders for the required labels and images."""
+    pod = _copy_fields(live_pod, _POD_FIELDS)
+    for field in ("initContainers", "containers"):
+        for container in live_pod.get(field, ()):
+            reduced = {**_copy_fields(container, _CONTAINER_FIELDS), "image": "omitted"}
+            pod.setdefault(field, []).append(reduced)
+    labels = {"app": "omitted"}
+    return {
+        "selector": {"matchLabels": labels},
+        "template": {"metadata": {"labels": labels}, "spec": pod},
+    }
+
+
+def build_pool_profiles(live_nodes: Iterable[Json]) -> list[Json]:
+    """Return a node profile for each pool, sorted by name.
+
+    Nodes without a pool label form a pool if they are alike.
+    """
+    pools: dict[str, list[Json]] = {}
+    for live in live_nodes:
+        if get_field(live, "status", "capacity", "memory"):  # A node that is joining has none.
+            node = _reduce_node(live)
+            labels = node["metadata"]["labels"]
+            pool = next((labels[key] for key in POOL_LABELS if labels.get(key)), "")
+            pools.setdefault(pool, []).append(node)
+    profiles: list[Json] = []
+    if others := pools.pop("", None):
+        profiles += import_node_profiles(sorted(others, key=_node_sort_key)).profiles
+    profiles += map(_build_pool_profile, pools.values())
+    return sorted(profiles, key=lambda profile: profile["name"])
+
+
+def _reduce_node(live: Json) -> Json:
+    """Drop everything that identifies the machine or its zone."""
+    addresses = as_list(get_field(live, "status", "addresses"))
+    identities = {live["metadata"]["name"], *(get_str(item, "address") for item in addresses)}
+    labels = {}
+    for key, value in live["metadata"].get("labels", {}).items():
+        if not (value in identities or _IP_ADDRESS.search(value) or key.endswith(_ZONE_SUFFIXES)):
+            labels[key] = value
+    return {"metadata": {"name": "node", "labels": labels}, **_copy_fields(live, _NODE_FIELDS)}
+
+
+def _build_pool_profile(nodes: list[Json]) -> Json:
+    """Describe a pool by its largest node, because a pod needs to fit on only one."""
+    nodes = sorted(nodes, key=_node_sort_key)
+    labels: dict[str, str] = {}
+    for node in nodes:
+        labels.update(node["metadata"]["labels"])
+    # A profile without a well-known label, such as the architecture, matches every value of it.
+    for key in WELL_KNOWN_LABELS & labels.keys():
+        if any(node["metadata"]["labels"].get(key) != labels[key] for node in nodes):
+            del labels[key]
+    largest = {**nodes[-1], "metadata": {"labels": dict(sorted(labels.items()))}}
+    (profile,) = import_node_profiles([largest]).profiles
+    return {**profile, "count": len(nodes)}
+
+
+def _node_sort_key(node: Json) -> tuple[int, str]:
+    return quantity_from_json(node["status"]["capacity"]["memory"]).value(), json.dumps(node)

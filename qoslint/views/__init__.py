@@ -1,1 +1,0 @@
-"""The pods, containers, workloads and namespaces that rules receive."""

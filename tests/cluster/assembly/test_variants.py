@@ -1,0 +1,124 @@
+"""Variants of standalone targets, and the context that reaches them."""
+
+import pytest
+
+from qoslint.discovery.variants import VariantIndex
+from qoslint.source.document import Route
+
+
+@pytest.mark.parametrize(
+    ("file", "sibling", "variant"),
+    [
+        ("web/overlays/eu/kustomization.yaml", "", "eu"),
+        ("clusters/overlays/eu/prod/a.yaml", "", "eu"),
+        ("web/overlays/base/kustomization.yaml", "", ""),
+        ("clusters/postgres.yaml", "", ""),
+        ("prod/test.yaml", "", "prod"),
+        ("deploy/staging.yaml", "", "staging"),
+        ("web-prod.yaml", "web-dev.yaml", "prod"),
+        ("web.prod.yaml", "web.yaml", "prod"),
+        ("k8s-dev/a.yaml", "k8s-prod/b.yaml", "dev"),
+        ("load-test.yaml", "web-dev.yaml", ""),
+        ("products/a.yaml", "devices/a.yaml", ""),
+    ],
+)
+def test_variant_comes_from_the_path(file, sibling, variant):
+    assert VariantIndex([file, sibling]).find(Route(file)) == variant
+
+
+def test_directory_of_the_project_names_no_variant():
+    assert VariantIndex(["test/a.yaml"], "test").find(Route("test/a.yaml")) == ""
+
+
+@pytest.fixture
+def find_reach(repository):
+    """Return a function that tells how a LimitRange reaches the workload of a file."""
+
+    def find(file):
+        clusters, _ = repository.assemble()
+        ((cluster, obj),) = (
+            (cluster, workload.object)
+            for cluster in clusters.values()
+            for workload in cluster.workloads
+            if workload.object.file == file
+        )
+        if applied := cluster.get_object_scope(obj).limit_ranges:
+            return " ".join(item.file for item in applied)
+        return "maybe" if cluster.find_reach(obj).possible else "never"
+
+    return find
+
+
+@pytest.mark.parametrize(
+    ("limits", "namespace", "workload", "expected"),
+    [
+        ("platform/l.yaml", "shop", "apps/w.yaml", "platform/l.yaml"),
+        ("platform/l.yaml", "shop", "prod/w.yaml", "platform/l.yaml"),
+        ("a/prod/l.yaml", "shop", "b/prod/w.yaml", "a/prod/l.yaml"),
+        ("dev/l.yaml", "shop", "prod/w.yaml", "never"),
+        ("production/l.yaml", "shop", "a/prod/w.yaml", "production/l.yaml"),
+        ("prod/l.yaml", "shop", "envs/prod-eu/w.yaml", "maybe"),
+        ("envs/prod-us/l.yaml", "shop", "envs/prod-eu/w.yaml", "never"),
+        ("dev.yaml", None, "prod.yaml", "never"),
+        ("dev/l.yaml", "shop", "apps/w.yaml", "maybe"),
+        ("namespaces/prod/l.yaml", "shop-prod", "apps/w.yaml", "namespaces/prod/l.yaml"),
+        ("team/l.yaml", None, "team/w.yaml", "team/l.yaml"),
+        ("team/l.yaml", None, "team/web/w.yaml", "team/l.yaml"),
+        ("team/l.yaml", None, "other/w.yaml", "maybe"),
+    ],
+)
+def test_reach(
+    repository, deployment, limit_range, find_reach, limits, namespace, workload, expected
+):
+    repository.write(limits, limit_range(namespace=namespace))
+    repository.write(workload, deployment(namespace=namespace))
+    assert find_reach(workload) == expected
+
+
+@pytest.mark.parametrize(("cpu", "elsewhere"), [("2", "maybe"), ("1", "north/a.yaml")])
+def test_rivals_apply_in_their_targets(
+    repository, deployment, limit_range, find_reach, cpu, elsewhere
+):
+    repository.write("north/a.yaml", limit_range(namespace="x"), deployment("n", "x"))
+    repository.write("south/a.yaml", limit_range(namespace="x", cpu=cpu), deployment("s", "x"))
+    repository.write("apps/w.yaml", deployment("w", "x"))
+    assert find_reach("north/a.yaml") == "north/a.yaml"
+    assert find_reach("south/a.yaml") == "south/a.yaml"
+    assert find_reach("apps/w.yaml") == elsewhere
+
+
+@pytest.mark.parametrize("file", ["south/a.yaml", "prod/a.yaml"])
+def test_target_with_the_same_workload_is_an_alternative(
+    repository, deployment, limit_range, find_reach, file
+):
+    repository.write("north/a.yaml", limit_range(namespace="x"), deployment("web", "x"))
+    repository.write(file, deployment("web", "x"))
+    assert find_reach(file) == "maybe"
+
+
+def test_variant_overrides_the_shared_definition(repository, deployment, limit_range, find_reach):
+    repository.write("platform/l.yaml", limit_range(namespace="x"))
+    repository.write("platform/prod/l.yaml", limit_range(namespace="x", cpu="2"))
+    repository.write("apps/prod/w.yaml", deployment("web", "x"))
+    assert find_reach("apps/prod/w.yaml") == "platform/prod/l.yaml"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("written", "namespace", "expected"),
+    [
+        (None, None, "never"),
+        ("'{{ .Release.Namespace }}'", None, "never"),
+        ("x", "x", "c/Chart.yaml"),
+    ],
+)
+def test_only_a_literal_namespace_leaves_a_chart(
+    repository, deployment, limit_range, find_reach, written, namespace, expected
+):
+    repository.write("c/Chart.yaml", "{apiVersion: v2, name: c, version: 1.0.0}")
+    repository.write(
+        "c/templates/a.yaml", limit_range(namespace=written), deployment("own", written)
+    )
+    repository.write("apps/w.yaml", deployment("web", namespace))
+    assert find_reach("c/Chart.yaml") == "c/Chart.yaml"
+    assert find_reach("apps/w.yaml") == expected

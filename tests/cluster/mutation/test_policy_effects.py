@@ -1,0 +1,308 @@
+"""The values that declarative policies give to pods, and the objects that they generate."""
+
+from __future__ import annotations
+
+import pytest
+
+from qoslint.cluster.admission.pipeline import admit_workloads
+from qoslint.cluster.assembly.spec import ClusterSpec
+from tests.cluster.mutation.builders import (
+    DEFAULT_CPU,
+    GUARANTEED,
+    QUOTA,
+    admission_policy,
+    generate,
+    join,
+    kyverno,
+    manifest,
+    patch,
+    resource_rules,
+    template,
+    workload,
+)
+from tests.cluster.mutation.conftest import INJECTORS
+
+UNKNOWN, REJECTED, UNCHANGED = "unknown", "rejected", "/"
+DEFAULTED = "cpu=50m /"
+
+
+@pytest.fixture
+def admit(repository):
+    """Return a function that admits the only workload among the documents."""
+
+    def run(*documents, **settings):
+        repository.write("all.yaml", join(*documents))
+        clusters, run.notices = repository.assemble(ClusterSpec(**settings))
+        (evaluated,) = admit_workloads(clusters["default"])
+        return evaluated
+
+    return run
+
+
+def describe(evaluated):
+    """Return the first container's `requests / limits`, or why it has none."""
+    if not evaluated.admitted:
+        return UNKNOWN if evaluated.admitted is None else REJECTED
+    lists = evaluated.effective.pod.containers[0].resources[:2]
+    return " / ".join(" ".join(f"{k}={v}" for k, v in item.items()) for item in lists).strip()
+
+
+@pytest.mark.parametrize(
+    ("container", "expected"),
+    [
+        (f"(name): '*', {DEFAULT_CPU}", DEFAULTED),
+        (f"(image): '?*', {DEFAULT_CPU}", DEFAULTED),
+        (f"name: app, {DEFAULT_CPU}", DEFAULTED),
+        (f"(name): other, {DEFAULT_CPU}", UNCHANGED),
+        (f"(name): 'a*', {DEFAULT_CPU}", UNKNOWN),
+        (f"(name): '*', (image): 'nginx*', {DEFAULT_CPU}", UNKNOWN),
+        ("(name): '*', resources: {+(limits): {cpu: 1}}", "cpu=1 / cpu=1"),
+        ("(name): '*', resources: {limits: {cpu: lots}}", UNKNOWN),
+        ("(name): '*', resources: {limits: {cpu: null}}", UNKNOWN),
+        ("(name): '*', (resources): {limits: {cpu: 1}}, tty: true", UNCHANGED),
+        ("(name): '*', env: [{name: priority, value: resources}]", UNCHANGED),
+    ],
+)
+def test_kyverno_container_patch(container, expected, admit):
+    assert describe(admit(kyverno(patch(container)), workload())) == expected
+
+
+@pytest.mark.parametrize(
+    ("kind", "autogen", "request_"),
+    [("Deployment", "all", "50m"), ("Deployment", "none", "1"), ("Pod", "all", "1")],
+)
+def test_kyverno_changes_templates_before_defaulting(kind, autogen, request_, admit):
+    annotation = f"annotations: {{pod-policies.kyverno.io/autogen-controllers: {autogen}}}"
+    evaluated = admit(kyverno(metadata=annotation), workload("limits: {cpu: 1}", kind))
+    assert describe(evaluated) == f"cpu={request_} / cpu=1"
+
+
+@pytest.mark.parametrize(
+    ("extra", "expected"),
+    [
+        ("exclude: {any: [{resources: {namespaces: ['sh*']}}]}", UNCHANGED),
+        ("exclude: {resources: {namespaces: [other]}}", DEFAULTED),
+        ("exclude: {resources: {}}", DEFAULTED),
+        ("exclude: {resources: {selector: {matchLabels: {app: web}}}}", UNCHANGED),
+        (
+            "exclude: {all: [{resources: {kinds: [Pod]}}, {resources: {namespaces: [b]}}]}",
+            DEFAULTED,
+        ),
+        ("exclude: {resources: {names: ['web-*']}}", UNKNOWN),
+        ("exclude: {clusterRoles: [admin]}", UNKNOWN),
+        ("preconditions: [{key: '{{request.operation}}', operator: In, value: CREATE}]", DEFAULTED),
+        ("preconditions: {all: [{key: '{{ x }}', operator: Equals, value: a}]}", UNKNOWN),
+    ],
+)
+def test_kyverno_exclusions_and_preconditions(extra, expected, admit):
+    assert describe(admit(kyverno(extra=extra), workload())) == expected
+
+
+@pytest.mark.parametrize(
+    ("source", "expected"),
+    [
+        ("containers", DEFAULTED),
+        ("[initContainers, containers][]", DEFAULTED),
+        ("containers[?tty]", UNKNOWN),
+    ],
+)
+def test_kyverno_foreach(source, expected, admit):
+    body = patch(f"(name): '{{{{ element.name }}}}', {DEFAULT_CPU}")
+    loop = f"foreach: [{{list: 'request.object.spec.{source}', {body}}}]"
+    assert describe(admit(kyverno(loop), workload())) == expected
+
+
+def test_policy_exception_makes_result_unknown(admit):
+    spec = "exceptions: [{policyName: p}], match: {any: [{resources: {namespaces: [shop]}}]}"
+    exception = manifest("kyverno.io/v2", "PolicyException", spec)
+    assert describe(admit(kyverno(), exception, workload())) == UNKNOWN
+    assert describe(admit(kyverno(), exception.replace("[shop]", "[b]"), workload())) == DEFAULTED
+
+
+def test_priority_class_can_be_set_only_before_the_priority_plugin(admit):
+    policy = kyverno("patchStrategicMerge: {spec: {+(priorityClassName): system-node-critical}}")
+    assert admit(policy, workload()).effective.pod.priority == 2_000_001_000
+    (rejection,) = admit(policy, workload(kind="Pod")).rejections
+    assert "integer value of priority (0)" in rejection.message
+    policy = kyverno(
+        "patchesJson6902: '[{op: remove, path: /spec/priority}, "
+        "{op: add, path: /spec/priorityClassName, value: system-node-critical}]'"
+    )
+    assert admit(policy, workload(kind="Pod")).effective.pod.priority == 2_000_001_000
+
+
+def test_policy_can_repair_an_invalid_template(admit):
+    invalid = workload("requests: {cpu: 2}, limits: {cpu: 1}")
+    policy = kyverno(patch("(name): '*', resources: {limits: {cpu: 4}}"))
+    assert describe(admit(policy, invalid)) == "cpu=2 / cpu=4"
+    assert describe(admit(kyverno(), invalid)) == REJECTED
+
+
+def assign(field="requests.cpu", value="50m", condition="", match=""):
+    location = f"'spec.containers[name: *].resources.{field}'".replace(".'", "'")
+    tests = f"{{subPath: {location}, condition: {condition}}}" if condition else ""
+    spec = (
+        f"applyTo: [{{groups: [''], versions: [v1], kinds: [Pod]}}], match: {{{match}}}, "
+        f"location: {location}, parameters: {{assign: {{value: {value}}}, pathTests: [{tests}]}}"
+    )
+    return manifest("mutations.gatekeeper.sh/v1", "Assign", spec)
+
+
+@pytest.mark.parametrize(
+    ("options", "expected"),
+    [
+        ({}, "cpu=50m / cpu=1"),
+        ({"condition": "MustNotExist"}, "cpu=1 / cpu=1"),
+        ({"condition": "MustExist"}, UNKNOWN),
+        ({"field": "limits", "value": "{memory: 1Gi}"}, "cpu=1 memory=1Gi / memory=1Gi"),
+        ({"field": "", "value": "{requests: {cpu: 2}}"}, "cpu=2 /"),
+        ({"field": 'limits."a.io/b"', "value": "1"}, "a.io/b=1 cpu=1 / a.io/b=1 cpu=1"),
+        ({"match": "excludedNamespaces: ['sh*']"}, "cpu=1 / cpu=1"),
+        ({"match": "labelSelector: {matchLabels: {app: b}}"}, "cpu=1 / cpu=1"),
+        ({"match": "name: 'web-*'"}, UNKNOWN),
+    ],
+)
+def test_gatekeeper_assign(options, expected, admit):
+    assert describe(admit(assign(**options), workload("limits: {cpu: 1}"))) == expected
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "expected"),
+    [
+        ("groups: ['']", "groups: ['*']", UNCHANGED),
+        ("groups: ['']", "groups: []", UNCHANGED),
+        ("kinds: [Pod]", "kinds: ['*']", UNCHANGED),
+        ("versions: [v1]", "versions: ['*']", UNCHANGED),
+        ("versions: [v1]", "versions: [v1beta1, v1]", DEFAULTED),
+        ("kinds: [Pod]", "kinds: [Pod], operations: [UPDATE]", UNCHANGED),
+        ("match: {", "match: {kinds: [{apiGroups: ['*']}]", DEFAULTED),
+        ("match: {", "match: {kinds: [{kinds: ['P*']}]", UNCHANGED),
+    ],
+)
+def test_gatekeeper_kind_matching(old, new, expected, admit):
+    """ApplyTo.Matches and kindsMatch in Gatekeeper's pkg/mutation/match."""
+    assert describe(admit(assign().replace(old, new), workload())) == expected
+
+
+def test_order_dependent_result_is_unknown(admit):
+    assert describe(admit(assign(), assign(), workload())) == DEFAULTED
+    assert describe(admit(assign(), assign(value="1"), workload())) == UNKNOWN
+    meshed = workload().replace("app: web", "sidecar.istio.io/inject: 'true'")
+    assert describe(admit(assign(), meshed, injectors=(INJECTORS["istio"],))) == UNKNOWN
+    assert describe(admit(kyverno(), meshed, injectors=(INJECTORS["istio"],))) == DEFAULTED
+
+
+@pytest.mark.parametrize(
+    ("bounds", "expected"),
+    [
+        ("", "cpu=488m memory=500Mi / cpu=1955m memory=1001Mi"),
+        ("min: {memory: 600Mi}, max: {cpu: 1}", "cpu=250m memory=600Mi / cpu=1 memory=1001Mi"),
+    ],
+)
+def test_resource_override_rounds_and_respects_limit_ranges(bounds, expected, admit):
+    spec = (
+        "podResourceOverride: {spec: {memoryRequestToLimitPercent: 50, "
+        "cpuRequestToLimitPercent: 25, limitCPUToMemoryPercent: 200}}"
+    )
+    override = manifest("operator.autoscaling.openshift.io/v1", "ClusterResourceOverride", spec)
+    limits = manifest("v1", "LimitRange", f"limits: [{{type: Container, {bounds}}}]")
+    assert describe(admit(override, limits, workload("limits: {memory: 1001Mi}"))) == expected
+
+
+LIMITS = "limits: [{type: Container, defaultRequest: {cpu: 50m}}]"
+DATA = f"data: {{spec: {{{LIMITS}}}}}"
+
+
+@pytest.mark.parametrize(
+    ("source", "extra", "expected"),
+    [
+        (DATA, "", DEFAULTED),
+        (DATA, "exclude: {resources: {names: [shop]}}", REJECTED),
+        (DATA, "exclude: {resources: {selector: {matchLabels: {a: b}}}}", DEFAULTED),
+        (DATA, "preconditions: [{key: a}]", UNKNOWN),
+        (DATA.replace("50m", "'{{ cpu }}'"), "", UNKNOWN),
+        ("clone: {namespace: base, name: p}", "", DEFAULTED),
+        ("clone: {namespace: base, name: missing}", "", UNKNOWN),
+    ],
+)
+def test_generated_limit_range_satisfies_quota(source, extra, expected, admit):
+    base = manifest("v1", "LimitRange", LIMITS).replace("shop", "base")
+    policy = generate("LimitRange", source, extra)
+    assert describe(admit(policy, base, QUOTA, workload())) == expected
+
+
+@pytest.mark.parametrize(
+    ("value", "expected", "notice"),
+    [("1", REJECTED, ""), ("'{{ a }}'", UNCHANGED, "not checked"), ("x", UNCHANGED, "an invalid")],
+)
+def test_generated_quota_is_enforced_or_reported(value, expected, notice, admit):
+    policy = generate("ResourceQuota", f"data: {{spec: {{hard: {{cpu: {value}}}}}}}")
+    assert describe(admit(policy, workload())) == expected
+    assert [notice in item.message for item in admit.notices] == ([True] if notice else [])
+
+
+def test_profile_quota_applies_in_the_namespace_of_its_name(admit):
+    profile = manifest("kubeflow.org/v1", "Profile", "resourceQuotaSpec: {hard: {cpu: 1}}")
+    assert admit(profile, workload()).admitted
+    assert admit(profile.replace("name: p", "name: shop"), workload()).admitted is False
+
+
+@pytest.mark.parametrize(
+    ("resource", "binding", "expected"),
+    [
+        ("pods/*", "", UNKNOWN),
+        ("deployments", "", UNKNOWN),
+        ("replicasets", "", UNKNOWN),
+        ("jobs", "", UNCHANGED),
+        ("pods", "objectSelector: {matchLabels: {app: web}}", UNKNOWN),
+        ("deployments", "objectSelector: {matchLabels: {app: web}}", UNCHANGED),
+        ("*", "namespaceSelector: {matchLabels: {a: b}}", UNCHANGED),
+        ("pods", f"excludeResourceRules: {resource_rules('pods')}", UNCHANGED),
+    ],
+)
+def test_admission_policy_and_binding_must_both_match(resource, binding, expected, admit):
+    assert describe(admit(admission_policy(resource, binding), workload())) == expected
+
+
+@pytest.mark.parametrize(
+    ("kind", "resources", "expected"),
+    [
+        ("Deployment", "", "cpu=500m disk=1Gi memory=2Gi / disk=1Gi"),
+        ("DaemonSet", "", "cpu=50m disk=100Mi memory=100Mi / disk=100Mi"),
+        ("Deployment", GUARANTEED, "cpu=1 disk=1Gi memory=1Gi / cpu=1 disk=1Gi memory=1Gi"),
+        ("Deployment", "requests: {cpu: 1, memory: 64Mi}", UNKNOWN),
+        ("Deployment", "requests: {cpu: 0, memory: 64Mi}", UNKNOWN),
+        ("Deployment", "requests: {cpu: 1}", UNKNOWN),
+        (
+            "Deployment",
+            "requests: {cpu: 450m, memory: 1Gi}, limits: {cpu: 400m}",
+            "cpu=400m disk=1Gi memory=1Gi / cpu=400m disk=1Gi",
+        ),
+        (
+            "DaemonSet",
+            "requests: {cpu: 1m, memory: 2Mi}",
+            "cpu=1m disk=100Mi memory=2Mi / disk=100Mi",
+        ),
+        ("DaemonSet", "requests: {cpu: 31, memory: 64Gi}", UNKNOWN),
+        ("Deployment", "requests: {ephemeral-storage: 9Mi}", UNKNOWN),
+        ("Deployment", "requests: {ephemeral-storage: 11Gi}", UNKNOWN),
+        ("Deployment", "limits: {nvidia.com/gpu: 1}", UNKNOWN),
+    ],
+)
+def test_autopilot_defaults(kind, resources, expected, admit):
+    evaluated = admit(workload(resources, kind), autopilot=True)
+    assert describe(evaluated).replace("ephemeral-storage", "disk") == expected
+
+
+@pytest.mark.parametrize(
+    ("value", "expected"), [("${N}m", DEFAULTED), ("${{N}}", "cpu=50 /"), ("${OTHER}", UNKNOWN)]
+)
+def test_template_parameters_use_their_defaults(value, expected, admit):
+    assert describe(admit(template(workload(f"requests: {{cpu: '{value}'}}")))) == expected
+
+
+def test_too_many_assignments_are_unknown(admit):
+    values = ", ".join(f"a.io/r{number}: 1" for number in range(30))
+    policy = kyverno(patch(f"(name): '*', resources: {{limits: {{{values}}}}}"))
+    assert admit(policy, workload()).admitted
+    assert describe(admit(*[policy] * 7, workload())) == UNKNOWN

@@ -1,0 +1,91 @@
+"""Selection of the pods that share a node."""
+
+import pytest
+
+from qoslint.cluster.admission.cluster_evaluation import evaluate_cluster
+from qoslint.cluster.assembly.spec import ClusterSpec
+from qoslint.cluster.nodes.profile import parse_node_profile
+from qoslint.core.findings import FieldRef, ObjectId
+from qoslint.eviction.population import PopulationKind, build_population
+from qoslint.k8s.api.features import KubernetesVersion
+
+REF = FieldRef(ObjectId("node.yaml", 0, ()), ())
+
+
+def make_deployment(name, memory="1Gi", replicas=1, kind="Deployment"):
+    count = f"replicas: {replicas}, " if kind == "Deployment" else ""
+    return (
+        f"apiVersion: apps/v1\nkind: {kind}\nmetadata: {{name: {name}}}\n"
+        f"spec: {{{count}selector: {{matchLabels: {{app: {name}}}}}, template: {{metadata: "
+        f"{{labels: {{app: {name}}}}}, spec: {{containers: [{{name: a, image: x, resources: "
+        f"{{requests: {{memory: {memory}}}}}}}]}}}}}}\n---\n"
+    )
+
+
+@pytest.fixture
+def make_population(repository):
+    def make(text, **profile):
+        data = {"name": "node", "capacity": {"memory": "8Gi"}, **profile}
+        node = parse_node_profile(data, KubernetesVersion.parse("1.36"), REF)
+        repository.write("all.yaml", text)
+        clusters, _ = repository.assemble(ClusterSpec(nodes=(node,)))
+        cluster = evaluate_cluster(clusters["default"])
+        return build_population(cluster, cluster.kubelets[0])
+
+    return make
+
+
+def get_names(population):
+    return [member.evaluated.workload.object.name for member in population.members]
+
+
+def test_defaults_to_one_pod_per_workload(make_population):
+    population = make_population(make_deployment("a", replicas=3) + make_deployment("b"))
+    assert population.kind is PopulationKind.POSSIBLE
+    assert get_names(population) == ["a", "b"]
+    assert population.fits
+
+
+def test_single_node_runs_every_replica(make_population):
+    population = make_population(
+        make_deployment("a", replicas=3) + make_deployment("d", kind="DaemonSet"), count=1
+    )
+    assert population.kind is PopulationKind.ALL
+    assert sorted(get_names(population)) == ["a", "a", "a", "d"]
+
+
+@pytest.mark.parametrize("replicas", [8, 1000000000])
+def test_overfull_single_node_falls_back_to_one_pod_per_workload(make_population, replicas):
+    population = make_population(make_deployment("a", replicas=replicas), count=1)
+    assert population.kind is PopulationKind.POSSIBLE
+    assert get_names(population) == ["a"]
+
+
+def test_profile_can_list_its_pods(make_population):
+    text = make_deployment("a") + make_deployment("b")
+    population = make_population(text, pods=[{"kind": "Deployment", "name": "b*"}])
+    assert population.kind is PopulationKind.LISTED
+    assert get_names(population) == ["b"]
+    assert [
+        (exclusion.evaluated.workload.object.name, exclusion.reason)
+        for exclusion in population.excluded
+    ] == [("a", "it is not listed in the node profile")]
+
+
+def test_requests_above_allocatable_do_not_fit(make_population):
+    population = make_population(make_deployment("a", "5Gi") + make_deployment("b", "4Gi"))
+    assert not population.fits
+    (excess,) = population.excess
+    assert excess.resource == "memory"
+    assert excess.requested == 9 * 2**30 * 10**9
+    assert excess.allocatable == (8 * 2**30 - 100 * 2**20) * 10**9
+
+
+def test_workloads_without_pods_are_excluded(make_population):
+    rejected = make_deployment("c", "1Gi").replace("requests:", "limits: {memory: 1}, requests:")
+    population = make_population(make_deployment("a", replicas=0) + rejected)
+    assert get_names(population) == []
+    assert [exclusion.reason for exclusion in population.excluded] == [
+        "it has no replicas",
+        "its pods are rejected",
+    ]

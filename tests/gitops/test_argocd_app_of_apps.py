@@ -1,0 +1,60 @@
+"""Locations of Applications that are themselves rendered from a chart."""
+
+from __future__ import annotations
+
+import pytest
+
+from qoslint.core.findings import Location
+from qoslint.core.span import Position, Span
+from qoslint.gitops.argocd.resolver import resolve_argocd_targets
+from qoslint.gitops.repository import LocalRepository
+from qoslint.render.helm.values import merge_layers
+from qoslint.source.document import RenderInfo, Source, parse_documents
+
+CHART = {"charts/web/Chart.yaml": "name: web\nversion: 1.0.0\n", "charts/web/values.yaml": "a: 1\n"}
+
+
+class FixedSourceMap:
+    """A source map that returns the same location for every field."""
+
+    def locate(self, queries):
+        return [self.guess_location(query) for query in queries]
+
+    def guess_location(self, query):
+        start = Position(7, 3)
+        return Location("apps/templates/web.yaml", Span(start, start._replace(column=4)))
+
+
+@pytest.fixture
+def rendered_application(application):
+    """Build a chart-rendered Application from the fields of its source."""
+
+    def document(text):
+        text = application(text).replace("  namespace: argocd\n", "")
+        rendered = RenderInfo("apps", FixedSourceMap(), (), "argocd")
+        source = Source("apps!web", "apps/Chart.yaml", text, rendered)
+        return next(parse_documents(source, {"Application"}))
+
+    return document
+
+
+REPOSITORY = LocalRepository(
+    sorted(CHART), CHART.get, "1.36", origins=("https://github.com/acme/deploy",)
+)
+
+
+def test_target_belongs_to_parent_chart(rendered_application):
+    document = rendered_application("path: charts/web\nhelm: {valuesObject: {a: 1}}")
+    (target,) = resolve_argocd_targets([document], REPOSITORY)
+    assert (target.name, target.file, target.line) == (
+        "Application argocd/web",
+        "apps/Chart.yaml",
+        1,
+    )
+    assert merge_layers(target.spec.layers) == {"a": 1}
+    assert [layer.document for layer in target.spec.layers] == [document]
+
+
+def test_unresolved_target_is_reported_at_template_line(rendered_application):
+    (unresolved,) = resolve_argocd_targets([rendered_application("path: charts/none")], REPOSITORY)
+    assert (unresolved.file, unresolved.line) == ("apps/templates/web.yaml", 7)

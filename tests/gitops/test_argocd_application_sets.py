@@ -1,0 +1,399 @@
+"""ApplicationSet generators and templates."""
+
+from __future__ import annotations
+
+from textwrap import indent
+
+import pytest
+
+from qoslint.gitops.argocd.templates import TemplateEvaluator
+from qoslint.render.errors import TemplateError
+from qoslint.render.target import RenderTarget, UnresolvedTarget
+
+ORIGIN = "https://github.com/acme/deploy"
+APPS = {f"apps/{name}/deployment.yaml": "" for name in ("api", "web")}
+
+
+def make_application_set(
+    generators: str, path: str = "'{{path}}'", name: str = "x", extra_spec: str = ""
+) -> str:
+    return f"""\
+apiVersion: argoproj.io/v1alpha1
+kind: ApplicationSet
+metadata: {{name: all, namespace: argocd}}
+spec:
+{indent(extra_spec, "  ")}
+  generators:
+{indent(generators, "    ")}
+  template:
+    metadata: {{name: {name}}}
+    spec:
+      destination: {{namespace: shop}}
+      source:
+        repoURL: {ORIGIN}
+        path: {path}
+"""
+
+
+def _get_directories(targets):
+    assert all(isinstance(target, RenderTarget) for target in targets), targets
+    return [target.spec.directory for target in targets]
+
+
+def test_list_generator_yields_application_per_element(argo):
+    text = make_application_set(
+        "- list: {elements: [{env: api, values: {x: '1'}}, {env: web}]}",
+        "'apps/{{ env }}'",
+        "'{{env}}-{{values.x}}'",
+    )
+    targets = argo({**APPS, "set.yaml": text})
+    assert _get_directories(targets) == ["apps/api", "apps/web"]
+    assert [target.name for target in targets] == [
+        "Application argocd/api-1",
+        # An unknown parameter is left as written.
+        "Application argocd/web-{{values.x}}",
+    ]
+    assert {target.file for target in targets} == {"set.yaml"}
+    assert {target.line for target in targets} == {14}
+
+
+def test_git_generator_skips_hidden_and_excluded_directories(argo):
+    git = f"""\
+- git:
+    repoURL: {ORIGIN}.git
+    directories:
+      - path: apps/*
+      - path: apps/web
+        exclude: true
+    values: {{where: '{{{{path.basename}}}}-{{{{path[0]}}}}'}}
+"""
+    files = {**APPS, "apps/.hidden/a.yaml": "", "apps/api/deeper/a.yaml": ""}
+    (target,) = argo({**files, "set.yaml": make_application_set(git, name="'{{values.where}}'")})
+    assert target.spec.directory == "apps/api"
+    assert target.name == "Application argocd/api-apps"
+
+
+def test_git_generator_uses_file_content_as_parameters(argo):
+    git = f"- git: {{repoURL: '{ORIGIN}', files: [{{path: 'envs/**/config.json'}}]}}\n"
+    files = {
+        **APPS,
+        "envs/prod/config.json": '{"app": {"name": "api"}, "count": 1000000}',
+        "envs/dev/config.json": '[{"app": {"name": "web"}, "count": 2}]',
+    }
+    text = make_application_set(git, "'apps/{{app.name}}'", "'{{path.basename}}-{{count}}'")
+    targets = argo({**files, "set.yaml": text})
+    assert _get_directories(targets) == ["apps/web", "apps/api"]
+    assert [target.name for target in targets] == [
+        "Application argocd/dev-2",
+        # Go formats the number as a float.
+        "Application argocd/prod-1e+06",
+    ]
+
+
+def test_matrix_passes_first_generator_parameters_to_second(argo):
+    matrix = f"""\
+- matrix:
+    generators:
+      - list: {{elements: [{{kind: apps}}, {{kind: infra}}]}}
+      - git: {{repoURL: {ORIGIN}, directories: [{{path: '{{{{kind}}}}/*'}}]}}
+"""
+    files = {**APPS, "infra/dns/a.yaml": ""}
+    text = make_application_set(matrix, name="'{{kind}}-{{path.basename}}'")
+    targets = argo({**files, "set.yaml": text})
+    assert _get_directories(targets) == ["apps/api", "apps/web", "infra/dns"]
+    assert targets[2].name == "Application argocd/infra-dns"
+
+
+def test_merge_generator_overrides_by_merge_keys(argo):
+    merge = """\
+- merge:
+    mergeKeys: [env]
+    generators:
+      - list: {elements: [{env: a, app: api}, {env: b, app: api}]}
+      - list: {elements: [{env: b, app: web}, {env: c, app: web}]}
+"""
+    targets = argo({**APPS, "set.yaml": make_application_set(merge, "'apps/{{app}}'")})
+    assert _get_directories(targets) == ["apps/api", "apps/web"]
+
+
+@pytest.mark.slow
+def test_go_templates_support_fields_lists_and_functions(argo):
+    git = f"- git: {{repoURL: {ORIGIN}, directories: [{{path: apps/*}}]}}\n"
+    text = make_application_set(
+        git,
+        "'{{ index .path.segments 0 }}/{{.path.basename}}'",
+        '\'{{ .path.basename | upper | trimSuffix "I" }}-{{ .nothing | default "none" }}\'',
+        "goTemplate: true",
+    )
+    targets = argo({**APPS, "set.yaml": text})
+    assert _get_directories(targets) == ["apps/api", "apps/web"]
+    assert [target.name for target in targets] == [
+        "Application argocd/AP-none",
+        "Application argocd/WEB-none",
+    ]
+
+
+@pytest.mark.slow
+def test_missingkey_error_rejects_unset_field(argo):
+    text = make_application_set(
+        "- list: {elements: [{env: api}]}",
+        "'apps/{{.envs}}'",
+        extra_spec="goTemplate: true\ngoTemplateOptions: [missingkey=error]",
+    )
+    (unresolved,) = argo({**APPS, "set.yaml": text})
+    assert 'no entry for key "envs"' in unresolved.message
+    assert unresolved.line == 8
+
+
+def test_selector_filters_parameter_sets(argo):
+    text = make_application_set(
+        """\
+- list: {elements: [{env: api}, {env: web}, {env: gone}]}
+  selector:
+    matchExpressions:
+      - {key: env, operator: In, values: [api, web]}
+      - {key: env, operator: NotIn, values: [web]}
+""",
+        "'apps/{{env}}'",
+    )
+    assert _get_directories(argo({**APPS, "set.yaml": text})) == ["apps/api"]
+
+
+def test_generator_template_overrides_set_template(argo):
+    generator = "- list: {elements: [{env: api}], template: {spec: {source: {path: apps/web}}}}"
+    assert _get_directories(
+        argo({**APPS, "set.yaml": make_application_set(generator, "'apps/{{env}}'")})
+    ) == ["apps/web"]
+
+
+def test_template_patch_changes_application(argo):
+    patch = "templatePatch: |\n  spec:\n    source: {path: 'apps/{{env}}'}"
+    text = make_application_set("- list: {elements: [{env: web}]}", "apps/api", extra_spec=patch)
+    assert _get_directories(argo({**APPS, "set.yaml": text})) == ["apps/web"]
+
+
+def test_parameters_are_substituted_in_inline_values(argo):
+    text = make_application_set("- list: {elements: [{env: web, memory: 1Gi}]}", "'charts/{{env}}'")
+    text += "        helm: {values: 'not: this', valuesObject: {limits: {m: '{{memory}}'}}}\n"
+    (target,) = argo({"charts/web/Chart.yaml": "", "set.yaml": text})
+    (layer,) = target.spec.layers
+    assert (layer.text, layer.path, layer.line) == ('{"limits": {"m": "1Gi"}}', (), 15)
+
+
+@pytest.mark.parametrize(
+    "generator",
+    ["pullRequest: {}", "scmProvider: {}", "plugin: {}", "somethingNew: {}"],
+)
+def test_external_generators_are_unresolved(argo, generator):
+    (unresolved,) = argo({**APPS, "set.yaml": make_application_set(f"- {generator}")})
+    assert isinstance(unresolved, UnresolvedTarget)
+    assert (unresolved.line, unresolved.remote) == (7, None)
+    nested = f"- matrix: {{generators: [{{list: {{elements: [{{a: b}}]}}}}, {{{generator}}}]}}"
+    (unresolved,) = argo({**APPS, "set.yaml": make_application_set(nested)})
+    assert isinstance(unresolved, UnresolvedTarget)
+
+
+def test_git_generator_for_other_repository_is_unresolved(argo):
+    git = "- git: {repoURL: 'https://github.com/acme/other', directories: [{path: '*'}]}"
+    (unresolved,) = argo({**APPS, "set.yaml": make_application_set(git)})
+    assert unresolved.remote
+
+
+def test_parameter_set_count_is_limited(argo):
+    elements = ", ".join("{a: b}" for _ in range(100))
+    inner = f"list: {{elements: [{elements}]}}"
+    matrix = f"{{matrix: {{generators: [{{{inner}}}, {{{inner}}}]}}}}"
+    text = make_application_set(f"- matrix: {{generators: [{matrix}, {{{inner}}}]}}")
+    (unresolved,) = argo({**APPS, "set.yaml": text})
+    assert "more than 5,000" in unresolved.message
+
+
+GO_TEMPLATES = [
+    ("a{{ .b }}c", "abc"),
+    ("a  {{- .b -}}  c", "abc"),
+    ("{{/* note */}}x", "x"),
+    ('{{ printf "%s" .b }}', "b"),
+    ("{{ if .b }}x{{ end }}", "x"),
+    ("{{ .d.e }}", "7"),
+    ("{{ .d }}", "map[e:7]"),
+    ("{{ .gone }}", "<no value>"),
+    ("{{ .gone.deeper }}", "<no value>"),
+    ("{{ .b.deeper }}", None),
+    ("{{ (index .list 1) | quote }}", '"y"'),
+    ('{{ join "-" .list }}', "x-y"),
+    ("{{ index .list 9 }}", None),
+    ("{{ .b", None),
+    ("{{ b }}", None),
+    ("{{ len . }}", "5"),
+    ("{{ ((((.b)))) }}", "b"),
+    ("{{ " + "(" * 500 + ".b" + ")" * 500 + " }}", "b"),
+    ("{{ .b | .b }}", None),
+    ("{{ normalize `A_b` }}", "a-b"),
+    ("{{ trunc 3 .long }}{{ trunc -2 .long }}", "abcef"),
+    ('{{ .b | replace "b" "{{" }}', "{{"),
+    ("{{ range $i, $v := .list }}{{ $i }}{{ $v }}{{ $.d.e }}{{ end }}", "0x71y7"),
+    ("{{ with .d }}{{ .e }}{{ end }}", "7"),
+    ("{ {{- toYaml .d }}}", "{e: 7}"),
+    ('{{ dig "d" "x" "none" . }}', "none"),
+    ('{{ "normalize .a.b }}" }}{{ 1.5 }}', "normalize .a.b }}1.5"),
+    ('{{ define "x" }}<{{ . }}>{{ end }}{{ template "x" .b }}', "<b>"),
+    ('{{ index .metadata.labels "gone" }}', ""),
+    ('{{ "One two/three" | slugify }}', "one-two-three"),
+    ('{{ slugify 9 "One two three" }} {{ "One two" | slugify 5 false }}', "one-two one-t"),
+    ('{{ env "HOME" }}', None),
+    ('{{ repeat 1000001 "x" }}', None),
+]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("strict", [False, True])
+def test_go_templates_are_evaluated_like_argocd(engine, strict):
+    parameters = {
+        "b": "b",
+        "d": {"e": 7},
+        "list": ["x", "y"],
+        "long": "abcdef",
+        "metadata": {"labels": {}},
+    }
+
+    def render(template):
+        try:
+            return TemplateEvaluator(engine, True, strict).render(template, parameters)
+        except TemplateError:
+            return None
+
+    expected = {
+        text: None if strict and ".gone" in text else output for text, output in GO_TEMPLATES
+    }
+    assert dict(zip(expected, engine.run(render, list(expected)), strict=True)) == expected
+
+
+def test_template_output_size_is_limited(engine):
+    long = "x" * 10_000
+    with pytest.raises(TemplateError):
+        TemplateEvaluator(engine, go_template=False).render("{{a}}" * 1000, {"a": long})
+
+
+@pytest.mark.parametrize(
+    ("template", "expected"),
+    [
+        ("{{one}}{{ one }}", "twotwo"),
+        ("}} {{", "}} {{"),
+        ("{{ }}", "{{ }}"),
+        ("{{ONE}}", "{{ONE}}"),
+        ("{{\none}}", "{{\none}}"),
+        ("{{number}}", "{{number}}"),
+        ("{{one}} {{", None),
+    ],
+)
+def test_fast_template_replaces_whole_names_only(engine, template, expected):
+    parameters = {"one": "two", "number": 1, "": "nothing"}
+    if expected is None:
+        with pytest.raises(TemplateError):
+            TemplateEvaluator(engine, go_template=False).render(template, parameters)
+    else:
+        assert TemplateEvaluator(engine, go_template=False).render(template, parameters) == expected
+
+
+CLUSTER_SECRETS = {
+    f"{name}.yaml": f"""
+        kind: Secret
+        metadata:
+          labels: {{argocd.argoproj.io/secret-type: cluster, app: {app}}}
+        stringData: {{name: {name}, server: 'https://{name}.test'}}
+    """
+    for name, app in (("east", "api"), ("west", "web"))
+}
+MERGED_CLUSTERS = """\
+- merge:
+    mergeKeys: [name]
+    generators:
+      - clusters: {values: {app: api}}
+      - list: {elements: [{name: east, values.app: web}]}
+"""
+SELECTED_CLUSTERS = """\
+- matrix:
+    generators:
+      - list: {elements: [{want: web}]}
+      - clusters:
+          selector: {matchLabels: {app: '{{want}}'}}
+          values: {app: '{{metadata.labels.app}}'}
+"""
+
+
+@pytest.mark.parametrize(
+    ("secrets", "generator", "expected"),
+    [
+        (CLUSTER_SECRETS, MERGED_CLUSTERS, {"in-cluster": "api", "east": "web", "west": "api"}),
+        (CLUSTER_SECRETS, SELECTED_CLUSTERS, {"west": "web"}),
+        ({}, MERGED_CLUSTERS, {"east": "web", "unknown-cluster": "api"}),
+        ({}, SELECTED_CLUSTERS, {"unknown-cluster-web": "web"}),
+    ],
+)
+def test_clusters_generator_uses_secrets_or_reports_assumption(argo, secrets, generator, expected):
+    text = make_application_set(generator, "'apps/{{values.app}}'", "'{{name}}'")
+    targets = argo({**APPS, **secrets, "set.yaml": text})
+    if not secrets:
+        assert "unknown-cluster" in targets.pop().message
+    assert {item.name.split("/")[1]: item.directory.split("/")[1] for item in targets} == expected
+
+
+HUB_SECRET = """
+    kind: Secret
+    metadata:
+      labels: {argocd.argoproj.io/secret-type: cluster}
+    stringData: {name: hub, server: 'https://kubernetes.default.svc'}
+"""
+
+
+@pytest.mark.parametrize(
+    ("generator", "is_assumed"),
+    [
+        (SELECTED_CLUSTERS, {"unknown-cluster-web": True}),
+        (MERGED_CLUSTERS, {"hub": False, "east": True}),
+        (MERGED_CLUSTERS.replace("east", "hub"), {"hub": False}),
+        ("- clusters: {values: {app: api}}", {"hub": False}),
+    ],
+)
+def test_other_clusters_are_assumed_if_only_the_hub_is_in_git(argo, generator, is_assumed):
+    text = make_application_set(generator, "'apps/{{values.app}}'", "'{{name}}'")
+    targets = argo({**APPS, "hub.yaml": HUB_SECRET, "set.yaml": text})
+    if any(is_assumed.values()):
+        assert "clusters are not in Git" in targets.pop().message
+    assert {item.name.split("/")[1]: bool(item.caveat) for item in targets} == is_assumed
+
+
+def test_assumed_cluster_without_a_directory_is_dropped_unless_all_lack_one(argo):
+    generator = MERGED_CLUSTERS.replace("web", "gone")
+    text = make_application_set(generator, "'apps/{{values.app}}'", "'{{name}}'")
+    target, notice, _ = argo({**APPS, "set.yaml": text})
+    assert target.directory == "apps/api"
+    assert "assumed not to generate east" in notice.message
+    unresolved, _ = argo({**APPS, "set.yaml": text.replace("apps/", "typo/")})
+    assert "directory 'typo/gone' does not exist" in unresolved.message
+
+
+def test_selector_that_matches_no_known_cluster_is_reported(argo):
+    text = make_application_set("- clusters: {selector: {matchLabels: {app: other}}}")
+    notice, summary = argo({**CLUSTER_SECRETS, "set.yaml": text})
+    assert (summary.kind, "`labels`" in summary.message) == ("info", True)
+    assert "produces no Applications" in notice.message
+
+
+def test_path_that_depends_on_unknown_cluster_is_unresolved(argo):
+    text = make_application_set("- clusters: {}", "'apps/{{metadata.labels.app}}'")
+    unresolved, _ = argo({**APPS, "set.yaml": text})
+    assert "The cluster is a placeholder" in unresolved.message
+
+
+@pytest.mark.slow
+def test_elements_yaml_is_rendered_from_flat_cluster_list(argo):
+    matrix = """\
+- matrix:
+    generators:
+      - clusters: {flatList: true, selector: {matchExpressions: [{key: app, operator: Exists}]}}
+      - list: {elementsYaml: '{{ .clusters | toJson }}'}
+"""
+    text = make_application_set(matrix, "'apps/{{.metadata.labels.app}}'", "x", "goTemplate: true")
+    targets = argo({**APPS, **CLUSTER_SECRETS, "set.yaml": text})
+    assert _get_directories(targets) == ["apps/api", "apps/web"]

@@ -1,0 +1,463 @@
+"""Resolution of Argo CD Applications: tool detection, values and options."""
+
+from __future__ import annotations
+
+import pytest
+
+from qoslint.core.findings import Notice
+from qoslint.gitops.argocd.sources import iter_deployed_files, parse_image_override
+from qoslint.gitops.repository import LocalRepository
+from qoslint.render.helm.values import merge_layers
+from qoslint.render.records import ChartSpec, HelmParameter, Overlay
+from qoslint.render.target import DirectorySpec, RenderTarget, UnresolvedTarget
+
+CHART = {"charts/web/Chart.yaml": "name: web\nversion: 1.0.0\n", "charts/web/values.yaml": "a: 1\n"}
+
+
+def _get_only_chart(resolutions):
+    (target,) = resolutions
+    assert isinstance(target, RenderTarget), target
+    assert isinstance(target.spec, ChartSpec)
+    return target.spec
+
+
+def test_chart_gets_release_and_namespace_from_application(argo, application):
+    (target,) = argo({**CHART, "app.yaml": application("path: charts/web")})
+    assert target == RenderTarget(
+        "Application argocd/web",
+        "app.yaml",
+        ChartSpec("charts/web", "web", "shop", "1.36"),
+        line=11,
+        declaration=("app.yaml", 11),
+        declared_by=("app.yaml", 0),
+        namespace="shop",
+        deployer="Application",
+        deployer_name="web",
+    )
+
+
+def test_helm_options_are_passed_to_chart(argo, application):
+    source = """
+        path: charts/web
+        helm:
+          releaseName: other
+          namespace: elsewhere
+          kubeVersion: v1.30.2
+          apiVersions: [monitoring.coreos.com/v1]
+          skipCrds: true
+          skipTests: true
+          skipSchemaValidation: true
+    """
+    chart = _get_only_chart(argo({**CHART, "app.yaml": application(source)}))
+    assert (chart.release, chart.namespace, chart.kubernetes) == ("other", "elsewhere", "1.30.2")
+    assert chart.api_versions == ("monitoring.coreos.com/v1",)
+    assert (chart.skip_crds, chart.skip_tests, chart.skip_schema) == (True, True, True)
+
+
+def test_later_values_files_and_inline_values_take_precedence(argo, application):
+    source = """
+        path: charts/web
+        helm:
+          valueFiles: [prod.yaml, /shared/all.yaml, ../extra.yaml]
+          values: |
+            inline: 1
+            who: inline
+    """
+    files = {
+        "charts/web/prod.yaml": "prod: 1\nwho: prod\n",
+        "shared/all.yaml": "all: 1\nwho: all\n",
+        "charts/extra.yaml": "extra: 1\nwho: extra\n",
+    }
+    chart = _get_only_chart(argo({**CHART, **files, "app.yaml": application(source)}))
+    assert merge_layers(chart.layers) == {
+        "prod": 1,
+        "all": 1,
+        "extra": 1,
+        "inline": 1,
+        "who": "inline",
+    }
+    assert [layer.file for layer in chart.layers][-1] == "app.yaml"
+
+
+def test_values_object_replaces_values(argo, application):
+    source = """
+        path: charts/web
+        helm:
+          values: "from: values\\nkept: no\\n"
+          valuesObject: {from: object}
+    """
+    chart = _get_only_chart(argo({**CHART, "app.yaml": application(source)}))
+    assert merge_layers(chart.layers) == {"from": "object"}
+
+
+def test_parameters_are_escaped_and_forced_strings_come_later(argo, application):
+    source = """
+        path: charts/web
+        helm:
+          fileParameters: [{name: config, path: files/config.txt}]
+          parameters:
+            - {name: tag, value: "1.10", forceString: true}
+            - {name: args, value: "a,b"}
+            - {name: list, value: "{a,b}"}
+            - {name: app, value: $ARGOCD_APP_NAME-$$x}
+    """
+    files = {"charts/web/files/config.txt": "x = 1,2\n"}
+    chart = _get_only_chart(argo({**CHART, **files, "app.yaml": application(source)}))
+    assert chart.parameters == (
+        HelmParameter("args", "a\\,b"),
+        HelmParameter("list", "{a,b}"),
+        HelmParameter("app", "web-$x"),
+        HelmParameter("tag", "1.10", force_string=True),
+        HelmParameter("config", "x = 1,2\n", literal=True),
+    )
+
+
+def test_values_glob_skips_explicitly_listed_files(argo, application):
+    source = """
+        path: charts/web
+        helm:
+          valueFiles: [envs/**/*.yaml, envs/a.yaml]
+    """
+    files = dict.fromkeys(["charts/web/envs/a.yaml", "charts/web/envs/b.yaml"], "x: 1\n")
+    files["charts/web/envs/deep/er/c.yaml"] = "x: 1\n"
+    chart = _get_only_chart(argo({**CHART, **files, "app.yaml": application(source)}))
+    assert [layer.file for layer in chart.layers] == [
+        "charts/web/envs/b.yaml",
+        "charts/web/envs/deep/er/c.yaml",
+        "charts/web/envs/a.yaml",
+    ]
+
+
+@pytest.mark.parametrize("file", ["gone.yaml", "gone-*.yaml"])
+def test_missing_values_file_is_reported_unless_ignored(argo, application, file):
+    source = f"path: charts/web\nhelm:\n  valueFiles:\n    - '{file}'\n"
+    (unresolved,) = argo({**CHART, "app.yaml": application(source)})
+    assert isinstance(unresolved, UnresolvedTarget)
+    assert (unresolved.file, unresolved.line, unresolved.remote) == ("app.yaml", 14, None)
+    assert f"'{file}'" in unresolved.message
+    source += "  ignoreMissingValueFiles: true\n"
+    assert _get_only_chart(argo({**CHART, "app.yaml": application(source)})).layers == ()
+
+
+@pytest.mark.parametrize(
+    "file", ["../../../etc/passwd", "https://example.com/v.yaml", "secrets://x"]
+)
+def test_values_outside_repository_are_rejected(argo, application, file):
+    source = f"path: charts/web\nhelm: {{valueFiles: ['{file}']}}\n"
+    (unresolved,) = argo({**CHART, "app.yaml": application(source)})
+    assert isinstance(unresolved, UnresolvedTarget)
+
+
+def test_values_file_resolves_through_ref_source(argo, application):
+    text = application("path: charts/web").replace(
+        "  source:\n    repoURL: https://github.com/acme/deploy\n    path: charts/web\n",
+        """  sources:
+    - repoURL: https://github.com/acme/deploy
+      path: charts/web
+      helm: {valueFiles: [$values/envs/prod.yaml]}
+    - repoURL: git@github.com:acme/deploy.git
+      ref: values
+""",
+    )
+    (target,) = argo({**CHART, "envs/prod.yaml": "a: 2\n", "app.yaml": text})
+    assert target.name == "Application argocd/web, source 1"
+    assert [layer.file for layer in target.spec.layers] == ["envs/prod.yaml"]
+    elsewhere = text.replace("git@github.com:acme/deploy.git", "https://github.com/acme/values")
+    (unresolved,) = argo({**CHART, "envs/prod.yaml": "a: 2\n", "app.yaml": elsewhere})
+    assert unresolved.remote
+    assert unresolved.line == 12
+    (target,) = argo(
+        {**CHART, "copies/envs/prod.yaml": "a: 2\n", "app.yaml": elsewhere},
+        remotes={"https://github.com/acme/values": "copies"},
+    )
+    assert [layer.file for layer in target.spec.layers] == ["copies/envs/prod.yaml"]
+
+
+def test_kustomize_options_become_kustomization_fields(argo, application):
+    source = """
+        path: overlays/prod
+        kustomize:
+          namePrefix: p-
+          nameSuffix: -s
+          namespace: there
+          images: ["web=registry.example.com/web:1.2", "db:5"]
+          replicas: [{name: web, count: "3"}, {name: db, count: 2}]
+          commonLabels: {team: a}
+          commonAnnotations: {note: $ARGOCD_APP_NAME}
+          components: [../../components/gone, ../../components/there]
+          ignoreMissingComponents: true
+          patches:
+            - target: {kind: Deployment}
+              patch: "- {op: remove, path: /spec/replicas}"
+    """
+    files = {
+        "overlays/prod/kustomization.yaml": "resources: []\n",
+        "components/there/kustomization.yaml": "kind: Component\n",
+    }
+    (target,) = argo({**files, "app.yaml": application(source)})
+    assert isinstance(target.spec, Overlay)
+    assert target.spec.directory == "overlays/prod"
+    assert not target.spec.load_restrictor_none
+    assert target.spec.additions == {
+        "namePrefix": "p-",
+        "nameSuffix": "-s",
+        "namespace": "there",
+        "images": [
+            {"name": "web", "newName": "registry.example.com/web", "newTag": "1.2"},
+            {"name": "db", "newTag": "5"},
+        ],
+        "replicas": [{"name": "web", "count": 3}, {"name": "db", "count": 2}],
+        "commonLabels": {"team": "a"},
+        "commonAnnotations": {"note": "$ARGOCD_APP_NAME"},
+        "components": ["../../components/there"],
+        "patches": [
+            {"target": {"kind": "Deployment"}, "patch": "- {op: remove, path: /spec/replicas}"}
+        ],
+    }
+
+
+def test_label_without_selector_leaves_selectors_unchanged(argo, application):
+    source = "path: a\nkustomize: {commonLabels: {team: a}, labelWithoutSelector: true}\n"
+    (target,) = argo({"a/kustomization.yaml": "", "app.yaml": application(source)})
+    assert target.spec.additions == {
+        "labels": [{"pairs": {"team": "a"}, "includeSelectors": False, "includeTemplates": False}]
+    }
+
+
+@pytest.mark.parametrize(
+    ("argument", "expected"),
+    [
+        ("web=other", {"name": "web", "newName": "other"}),
+        ("web=other:1", {"name": "web", "newName": "other", "newTag": "1"}),
+        ("web=host:5000/other:1", {"name": "web", "newName": "host:5000/other", "newTag": "1"}),
+        ("web=other@sha256:ab", {"name": "web", "newName": "other", "digest": "sha256:ab"}),
+        ("web:1", {"name": "web", "newTag": "1"}),
+        ("web@sha256:ab", {"name": "web", "digest": "sha256:ab"}),
+        ("web=*:2", {"name": "web", "newTag": "2"}),
+        ("web", {}),
+        ("=x:1", {}),
+        ("", {}),
+    ],
+)
+def test_image_override_parses_like_kustomize_edit(argument, expected):
+    assert parse_image_override(argument) == expected
+
+
+@pytest.mark.parametrize(
+    ("names", "kind"),
+    [
+        (["Chart.yaml"], ChartSpec),
+        (["kustomization.yaml"], Overlay),
+        (["Kustomization"], Overlay),
+        # The last file name in sort order wins.
+        (["Chart.yaml", "kustomization.yaml"], Overlay),
+        (["deployment.yaml"], DirectorySpec),
+        (["inner/Chart.yaml"], DirectorySpec),
+    ],
+)
+def test_tool_is_detected_from_file_names(argo, application, names, kind):
+    (target,) = argo({**{f"x/{name}": "" for name in names}, "app.yaml": application("path: x")})
+    assert isinstance(target.spec, kind)
+
+
+def test_only_nonempty_options_select_tool(argo, application):
+    files = {"x/Chart.yaml": "", "x/kustomization.yaml": ""}
+    declared = application("path: x\ndirectory: {recurse: true}\nhelm: {releaseName: ''}\n")
+    (target,) = argo({**files, "app.yaml": declared})
+    assert target.spec == DirectorySpec("x", recurse=True)
+    both = application("path: x\ndirectory: {recurse: true}\nhelm: {releaseName: a}\n")
+    (unresolved,) = argo({**files, "app.yaml": both})
+    assert "allows only one" in unresolved.message
+
+
+def test_directory_globs_match_across_slashes(argo, application):
+    source = "path: x\ndirectory: {recurse: true, include: '*.yaml', exclude: '{b,c}/*'}\n"
+    files = dict.fromkeys(["x/a.yaml", "x/a.json", "x/b/b.yaml", "x/d/e/f.yaml", "x/readme.md"], "")
+    files["x/skipped.yaml"] = "# +argocd:skip-file-rendering\n"
+    (target,) = argo({**files, "app.yaml": application(source)})
+    repository = LocalRepository(sorted(files), files.get, "1.36")
+    assert list(iter_deployed_files(target.spec, repository)) == ["x/a.yaml", "x/d/e/f.yaml"]
+    flat = target.spec._replace(recurse=False, include="*", exclude="")
+    assert list(iter_deployed_files(flat, repository)) == ["x/a.json", "x/a.yaml"]
+
+
+def test_plugins_and_jsonnet_are_unresolved(argo, application):
+    plugin = application("path: x\nplugin: {name: cdk8s}\n")
+    (unresolved,) = argo({"x/a.yaml": "", "app.yaml": plugin})
+    assert "plugin" in unresolved.message
+    assert not unresolved.remote
+    (unresolved,) = argo({"x/a.jsonnet": "", "app.yaml": application("path: x")})
+    assert "'x/a.jsonnet' is Jsonnet" in unresolved.message
+
+
+def test_remote_chart_is_unresolved_unless_vendored(argo, application):
+    text = application("chart: redis\ntargetRevision: 1.2.3").replace(
+        "https://github.com/acme/deploy", "https://charts.example.com"
+    )
+    (unresolved,) = argo({"app.yaml": text})
+    assert unresolved.remote
+    assert unresolved.line == 11
+    assert "redis (https://charts.example.com, version 1.2.3" in unresolved.message
+    decoy = {"charts/redis/Chart.yaml": "name: redis\nversion: 1.2.3\n"}
+    (unresolved,) = argo({**decoy, "app.yaml": text})
+    assert '`remotes: {"https://charts.example.com": charts}`' in unresolved.message
+    mapped = {"third/redis/Chart.yaml": "name: redis\nversion: 9.9.9\n"}
+    resolutions = argo(
+        {**mapped, "app.yaml": text}, remotes={"https://charts.example.com/": "third"}
+    )
+    assert _get_only_chart(resolutions).directory == "third/redis"
+
+
+def test_other_repository_is_reported_at_repo_url(argo, application):
+    text = application("path: charts/web").replace("acme/deploy", "acme/other")
+    _, unresolved = argo({**CHART, "app.yaml": text})
+    assert unresolved.remote
+    assert unresolved.line == 10
+    # Mapping a group maps every repository in it.
+    resolutions = argo(
+        {"copies/other/charts/web/Chart.yaml": "", "app.yaml": text},
+        remotes={"git@github.com:acme": "copies"},
+    )
+    assert _get_only_chart(resolutions).directory == "copies/other/charts/web"
+
+
+@pytest.mark.parametrize("origin", ["/srv/git/copy", "../copy", "file:///srv/git/copy.git"])
+def test_origin_of_local_clone_is_ignored(argo, application, origin):
+    _, target = argo({**CHART, "app.yaml": application("path: charts/web")}, origins=(origin,))
+    assert target.spec.directory == "charts/web"
+
+
+def test_only_matching_url_is_assumed_to_be_this_repository(argo, application):
+    files = {**CHART, "app.yaml": application("path: charts/web")}
+    notice, target = argo(files, origins=())
+    assert isinstance(notice, Notice)
+    assert "'https://github.com/acme/deploy' is assumed to be this repository" in notice.message
+    assert target.spec.directory == "charts/web"
+    other = application("path: charts/web", name="b").replace("acme/deploy", "acme/fork")
+    first, second, *resolutions = argo({**files, "other.yaml": other}, origins=())
+    assert all("is not a Git remote" in item.message for item in (first, second))
+    assert all(
+        isinstance(resolution, UnresolvedTarget) and resolution.remote for resolution in resolutions
+    )
+    # In a fork, the repository name must match that of a remote.
+    assert isinstance(argo(files, origins=("git@github.com:me/deploy.git",))[1], RenderTarget)
+    _, unresolved = argo(files, origins=("git@github.com:me/elsewhere.git",))
+    assert unresolved.remote
+    other = application("path: charts/gone", name="b").replace("acme/deploy", "acme/fork")
+    _, first, second = argo({**files, "other.yaml": other}, origins=())
+    assert isinstance(first, RenderTarget)
+    assert second.remote
+
+
+@pytest.mark.parametrize("path", ["..", "charts/../../x", "gone", "''", "/etc"])
+def test_invalid_path_is_reported(argo, application, path):
+    (unresolved,) = argo({**CHART, "app.yaml": application(f"path: {path}")})
+    assert isinstance(unresolved, UnresolvedTarget)
+    assert unresolved.line == 11
+
+
+def test_override_files_take_precedence_over_application(argo, application):
+    files = {
+        **CHART,
+        "charts/web/.argocd-source.yaml": "helm: {valuesObject: {b: 2, c: 2}}\npath: evil\n",
+        "charts/web/.argocd-source-web.yaml": "helm: {releaseName: named}\n",
+        "charts/web/.argocd-source-api.yaml": "helm: {releaseName: other}\n",
+        "app.yaml": application("path: charts/web\nhelm: {valuesObject: {a: 1, b: 1}}\n"),
+    }
+    chart = _get_only_chart(argo(files))
+    assert chart.release == "named"
+    assert merge_layers(chart.layers) == {"a": 1, "b": 2, "c": 2}
+
+
+def test_override_file_of_application_takes_precedence_over_shared_one(argo, application):
+    files = {
+        **CHART,
+        "charts/web/.argocd-source.yaml": "helm: {valuesObject: {a: shared, b: shared}}",
+        "charts/web/.argocd-source-web.yaml": "helm: {valuesObject: {a: own}}",
+        "app.yaml": application("path: charts/web"),
+    }
+    assert merge_layers(_get_only_chart(argo(files)).layers) == {"a": "own", "b": "shared"}
+
+
+def test_application_in_list_has_its_own_line(argo, application):
+    inner = application("path: gone").replace("\n", "\n    ").rstrip()
+    (unresolved,) = argo({"all.yaml": f"apiVersion: v1\nkind: List\nitems:\n  - {inner}\n"})
+    assert unresolved.name == "Application argocd/web"
+    assert unresolved.line == 14
+
+
+def test_hydrated_application_renders_dry_source(argo, application):
+    text = application("path: charts/web").replace("  source:", "  sourceHydrator:\n   drySource:")
+    assert _get_only_chart(argo({**CHART, "app.yaml": text})).directory == "charts/web"
+
+
+@pytest.mark.parametrize(
+    ("revision", "count"),
+    [
+        ("HEAD", 0),
+        ("main", 0),
+        ("v1", 1),
+        ("refs/pull/7/head", 1),
+        ("refs/heads/release-2", 0),
+        ("''", 0),
+    ],
+)
+def test_revision_mismatch_is_unchecked(argo, application, revision, count):
+    text = application(f"path: charts/web\ntargetRevision: {revision}")
+    resolutions = argo({**CHART, "app.yaml": text}, revisions=("release-*",))
+    assert [item.line for item in resolutions if isinstance(item, UnresolvedTarget)] == [12] * count
+
+
+@pytest.mark.parametrize(
+    "definition",
+    [
+        "configs: {cmp: {plugins: {build: SPEC}}}",
+        "kind: ConfigManagementPlugin\nmetadata: {name: build}\nspec: SPEC",
+        "data:\n  plugin.yaml: |\n    metadata: {name: build}\n    spec: SPEC",
+    ],
+)
+@pytest.mark.parametrize(
+    ("spec", "is_built"),
+    [
+        ("{generate: {command: [sh, -c], args: [kustomize build --enable-helm]}}", True),
+        ("{generate: {command: [kustomize, build, .]}}", True),
+        ("{generate: {command: [argocd-vault-plugin, generate, .]}}", True),
+        ("{generate: {command: [sh, -c, kustomize build | envsubst]}}", False),
+        ("{init: {command: [make]}, generate: {command: [kustomize, build]}}", False),
+    ],
+)
+def test_plugin_that_wraps_a_built_in_tool(argo, application, definition, spec, is_built):
+    files = {"x/kustomization.yaml": "", "cmp.yaml": definition.replace("SPEC", spec)}
+    (target,) = argo({**files, "app.yaml": application("path: x\nplugin: {name: build}\n")})
+    assert hasattr(target, "spec") is is_built
+
+
+@pytest.mark.parametrize(
+    ("arguments", "files"),
+    [
+        ("", []),
+        ("-f b.yaml --values=a.yaml", ["x/b.yaml", "x/a.yaml"]),
+        ("--set a=b", None),
+        ("$EXTRA", None),
+        ("-f ../../a.yaml", None),
+    ],
+)
+def test_helm_plugin(argo, application, arguments, files):
+    definition = """
+        vault:
+          init: {command: [helm, dependency, build]}
+          generate:
+            command: [sh, -c]
+            args:
+              - |
+                helm template $ARGOCD_APP_NAME -n other ${ARGOCD_ENV_ARGS} . |
+                argocd-vault-plugin generate -s vault -
+    """
+    source = f"path: x\nplugin: {{name: vault, env: [{{name: ARGS, value: '{arguments}'}}]}}"
+    chart = {"x/Chart.yaml": "name: x", "x/a.yaml": "", "x/b.yaml": ""}
+    (target,) = argo({**chart, "cmp.yaml": definition, "app.yaml": application(source)})
+    if files is None:
+        assert not hasattr(target, "spec")
+    else:
+        assert (target.spec.release, target.spec.namespace) == ("web", "other")
+        assert [layer.file for layer in target.spec.layers] == files

@@ -1,0 +1,29 @@
+"""A plugin's rule about a namespace sees all of its workloads, whatever is selected."""
+
+import pytest
+
+from qoslint.config.loader import load_config
+from qoslint.config.lookup import find_project
+from qoslint.project import check as commands
+from qoslint.project.plugin_loader import load_plugins
+from tests.plugin.test_failures import PAGE
+from tests.remote.download.manifests import chart_files
+
+CHECK = """
+    from qoslint.plugin import Problem
+
+    def check_namespace(namespace):
+        for workload in namespace.workloads:
+            yield Problem(workload.ref(), f"One of {len(namespace.workloads)} workloads.")
+    """
+
+
+@pytest.mark.slow
+def test_other_charts_of_a_collection_are_loaded(installation, repository):
+    installation.add_rule_pack({"ACME101-a.md": PAGE, "a.py": CHECK})
+    repository.write(chart_files(name="web") | chart_files(name="api"))
+    repository.write({".qoslint.yaml": "exclude: [site-packages/]"}).commit()
+    project = find_project([str(repository.root / "web")])
+    report = commands.check(project.paths, load_config(project, load_plugins())).report
+    messages = [finding.message for finding in report.findings if finding.rule == "ACME101"]
+    assert messages == ["One of 2 workloads."]

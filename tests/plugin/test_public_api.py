@@ -1,0 +1,101 @@
+"""`qoslint.plugin` and the guide that documents it."""
+
+import dataclasses
+import importlib
+import re
+import subprocess
+import sys
+import tomllib
+from fnmatch import fnmatch
+from pathlib import Path
+
+import pytest
+
+import qoslint
+from qoslint import plugin
+from qoslint.config.rule_pages import list_builtin_checks
+from qoslint.engine.signatures import CHECK_SUBJECTS
+
+ROOT = Path(__file__).parents[2]
+EXAMPLE = ROOT / "examples/plugin/acme_qoslint"
+GUIDE = (ROOT / "docs/guides/custom-rules.md").read_text()
+
+
+def test_example_imports_only_the_plugin_api():
+    code = "".join(file.read_text() for file in EXAMPLE.rglob("*.py"))
+    assert set(re.findall(r"(?:from|import) (qoslint[\w.]*)", code)) == {"qoslint.plugin"}
+
+
+def test_every_subject_is_exported_and_documented():
+    for name, annotation in CHECK_SUBJECTS.items():
+        subject = re.search(r"[A-Z]\w+", annotation)[0]
+        assert subject in plugin.__all__
+        assert re.search(f"`{name}`.*`{subject}`", GUIDE)
+
+
+@pytest.mark.parametrize("name", ["small_jvm", "unguarded_critical", "namespace_over_budget"])
+def test_guide_shows_the_example_checks(name):
+    assert (EXAMPLE / f"checks/{name}.py").read_text() in GUIDE
+
+
+def test_guide_shows_an_example_page():
+    assert (EXAMPLE / "rules/ACME103-small-jvm.md").read_text() in GUIDE
+
+
+def test_guide_lists_only_members_that_exist():
+    rows = re.findall(r"^\| `(\w+View|Quantity)` \| (.*) \|$", GUIDE, re.MULTILINE)
+    assert len(rows) == 5
+    for name, members in rows:
+        assert set(re.findall(r"`(\w+)[`(]", members)) <= set(dir(getattr(plugin, name)))
+
+
+@pytest.mark.slow
+def test_example_passes_strict_mypy(tmp_path):
+    command = [sys.executable, "-m", "mypy", "--strict", "--cache-dir", tmp_path, EXAMPLE]
+    result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout
+
+
+def test_rules_about_pods_are_not_exempt_from_the_import_contract():
+    contracts = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["importlinter"]
+    (contract,) = [item for item in contracts["contracts"] if "plugin API" in item["name"]]
+    exempt = [entry.partition(" -> ")[0] for entry in contract["ignore_imports"]]
+    for module in list_builtin_checks().values():
+        names = vars(importlib.import_module(module)).keys()
+        if names & {"check_pod", "check_workload", "check_namespace", "check_usage"}:
+            assert not any(fnmatch(module, pattern) for pattern in exempt), module
+
+
+@pytest.mark.parametrize("module", [qoslint, plugin], ids=["python", "plugin"])
+def test_public_records_are_frozen_dataclasses(module):
+    for name in module.__all__:
+        value = getattr(module, name)
+        assert not (isinstance(value, type) and issubclass(value, tuple)), name
+        if dataclasses.is_dataclass(value):
+            assert value.__dataclass_params__.frozen, name
+
+
+def test_guide_policy_needs_no_code(repository):
+    config = re.search(r'title=".qoslint.yaml"\n(.*?)```', GUIDE, re.DOTALL)[1]
+    pod = """
+        apiVersion: v1
+        kind: Pod
+        metadata: {name: a, namespace: shop, labels: {tier: critical}}
+        spec: {containers: [{name: c, image: x}]}
+    """
+    report = repository.write({".qoslint.yaml": config, "pod.yaml": pod}).check()
+    assert {"QOS109", "QOS808"} <= {finding.rule for finding in report.findings}
+
+
+def test_longest_prefix_selects_the_help_url():
+    def list_urls(**urls):
+        pack = plugin.RulePack("acme", EXAMPLE / "rules", help_urls=urls)
+        return [page.help_url for page in pack.read_pages()]
+
+    assert list_urls(ACME="general", ACME102="specific") == [
+        "general",
+        "specific",
+        "general",
+        "general",
+    ]
+    assert list_urls(OTHER="unrelated") == [""] * 4

@@ -1,0 +1,76 @@
+"""`qoslint.load`, `qoslint.compare` and the documented example."""
+
+import doctest
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+import qoslint
+from qoslint.core.schema import validate_json
+
+ROOT = Path(__file__).parents[2]
+POD = """\
+apiVersion: v1
+kind: Pod
+metadata: {name: web}
+spec: {containers: [{name: app, image: x, resources: {requests: {memory: 1Gi}}}]}
+"""
+
+
+@pytest.mark.slow
+def test_documented_example(monkeypatch):
+    monkeypatch.chdir(ROOT)
+    result = doctest.testfile("docs/guides/python.md", module_relative=False)
+    assert result.attempted
+    assert not result.failed
+
+
+def test_import_loads_no_submodules():
+    code = "import sys, qoslint; print([name for name in sys.modules if 'qoslint' in name])"
+    assert subprocess.check_output([sys.executable, "-c", code], text=True) == "['qoslint']\n"
+
+
+def test_all_exports_resolve():
+    assert [getattr(qoslint, name).__name__ for name in qoslint.__all__] == qoslint.__all__
+    assert not hasattr(qoslint, "missing")
+
+
+def test_project_reads_manifests_once(repository):
+    root = repository.write({"pod.yaml": POD}).root
+    project = qoslint.load([root], nodes=["cpu=2,memory=4Gi"])
+    assert project.pods().document["pods"][0]["minOomScoreAdj"] == 750
+    (root / "pod.yaml").unlink()
+    for schema, result in {
+        "facts": project.facts(),
+        "ranking": project.rank(),
+        "explain": project.explain("web"),
+        "simulation": project.simulate(ramps=["web=1Gi..5Gi"]),
+    }.items():
+        assert list(validate_json(result.document, schema)) == []
+        assert result.coverage.workloads == 1
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [({"node": ["m5.large"]}, "did you mean 'nodes'"), ({"exclude": "tests"}, "must be a list")],
+)
+def test_rejects_misused_keywords(tmp_path, options, message):
+    with pytest.raises(TypeError, match=message):
+        qoslint.load(tmp_path, **options)
+
+
+@pytest.mark.slow
+def test_diff_accepts_ranges(repository):
+    root = repository.write({"pod.yaml": POD}).commit().root
+    repository.write({"pod.yaml": POD.replace("1Gi", "2Gi")}).commit()
+    repository.write({"pod.yaml": POD.replace("1Gi", "3Gi")})
+    options = {"paths": root, "nodes": ["m5.large"]}
+    expected = qoslint.compare("HEAD~", "HEAD", **options).document
+    assert "2Gi" in str(expected)
+    assert qoslint.compare("HEAD~", **options).document != expected
+    for revisions in ("HEAD~..HEAD", "HEAD~...HEAD", "HEAD~.."):
+        assert qoslint.compare(revisions, **options).document == expected
+    with pytest.raises(qoslint.QoslintError, match="another revision"):
+        qoslint.compare("HEAD~..", "HEAD", paths=root)

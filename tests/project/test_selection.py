@@ -1,0 +1,225 @@
+"""What PATH and a change select, and what they leave unloaded."""
+
+import json
+import os
+
+import pytest
+from click.testing import CliRunner
+
+from qoslint.cli.main import cli
+from tests.remote.download.manifests import chart_files
+from tests.scenarios.inputs.test_deployment_graph import (
+    LIMITS,
+    RELEASE_FROM_GIT,
+    URL,
+    app,
+    chart,
+    flux,
+    pod,
+)
+
+pytestmark = pytest.mark.slow
+
+
+def overlay(directory, text):
+    return {f"{directory}/kustomization.yaml": "resources: [a.yaml]", f"{directory}/a.yaml": text}
+
+
+@pytest.fixture
+def check(repository, monkeypatch):
+    monkeypatch.chdir(repository.root)
+    return lambda *arguments: CliRunner().invoke(
+        cli, ["check", *arguments], standalone_mode=False, catch_exceptions=False
+    )
+
+
+@pytest.mark.parametrize(
+    ("path", "names"),
+    [("apps/db", "db"), ("apps/db/a.yaml", "db"), ("apps/web", "web"), ("clusters", "db web")],
+)
+def test_path_selects_a_part_of_a_build(repository, check, path, names):
+    files = {"clusters/prod/a.yaml": flux("apps", "apps"), **chart(pod("web"))}
+    repository.write(
+        files | overlay("apps/db", pod("db")) | overlay("apps/web", RELEASE_FROM_GIT)
+    ).commit()
+    pods = json.loads(check(path, "-o", "json").stdout)["pods"]
+    assert " ".join(item["name"] for item in pods) == names
+
+
+@pytest.mark.parametrize("selection", ["web", "--since=HEAD"])
+def test_unrelated_target_is_not_rendered(repository, check, selection):
+    other = overlay("other", pod("other").replace("shop", "bank"))
+    repository.write(
+        overlay("web", pod("web", "1Gi")) | overlay("platform", LIMITS) | other
+    ).commit()
+    repository.write({"web/a.yaml": pod("web")})
+    result = check(selection, "--debug")
+    assert "QOS203" in result.stdout
+    assert "skipped other" in result.stderr
+    assert "cache miss for other" not in result.stderr
+    assert "cache miss for platform" in result.stderr
+
+
+CHARTS = chart_files(name="web") | chart_files(name="api")
+QUOTA = """
+    apiVersion: v1
+    kind: ResourceQuota
+    metadata: {name: pods, namespace: default}
+    spec: {hard: {pods: 1}}
+    """
+
+
+@pytest.mark.parametrize("selection", ["web", "--since=HEAD"])
+def test_other_charts_of_a_collection_are_not_rendered(repository, check, selection):
+    repository.write(CHARTS).commit()
+    repository.write(chart_files(name="web", resources="{requests: {memory: 1Gi}}"))
+    result = check(selection, "--debug")
+    assert "1 pod: 1 Burstable" in result.stdout
+    assert "skipped api" in result.stderr
+
+
+@pytest.mark.parametrize("files", [{"quota.yaml": QUOTA}, overlay("platform", QUOTA)])
+def test_charts_of_a_collection_share_a_quota(repository, check, files):
+    pods = {
+        f"{name}/templates/pod.yaml": pod(name).replace("shop", "default")
+        for name in ("web", "api")
+    }
+    repository.write(CHARTS | pods | files).commit()
+    assert "QOS803" in check("web", "--no-cache").stdout
+    repository.write({"web/templates/pod.yaml": pod("web", "1Gi").replace("shop", "default")})
+    assert "2 pods" in check("--since=HEAD", "--no-cache").stdout
+
+
+@pytest.mark.parametrize(("chart_name", "is_reported"), [("web", True), ("api", False)])
+def test_autoscaler_stays_in_its_chart(repository, check, chart_name, is_reported):
+    autoscaler = """
+        apiVersion: autoscaling.k8s.io/v1
+        kind: VerticalPodAutoscaler
+        metadata: {name: web}
+        spec: {targetRef: {kind: Pod, name: web-web}}
+        """
+    repository.write(CHARTS | {f"{chart_name}/templates/vpa.yaml": autoscaler}).commit()
+    assert ("QOS806" in check().stdout) is is_reported
+    assert ("QOS806" in check("web").stdout) is is_reported
+
+
+@pytest.mark.parametrize(("text", "is_context"), [(LIMITS, True), (pod("x"), False)])
+def test_broken_file_outside_the_selection(repository, check, text, is_context):
+    repository.write(
+        {"web/a.yaml": pod("web"), "other/a.yaml": text.replace("spec:", "spec: [")}
+    ).commit()
+    result = check("web")
+    assert result.return_value == 0
+    assert ("other/a.yaml" in result.stdout) is is_context
+    assert check("web", "--require-complete").return_value == int(is_context)
+    assert check("web", "--require-complete", "--isolated").return_value == 0
+
+
+def test_any_user_of_a_quota_selects_its_finding(repository, check):
+    quota = "{apiVersion: v1, kind: ResourceQuota, metadata: {name: q, namespace: shop}, spec: %s}"
+    files = {"quota.yaml": quota % "{hard: {limits.memory: 2Gi}}"}
+    repository.write(
+        files | overlay("big", pod("big")) | overlay("small", pod("small", "1Gi"))
+    ).commit()
+    assert "QOS803" in check("small").stdout
+
+
+def test_rival_definition_does_not_exempt_a_change(repository, check):
+    repository.write({"platform/limits.yaml": LIMITS}).commit()
+    repository.write({"web/a.yaml": pod("web"), "decoy/limits.yaml": LIMITS.replace("1Gi", "9Gi")})
+    assert "QOS216" in check().stdout
+    assert "error QOS203" in check("--since=HEAD").stdout
+
+
+def test_program_in_the_repository_renders_no_revision(repository, check, monkeypatch):
+    marker = repository.root / "ran"
+    repository.write({**chart(pod("web")), "bin/helm": f"#!/bin/sh\n: > {marker}\n"})
+    (repository.root / "bin/helm").chmod(0o755)
+    repository.commit().write(chart(pod("new")))
+    monkeypatch.setenv("QOSLINT_RENDERER_PATH", os.fspath(repository.root / "bin"))
+    monkeypatch.setenv("QOSLINT_CONFINEMENT", "off")
+    assert check("--since=HEAD").return_value == 0
+    assert not marker.exists()
+
+
+@pytest.mark.parametrize(
+    ("files", "status"),
+    [
+        (chart("{{ end }}"), 1),
+        (chart(pod("x")) | {"chart/values.yaml": "a: [b"}, 1),
+        (chart('{{ include "generated" . }}'), 0),
+        ({"k/kustomization.yaml": "resources: [gone.yaml]"}, 1),
+        ({"k/kustomization.yaml": "patches: [{path: p.yaml}]", "k/p.yaml": "a: [b"}, 1),
+        ({"k/kustomization.yaml": "patches: [{path: p.yaml}]", "k/p.yaml": pod("x")}, 0),
+        ({"prod/kustomization.yaml": "patches: [{path: p.yaml}]", "prod/p.yaml": pod("x")}, 1),
+    ],
+)
+def test_standalone_failure_is_an_error_if_plainly_broken_or_named(
+    repository, check, files, status
+):
+    repository.write(overlay("web", pod("web")) | files).commit()
+    assert check().return_value == status
+    assert check(min(files).partition("/")[0]).return_value == 1
+
+
+THIS_REPOSITORY = {".qoslint.yaml": f'remotes: {{"{URL}": .}}'}
+BROKEN_ROOT = {
+    "root.yaml": app("root", "argo"),
+    "argo/kustomization.yaml": """
+        resources: [web.yaml, gone.yaml]
+        patches: [{target: {name: web}, patch: '[{op: remove, path: /spec/destination}]'}]
+        """,
+    "argo/web.yaml": app("web", "web"),
+}
+
+
+@pytest.mark.parametrize("files", [overlay("web", pod("web")), {"web/a.yaml": pod("web")}])
+def test_edit_of_a_withheld_target_is_a_gap(repository, check, files):
+    repository.write(THIS_REPOSITORY | BROKEN_ROOT | files).commit()
+    repository.write({"README.md": "Unrelated."})
+    assert check("--since=HEAD", "--require-complete").return_value == 0
+
+    repository.write({"web/a.yaml": pod("web", "1Gi")})
+    result = check("--since=HEAD", "--require-complete")
+    assert "Application argocd/web (part of a target that does not render)" in result.stdout
+    assert result.return_value == 1
+
+
+def test_withheld_target_points_at_the_failure(repository, check):
+    repository.write(THIS_REPOSITORY | BROKEN_ROOT | overlay("web", pod("web"))).commit()
+    assert "Run `qoslint check root.yaml` to see why" in check("web").stdout
+    assert "gone.yaml does not exist" in check("root.yaml").stdout
+
+
+def test_broken_deployer_may_affect_a_standalone_target(repository, check):
+    files = {"root.yaml": app("root", "chart"), **chart(app("web", "web") + "{{ end }}")}
+    repository.write(THIS_REPOSITORY | files | overlay("web", pod("web"))).commit()
+    result = check("web", "--require-complete")
+    assert "may affect the selected pods" in result.stdout
+    assert result.return_value == 1
+
+
+def test_missing_directory_is_not_context(repository, check):
+    files = {"web.yaml": app("web", "web"), "gone.yaml": app("gone", "gone")}
+    repository.write(THIS_REPOSITORY | files | overlay("web", pod("web"))).commit()
+    assert "error QOS901" in check().stdout
+    assert "QOS901" not in check("web").stdout
+
+
+@pytest.mark.parametrize("deleted", ["chart/prod.yaml", "chart/Chart.yaml"])
+def test_deleting_an_input_of_an_application_is_an_error(repository, check, deleted):
+    files = {
+        "web.yaml": app("web", "chart", source="helm: {valueFiles: [prod.yaml]}"),
+        "chart/prod.yaml": "a: 1",
+    }
+    repository.write(THIS_REPOSITORY | files | chart(pod("web"))).commit()
+    (repository.root / deleted).unlink()
+    assert "warning QOS901" in check().stdout
+    result = check("--since=HEAD")
+    assert "error QOS901 Application argocd/web is not rendered" in result.stdout
+    assert "Application argocd/web (rendering failed)" in result.stdout
+
+
+def test_change_without_workloads_says_so(repository, check):
+    repository.write(overlay("web", pod("web"))).commit().write({"README.md": "Unrelated."})
+    assert "the change affects no selected workload" in check("--since=HEAD").stdout

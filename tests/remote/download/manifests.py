@@ -1,0 +1,61 @@
+"""Charts, and the manifests that refer to remote sources."""
+
+from tests.remote.download.servers import pack
+
+GUARANTEED = "{limits: {cpu: 1, memory: 1Gi}}"
+BURSTABLE = "{limits: {memory: 1Gi}}"
+
+
+def pod(name, resources="{}"):
+    return (
+        f"apiVersion: v1\nkind: Pod\nmetadata:\n  name: {name}\nspec:\n  containers:\n"
+        f"    - name: app\n      image: app:1\n      resources: {resources}\n"
+    )
+
+
+def chart_files(version="1.0.0", resources="{}", name="web"):
+    return {
+        f"{name}/Chart.yaml": f"apiVersion: v2\nname: {name}\nversion: {version}\n",
+        f"{name}/values.yaml": f"app:\n  resources: {resources}\n",
+        f"{name}/templates/pod.yaml": pod(
+            "{{ .Release.Name }}-{{ .Chart.Name }}",
+            "{{ toYaml .Values.app.resources | nindent 8 }}",
+        ),
+    }
+
+
+def chart(*arguments, **keywords):
+    return pack(chart_files(*arguments, **keywords))
+
+
+def _build(api_version, kind, name, spec):
+    body = "".join(f"  {line}\n" for line in spec)
+    metadata = f"{{name: {name}, namespace: shop}}"
+    return f"---\napiVersion: {api_version}\nkind: {kind}\nmetadata: {metadata}\nspec:\n{body}"
+
+
+def application(url, revision, *fields, name="a"):
+    source = (f"repoURL: '{url}'", f"targetRevision: '{revision}'", *fields)
+    return argo_object("source:", *(f"  {line}" for line in source), name=name)
+
+
+def argo_object(*spec, name="a", kind="Application"):
+    return _build("argoproj.io/v1alpha1", kind, name, ("destination: {namespace: shop}", *spec))
+
+
+def flux_source(kind, url, *spec):
+    return _build("source.toolkit.fluxcd.io/v1", kind, "src", (f"url: {url}", *spec))
+
+
+def release(*spec, name="a"):
+    return _build("helm.toolkit.fluxcd.io/v2", "HelmRelease", name, spec)
+
+
+def chart_spec(version, kind="HelmRepository"):
+    fields = ("chart: web", f"version: '{version}'", f"sourceRef: {{kind: {kind}, name: src}}")
+    return ("chart:", "  spec:", *(f"    {line}" for line in fields))
+
+
+def flux_kustomization(kind, path):
+    spec = (f"path: {path}", f"sourceRef: {{kind: {kind}, name: src}}")
+    return _build("kustomize.toolkit.fluxcd.io/v1", "Kustomization", "a", spec)

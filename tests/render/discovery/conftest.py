@@ -1,5 +1,0 @@
-"""Discovery tests share the fixtures of the model tests."""
-
-from tests.model.conftest import corpus, deployment, limit_range, repository, unrendered
-
-__all__ = ["corpus", "deployment", "limit_range", "repository", "unrendered"]

@@ -1,0 +1,184 @@
+"""The parts of `qoslint snapshot` that the real servers of `tests/control_plane` cannot show."""
+
+import json
+import threading
+from http.server import BaseHTTPRequestHandler, HTTPServer
+
+import pytest
+
+from qoslint.core.errors import SnapshotError
+from qoslint.source.document import load_yaml
+from qoslint.usage.snapshot.kubectl import Kubectl
+from qoslint.usage.snapshot.objects import build_pool_profiles, reduce_object
+from qoslint.usage.snapshot.prometheus import Prometheus
+from tests.usage.snapshot.manifests import (
+    build_object,
+    days_ago,
+    deployment,
+    live_node,
+    live_pod,
+    snapshot,
+)
+
+PODS = "/api/v1/pods?limit=500"
+METRICS = "/apis/metrics.k8s.io/v1beta1/pods?limit=500"
+WEB = "shop/Deployment/web/app"
+
+
+@pytest.fixture
+def api(monkeypatch):
+    """The responses of the API server by path. Other lists are empty."""
+    responses = {
+        "/version": {"gitVersion": "v1.33.5-eks-113cf36"},
+        PODS: {"items": [live_pod("web")]},
+    }
+    monkeypatch.setattr(Kubectl, "get", lambda _, path: responses.get(path, {}))
+    return responses
+
+
+@pytest.fixture
+def sample(api, qoslint, tmp_path):
+    """Return the usage section after a snapshot in which every pod has the given usage."""
+
+    def run(memory, cpu="41000000n"):
+        containers = [{"name": "app", "usage": {"memory": memory, "cpu": cpu}}]
+        pods = [pod for path in api if path.startswith(PODS) for pod in api[path]["items"]]
+        api[METRICS] = {"items": [{**pod, "containers": containers} for pod in pods]}
+        assert "one sample" in qoslint("snapshot").stderr
+        return load_yaml((tmp_path / "qoslint-snapshot.yaml").read_text())["usage"]
+
+    return run
+
+
+def test_metrics_api_gives_a_rounded_sample(sample):
+    assert sample("517000Ki") == {WEB: {"memory": "512Mi", "cpu": "45m", "sample": True}}
+
+
+def test_amount_stays_until_usage_rises_or_clearly_falls(sample):
+    written = [sample(f"{peak}Mi")[WEB]["memory"] for peak in (505, 490, 513, 470)]
+    assert written == ["512Mi", "512Mi", "528Mi", "472Mi"]
+
+
+def test_lists_are_read_page_by_page(api, sample):
+    api[PODS]["metadata"] = {"continue": "a/b"}
+    api[f"{PODS}&continue=a%2Fb"] = {"items": [live_pod("api")]}
+    assert list(sample("1Mi")) == ["shop/Deployment/api/app", WEB]
+
+
+@pytest.mark.parametrize(
+    ("api_version", "kind", "name", "expected"),
+    [
+        ("batch/v1", "Job", "backup-29481120", ["shop/CronJob/backup/app"]),
+        ("postgresql.cnpg.io/v1", "Cluster", "db", ["shop/Cluster/db/app"]),
+        ("v1", "Node", "ip-10-1-2-3", []),
+    ],
+)
+def test_pod_is_recorded_under_its_workload(api, sample, api_version, kind, name, expected):
+    pod = live_pod("other")
+    pod["metadata"]["ownerReferences"][0].update(apiVersion=api_version, kind=kind, name=name)
+    api[PODS]["items"].append(pod)
+    assert list(sample("1Mi")) == [*expected, WEB]
+
+
+@pytest.mark.parametrize(("age", "limit"), [(10, "1Gi"), (20, None)])
+def test_oom_kill_outlives_its_pod_within_the_window(repository, sample, age, limit):
+    kill = {"oomKilled": days_ago(age), "oomLimit": "1Gi"}
+    repository.write({"qoslint-snapshot.yaml": snapshot({"shop/web": kill})})
+    assert sample("1Mi")[WEB].get("oomLimit") == limit
+
+
+def test_other_file_is_not_overwritten(api, repository, qoslint):
+    repository.write({"web.yaml": deployment()})
+    assert "not written by `qoslint snapshot`" in qoslint("snapshot", "-o", "web.yaml").stderr
+    assert (repository.root / "web.yaml").read_text() == deployment()
+
+
+def test_mixed_pool_is_described_by_its_largest_node():
+    pool = {"karpenter.sh/nodepool": "general"}
+    (profile,) = build_pool_profiles(
+        live_node(number, memory, **pool, **{"kubernetes.io/arch": arch})
+        for number, memory, arch in ((1, "64Gi", "arm64"), (2, "8Gi", "amd64"))
+    )
+    assert (profile["capacity"]["memory"], profile["count"], profile["labels"]) == ("64Gi", 2, pool)
+
+
+def test_nodes_without_a_pool_are_grouped_anonymously():
+    profiles = build_pool_profiles([live_node(1), live_node(2), live_node(3, "32Gi", disk="ssd")])
+    assert [(item["name"], item["count"], item.get("labels")) for item in profiles] == [
+        ("node", 2, None),
+        ("node-2", 1, {"disk": "ssd"}),
+    ]
+
+
+def test_only_injector_annotations_are_kept():
+    namespace = build_object("Namespace", "shop", None)
+    namespace["metadata"]["annotations"] = {"linkerd.io/inject": "enabled", "webhook": "secret"}
+    reduced = reduce_object("v1", "Namespace", namespace)
+    assert reduced["metadata"]["annotations"] == {"linkerd.io/inject": "enabled"}
+
+
+def test_daemon_set_that_names_nodes_is_omitted():
+    text = deployment(kind="DaemonSet") + "      nodeSelector: {kubernetes.io/hostname: db1.corp}"
+    assert reduce_object("apps/v1", "DaemonSet", load_yaml(text)) is None
+
+
+class Handler(BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.server.headers = self.headers
+        status, body = self.server.reply
+        self.send_response_only(status)
+        self.send_header("Location", "/login")
+        self.end_headers()
+        self.wfile.write(body.encode())
+
+
+@pytest.fixture
+def gateway(monkeypatch):
+    """An HTTP server in front of Prometheus. It answers only once it is told to."""
+    monkeypatch.setenv("no_proxy", "127.0.0.1")
+    with HTTPServer(("127.0.0.1", 0), Handler) as server:
+        server.url = f"http://127.0.0.1:{server.server_port}"
+        yield server
+
+
+@pytest.mark.parametrize(
+    ("status", "body", "message"),
+    [
+        (401, "bad token hunter2", "HTTP 401: check QOSLINT_PROMETHEUS_TOKEN"),
+        (302, "", "HTTP 302"),
+        (200, "<html>", "did not return a Prometheus query result"),
+        (200, json.dumps({"warnings": ["store down"]}), "partial data. store down"),
+    ],
+)
+def test_credentials_are_sent_but_not_printed(
+    api, gateway, qoslint, monkeypatch, status, body, message
+):
+    monkeypatch.setenv("QOSLINT_PROMETHEUS_TOKEN", "hunter2")
+    gateway.reply = status, body
+    threading.Thread(target=gateway.handle_request, daemon=True).start()
+    result = qoslint("snapshot", "--prometheus", gateway.url, "--prometheus-header", "X-Org: a")
+    assert (gateway.headers["Authorization"], gateway.headers["X-Org"]) == ("Bearer hunter2", "a")
+    (line,) = result.stderr.splitlines()
+    assert message in line
+    assert "hunter2" not in line
+
+
+@pytest.mark.parametrize(
+    ("url", "message"),
+    [
+        (None, "did not answer"),
+        ("http://user:hunter2@127.0.0.1:1", "^cannot connect to Prometheus; check --prometheus$"),
+        ("prometheus:9090", "needs an http or https URL"),
+    ],
+)
+def test_unreachable_prometheus(gateway, url, message):
+    with pytest.raises(SnapshotError, match=message):
+        list(Prometheus(url or gateway.url, {}, "", 0.05).measure("shop", "1d"))
+
+
+def test_kubectl_that_hangs_is_stopped(repository, monkeypatch):
+    repository.write({"kubectl": "#!/bin/sh\nexec /bin/sleep 60\n"})
+    (repository.root / "kubectl").chmod(0o755)
+    monkeypatch.setenv("PATH", str(repository.root))
+    with pytest.raises(SnapshotError, match="did not answer"):
+        Kubectl(0.05).get("/version")

@@ -1,0 +1,328 @@
+"""`check --fix --unsafe-fixes`: the amounts, the files that get them, and the refusals."""
+
+import json
+import textwrap
+
+import pytest
+
+from qoslint.source.document import load_yaml
+from tests.remote.download.manifests import application, chart_spec, flux_source, release
+from tests.usage.snapshot.manifests import build_object, days_ago, deployment, limit_range, snapshot
+
+PEAK = {"memory": "400Mi"}
+KILL = {"oomKilled": days_ago(1), "oomLimit": "1000Mi"}
+
+
+def memory(request=None, limit=None):
+    amounts = {"requests": request, "limits": limit}
+    blocks = [f"{key}: {{memory: {value}Mi}}" for key, value in amounts.items() if value]
+    return f"{{{', '.join(blocks)}}}"
+
+
+@pytest.fixture
+def resize(repository, qoslint):
+    """Fix twice. Return the files that the first run changed, and its messages."""
+
+    def run(files, usage, *options):
+        repository.write({**files, "snapshot.yaml": snapshot(usage)})
+        command = ("check", "--snapshot=snapshot.yaml", "--fix", "--unsafe-fixes", *options)
+        result = qoslint(*command)
+        assert result.returncode == 0, result.stdout + result.stderr
+        texts = {name: (repository.root / name).read_text() for name in files}
+        changed = {name: text for name, text in texts.items() if text != files[name]}
+        if changed:
+            assert qoslint(*command, "--dry-run").stdout == ""
+        return changed, result.stderr
+
+    return run
+
+
+@pytest.mark.parametrize(
+    ("before", "usage", "options", "after"),
+    [
+        (memory(100, 900), PEAK, [], memory(460, 900)),
+        (memory(100, 450), PEAK, [], memory(460, 520)),
+        (memory(400, 420), PEAK, [], memory(400, 520)),
+        (memory(420, 420), PEAK, [], memory(520, 520)),
+        (memory(None, 420), PEAK, [], memory(None, 520)),
+        (memory(100), {**PEAK, "sample": True}, [], memory(460)),
+        (memory(100, 420), PEAK, ["--headroom=0"], memory(400, 448)),
+        (memory(500, 1000), {**PEAK, **KILL}, [], memory(500, 1300)),
+        (memory(500, 1000), KILL, [], memory(500, 1300)),
+        (memory(2000, 3000), PEAK, ["--downsize"], memory(460, 3000)),
+        (memory(2000, 2000), PEAK, ["--downsize"], memory(520, 520)),
+        (
+            "{limits: {cpu: 2, memory: 1Gi}}",
+            {"cpu": "100m"},
+            ["--downsize"],
+            "{limits: {cpu: 130m, memory: 1Gi}}",
+        ),
+        (
+            "{requests: &same {memory: '420Mi'}, limits: *same} # why",
+            PEAK,
+            [],
+            "{requests: &same {memory: '520Mi'}, limits: *same} # why",
+        ),
+    ],
+)
+def test_formula(resize, before, usage, options, after):
+    changed, _ = resize({"web.yaml": deployment("web", before)}, {"shop/web": usage}, *options)
+    assert changed == {"web.yaml": deployment("web", after)}
+
+
+@pytest.mark.parametrize(
+    ("usage", "option", "message"),
+    [
+        (PEAK, "--extend=QOS413", "lowering needs --downsize"),
+        ({**PEAK, "sample": True}, "--downsize", "one sample is not enough"),
+        ({**PEAK, **KILL}, "--downsize", "0 containers resized"),
+        ({"memory": "3Gi"}, "--ignore=QOS412", "0 containers resized"),
+    ],
+)
+def test_request_is_kept(resize, usage, option, message):
+    changed, output = resize(
+        {"web.yaml": deployment("web", memory(2000))}, {"shop/web": usage}, option
+    )
+    assert not changed
+    assert message in output
+
+
+def test_best_effort_pod_gets_requests(resize):
+    text = deployment(replicas=3)
+    changed, output = resize({"web.yaml": text}, {"shop/web": {**PEAK, "cpu": "100m"}})
+    added = "resources:\n  requests:\n    memory: 460Mi\n    cpu: 115m\n"
+    assert changed == {"web.yaml": text + textwrap.indent(added, " " * 10)}
+    assert "CPU +345m, memory +1380Mi" in output
+
+
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        ("web.json", json.dumps(load_yaml(deployment("web", memory(100))), indent=2)),
+        ("web.yaml.j2", deployment("web", memory(100)).replace("app:1", "{{ image }}")),
+        ("all.yaml", f"# é😀\n{deployment('api')}{deployment('web', memory(100))}"),
+        ("pod-level.yaml", f"{deployment()}      resources: {memory(100)}\n"),
+    ],
+)
+def test_only_the_amount_changes(resize, name, text):
+    assert resize({name: text}, {"shop/web": PEAK})[0] == {name: text.replace("100Mi", "460Mi")}
+
+
+def test_template_parameter_is_not_replaced(resize):
+    template = build_object("Template", "web", api_version="template.openshift.io/v1")
+    template["objects"] = [load_yaml(deployment("web", "{requests: {memory: '${MEMORY}'}}"))]
+    template["parameters"] = [{"name": "MEMORY", "value": "100Mi"}]
+    changed, output = resize({"web.json": json.dumps(template)}, {"shop/web": PEAK})
+    assert not changed
+    assert "a template parameter sets the amount" in output
+
+
+def test_krr_recommendation_is_written_as_it_is(resize):
+    scan = {
+        "object": {"namespace": "shop", "kind": "Deployment", "name": "web", "container": "app"},
+        "recommended": {"requests": {"memory": {"value": 700 * 2**20}, "cpu": {"value": 0.25}}},
+    }
+    files = {
+        "web.yaml": deployment("web", memory(100, 256)),
+        "krr.json": json.dumps({"scans": [scan], "strategy": {"name": "simple"}}),
+    }
+    changed, _ = resize(files, {}, "--usage=krr.json")
+    assert "{requests: {memory: 700Mi, cpu: 250m}, limits: {memory: 700Mi}}" in changed["web.yaml"]
+
+
+def test_default_request_does_not_follow_a_new_limit(resize):
+    defaults = limit_range(default={"memory": "420Mi"}, defaultRequest={"memory": "410Mi"})
+    files = {"web.yaml": deployment(), "limits.json": json.dumps(defaults)}
+    assert "\n  memory limit 420Mi -> 520Mi\n" in resize(files, {"shop/web": PEAK})[1]
+
+
+def quota(amount):
+    return build_object("ResourceQuota", "total", spec={"hard": {"requests.memory": amount}})
+
+
+@pytest.mark.parametrize(
+    ("name", "obstacle", "reason"),
+    [
+        ("a.json", limit_range(max={"memory": "1Gi"}), "LimitRange shop/bounds would reject"),
+        ("a.json", quota("2500Mi"), "ResourceQuota shop/total would need 2760Mi requests.memory"),
+        ("a.json", quota("3Gi"), "to roll out or scale Deployment shop/big"),
+        (
+            ".qoslint.yaml",
+            {"nodes": [{"name": "small", "capacity": {"memory": "2Gi"}}]},
+            "not fit on node small",
+        ),
+        (
+            "a.json",
+            build_object(
+                "VerticalPodAutoscaler",
+                "big",
+                api_version="autoscaling.k8s.io/v1",
+                spec={"targetRef": {"kind": "Deployment", "name": "big"}},
+            ),
+            "VerticalPodAutoscaler sets its resources",
+        ),
+    ],
+)
+def test_only_the_harmful_edit_is_refused(resize, name, obstacle, reason):
+    files = {f"{app}.yaml": deployment(app, memory(100, 900)) for app in ("web", "big")}
+    usage = {"shop/web": PEAK, "shop/big": {"memory": "2000Mi"}}
+    changed, output = resize({**files, name: json.dumps(obstacle)}, usage)
+    assert list(changed) == ["web.yaml"]
+    assert reason in output
+
+
+def test_other_container_of_a_refused_pod_is_resized(resize):
+    sidecar = f"        - {{name: log, image: log, resources: {memory(10, 900)}}}\n"
+    files = {
+        "web.yaml": deployment("web", memory(100, 900)) + sidecar,
+        "limits.json": json.dumps(limit_range(max={"memory": "1Gi"})),
+        "top.txt": "shop web-6d4cf56db6-x2k9l log 0m 400Mi",
+    }
+    changed, _ = resize(files, {"shop/web": {"memory": "2Gi"}}, "--usage=top.txt")
+    assert changed == {"web.yaml": files["web.yaml"].replace("10Mi", "460Mi")}
+
+
+def overlays(base, prod_patch=None):
+    files = {
+        "base/web.yaml": deployment("web", base),
+        "base/kustomization.yaml": "resources: [web.yaml]\n",
+    }
+    for name in ("dev", "prod"):
+        files[f"overlays/{name}/kustomization.yaml"] = (
+            f"namespace: {name}\nresources: [../../base]\n"
+        )
+    if prod_patch:
+        entry = "patches:\n  - target: {kind: Deployment}\n    patch: |\n"
+        files[PROD] += entry + textwrap.indent(prod_patch.removeprefix("---\n"), " " * 6)
+    return files
+
+
+PROD = "overlays/prod/kustomization.yaml"
+
+
+@pytest.mark.slow
+class TestKustomize:
+    @pytest.mark.parametrize("base", [100, 700, 2000])
+    def test_shared_line_gets_the_largest_need(self, resize, base):
+        usage = {"dev/web": {"memory": "200Mi"}, "prod/web": PEAK}
+        changed, _ = resize(overlays(memory(base)), usage, "--downsize")
+        assert changed == {"base/web.yaml": deployment("web", memory(460))}
+
+    @pytest.mark.parametrize("paths", [[], ["base", "overlays/dev"]])
+    def test_unmeasured_sharer_keeps_the_line(self, resize, repository, paths):
+        repository.write({".qoslint.yaml": "{}"})
+        changed, output = resize(overlays(memory(2000)), {"dev/web": PEAK}, "--downsize", *paths)
+        assert not changed
+        assert "shared with Deployment prod/web" in output
+
+    def test_sharer_stays_guaranteed(self, resize):
+        patch = deployment("web", "{requests: {memory: 420Mi}}")
+        files = overlays("{requests: {memory: 400Mi}, limits: {cpu: 1, memory: 420Mi}}", patch)
+        files["other.yaml"] = deployment("other", memory(100))
+        changed, output = resize(files, {"dev/web": PEAK, "shop/other": PEAK})
+        assert list(changed) == ["other.yaml"]
+        assert "prod/web would no longer be Guaranteed" in output
+
+    def test_missing_key_joins_the_patch(self, resize):
+        files = overlays(None, deployment("web", "{requests: {cpu: 1}}"))
+        changed, _ = resize(files, {"prod/web": PEAK})
+        assert changed == {PROD: files[PROD].replace("cpu: 1", "cpu: 1, memory: 460Mi")}
+
+    def test_json_patch(self, resize):
+        path = "/spec/template/spec/containers/0/resources/requests/memory"
+        files = overlays(memory(100), f"- {{op: replace, path: {path}, value: 200Mi}}\n")
+        changed, _ = resize(files, {"prod/web": PEAK})
+        assert changed == {PROD: files[PROD].replace("200Mi", "460Mi")}
+
+    def test_base_outside_the_path_is_not_edited(self, resize, repository):
+        repository.write({".qoslint.yaml": "{}"})
+        changed, output = resize(overlays(memory(100)), {"prod/web": PEAK}, "overlays/prod")
+        assert not changed
+        assert "base/web.yaml is outside the paths" in output
+
+
+def chart(resources="{{ toJson .Values.app.resources }}", values="app:\n  resources: {} # none\n"):
+    return {
+        "web/Chart.yaml": "apiVersion: v2\nname: web\nversion: 1.0.0\n",
+        "web/values.yaml": values,
+        "web/templates/app.yaml": deployment("{{ .Release.Name }}", resources),
+    }
+
+
+URL = "https://git.example/repo"
+REMOTES = {".qoslint.yaml": f"remotes: {{'{URL}': .}}\n"}
+ADDED = "app:\n  resources:\n    requests:\n      memory: 460Mi\n"
+
+
+@pytest.mark.slow
+class TestHelm:
+    def test_values_of_a_local_chart(self, resize):
+        changed, _ = resize(chart(), {"shop/web": PEAK})
+        assert changed == {"web/values.yaml": ADDED.replace("resources:", "resources: # none")}
+
+    def test_literal_in_a_template(self, resize):
+        files, name = chart(memory(100)), "web/templates/app.yaml"
+        files[name] += "{{- if .Values.paused }}\n  paused: true\n{{- end }}\n"
+        changed, _ = resize(files, {"shop/web": PEAK})
+        assert changed == {name: files[name].replace("100Mi", "460Mi")}
+
+    def test_chart_without_a_setting(self, resize):
+        changed, output = resize(chart("{{ dict | toJson }}"), {"shop/web": PEAK})
+        assert not changed
+        assert "found no Helm value" in output
+
+    def test_preset_is_copied_when_a_value_replaces_it(self, resize):
+        custom = "{{ with .Values.app.resources }}{{ toJson . }}"
+        preset = custom + "{{ else }} " + memory(100, 900) + " {{ end }}"
+        changed, output = resize(chart(preset), {"shop/web": PEAK})
+        assert list(changed) == ["web/values.yaml"]
+        assert "\n  memory request 100Mi -> 460Mi\n" in output
+
+    @pytest.mark.parametrize("field", ["values: |", "valuesObject:"])
+    def test_default_of_a_shared_chart_is_overridden(self, resize, field):
+        files = {**REMOTES, **chart(values=f"app: {{resources: {memory(100)}}}\n")}
+        for name in "ab":
+            helm = ("path: web", "helm:", f"  {field}", "    tier: x")
+            files[f"{name}.yaml"] = application(URL, "HEAD", *helm, name=name)
+        changed, _ = resize(files, {"shop/a": PEAK})
+        assert changed == {"a.yaml": files["a.yaml"] + textwrap.indent(ADDED, " " * 8)}
+
+    def test_release_that_kustomize_builds(self, resize):
+        files = {**REMOTES, **chart(), "apps/source.yaml": flux_source("GitRepository", URL)}
+        files["apps/kustomization.yaml"] = "resources: [source.yaml, a.yaml, b.yaml]\n"
+        for name in "ab":
+            spec = (*chart_spec("*", "GitRepository"), "values:", "  replicas: 2")
+            files[f"apps/{name}.yaml"] = release(*spec, name=name)
+        changed, _ = resize(files, {"shop/a": PEAK})
+        assert changed == {"apps/a.yaml": files["apps/a.yaml"] + textwrap.indent(ADDED, " " * 4)}
+
+    def test_empty_values_file(self, resize):
+        files = {**chart(), "dev.yaml": "{}\n", "prod.yaml": "# nothing yet"}
+        environments = {
+            name: {"values": [f"/{name}.yaml"], "release": name} for name in ("dev", "prod")
+        }
+        files[".qoslint.yaml"] = json.dumps(
+            {"charts": [{"path": "web", "environments": environments}]}
+        )
+        changed, _ = resize(files, {"shop/prod": PEAK})
+        assert changed == {"prod.yaml": f"# nothing yet\n{ADDED}"}
+
+    @pytest.mark.parametrize("has_file", [True, False])
+    def test_chart_that_kustomize_inflates(self, resize, has_file):
+        files = {f"app/charts/{name}": text for name, text in chart().items()}
+        text = "namePrefix: x-\nhelmCharts:\n  - name: web\n    releaseName: a\n"
+        inline = textwrap.indent(ADDED, " " * 6)
+        expected = {"app/kustomization.yaml": f"{text}    valuesInline:\n{inline}"}
+        if has_file:
+            text += "    valuesFile: values.yaml\n"
+            files["app/values.yaml"] = "tier: x\n"
+            expected = {"app/values.yaml": f"tier: x\n{ADDED}"}
+        changed, _ = resize({**files, "app/kustomization.yaml": text}, {"shop/x-a": PEAK})
+        assert changed == expected
+
+    def test_vendored_chart_is_not_edited(self, resize):
+        app = application("https://charts.example", "1.0.0", "chart: web")
+        files = {".qoslint.yaml": "remotes: {'https://charts.example/web': web}\n", "a.yaml": app}
+        changed, _ = resize({**files, **chart()}, {"shop/a": PEAK})
+        values = textwrap.indent(ADDED, " " * 8)
+        assert changed == {"a.yaml": f"{app}    helm:\n      valuesObject:\n{values}"}

@@ -124,7 +124,7 @@ class CheckOptions(NamedTuple):
 
     def check_baseline_option(self, config: Config) -> None:
         """Raise UsageError if a current baseline is required but none is in use."""
-        if self.require_current_baseline and not config.selection.baseline_file:
+        if self.require_current_baseline and not config.rules.baseline_file:
             raise UsageError("--require-current-baseline requires a baseline")
 
 

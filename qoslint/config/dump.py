@@ -66,8 +66,8 @@ def _build_lines(view: _ConfigView) -> Iterator[AnnotatedLine]:
     if rendering.helm_version:
         yield _build_line("helmVersion", rendering.helm_version, view)
     yield _build_line("remotes", dict(rendering.remotes), view)
-    if config.selection.baseline_file:
-        yield _build_line("baseline", config.selection.baseline_file, view)
+    if config.rules.baseline_file:
+        yield _build_line("baseline", config.rules.baseline_file, view)
     if config.snapshots or config.usage:
         yield _build_line("headroom", config.headroom, view)
     if rendering.revisions:
@@ -93,10 +93,10 @@ def _build_lines(view: _ConfigView) -> Iterator[AnnotatedLine]:
                 f"    environments: {format_flow_value(by_name)}",
                 "paths from the root",
             )
-    selection = config.selection
+    settings = config.rules
     yield AnnotatedLine("rules:", view.describe_origin("rules", ("rules",)))
     for name in ("preset", "select", "extend", "ignore", "strict"):
-        value = getattr(selection, name)
+        value = getattr(settings, name)
         if value:
             yield _build_line(name, value, view, "rules")
     for name in ("severity", "options", "exceptions"):

@@ -28,7 +28,7 @@ from qoslint.config.clusters import ClusterEntry, parse_clusters
 from qoslint.config.file import ConfigFile, locate_config_refs
 from qoslint.config.lookup import ProjectInputs
 from qoslint.config.plugins import PluginRegistry
-from qoslint.config.rules import RuleSelection, parse_rules
+from qoslint.config.rules import RuleSettings, parse_rules
 from qoslint.config.snapshot import Snapshot, SnapshotReader
 from qoslint.core.errors import format_suggestion
 from qoslint.core.fields import as_list, as_mapping
@@ -64,7 +64,7 @@ class Config(NamedTuple):
     """The config file; None if the project has none."""
     clusters: tuple[ClusterSpec, ...]
     """The declared clusters, or the one implicit cluster."""
-    selection: RuleSelection
+    rules: RuleSettings
     plugins: PluginRegistry
     notices: tuple[Notice, ...] = ()
     """Caveats about the accuracy of results under this config."""
@@ -136,7 +136,7 @@ def load_config(
     file = project.file
     if file is None:
         return _add_stdin_and_context(
-            Config(project.root, None, (_IMPLICIT_CLUSTER,), RuleSelection(), plugins), project
+            Config(project.root, None, (_IMPLICIT_CLUSTER,), RuleSettings(), plugins), project
         )
     plugins, notices = _validate_and_add_kinds(file, plugins)
     snapshots = SnapshotReader(file, snapshot)
@@ -156,7 +156,7 @@ def load_config(
         root=project.root,
         file=file,
         clusters=clusters,
-        selection=parse_rules(file, plugins.rule_packs),
+        rules=parse_rules(file, plugins.rule_packs),
         plugins=plugins,
         notices=tuple(notices),
         rendering=_build_render_options(

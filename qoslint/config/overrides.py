@@ -24,7 +24,7 @@ from qoslint.config.paths import (
     resolve_file,
 )
 from qoslint.config.plugins import PluginRegistry
-from qoslint.config.rules import RuleSelection, load_pages, resolve_rule
+from qoslint.config.rules import RuleSettings, load_pages, resolve_rule
 from qoslint.config.snapshot import Snapshot, read_snapshot
 from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.findings import Notice
@@ -123,7 +123,7 @@ def configure(
         directory=None if _is_isolated(inputs, options) else inputs.directory,
         is_release=has_chart_values(options),
         rendering=rendering,
-        selection=_select_rules(config, options),
+        rules=_select_rules(config, options),
         usage=tuple(map(str, options.get("usage", ()))),
     )
 
@@ -253,9 +253,9 @@ def _build_environment(options: Options, root: Path) -> ChartEnvironment:
     )
 
 
-def _select_rules(config: Config, options: Options) -> RuleSelection:
-    selection = config.selection
-    preset = options.get("preset") or selection.preset
+def _select_rules(config: Config, options: Options) -> RuleSettings:
+    settings = config.rules
+    preset = options.get("preset") or settings.preset
     if options.get("preset") and preset not in PRESETS:
         raise UsageError(f"unknown rule preset {preset!r}{format_suggestion(preset, PRESETS)}")
     select, extend, ignore = (
@@ -267,13 +267,13 @@ def _select_rules(config: Config, options: Options) -> RuleSelection:
         )
     )
     if select:
-        selection = selection._replace(select=select, extend=(), ignore=())
+        settings = settings._replace(select=select, extend=(), ignore=())
     elif options.get("preset"):
-        selection = selection._replace(select=())
-    return selection._replace(
+        settings = settings._replace(select=())
+    return settings._replace(
         preset=preset,
-        extend=selection.extend + extend,
-        ignore=selection.ignore + ignore,
+        extend=settings.extend + extend,
+        ignore=settings.ignore + ignore,
     )
 
 
@@ -300,9 +300,7 @@ def load_configured_baseline(config: Config, root: Path) -> Config:
     except ConfigPathError as error:
         raise file.field_error(("baseline",), str(error)) from error
     baseline = read_baseline(name, root / name)
-    return config._replace(
-        selection=config.selection._replace(baseline=baseline, baseline_file=name)
-    )
+    return config._replace(rules=config.rules._replace(baseline=baseline, baseline_file=name))
 
 
 def resolve_cache_dir(options: Options, root: Path) -> Path | None:

@@ -1,4 +1,4 @@
-"""The `rules` section."""
+"""The `rules` section: the settings that choose rules and their severities."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from qoslint.core.schema import Json, freeze_json
 from qoslint.core.span import FieldPath
 
 
-def parse_rules(file: ConfigFile, packs: Iterable[RulePack]) -> RuleSelection:
+def parse_rules(file: ConfigFile, packs: Iterable[RulePack]) -> RuleSettings:
     """Parse the rules of a schema-valid config, replacing rule names with codes.
 
     Raises:
@@ -46,7 +46,7 @@ def parse_rules(file: ConfigFile, packs: Iterable[RulePack]) -> RuleSelection:
                 raise file.field_error(("rules", key, word), f"duplicates {first}")
         return words
 
-    return RuleSelection(
+    return RuleSettings(
         preset=rules.get("preset", "default"),
         select=resolve_list("select"),
         extend=resolve_list("extend"),
@@ -109,7 +109,7 @@ class RuleException(NamedTuple):
         return Suppression(self.rule, self.reason, self.expires.isoformat() if self.expires else "")
 
 
-class RuleSelection(NamedTuple):
+class RuleSettings(NamedTuple):
     """A rule preset and its overrides. Codes may be prefixes, such as `QOS1`."""
 
     preset: str = "default"

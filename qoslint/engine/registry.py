@@ -1,4 +1,4 @@
-"""Rule selection, and loading of rule pages and their check functions."""
+"""Selection of the rules to run, and loading of their check functions."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from functools import cached_property, partial
 from typing import NamedTuple
 
 from qoslint.config.rule_pages import RuleOptions, RulePack, RulePage, RuleTrait, resolve_options
-from qoslint.config.rules import RuleSelection, load_pages
+from qoslint.config.rules import RuleSettings, load_pages
 from qoslint.core.errors import PluginError, UsageError
 from qoslint.core.findings import Problem, RuleInfo, Severity
 from qoslint.engine.signatures import CHECK_SUBJECTS
@@ -89,7 +89,7 @@ def import_check(page: RulePage) -> Check:
     return Check(check_names[0], getattr(module, check_names[0]))
 
 
-def select_rules(selection: RuleSelection, packs: Iterable[RulePack]) -> tuple[Rule, ...]:
+def select_rules(settings: RuleSettings, packs: Iterable[RulePack]) -> tuple[Rule, ...]:
     """Return the selected rules, sorted by code.
 
     Raises:
@@ -97,32 +97,30 @@ def select_rules(selection: RuleSelection, packs: Iterable[RulePack]) -> tuple[R
     """
     pages = list(load_pages(packs))
     for code in (page.code for page in pages):
-        if code.startswith(selection.strict) and code.startswith(selection.ignore):
+        if code.startswith(settings.strict) and code.startswith(settings.ignore):
             raise UsageError(f"{code} is in rules.strict and cannot be ignored")
     return tuple(
-        Rule(
-            page, _find_configured_severity(page, selection), _resolve_rule_options(page, selection)
-        )
+        Rule(page, _find_configured_severity(page, settings), _resolve_rule_options(page, settings))
         for page in pages
-        if _is_selected(page, selection) and not page.code.startswith(selection.ignore)
+        if _is_selected(page, settings) and not page.code.startswith(settings.ignore)
     )
 
 
-def _is_selected(page: RulePage, selection: RuleSelection) -> bool:
-    if page.code.startswith(selection.extend):
+def _is_selected(page: RulePage, settings: RuleSettings) -> bool:
+    if page.code.startswith(settings.extend):
         return True
-    if selection.select:
-        return page.code.startswith(selection.select)
-    return _PRESET_LEVELS[page.preset] <= _PRESET_LEVELS[selection.preset]
+    if settings.select:
+        return page.code.startswith(settings.select)
+    return _PRESET_LEVELS[page.preset] <= _PRESET_LEVELS[settings.preset]
 
 
-def _resolve_rule_options(page: RulePage, selection: RuleSelection) -> RuleOptions:
-    return resolve_options(page.options, selection.options.get(page.code, {}))
+def _resolve_rule_options(page: RulePage, settings: RuleSettings) -> RuleOptions:
+    return resolve_options(page.options, settings.options.get(page.code, {}))
 
 
-def _find_configured_severity(page: RulePage, selection: RuleSelection) -> Severity | None:
-    matching = [code for code in selection.severity if page.code.startswith(code)]
-    return selection.severity[max(matching, key=len)] if matching else None
+def _find_configured_severity(page: RulePage, settings: RuleSettings) -> Severity | None:
+    matching = [code for code in settings.severity if page.code.startswith(code)]
+    return settings.severity[max(matching, key=len)] if matching else None
 
 
 def extract_first_sentence(prose: str) -> str:

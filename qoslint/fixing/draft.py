@@ -61,8 +61,8 @@ def fix(
     if downsize:
         pages = load_pages(config.plugins.rule_packs)
         downsizing = [page.code for page in pages if RuleTrait.DOWNSIZING in page.traits]
-        extend = (*config.selection.extend, *downsizing)
-        config = config._replace(selection=config.selection._replace(extend=extend))
+        extend = (*config.rules.extend, *downsizing)
+        config = config._replace(rules=config.rules._replace(extend=extend))
     draft = _Draft(paths, config)
     initial = draft.result
     fixed, skipped = _apply_safe_fixes(draft)
@@ -113,7 +113,7 @@ class _Draft:
 
     def _check(self) -> None:
         self.state = self.try_edits({})
-        self.run = run_rules(self.state, self._config.selection)
+        self.run = run_rules(self.state, self._config.rules)
         self.result = build_report(self.run, self.state)
 
 

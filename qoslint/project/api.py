@@ -97,10 +97,8 @@ def load(
         raise UsageError("--values, --set and --release-namespace require a chart directory")
     config = configure(inputs, load_plugins(), options, inputs.root)
     if baseline := options.get("baseline"):
-        selection = config.selection._replace(
-            baseline=read_baseline(baseline), baseline_file=baseline
-        )
-        config = config._replace(selection=selection)
+        settings = config.rules._replace(baseline=read_baseline(baseline), baseline_file=baseline)
+        config = config._replace(rules=settings)
     else:
         config = load_configured_baseline(config, config.root)
     return Project(inputs.paths, config, cluster)

@@ -17,7 +17,7 @@ from qoslint.cluster.admission.summary import summarize_pods
 from qoslint.config.file import locate_project_refs
 from qoslint.config.loader import Config
 from qoslint.config.rule_pages import RulePack, RulePage
-from qoslint.config.rules import RuleSelection, load_pages
+from qoslint.config.rules import RuleSettings, load_pages
 from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.findings import Notice, NoticeKind, ObjectId, Report
 from qoslint.engine.deduplication import build_findings, group_violations
@@ -88,11 +88,11 @@ def check(
 
 def check_state(state: ProjectState) -> CheckResult:
     """Run the rules on a project that is already loaded."""
-    return build_report(run_rules(state, state.config.selection), state)
+    return build_report(run_rules(state, state.config.rules), state)
 
 
 def run_rules(
-    state: ProjectState, settings: RuleSelection, changes: ChangeSubjects = MappingProxyType({})
+    state: ProjectState, settings: RuleSettings, changes: ChangeSubjects = MappingProxyType({})
 ) -> RuleRun:
     """Run the rules, apply suppressions and the baseline, and keep what is selected."""
     config, documents = state.config, state.documents
@@ -137,7 +137,7 @@ def _needs_lines(state: ProjectState, commented: frozenset[str], document: Docum
     A comment suppresses by line, a change selects by line, and a baseline counts distinct lines.
     """
     selection, source = state.selection, document.source
-    if not selection.is_brief or state.config.selection.baseline:
+    if not selection.is_brief or state.config.rules.baseline:
         return True
     if selection.change and selection.change.has_source_of(document):
         return True

@@ -37,7 +37,7 @@ def can_skip_targets(config: Config) -> bool:
     return not any(
         rule.check.name in _GROUP_CHECKS
         and not (rule.page.code.startswith("QOS") and rule.page.preset == "default")
-        for rule in select_rules(config.selection, config.plugins.rule_packs)
+        for rule in select_rules(config.rules, config.plugins.rule_packs)
     )
 
 

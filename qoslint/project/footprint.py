@@ -122,7 +122,7 @@ class FootprintReader:
         has_context = bool(collect_context_paths(config).paths or config.remote_context)
         if has_context or self._default_namespaces != _CHART_NAMESPACES:
             return False
-        for rule in select_rules(config.selection, config.plugins.rule_packs):
+        for rule in select_rules(config.rules, config.plugins.rule_packs):
             if rule.check.name == "check_namespace" and not rule.page.code.startswith("QOS"):
                 return False  # A plugin may add up the pods of a namespace.
         summaries = chain(

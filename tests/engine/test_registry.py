@@ -1,6 +1,6 @@
-"""Rule selection by preset, code and code prefix."""
+"""The rules that a preset, a code or a code prefix selects."""
 
-from qoslint.config.rules import RuleSelection, load_pages
+from qoslint.config.rules import RuleSettings, load_pages
 from qoslint.engine.registry import select_rules
 from qoslint.project.plugin_loader import load_builtin_plugins
 
@@ -8,8 +8,8 @@ PACKS = load_builtin_plugins().rule_packs
 PRESETS = {page.code: page.preset for page in load_pages(PACKS)}
 
 
-def select_codes(**selection):
-    return [rule.page.code for rule in select_rules(RuleSelection(**selection), PACKS)]
+def select_codes(**settings):
+    return [rule.page.code for rule in select_rules(RuleSettings(**settings), PACKS)]
 
 
 def list_preset_codes(*names):

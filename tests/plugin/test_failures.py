@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from qoslint.config.rules import RuleSelection
+from qoslint.config.rules import RuleSettings
 from qoslint.core.errors import PluginError, UsageError
 from qoslint.engine.registry import select_rules
 from qoslint.output.formats.registry import load_reporter, render_report
@@ -200,7 +200,7 @@ def test_duplicate_code_error_names_both_packs(installation):
     installation.add_rule_pack({"ACME101-a.md": PAGE, "a.py": CHECK}, "acme", "one")
     installation.add_rule_pack({"ACME101-b.md": PAGE, "b.py": CHECK}, "other", "two")
     with pytest.raises(PluginError) as raised:
-        select_rules(RuleSelection(), load_plugins().rule_packs)
+        select_rules(RuleSettings(), load_plugins().rule_packs)
     assert str(raised.value) == (
         "the rule packs 'acme' and 'other' both define rule ACME101: ACME101-a.md and ACME101-b.md"
     )
@@ -209,7 +209,7 @@ def test_duplicate_code_error_names_both_packs(installation):
 def test_pack_cannot_reuse_builtin_code(installation):
     installation.add_rule_pack({"QOS103-a.md": PAGE, "a.py": CHECK})
     with pytest.raises(PluginError, match="'qoslint' and 'acme' both define rule QOS103"):
-        select_rules(RuleSelection(), load_plugins().rule_packs)
+        select_rules(RuleSettings(), load_plugins().rule_packs)
 
 
 CONFLICTS = {

@@ -11,7 +11,7 @@ from qoslint.cli.rule_examples import verify_examples
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.config.rule_pages import RulePack
-from qoslint.config.rules import RuleSelection, load_pages
+from qoslint.config.rules import RuleSettings, load_pages
 from qoslint.core.package_data import find_data_dir
 from qoslint.engine.plugin_validation import validate_pack
 from qoslint.engine.registry import select_rules
@@ -51,8 +51,8 @@ def test_new_rule_is_discovered_and_valid(plugins):
 
 
 def test_new_rule_is_selected(plugins):
-    assert NEW in {rule.page.code for rule in select_rules(RuleSelection(), plugins.rule_packs)}
-    (rule,) = select_rules(RuleSelection(select=(NEW,)), plugins.rule_packs)
+    assert NEW in {rule.page.code for rule in select_rules(RuleSettings(), plugins.rule_packs)}
+    (rule,) = select_rules(RuleSettings(select=(NEW,)), plugins.rule_packs)
     assert rule.check.function.__module__ == "copied_checks.added_rule"
 
 

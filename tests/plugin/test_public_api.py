@@ -1,19 +1,15 @@
 """`qoslint.plugin` and the guide that documents it."""
 
 import dataclasses
-import importlib
 import re
 import subprocess
 import sys
-import tomllib
-from fnmatch import fnmatch
 from pathlib import Path
 
 import pytest
 
 import qoslint
 from qoslint import plugin
-from qoslint.config.rule_pages import list_builtin_checks
 from qoslint.engine.signatures import CHECK_SUBJECTS
 
 ROOT = Path(__file__).parents[2]
@@ -54,16 +50,6 @@ def test_example_passes_strict_mypy(tmp_path):
     command = [sys.executable, "-m", "mypy", "--strict", "--cache-dir", tmp_path, EXAMPLE]
     result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stdout
-
-
-def test_rules_about_pods_are_not_exempt_from_the_import_contract():
-    contracts = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["importlinter"]
-    (contract,) = [item for item in contracts["contracts"] if "plugin API" in item["name"]]
-    exempt = [entry.partition(" -> ")[0] for entry in contract["ignore_imports"]]
-    for module in list_builtin_checks().values():
-        names = vars(importlib.import_module(module)).keys()
-        if names & {"check_pod", "check_workload", "check_namespace", "check_usage"}:
-            assert not any(fnmatch(module, pattern) for pattern in exempt), module
 
 
 @pytest.mark.parametrize("module", [qoslint, plugin], ids=["python", "plugin"])

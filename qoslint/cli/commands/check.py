@@ -46,17 +46,17 @@ def _write_baseline(file: str, report: Report, config: Config) -> Report:
     if report.failed_checks:
         print_stderr("qoslint: baseline not written because a rule crashed")
         return report
-    selection = config.selection
-    if selection.baseline is not None:
-        baseline = prune_baseline(selection.baseline, report.stale_baseline)
+    settings = config.rules
+    if settings.baseline is not None:
+        baseline = prune_baseline(settings.baseline, report.stale_baseline)
         remaining = replace(report, stale_baseline={})
     else:
-        baseline = build_baseline(report, selection.strict)
-        remaining = _accept_findings(report, selection.strict)
+        baseline = build_baseline(report, settings.strict)
+        remaining = _accept_findings(report, settings.strict)
     write_output(format_baseline(baseline), file)
     total = format_count(sum(baseline.counts.values()), "finding")
     print_stderr(f"qoslint: wrote {total} to baseline {file!r}")
-    if selection.baseline is None:
+    if settings.baseline is None:
         print_stderr(
             f"qoslint: to use it, add `baseline: {_locate_baseline(file, config)}` to .qoslint.yaml"
         )

@@ -11,7 +11,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from qoslint.config.rules import RuleException, RuleSelection
+from qoslint.config.rules import RuleException, RuleSettings
 from qoslint.core.findings import Baseline, FindingKey
 from qoslint.core.span import FieldPath
 from qoslint.engine.registry import Rule
@@ -21,7 +21,7 @@ from qoslint.engine.registry import Rule
 class SelectedRules:
     """A rule selection and the rules that it resolves to."""
 
-    selection: RuleSelection
+    settings: RuleSettings
     rules: Sequence[Rule]
 
 
@@ -44,9 +44,9 @@ def find_relaxations(
     for rule in before.rules:
         code = rule.page.code
         if code not in new_rules:
-            codes[_explain_missing_rule(code, after.selection)].append(code)
+            codes[_explain_missing_rule(code, after.settings)].append(code)
         elif new_rules[code].severity < rule.severity:
-            codes[_explain_lower_severity(code, after.selection)].append(code)
+            codes[_explain_lower_severity(code, after.settings)].append(code)
         elif new_rules[code].options != rule.options:
             codes[Relaxation(("rules", "options", code), "changes the options of")].append(code)
         elif _is_strict(code, before) and not _is_strict(code, after):
@@ -55,25 +55,25 @@ def find_relaxations(
 
 
 def _is_strict(code: str, selected: SelectedRules) -> bool:
-    return code.startswith(selected.selection.strict)
+    return code.startswith(selected.settings.strict)
 
 
-def _explain_missing_rule(code: str, selection: RuleSelection) -> Relaxation:
-    for index, prefix in enumerate(selection.ignore):
+def _explain_missing_rule(code: str, settings: RuleSettings) -> Relaxation:
+    for index, prefix in enumerate(settings.ignore):
         if code.startswith(prefix):
             return Relaxation(("rules", "ignore", index), "ignores")
-    return Relaxation(("rules", "select" if selection.select else "preset"), "no longer selects")
+    return Relaxation(("rules", "select" if settings.select else "preset"), "no longer selects")
 
 
-def _explain_lower_severity(code: str, selection: RuleSelection) -> Relaxation:
+def _explain_lower_severity(code: str, settings: RuleSettings) -> Relaxation:
     path: FieldPath = ("rules", "severity")
-    if prefixes := [prefix for prefix in selection.severity if code.startswith(prefix)]:
+    if prefixes := [prefix for prefix in settings.severity if code.startswith(prefix)]:
         path = (*path, max(prefixes, key=len))
     return Relaxation(path, "lowers the severity of")
 
 
 def iter_new_exceptions(
-    before: RuleSelection, after: RuleSelection
+    before: RuleSettings, after: RuleSettings
 ) -> Iterator[tuple[int, RuleException]]:
     """Yield each exception that was added or changed, apart from its reason, with its index."""
     known = {exception._replace(reason="") for exception in before.exceptions}

@@ -173,7 +173,7 @@ def check_since(
     head_state = promote_new_failures(compared.base, compared.head)
 
     changes = _build_subjects(compared, base)
-    head_run = run_rules(head_state, head.config.selection, changes)
+    head_run = run_rules(head_state, head.config.rules, changes)
     result = build_report(head_run, head_state)
     full_report = _drop_change_rules(result.report, head_run.rules, changes)
 
@@ -294,18 +294,18 @@ def _run_rules_at_base(
     """Run the rules needed for `codes` at the base revision; None if nothing ran."""
     if not codes:
         return None
-    selection = head.config.selection
+    settings = head.config.rules
     needed = [
         rule
-        for rule in select_rules(selection, head.config.plugins.rule_packs)
+        for rule in select_rules(settings, head.config.plugins.rule_packs)
         if rule.page.code in codes
     ]
     # Whether a suppression is used depends on the findings of all other rules.
     if not any(filter_suppression_rules(needed)):
-        selection = selection._replace(select=tuple(sorted(codes)), extend=(), ignore=())
-    exceptions = (base.own_config or base.config).selection.exceptions
-    selection = selection._replace(exceptions=exceptions, baseline=None)
-    return run_rules(compared.base, selection)
+        settings = settings._replace(select=tuple(sorted(codes)), extend=(), ignore=())
+    exceptions = (base.own_config or base.config).rules.exceptions
+    settings = settings._replace(exceptions=exceptions, baseline=None)
+    return run_rules(compared.base, settings)
 
 
 def _find_chart_bumps(change: WorkloadChange, compared: ComparedRevisions) -> Iterator[ChartBump]:

@@ -283,7 +283,7 @@ def _load_effective_configs(
 def _validate_config(checkout: _Checkout, checkouts: _Checkouts, plugins: PluginRegistry) -> None:
     """Raise QoslintError if a revision's config does not load, or names an unknown rule."""
     config = _load_revision(checkout, checkout, checkouts, plugins).config
-    select_rules(config.selection, config.plugins.rule_packs)
+    select_rules(config.rules, config.plugins.rule_packs)
 
 
 def _fall_back_to_head_config(
@@ -427,11 +427,11 @@ def _load_revision(
         )
         config = configure(project, plugins, request.options, checkouts.root, config_root)
         if request.baseline:
-            selection = config.selection._replace(
+            settings = config.rules._replace(
                 baseline=_load_baseline(request.baseline, checkouts, config_root),
                 baseline_file=format_relative_path(request.baseline, checkouts.root),
             )
-            config = config._replace(selection=selection)
+            config = config._replace(rules=settings)
         else:
             config = load_configured_baseline(config, config_root or tree.root)
     except ConfigError as error:
@@ -447,9 +447,9 @@ def _add_own_config(
         own = _load_revision(checkout, checkout, checkouts, plugins)
         return revision._replace(own_config=own.config)
     except QoslintError as error:
-        selection = revision.config.selection._replace(exceptions=(), baseline=None)
+        settings = revision.config.rules._replace(exceptions=(), baseline=None)
         return revision._replace(
-            own_config=revision.config._replace(selection=selection),
+            own_config=revision.config._replace(rules=settings),
             config_error=str(error) if isinstance(error, ConfigError) else "",
         )
 

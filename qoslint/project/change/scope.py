@@ -33,7 +33,7 @@ def can_select_change(base: Config, head: Config) -> bool:
         return False
     return (
         (base.file and base.file.data) == (head.file and head.file.data)
-        and (base.clusters, base.selection) == (head.clusters, head.selection)
+        and (base.clusters, base.rules) == (head.clusters, head.rules)
         and base.snapshots == head.snapshots
     )
 

@@ -85,8 +85,8 @@ def report_new_suppressions(result: CheckResult, change: AuditedChange) -> Check
 
 
 def _select_rules(config: Config) -> SelectedRules:
-    rules = select_rules(config.selection, config.plugins.rule_packs)
-    return SelectedRules(config.selection, rules)
+    rules = select_rules(config.rules, config.plugins.rule_packs)
+    return SelectedRules(config.rules, rules)
 
 
 def _describe_inline_suppressions(change: AuditedChange) -> Iterator[CheckSubject]:
@@ -130,7 +130,7 @@ def _is_changed(location: Location, ref: FieldRef, change: AuditedChange) -> boo
 
 
 def _describe_exceptions(change: AuditedChange) -> Iterator[CheckSubject]:
-    before, after = change.base_config.selection, change.head_config.selection
+    before, after = change.base_config.rules, change.head_config.rules
     for index, exception in iter_new_exceptions(before, after):
         description = f"this exception suppresses {exception.rule} on {exception.object}"
         new = NewSuppression(description, change.base_name, exception.suppression)
@@ -138,7 +138,7 @@ def _describe_exceptions(change: AuditedChange) -> Iterator[CheckSubject]:
 
 
 def _describe_baseline(change: AuditedChange) -> Iterator[CheckSubject]:
-    before, after = change.base_config.selection, change.head_config.selection
+    before, after = change.base_config.rules, change.head_config.rules
     if added := count_new_baseline_entries(before.baseline, after.baseline):
         count = format_count(added.total(), "more finding")
         names = join_truncated(dict.fromkeys(f"{key.rule} on {key.object}" for key in added))

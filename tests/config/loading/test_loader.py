@@ -4,13 +4,13 @@ import datetime
 
 import pytest
 
-from qoslint.config.rules import RuleException, RuleSelection
+from qoslint.config.rules import RuleException, RuleSettings
 from qoslint.core.findings import Severity
 
 
 def test_preset_defaults_to_default(repository):
-    assert repository.load_text("kubernetes: '1.36'\n").selection == RuleSelection()
-    assert repository.load_text("").selection.preset == "default"
+    assert repository.load_text("kubernetes: '1.36'\n").rules == RuleSettings()
+    assert repository.load_text("").rules.preset == "default"
 
 
 def test_parses_rule_selection(repository):
@@ -28,7 +28,7 @@ def test_parses_rule_selection(repository):
           - {rule: QOS104, object: a/Pod/b, reason: s}
         """
     )
-    assert config.selection == RuleSelection(
+    assert config.rules == RuleSettings(
         preset="pedantic",
         select=("QOS1",),
         extend=("QOS108",),
@@ -116,10 +116,10 @@ def test_unknown_rule_is_reported_at_its_line(repository, key):
 )
 def test_rule_name_is_equivalent_to_code(repository, entry):
     by_name, by_code = (
-        repository.load_text(f"rules:\n  {entry % rule}").selection
+        repository.load_text(f"rules:\n  {entry % rule}").rules
         for rule in ("tiny-memory", "QOS701")
     )
-    assert by_name == by_code != repository.load_text("rules: {}").selection
+    assert by_name == by_code != repository.load_text("rules: {}").rules
 
 
 def test_misplaced_key_names_its_section(repository):

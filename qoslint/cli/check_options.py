@@ -132,7 +132,7 @@ def pass_check_options(command: Callable[[CheckOptions], int]) -> Callable[..., 
     """Add the arguments and options of `check`, and pass them validated, as `CheckOptions`."""
 
     @paths_argument
-    @load_options(*Options.__annotations__)
+    @load_options(*(name for name in Options.__annotations__ if name != "chart_url"))
     @output_options(*FORMATS, extensible=True)
     @click.option("--fix", is_flag=True, help="Apply safe fixes to the files.")
     @click.option(

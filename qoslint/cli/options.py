@@ -10,7 +10,7 @@ from click.shell_completion import CompletionItem
 
 from qoslint.cli.output import Output, choose_style
 from qoslint.cluster.nodes.presets import Presets
-from qoslint.config.overrides import PRESETS, Options
+from qoslint.config.overrides import PRESETS, Options, extract_chart_url
 from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError
 from qoslint.core.parallel import limit_jobs
@@ -189,7 +189,8 @@ _LOAD_OPTIONS: dict[str, Callable[[_Callback], _Callback]] = {
         multiple=True,
         metavar="FILE",
         shell_complete=complete_files,
-        help="Values file for the chart at PATH. Repeatable.",
+        help="Values file for the chart at PATH, which is a directory or "
+        "REPOSITORY_URL/CHART:VERSION. Repeatable.",
     ),
     "set": click.option(
         "--set",
@@ -310,6 +311,9 @@ def load_options(*names: str) -> Callable[[_Callback], _Callback]:
                 options["release_namespace"] = options["release_namespace"] or params.get(
                     "namespace"
                 )
+            paths, values = params.get("paths"), options.get("values")
+            if isinstance(paths, tuple) and isinstance(values, tuple):
+                params["paths"], options["chart_url"] = extract_chart_url(paths, values)
             with limit_jobs(jobs):
                 return command(options=options, **params)
 

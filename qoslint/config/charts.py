@@ -21,8 +21,9 @@ from qoslint.config.paths import (
 )
 from qoslint.core.errors import format_suggestion
 from qoslint.core.schema import Json
-from qoslint.core.span import FieldPath
-from qoslint.render.options import ChartEnvironment
+from qoslint.core.span import FieldPath, FileLine
+from qoslint.remote.references import parse_chart_url
+from qoslint.render.options import ChartEnvironment, RemoteRelease
 from qoslint.render.records import HelmParameter
 
 _CHART_FILE = "Chart.yaml"
@@ -31,7 +32,7 @@ MAX_ENVIRONMENTS = 10_000
 """A limit on pattern expansion, far above the needs of real repositories."""
 
 _DeclaredEnvironments = Iterator[tuple[FieldPath, str, ChartEnvironment]]
-"""(config field, chart directory, environment) triples; the root directory is "."."""
+"""(config field, directory of the values, environment) triples; the root directory is "."."""
 
 
 class ConfiguredCharts(NamedTuple):
@@ -41,29 +42,50 @@ class ConfiguredCharts(NamedTuple):
     """Each chart's environments, in declaration order."""
     entries: Mapping[str, tuple[FieldPath, ...]]
     """The `charts` entries that declare them."""
+    remote_releases: tuple[RemoteRelease, ...]
 
 
 def parse_charts(file: ConfigFile, clusters: Sequence[ClusterSpec]) -> ConfiguredCharts:
     """Parse the `charts` section; raise ConfigError for an invalid entry."""
-    versions = {spec.name: spec.kubernetes for spec in clusters if spec.declared}
+    declared = {spec.name: spec for spec in clusters if spec.declared}
     by_chart: dict[str, dict[str, ChartEnvironment]] = {}
     entries: dict[str, dict[FieldPath, None]] = {}
-    for count, (field, directory, environment) in enumerate(_parse_environments(file)):
+    remote_releases = []
+    for count, (field, directory, parsed) in enumerate(_parse_environments(file)):
+        if count == MAX_ENVIRONMENTS:
+            raise file.field_error(field, f"expands to more than {MAX_ENVIRONMENTS} environments")
+        cluster = declared.get(parsed.name)
+        environment = parsed._replace(kubernetes=cluster.kubernetes if cluster else None)
+        entry = field[:_ENTRY_PATH_LENGTH]
+        if "url" in file.get_value(entry):
+            remote_releases.append(_parse_remote_release(file, entry, environment, cluster))
+            continue
         key = "" if directory == "." else directory
         chart = by_chart.setdefault(key, {})
         if environment.name in chart:
             raise file.field_error(
                 field, f"duplicates environment {environment.name!r} of {directory!r}"
             )
-        if count == MAX_ENVIRONMENTS:
-            raise file.field_error(field, f"expands to more than {MAX_ENVIRONMENTS} environments")
-        version = versions.get(environment.name)
-        chart[environment.name] = environment._replace(kubernetes=version)
-        entries.setdefault(key, {})[field[:_ENTRY_PATH_LENGTH]] = None
+        chart[environment.name] = environment
+        entries.setdefault(key, {})[entry] = None
     return ConfiguredCharts(
         {directory: tuple(chart.values()) for directory, chart in by_chart.items()},
         {directory: tuple(paths) for directory, paths in entries.items()},
+        tuple(remote_releases),
     )
+
+
+def _parse_remote_release(
+    file: ConfigFile, field: FieldPath, environment: ChartEnvironment, cluster: ClusterSpec | None
+) -> RemoteRelease:
+    entry = file.get_value(field)
+    try:
+        chart = parse_chart_url(entry["url"], entry.get("version", ""))
+    except ValueError as error:
+        raise file.field_error((*field, "url"), str(error)) from error
+    declaration = FileLine(file.name, file.find_line((*field, "url")))
+    destination = (cluster.destination or cluster.name) if cluster else ""
+    return RemoteRelease(chart, environment, declaration, destination)
 
 
 def assign_charts(
@@ -85,7 +107,13 @@ def assign_charts(
 def _parse_environments(file: ConfigFile) -> _DeclaredEnvironments:
     for index, entry in enumerate(file.data.get("charts", ())):
         field: FieldPath = ("charts", index)
-        charts = _find_chart_dirs(file, (*field, "path"))
+        if ("path" in entry) == ("url" in entry):
+            raise file.field_error(field, "needs either `path` or `url`")
+        if "path" in entry and "version" in entry:
+            raise file.field_error((*field, "version"), "requires `url`")
+        # The values of a remote chart are relative to the configuration.
+        is_remote = "url" in entry
+        charts = [file.directory or "."] if is_remote else _find_chart_dirs(file, (*field, "path"))
         explicit = entry.get("environments", {})
         if not explicit and "valuesPattern" not in entry:
             raise file.field_error(field, "needs `environments`, or a `valuesPattern`")
@@ -152,7 +180,8 @@ def _resolve_values_file(file: ConfigFile, field: FieldPath, chart: str) -> str:
             return missing  # Rendering reports the environment as unchecked.
         parent = posixpath.dirname(missing)
         hint = format_suggestion(posixpath.basename(path), list_files(file.root, parent))
-        scope = "" if raw_path.startswith("/") else f" in the chart {chart!r}"
+        is_local = "path" in file.get_value(field[:_ENTRY_PATH_LENGTH])
+        scope = f" in the chart {chart!r}" if is_local and not raw_path.startswith("/") else ""
         raise file.field_error(
             field, f"refers to {raw_path!r}, which does not exist{scope}{hint}"
         ) from error
@@ -178,6 +207,8 @@ def _expand_values_pattern(
                 yield field, directory, ChartEnvironment(name, (values,))
     if not matched and not file.origin:
         scope = f"the chart {charts[0]!r}" if len(charts) == 1 else f"the {len(charts)} charts"
+        if "url" in file.get_value(field[:_ENTRY_PATH_LENGTH]):
+            scope = "the directory of the configuration"
         raise file.field_error(field, f"is {pattern!r}, which matches no file in {scope}")
 
 

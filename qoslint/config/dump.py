@@ -79,7 +79,7 @@ def _build_lines(view: _ConfigView) -> Iterator[AnnotatedLine]:
     if rendering.commands:
         yield _build_line("commands", [*map(_dump_command, rendering.commands)], view)
     yield from _dump_clusters(view)
-    if rendering.charts:
+    if rendering.charts or rendering.remote_releases:
         yield AnnotatedLine("charts:", view.describe_origin("charts", ("charts",)))
         for directory, environments in rendering.charts.items():
             origin = " and ".join(
@@ -93,6 +93,13 @@ def _build_lines(view: _ConfigView) -> Iterator[AnnotatedLine]:
                 f"    environments: {format_flow_value(by_name)}",
                 "paths from the root",
             )
+        for chart, environment, *_ in rendering.remote_releases:
+            entry = {
+                "url": f"{chart.url}/{chart.name}",
+                "version": chart.version or "*",
+                "environments": {environment.name: _dump_environment(environment)},
+            }
+            yield AnnotatedLine(f"  - {format_flow_value(entry)}", "paths from the root")
     settings = config.rules
     yield AnnotatedLine("rules:", view.describe_origin("rules", ("rules",)))
     for name in ("preset", "select", "extend", "ignore", "strict"):

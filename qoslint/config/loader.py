@@ -23,7 +23,7 @@ from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.manifests.kinds import KindRegistry, build_kind_registry
 from qoslint.cluster.manifests.operators import validate_kind_table
 from qoslint.cluster.manifests.selectors import build_pod_selector
-from qoslint.config.charts import assign_charts, parse_charts
+from qoslint.config.charts import ConfiguredCharts, assign_charts, parse_charts
 from qoslint.config.clusters import ClusterEntry, parse_clusters
 from qoslint.config.file import ConfigFile, locate_config_refs
 from qoslint.config.lookup import ProjectInputs
@@ -44,7 +44,7 @@ from qoslint.gitops.destinations import normalize_destination
 from qoslint.k8s.api.features import VERIFIED_VERSIONS, KubernetesVersion, find_nearest_version
 from qoslint.remote.context import RemoteContext
 from qoslint.remote.options import FetchOptions
-from qoslint.render.options import DEFAULT_RENDER_OPTIONS, ChartEnvironment, RenderOptions
+from qoslint.render.options import DEFAULT_RENDER_OPTIONS, RenderOptions
 from qoslint.render.records import ArgoCluster
 from qoslint.render.target import CommandSpec, RenderTarget
 from qoslint.source.document import Document
@@ -159,9 +159,7 @@ def load_config(
         rules=parse_rules(file, plugins.rule_packs),
         plugins=plugins,
         notices=tuple(notices),
-        rendering=_build_render_options(
-            file, project, clusters, cluster_entries, charts.environments
-        ),
+        rendering=_build_render_options(file, project, clusters, cluster_entries, charts),
         cluster_entries=tuple(path for path, _ in cluster_entries),
         chart_entries=charts.entries,
         snapshots=snapshots.by_name,
@@ -175,7 +173,7 @@ def _build_render_options(
     project: ProjectInputs,
     clusters: Sequence[ClusterSpec],
     entries: Iterable[ClusterEntry],
-    environments: Mapping[str, tuple[ChartEnvironment, ...]],
+    charts: ConfiguredCharts,
 ) -> RenderOptions:
     path_clusters = clusters if _has_only_path_clusters(clusters) else ()
     return RenderOptions(
@@ -183,7 +181,8 @@ def _build_render_options(
         helm_version=file.data.get("helmVersion", ""),
         kubernetes=partial(_find_cluster_version, clusters),
         remotes={url: file.resolve_path(("remotes", url)) for url in file.data.get("remotes", {})},
-        charts=environments,
+        charts=charts.environments,
+        remote_releases=charts.remote_releases,
         path_clusters=frozenset(spec.name for spec in path_clusters),
         cluster_versions={
             normalize_destination(spec.destination or spec.name): spec.kubernetes

@@ -30,7 +30,8 @@ from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.findings import Notice
 from qoslint.k8s.api.features import KubernetesVersion
 from qoslint.remote.options import FetchOptions
-from qoslint.render.options import ChartEnvironment, RendererMode
+from qoslint.remote.references import RemoteChart, parse_chart_url
+from qoslint.render.options import ChartEnvironment, RemoteRelease, RendererMode
 from qoslint.render.records import HelmParameter
 from qoslint.source.exclusion import rebase_pattern
 
@@ -51,6 +52,8 @@ class Options(TypedDict, total=False):
     exclude: Sequence[str]
     kube_version: str | None
     nodes: Sequence[str]
+    chart_url: str | None
+    """The remote chart that `values` are for. The paths must include the first of those files."""
     values: Sequence[str]
     set: Sequence[str]
     release_namespace: str | None
@@ -100,8 +103,11 @@ def configure(
         exclude=(*config.rendering.exclude, *_parse_exclude(options, root)),
     )
     if has_chart_values(options):
-        environments = (_build_environment(options, root),)
-        rendering = rendering._replace(charts=dict.fromkeys(find_charts(inputs), environments))
+        environment = _build_environment(options, root)
+        rendering = rendering._replace(charts=dict.fromkeys(find_charts(inputs), (environment,)))
+        if environment.values and (url := options.get("chart_url")):
+            release = RemoteRelease(_parse_chart_argument(url), environment)
+            rendering = rendering._replace(remote_releases=(release,))
     if nodes := options.get("nodes"):
         presets = Presets(plugins.node_profiles)
         clusters, documents = override_nodes(nodes, config.clusters, presets, root, origin)
@@ -178,6 +184,34 @@ def _check_option_types(options: Options) -> None:
 def has_chart_values(options: Options) -> bool:
     """Return whether the options describe a Helm release."""
     return bool(options.get("values") or options.get("set") or options.get("release_namespace"))
+
+
+def needs_chart_directory(options: Options) -> bool:
+    """Return whether the options describe a Helm release, but not its chart."""
+    return has_chart_values(options) and not options.get("chart_url")
+
+
+def extract_chart_url(
+    paths: Sequence[str], values: Sequence[str]
+) -> tuple[tuple[str, ...], str | None]:
+    """Return the local PATH arguments and the chart's URL, whose first values file takes its place.
+
+    Raises:
+        UsageError: There are several URLs, or no values file.
+    """
+    urls = [path for path in paths if path.startswith(("oci://", "https://", "http://"))]
+    if not urls:
+        return tuple(paths), None
+    if len(urls) > 1 or not values:
+        raise UsageError("a URL as PATH names one Helm chart, and requires -f with a values file")
+    return tuple(values[0] if path in urls else path for path in paths), urls[0]
+
+
+def _parse_chart_argument(url: str) -> RemoteChart:
+    try:
+        return parse_chart_url(url)
+    except ValueError as error:
+        raise UsageError(f"PATH {error}") from error
 
 
 def find_charts(inputs: ProjectInputs) -> list[str]:

@@ -188,7 +188,7 @@ def _report_unresolved(
     unresolved: Sequence[UnresolvedTarget], policy: _FailurePolicy, context: RenderContext
 ) -> Iterator[InvalidDocument]:
     for target, failure in zip(unresolved, context.report_unresolved(unresolved), strict=True):
-        is_named = not policy.named.isdisjoint(target.files)
+        is_named = target.is_configured or not policy.named.isdisjoint(target.files)
         yield replace(
             failure,
             inputs=_list_values_files(target.layers),

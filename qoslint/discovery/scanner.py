@@ -133,9 +133,10 @@ def discover_documents(
         return WorkList(tree, layout, options, kind_filter, parser.alias_budget, shared, variants)
 
     work_list = None
+    is_configured = bool(options.commands or options.remote_releases)
     if options.renderer == "none":
         plain = parser.parse(entries)
-    elif layout.charts or layout.kustomizations or layout.release_files or options.commands:
+    elif is_configured or layout.charts or layout.kustomizations or layout.release_files:
         work_list = create_work_list()
         overlay_inputs = work_list.get_overlay_inputs() - {STDIN}
         plain = parser.parse(item for item in entries if item.path not in overlay_inputs)

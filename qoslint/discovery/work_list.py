@@ -15,7 +15,6 @@ it turns out to be an input of the root.
 from __future__ import annotations
 
 import posixpath
-import re
 from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from functools import partial
@@ -24,6 +23,7 @@ from typing import NamedTuple
 
 from qoslint.core.cache import Cache
 from qoslint.core.findings import Notice
+from qoslint.discovery.chart_targets import iter_root_charts, resolve_remote_releases
 from qoslint.discovery.chart_values import StandaloneCharts
 from qoslint.discovery.crds import CustomApis
 from qoslint.discovery.failures import apply_failures, find_deployers, find_failed_inputs
@@ -42,9 +42,9 @@ from qoslint.discovery.unread_values import UnreadValueSearch
 from qoslint.discovery.variants import VariantIndex
 from qoslint.gitops.objects import TargetResolution
 from qoslint.render.kustomize.references import Kustomizations, find_root_kustomizations
-from qoslint.render.options import ChartEnvironment, RenderOptions
+from qoslint.render.options import RenderOptions
 from qoslint.render.parsing import KindFilter, ParsedFile, UnreadReason
-from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
+from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.target import (
     CommandSpec,
     DirectorySpec,
@@ -90,71 +90,6 @@ def _iter_root_overlays(
             if posixpath.join(directory, name) in files
         )
         yield RenderTarget(directory or name, posixpath.join(directory, name), Overlay(directory))
-
-
-def _iter_root_charts(
-    charts: Mapping[str, Mapping[str, object]],
-    options: RenderOptions,
-    read: Callable[[str], str | None],
-) -> Iterator[RenderTarget | UnresolvedTarget]:
-    """Yield a target for each environment of each chart, except library charts.
-
-    A chart without environments is rendered with its default values, unless it is a subchart.
-    """
-    for directory, content in charts.items():
-        if content.get("type") == "library":
-            continue
-        environments = options.charts.get(directory, ())
-        file, name = posixpath.join(directory, CHART_FILE), str(content["name"])
-        chart = ChartSpec(
-            directory, _derive_release_name(name), "default", options.kubernetes(file)
-        )
-        for environment in environments:
-            yield _build_environment_target(environment, chart, file, read)
-        if not environments and not _is_subchart(directory, charts):
-            spec = chart._replace(is_standalone=True)
-            yield RenderTarget(directory or file, file, spec, assumed_release=chart.release)
-
-
-def _derive_release_name(chart: str) -> str:
-    """Convert a chart name to a valid release name (Helm's chartutil.ValidateReleaseName)."""
-    return re.sub(r"[^a-z0-9]+", "-", chart.lower())[:53].strip("-") or "release-name"
-
-
-def _build_environment_target(
-    environment: ChartEnvironment, chart: ChartSpec, file: str, read: Callable[[str], str | None]
-) -> RenderTarget | UnresolvedTarget:
-    name = f"{chart.directory or file} ({environment.name})"
-    layers = []
-    for values in environment.values:
-        text = environment.external[values] if values in environment.external else read(values)
-        if text is None:
-            return UnresolvedTarget(name, values, 1, "the values file is not readable text")
-        layers.append(ValuesLayer(values, text))
-    spec = chart._replace(
-        release=environment.release or chart.release,
-        namespace=environment.namespace or chart.namespace,
-        kubernetes=environment.kubernetes or chart.kubernetes,
-        layers=tuple(layers),
-        parameters=environment.parameters,
-    )
-    return RenderTarget(
-        name,
-        file,
-        spec,
-        namespace=environment.namespace,
-        variant=environment.name,
-        assumed_release="" if environment.release else chart.release,
-        is_configured=True,
-    )
-
-
-def _is_subchart(directory: str, charts: Container[str]) -> bool:
-    while directory:
-        directory, name = posixpath.split(directory)
-        if name == "charts" and directory in charts:
-            return True
-    return False
 
 
 class _RoundPlan(NamedTuple):
@@ -209,7 +144,7 @@ class WorkList:
         self._is_too_deep = False
 
         charts, self._unresolved = _split_resolutions(
-            _iter_root_charts(layout.charts, options, checkout.read_text)
+            iter_root_charts(layout.charts, options, checkout.read_text)
         )
         overlays = [*_iter_root_overlays(layout.kustomizations, layout.kustomization_files, tree)]
         installable = {chart.directory: layout.charts[chart.directory] for chart in charts}
@@ -218,6 +153,9 @@ class WorkList:
         self._commands = [_expand_inputs(command, checkout) for command in options.commands]
         command_inputs = _collect_command_inputs(self._commands)
         self._releases = self._gitops.resolve_release_files(layout.release_files, command_inputs)
+        self._remote_releases: list[TargetResolution] = []
+        if options.remote_releases:  # Listing the repository takes time.
+            self._remote_releases += resolve_remote_releases(options, self._gitops.repository)
 
         claimed = command_inputs | _find_release_inputs(self._releases, layout)
         self._roots, self._overlay_inputs = _select_roots(charts, overlays, claimed, checkout)
@@ -307,7 +245,12 @@ class WorkList:
         if self._options.is_lazy:
             self._skipper.start_round(results, self._gitops.find_data_references(sources))
         deployed = self._gitops.resolve_targets(sources)
-        resolutions = (*self._commands, *self._releases.resolutions, *deployed)
+        resolutions = (
+            *self._commands,
+            *self._remote_releases,
+            *self._releases.resolutions,
+            *deployed,
+        )
         return _RoundPlan([*_deduplicate_targets(resolutions)], self._skipper.needs)
 
     def _build_batch(

@@ -21,7 +21,7 @@ from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.gitops.go_templates import GoTemplateEngine
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
-from qoslint.remote.references import format_remedy, normalize_repo_url
+from qoslint.remote.references import RemoteChart, format_remedy, normalize_repo_url
 from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.records import ArgoCluster, DocumentOrigin
 from qoslint.render.target import UnresolvedTarget
@@ -412,15 +412,6 @@ def report_revision_mismatch(
 
 def _get_repo_name(key: str) -> str:
     return key.rpartition("/")[2]
-
-
-class RemoteChart(NamedTuple):
-    """A chart in the repository or registry at `url`. `version` may be a range."""
-
-    url: str
-    name: str
-    version: str = ""
-    source: RemoteSource | None = None
 
 
 def find_vendored_chart(

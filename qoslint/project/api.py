@@ -28,8 +28,8 @@ from qoslint.config.overrides import (
     Options,
     configure,
     find_charts,
-    has_chart_values,
     load_configured_baseline,
+    needs_chart_directory,
 )
 from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.findings import Coverage, Notice
@@ -93,8 +93,8 @@ def load(
         QoslintError: A path, an option, the configuration or a plugin is invalid.
     """
     inputs = find_project(list_paths(paths), options.get("config"), list_paths(context))
-    if has_chart_values(options) and not find_charts(inputs):
-        raise UsageError("--values, --set and --release-namespace require a chart directory")
+    if needs_chart_directory(options) and not find_charts(inputs):
+        raise UsageError("--values, --set and --release-namespace require a chart directory or URL")
     config = configure(inputs, load_plugins(), options, inputs.root)
     if baseline := options.get("baseline"):
         settings = config.rules._replace(baseline=read_baseline(baseline), baseline_file=baseline)

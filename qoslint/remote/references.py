@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from functools import lru_cache
+from typing import NamedTuple
 from urllib.parse import parse_qs
 
 from qoslint.core.fields import get_field, get_str
@@ -23,6 +24,16 @@ _GIT_PATH_PATTERNS = (
     re.compile(r"([^/]*/?[^/]*)(.*)", re.DOTALL),
 )
 """The ways to split off a directory (api/internal/git/repospec.go parsePathParts)."""
+_CHART_URL = re.compile(r"((?:oci|https?)://[^\s?#]+)/([\w.-]+)(?<!\.tgz)(?:[:@]([^/]+))?/?")
+
+
+class RemoteChart(NamedTuple):
+    """A chart in the repository or registry at `url`. `version` may be a range."""
+
+    url: str
+    name: str
+    version: str = ""
+    source: RemoteSource | None = None
 
 
 def is_fetchable(source: RemoteSource) -> bool:
@@ -47,6 +58,22 @@ def build_chart_source(url: str, name: str, version: str) -> RemoteSource | None
     if "://" not in url or url.startswith("file://"):
         return None
     return RemoteSource("chart", url, name, range=version)
+
+
+def parse_chart_url(text: str, version: str = "") -> RemoteChart:
+    """Parse `REPOSITORY/CHART[:VERSION]`. `version` applies if the text has none.
+
+    Raises:
+        ValueError: The text has another form. The message follows the name of the setting.
+    """
+    match = _CHART_URL.fullmatch(strip_credentials(text))
+    if match is None:
+        raise ValueError(
+            "must be the URL of a repository or registry followed by the chart name, "
+            "such as https://charts.example/web or oci://registry.example/charts/web"
+        )
+    url, name, version = match[1], match[2], match[3] or version
+    return RemoteChart(url, name, version, build_chart_source(url, name, version))
 
 
 def build_file_source(url: str) -> RemoteSource:

@@ -7,7 +7,9 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Literal, NamedTuple, TypeAlias
 
+from qoslint.core.span import FileLine
 from qoslint.remote.options import FetchOptions
+from qoslint.remote.references import RemoteChart
 from qoslint.remote.store import Mounts
 from qoslint.render.records import ArgoCluster, HelmParameter
 from qoslint.render.target import RenderTarget
@@ -34,6 +36,24 @@ class ChartEnvironment(NamedTuple):
     """The text of the `values` outside the root, which only the command line can name."""
 
 
+class RemoteRelease(NamedTuple):
+    """An environment of a chart that is named by its URL."""
+
+    chart: RemoteChart
+    environment: ChartEnvironment
+    declaration: FileLine | None = None
+    """The line of the `charts` entry; None for a PATH argument."""
+    destination: str = ""
+    """The destination of the configured cluster that the environment is named after, if any."""
+
+    @property
+    def file(self) -> str:
+        """The file that stands in for Chart.yaml: the first values file, else the configuration."""
+        if self.declaration and not self.environment.values:
+            return self.declaration.file
+        return self.environment.values[0]
+
+
 class RenderOptions(NamedTuple):
     """The options that control rendering."""
 
@@ -46,6 +66,7 @@ class RenderOptions(NamedTuple):
     """The directories of vendored repositories and charts, by URL."""
     charts: Mapping[str, tuple[ChartEnvironment, ...]] = MappingProxyType({})
     """Environments by chart directory; "" is the root."""
+    remote_releases: tuple[RemoteRelease, ...] = ()
     path_clusters: frozenset[str] = frozenset()
     """The cluster names, if the configuration defines all clusters by their paths."""
     exclude: tuple[str, ...] = ()

@@ -205,6 +205,7 @@ class UnresolvedTarget(NamedTuple):
     field: LocationQuery | None = None
     """The field of a rendered object, which a patch or Helm value may set elsewhere than `line`."""
     declared_by: DocumentKey | None = None
+    is_configured: bool = False
 
     @property
     def route(self) -> Route:

@@ -126,7 +126,8 @@ class RenderContext(NamedTuple):
         failure = self.fetch_errors.get(remote.source.id) if remote.source else None
         if failure is None:
             return UnreadReason.REMOTE
-        if failure.is_missing and target.deployer:  # The controller gets the same answer.
+        # Whatever installs it gets the same answer.
+        if failure.is_missing and (target.deployer or target.is_configured):
             return UnreadReason.RENDER_FAILED
         return UnreadReason.FETCH_FAILED
 

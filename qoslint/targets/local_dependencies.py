@@ -16,10 +16,10 @@ from qoslint.core.fields import as_list, as_mapping, get_str
 from qoslint.gitops.repository import (
     LocalRepository,
     ReadText,
-    RemoteChart,
     find_vendored_chart,
     resolve_source_roots,
 )
+from qoslint.remote.references import RemoteChart
 from qoslint.render.helm.charts import FILE_SCHEME, MAX_CHARTS
 from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.source.locations import find_field_line

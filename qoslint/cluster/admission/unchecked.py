@@ -55,7 +55,10 @@ _FILE_REMEDIES: Mapping[str, str] = {
     UnreadReason.PATCH: "Use it in a kustomization that builds",
     UnreadReason.RAW_INPUT: "Make its target render",
     UnreadReason.CHART_TEMPLATE: "Use it in a chart that renders",
-    UnreadReason.NO_CHART: "Pipe `helm template -f {file}` for its chart to `qoslint check -`",
+    UnreadReason.NO_CHART: (
+        "Run `qoslint check --fetch REPOSITORY_URL/CHART:VERSION -f {file}`, "
+        "add that `url` to `charts`"
+    ),
 }
 
 

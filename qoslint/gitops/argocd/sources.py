@@ -56,7 +56,6 @@ from qoslint.gitops.repository import (
     REMOTES_ADVICE,
     LimitError,
     LocalRepository,
-    RemoteChart,
     UnresolvedTargetError,
     find_patch_origins,
     find_vendored_chart,
@@ -64,6 +63,7 @@ from qoslint.gitops.repository import (
     report_revision_mismatch,
 )
 from qoslint.remote.references import (
+    RemoteChart,
     build_argocd_source,
     build_file_source,
     format_remedy,

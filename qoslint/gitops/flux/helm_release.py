@@ -51,12 +51,11 @@ from qoslint.gitops.objects import (
 )
 from qoslint.gitops.repository import (
     ReferencedPath,
-    RemoteChart,
     UnresolvedTargetError,
     find_vendored_chart,
     format_vendoring_advice,
 )
-from qoslint.remote.references import build_flux_source
+from qoslint.remote.references import RemoteChart, build_flux_source
 from qoslint.render.helm.values import merge_maps
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
 from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values

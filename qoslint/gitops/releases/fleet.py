@@ -20,7 +20,8 @@ from qoslint.gitops.releases.release import (
     resolve_path,
     resolve_release,
 )
-from qoslint.gitops.repository import LocalRepository, RemoteChart
+from qoslint.gitops.repository import LocalRepository
+from qoslint.remote.references import RemoteChart
 from qoslint.render.records import Overlay, ValuesLayer
 from qoslint.render.secrets import UNKNOWN_VALUE
 from qoslint.render.target import DirectorySpec, UnresolvedTarget

@@ -51,7 +51,8 @@ from qoslint.gitops.releases.release import (
     resolve_path,
     resolve_release,
 )
-from qoslint.gitops.repository import LimitError, LocalRepository, RemoteChart, ScanBudget
+from qoslint.gitops.repository import LimitError, LocalRepository, ScanBudget
+from qoslint.remote.references import RemoteChart
 from qoslint.render.records import HelmParameter, ValuesLayer
 from qoslint.render.secrets import UNKNOWN_VALUE
 from qoslint.render.target import UnresolvedTarget

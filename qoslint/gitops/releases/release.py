@@ -13,13 +13,12 @@ from qoslint.gitops.flux.references import reject_object
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.gitops.repository import (
     LocalRepository,
-    RemoteChart,
     UnresolvedTargetError,
     find_vendored_chart,
     format_vendoring_advice,
     resolve_source_roots,
 )
-from qoslint.remote.references import build_chart_source
+from qoslint.remote.references import RemoteChart, build_chart_source
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
 from qoslint.render.secrets import UNKNOWN_VALUE
 from qoslint.source.paths import join_under_root

@@ -26,7 +26,12 @@ from qoslint.config.lookup import (
     find_project,
     parse_remote_context,
 )
-from qoslint.config.overrides import Options, configure, has_chart_values, load_configured_baseline
+from qoslint.config.overrides import (
+    Options,
+    configure,
+    load_configured_baseline,
+    needs_chart_directory,
+)
 from qoslint.config.paths import find_git_root, format_relative_path, is_regular_file, make_absolute
 from qoslint.config.plugins import PluginRegistry
 from qoslint.core.errors import ConfigError, QoslintError, UsageError
@@ -255,10 +260,12 @@ def _validate_paths(checkouts: _Checkouts) -> None:
     for path in (*checkouts.paths, *checkouts.context):
         if not any(os.path.lexists(root / path) for root in roots):
             raise UsageError(f"'{path}' does not exist in either revision")
-    if has_chart_values(checkouts.request.options):
+    if needs_chart_directory(checkouts.request.options):
         chart_files = [f"{path}/Chart.yaml" for path in checkouts.paths]
         if not any(is_regular_file(root, file) for root in roots for file in chart_files):
-            raise UsageError("--values, --set and --release-namespace require a chart directory")
+            raise UsageError(
+                "--values, --set and --release-namespace require a chart directory or URL"
+            )
 
 
 def _load_effective_configs(

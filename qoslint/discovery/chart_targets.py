@@ -1,0 +1,130 @@
+"""The targets of the charts that need no GitOps object: local ones, and those named by a URL."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections.abc import Container, Iterator, Mapping
+
+from qoslint.core.errors import UsageError
+from qoslint.discovery.layout import CHART_FILE
+from qoslint.gitops.repository import (
+    LocalRepository,
+    ReadText,
+    find_vendored_chart,
+    format_vendoring_advice,
+    resolve_source_roots,
+)
+from qoslint.render.options import ChartEnvironment, RemoteRelease, RenderOptions
+from qoslint.render.records import ChartSpec, ValuesLayer, build_chart_remote
+from qoslint.render.target import RenderTarget, UnresolvedTarget
+
+
+def iter_root_charts(
+    charts: Mapping[str, Mapping[str, object]],
+    options: RenderOptions,
+    read: ReadText,
+) -> Iterator[RenderTarget | UnresolvedTarget]:
+    """Yield a target for each environment of each chart, except library charts.
+
+    A chart without environments is rendered with its default values, unless it is a subchart.
+    """
+    for directory, content in charts.items():
+        if content.get("type") == "library":
+            continue
+        environments = options.charts.get(directory, ())
+        file, name = posixpath.join(directory, CHART_FILE), str(content["name"])
+        chart = ChartSpec(
+            directory, _derive_release_name(name), "default", options.kubernetes(file)
+        )
+        for environment in environments:
+            title = f"{directory or file} ({environment.name})"
+            yield _build_environment_target(title, environment, chart, file, read)
+        if not environments and not _is_subchart(directory, charts):
+            spec = chart._replace(is_standalone=True)
+            yield RenderTarget(directory or file, file, spec, assumed_release=chart.release)
+
+
+def resolve_remote_releases(
+    options: RenderOptions, repository: LocalRepository
+) -> Iterator[RenderTarget | UnresolvedTarget]:
+    """Yield a target for each environment of the charts that are named by a URL.
+
+    Raises:
+        UsageError: A PATH argument is a chart that was not fetched.
+    """
+    sources = resolve_source_roots(repository, ())
+    for release in options.remote_releases:
+        chart, environment, declaration, destination = release
+        name = f"{environment.release or chart.name} ({environment.name})"
+        file = release.file
+        directory = find_vendored_chart(chart, repository, sources)
+        if directory is None and not (declaration or options.fetch.enabled or options.fetch.locked):
+            raise UsageError(f"chart {chart.name} is not in the cache; pass --fetch")
+        spec = ChartSpec(
+            directory or "", _derive_release_name(chart.name), "default", options.kubernetes(file)
+        )
+        target = _build_environment_target(name, environment, spec, file, repository.read)
+        if directory is None and isinstance(target, RenderTarget):
+            target = _describe_missing_chart(release, target, repository)
+        yield target._replace(destination=destination)
+
+
+def _describe_missing_chart(
+    release: RemoteRelease, target: RenderTarget, repository: LocalRepository
+) -> UnresolvedTarget:
+    assert isinstance(target.spec, ChartSpec)
+    chart = release.chart
+    file, line = release.declaration or (target.file, target.line)
+    title = f"{chart.name} {chart.version}".strip()
+    return UnresolvedTarget(
+        target.name,
+        file,
+        line,
+        f"chart {title} is not in the repository; {format_vendoring_advice(chart, repository)}",
+        remote=build_chart_remote(chart.url, chart.name, chart.source),
+        layers=target.spec.layers,
+        parent_file="" if file == target.file else target.file,
+        variant=target.variant,
+        is_configured=True,
+    )
+
+
+def _derive_release_name(chart: str) -> str:
+    """Convert a chart name to a valid release name (Helm's chartutil.ValidateReleaseName)."""
+    return re.sub(r"[^a-z0-9]+", "-", chart.lower())[:53].strip("-") or "release-name"
+
+
+def _build_environment_target(
+    name: str, environment: ChartEnvironment, chart: ChartSpec, file: str, read: ReadText
+) -> RenderTarget | UnresolvedTarget:
+    layers = []
+    for values in environment.values:
+        text = environment.external[values] if values in environment.external else read(values)
+        if text is None:
+            return UnresolvedTarget(name, values, 1, "the values file is not readable text")
+        layers.append(ValuesLayer(values, text))
+    spec = chart._replace(
+        release=environment.release or chart.release,
+        namespace=environment.namespace or chart.namespace,
+        kubernetes=environment.kubernetes or chart.kubernetes,
+        layers=tuple(layers),
+        parameters=environment.parameters,
+    )
+    return RenderTarget(
+        name,
+        file,
+        spec,
+        namespace=environment.namespace,
+        variant=environment.name,
+        assumed_release="" if environment.release else chart.release,
+        is_configured=True,
+    )
+
+
+def _is_subchart(directory: str, charts: Container[str]) -> bool:
+    while directory:
+        directory, name = posixpath.split(directory)
+        if name == "charts" and directory in charts:
+            return True
+    return False

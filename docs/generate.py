@@ -116,36 +116,85 @@ def _describe_api() -> Iterator[str]:
 
 
 def _describe_plugin_api() -> Iterator[str]:
+    """Describe the names of `qoslint.plugin`, and then the types that their members mention."""
     yield "# Plugin API\n\nThe [custom rules guide](../guides/custom-rules.md) has examples."
-    views = (plugin.ContainerView, plugin.PodView, plugin.WorkloadView, plugin.NamespaceView)
-    for cls in (*views, plugin.DeclaredObject, plugin.MeasuredRequest, plugin.Problem):
-        yield f"\n## {cls.__name__}\n\n{inspect.getdoc(cls)}\n"
-        yield "| Member | Type | Description |\n| --- | --- | --- |"
-        (definition,) = ast.parse(inspect.getsource(cls)).body
-        for name, annotation, text in _list_members(definition):
-            if not name.startswith("_"):
-                # Code spans cannot escape the bar in `int | None` in every Markdown dialect.
-                types = " or ".join(
-                    f"`{item}`"
-                    for item in ast.unparse(annotation).removeprefix("builtins.").split(" | ")
-                )
-                yield f"| `{name}` | {types} | {' '.join(text.split())} |"
+    yield "Attributes that are not listed here are internal."
+    pending = [(plugin.__name__, name) for name in plugin.__all__]
+    seen, others = set(), []
+    for module, name in pending:
+        module, node, text = _find_definition(module, name)
+        if node is None or name in seen:
+            continue
+        seen.add(name)
+        is_class = isinstance(node, ast.ClassDef)
+        members = list(_list_members(node)) if is_class else [(node, text)]
+        for member, _ in members:
+            pending += ((module, word) for word in re.findall(r"\b[A-Z]\w+", _format_type(member)))
+        if not is_class:
+            others += members
+            continue
+        yield f"\n## {name}\n\n{text}"
+        if name not in plugin.__all__:
+            yield "\nOnly reached through the members of other types."
+        yield from _tabulate(members)
+    yield "\n## Functions, constants and aliases"
+    yield from _tabulate(others)
 
 
-def _list_members(definition: ast.ClassDef) -> Iterator[tuple[str, ast.expr, str]]:
-    """Yield the name, type and docstring of each field, property and method."""
-    for node, following in itertools.pairwise([*definition.body, None]):
-        if isinstance(node, ast.AnnAssign):
-            text = following.value.value if isinstance(following, ast.Expr) else ""
-            yield node.target.id, node.annotation, text
-        elif isinstance(node, ast.FunctionDef):
-            name = node.name
-            if not node.decorator_list:
-                for argument in ast.walk(node.args):
-                    if isinstance(argument, ast.arg):
-                        argument.annotation = None
-                name += f"({ast.unparse(node.args).removeprefix('self').removeprefix(', ')})"
-            yield name, node.returns, ast.get_docstring(node) or ""
+def _find_definition(module: str, name: str) -> tuple[str, ast.stmt | None, str]:
+    """Follow imports to the module, statement and docstring that define a name of qoslint."""
+    tree = ast.parse(inspect.getsource(sys.modules[module]))
+    for node, text in _list_members(tree):
+        if _get_name(node) == name:
+            return module, node, text
+    for node in tree.body:
+        is_own = isinstance(node, ast.ImportFrom) and node.module.startswith("qoslint")
+        if is_own and any(alias.name == name for alias in node.names):
+            return _find_definition(node.module, name)
+    return module, None, ""
+
+
+def _list_members(parent: ast.ClassDef | ast.Module) -> Iterator[tuple[ast.stmt, str]]:
+    """Yield each public definition with its docstring."""
+    for node, following in itertools.pairwise([*parent.body, None]):
+        if isinstance(node, ast.ClassDef | ast.FunctionDef):
+            text = ast.get_docstring(node) or ""
+        elif isinstance(node, ast.Assign | ast.AnnAssign):
+            text = getattr(following.value, "value", "") if isinstance(following, ast.Expr) else ""
+        else:
+            continue
+        if not _get_name(node).startswith("_") and not text.startswith("Internal:"):
+            yield node, text
+
+
+def _get_name(node: ast.stmt) -> str:
+    if isinstance(node, ast.Assign):
+        return ast.unparse(node.targets[0])
+    return node.target.id if isinstance(node, ast.AnnAssign) else node.name
+
+
+def _format_type(node: ast.stmt) -> str:
+    """Return the type of a field or function, or the value of a constant or alias."""
+    if isinstance(node, ast.FunctionDef):
+        return ast.unparse(node.returns)
+    if isinstance(node, ast.AnnAssign) and ast.unparse(node.annotation) != "TypeAlias":
+        return ast.unparse(node.annotation)
+    is_quoted_alias = isinstance(node, ast.AnnAssign) and isinstance(node.value, ast.Constant)
+    return node.value.value if is_quoted_alias else ast.unparse(node.value)
+
+
+def _tabulate(members: list[tuple[ast.stmt, str]]) -> Iterator[str]:
+    yield "\n| Name | Type or value | Description |\n| --- | --- | --- |"
+    for node, text in members:
+        name = _get_name(node)
+        if isinstance(node, ast.FunctionDef) and "property\ndef" not in ast.unparse(node):
+            for argument in ast.walk(node.args):
+                if isinstance(argument, ast.arg):
+                    argument.annotation = None
+            name += f"({ast.unparse(node.args).removeprefix('self').removeprefix(', ')})"
+        # Code spans cannot escape the bar in `int | None` in every Markdown dialect.
+        types = _format_type(node).replace(" | ", " or ")
+        yield f"| `{name}` | `{types}` | {_escape(' '.join(text.split()))} |"
 
 
 def generate_pages() -> Iterator[tuple[Path, str]]:

@@ -8,7 +8,6 @@ from collections.abc import Iterator
 
 import pytest
 
-from qoslint import plugin
 from qoslint.cli.rule_examples import fix_example, run_example
 from qoslint.config.rule_pages import RulePage, list_builtin_checks
 from qoslint.config.rules import load_pages
@@ -27,7 +26,6 @@ EXAMPLES = [
     for page in PAGES
     for example in page.parse_examples()
 ]
-PLUGIN_NAMES = {name: getattr(plugin, name) for name in plugin.__all__}
 SECTIONS = ("What it does", "Why it matters", "How to fix", "Examples", "When to suppress")
 PITFALL_NOTE = re.compile(r"^### .+\n\nCommon mistake: [^\n]+\n", re.MULTILINE)
 
@@ -79,7 +77,7 @@ class TestPage:
         check = getattr(module, name)
         assert inspect.isgeneratorfunction(check)
         (_, subject), *more = inspect.get_annotations(check, eval_str=True).items()
-        assert subject == eval(CHECK_SUBJECTS[name], PLUGIN_NAMES)
+        assert subject == eval(CHECK_SUBJECTS[name], vars(module))
         assert [name for name, _ in more] == [*["options"][: len(page.options)], "return"]
         assert dict(more)["return"] == Iterator[Problem]
 

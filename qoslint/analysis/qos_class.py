@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from functools import lru_cache
 from itertools import groupby
 from operator import itemgetter
 from typing import NamedTuple
@@ -60,6 +61,7 @@ class InjectedDemotion:
         return describe_obstacles(self.obstacles)
 
 
+@lru_cache(maxsize=1)  # several rules call this for the same workload in a row
 def find_injected_demotions(evaluated: EvaluatedWorkload) -> tuple[InjectedDemotion, ...]:
     """Return the injected containers that make an otherwise Guaranteed pod Burstable."""
     effective = evaluated.effective
@@ -161,6 +163,7 @@ def _find_zero_amounts(evaluation: PodEvaluation) -> Iterator[IgnoredAmount]:
                     yield IgnoredAmount((*path, field, name), container, description)
 
 
+@lru_cache(maxsize=1)  # several rules call this for the same pod in a row
 def find_significant_zeros(
     evaluation: PodEvaluation,
 ) -> tuple[tuple[IgnoredAmount, ...], QOSClass | None]:

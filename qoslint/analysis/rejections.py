@@ -10,6 +10,7 @@ from qoslint.cluster.admission.steps import AdmissionStep
 from qoslint.cluster.admission.wording import format_container_clause, locate_defaults
 from qoslint.core.errors import correct_typo, format_suggestion_sentence
 from qoslint.core.findings import OBJECT, Problem, Severity
+from qoslint.core.span import get_at_path
 from qoslint.k8s.admission.runtime_classes import RUNTIME_CLASS_KIND
 from qoslint.k8s.api.admission_outcome import RejectionReason
 from qoslint.k8s.api.priority import PRIORITY_CLASS_KIND
@@ -36,6 +37,16 @@ def report_rejection(
         related=(*rejection.related, *locate_defaults(defaults)),
         severity=rejection.severity,
     )
+
+
+def drop_defaulted_request_rejections(evaluated: EvaluatedWorkload) -> Iterator[WorkloadRejection]:
+    """Yield the rejections, except those of requests that only default to a rejected limit."""
+    paths = {rejection.path for rejection in evaluated.rejections}
+    for rejection in evaluated.rejections:
+        limit = (*rejection.path[:-2], "limits", *rejection.path[-1:])
+        is_copy = rejection.path[-2:-1] == ("requests",) and limit in paths
+        if not is_copy or get_at_path(evaluated.workload.data, rejection.path) is not None:
+            yield rejection
 
 
 def report_missing_class(

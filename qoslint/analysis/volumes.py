@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
@@ -67,16 +67,18 @@ class ScratchDisk(NamedTuple):
         return next((path for path in self.writers if path[0] == "containers"), self.writers[0])
 
 
-def find_scratch_disks(evaluated: EvaluatedWorkload) -> Iterator[ScratchDisk]:
-    """Yield the writable emptyDirs that count toward the pod's disk usage.
+def find_scratch_disks(evaluated: EvaluatedWorkload) -> list[ScratchDisk]:
+    """Return the writable emptyDirs that count toward the pod's disk usage.
 
     The kubelet does not measure hostPath (`pkg/volume/hostpath/host_path.go` MetricsNil).
     """
     volumes = evaluated.effective.pod.volumes if evaluated.effective else ()
     writers = find_data_writers(evaluated.workload) if any(map(_is_scratch_disk, volumes)) else {}
-    for index, volume in enumerate(volumes):
-        if volume.name in writers and _is_scratch_disk(volume):
-            yield ScratchDisk(("volumes", index), volume, writers[volume.name])
+    return [
+        ScratchDisk(("volumes", index), volume, writers[volume.name])
+        for index, volume in enumerate(volumes)
+        if volume.name in writers and _is_scratch_disk(volume)
+    ]
 
 
 def _is_scratch_disk(volume: Volume) -> bool:

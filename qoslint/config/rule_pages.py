@@ -289,7 +289,7 @@ class RulePack:
     """Web pages for SARIF's `helpUri`, by rule code or prefix. The longest prefix wins."""
 
     def list_files(self) -> Iterator[Traversable]:
-        """Yield the page files sorted by name; raise PluginError if they cannot be listed."""
+        """Internal: yield the page files by name; raise PluginError if they cannot be listed."""
         try:
             files = sorted(self.pages.iterdir(), key=lambda file: file.name)
         except OSError as error:
@@ -299,7 +299,7 @@ class RulePack:
         yield from (file for file in files if file.name.endswith(".md"))
 
     def read_pages(self) -> Iterator[RulePage]:
-        """Yield the pages sorted by file name; raise PluginError for an invalid one."""
+        """Internal: yield the pages sorted by file name; raise PluginError for an invalid one."""
         for file in self.list_files():
             page = read_page(file, self.package)
             prefix = max(filter(page.code.startswith, self.help_urls), key=len, default="")

@@ -122,7 +122,7 @@ class Problem:
     help: str = ""
     """A fix specific to this problem, shown instead of the rule's advice; may use `OBJECT`."""
     size: SuggestedSize | None = None
-    """The amounts that `--unsafe-fixes` writes; only for `check_usage`."""
+    """Internal: the amounts that `--unsafe-fixes` writes; only for `check_usage`."""
     contributors: tuple[ObjectId, ...] = ()
     """Other objects that cause the problem. A PATH that selects one also selects the problem."""
 

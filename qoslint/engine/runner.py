@@ -96,7 +96,7 @@ def collect_subjects(
     all_clusters = tuple(clusters)
     return {
         "check_document": tuple(map(_build_document_subject, invalid_documents)),
-        "check_object": chain(
+        "check_declared": chain(
             _collect_object_subjects(all_clusters), map(_build_values_subject, values)
         ),
         "check_workload": tuple(_collect_workload_subjects(all_clusters)),

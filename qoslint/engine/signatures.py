@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from qoslint.diff.records import WorkloadChange
     from qoslint.discovery.result import UnreadValue
     from qoslint.plugin.pods import PodView
-    from qoslint.plugin.workloads import NamespaceView, WorkloadView
+    from qoslint.plugin.workloads import NamespaceView, ObjectView, WorkloadView
     from qoslint.source.document import InvalidDocument
     from qoslint.usage.sizing import MeasuredRequest
 
@@ -38,8 +38,11 @@ class Checks(Protocol):
     def check_namespace(self, namespace: NamespaceView, /) -> Iterable[Problem]:
         """Check each namespace of each cluster."""
 
-    def check_object(self, declared: DeclaredObject, /) -> Iterable[Problem]:
+    def check_object(self, obj: ObjectView, /) -> Iterable[Problem]:
         """Check each object of any kind, as it is written."""
+
+    def check_declared(self, declared: DeclaredObject, /) -> Iterable[Problem]:
+        """Check the quantities of each workload, scope object and set of Helm values."""
 
     def check_usage(self, measured: MeasuredRequest, /) -> Iterable[Problem]:
         """Check each memory or CPU request that has measured usage."""

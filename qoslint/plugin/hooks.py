@@ -14,6 +14,7 @@ import pluggy
 from qoslint.config.rule_pages import RulePack
 
 hookimpl = pluggy.HookimplMarker("qoslint")
+"""The decorator that marks a function of a plugin as a hook."""
 # pluggy reads only the name and signature of a hookspec; its body never runs.
 hookspec = pluggy.HookspecMarker("qoslint")
 

@@ -27,11 +27,16 @@ from qoslint.core.span import FieldPath
 from qoslint.eviction.groups import EvictionGroup, compute_eviction_group
 from qoslint.eviction.usage import compute_max_memory
 from qoslint.k8s.api.pod import Container, ContainerType, is_critical_pod, is_node_critical_pod
-from qoslint.k8s.api.pod_resources import compute_eviction_requests, pod_limits, pod_requests
+from qoslint.k8s.api.pod_resources import (
+    aggregate_container_requests,
+    compute_eviction_requests,
+    pod_limits,
+    pod_requests,
+)
+from qoslint.k8s.api.priority import SYSTEM_PRIORITY_CLASSES
 from qoslint.k8s.api.qos import QOSClass
 from qoslint.k8s.api.quantity import ZERO, Quantity, QuantityFormat, new_quantity
 from qoslint.k8s.kubelet.cgroups import get_container_limit
-from qoslint.plugin.details import PodDetails
 
 
 class ContainerView:
@@ -132,39 +137,49 @@ class PodView:
         evaluation: PodEvaluation | None = None,
     ) -> None:
         """Wrap a pod. Without an `owner`, the engine binds each reference to all its workloads."""
-        self._effective = effective
+        self.effective = effective
+        """Internal: the result of admission."""
+        self.kubelets = kubelets
+        """Internal: the kubelets of the cluster."""
         self._pod = effective.pod
-        self._kubelets = kubelets
         self._owner = owner
         self._evaluation = evaluation
+
+    @cached_property
+    def evaluation(self) -> PodEvaluation:
+        """Internal: the causes of the QoS class. Raises ValueError if the class is unknown."""
+        evaluation = self._evaluation or evaluate_pod(self.effective, self.kubelets)
+        if evaluation is None:
+            raise ValueError("the pod's QoS class is unknown")
+        return evaluation
 
     @property
     def namespace(self) -> str:
         """The namespace; `default` if none is stated."""
-        return self._effective.namespace
+        return self.effective.namespace
 
     @cached_property
     def containers(self) -> tuple[ContainerView, ...]:
         """The init containers and sidecars, followed by the regular containers."""
         return tuple(
-            ContainerView(container, path, self._effective, self._owner)
+            ContainerView(container, path, self.effective, self._owner)
             for path, container in self._pod.containers_with_paths()
         )
 
     @property
     def main_container(self) -> ContainerView:
         """The first regular container of the manifest."""
-        path = self._effective.primary_outcome.to_effective_path(("containers", 0))
+        path = self.effective.primary_outcome.to_effective_path(("containers", 0))
         for container in self.containers:
             if container.path == path:
                 return container
         # An exported Pod is not validated, so it can lack containers.
-        return ContainerView(Container(""), path, self._effective, self._owner)
+        return ContainerView(Container(""), path, self.effective, self._owner)
 
     @property
     def qos(self) -> QOSClass | None:
         """The QoS class, or None if it is unknown. It is always known in `check_pod`."""
-        return self._evaluation.qos if self._evaluation else self._effective.qos
+        return self._evaluation.qos if self._evaluation else self.effective.qos
 
     @property
     def eviction_group(self) -> EvictionGroup | None:
@@ -172,23 +187,22 @@ class PodView:
 
         If the kubelets of the cluster differ, this is the earliest group on any of them.
         """
-        effective = self._effective
+        effective = self.effective
         if self.qos is None or effective.gaps or effective.injection.unknown:
             return None
-        versions = [kubelet.features for kubelet in self._kubelets] or [effective.features]
+        versions = [kubelet.features for kubelet in self.kubelets] or [effective.features]
         groups = {compute_eviction_group(self._pod, features) for features in versions}
         return next(group for group in EvictionGroup if group in groups)
 
     @property
     def oom_scores(self) -> tuple[OomScore, ...]:
         """The scores of all but init containers, grouped by node profile; empty without nodes."""
-        evaluation = self._evaluation or evaluate_pod(self._effective, self._kubelets)
-        if evaluation is None:
+        if self.qos is None:
             return ()
         by_path = {container.path: container for container in self.containers}
         return tuple(
             OomScore(entry.kubelet.node.name, by_path[entry.path], entry.score)
-            for entry in evaluation.iter_running_scores()
+            for entry in self.evaluation.iter_running_scores()
         )
 
     @property
@@ -199,12 +213,18 @@ class PodView:
     @property
     def priority_class_name(self) -> str:
         """The PriorityClass that the manifest names, or ""."""
-        return self._effective.authored.priority_class_name
+        return self.effective.authored.priority_class_name
+
+    @property
+    def system_priority(self) -> int | None:
+        """The value of the built-in PriorityClass that the manifest names, if it names one."""
+        priority_class = SYSTEM_PRIORITY_CLASSES.get(self.priority_class_name)
+        return priority_class.value if priority_class else None
 
     @property
     def default_priority(self) -> int:
         """The priority that the cluster gives to pods without a PriorityClass."""
-        return get_default_priority(self._effective.namespace_scope)
+        return get_default_priority(self.effective.namespace_scope)
 
     @property
     def is_critical(self) -> bool:
@@ -228,23 +248,27 @@ class PodView:
 
     def request(self, resource: str) -> Quantity:
         """Return the total request that the scheduler reserves, or zero."""
-        return pod_requests(self._pod, self._effective.features).get(resource, ZERO)
+        return pod_requests(self._pod, self.effective.features).get(resource, ZERO)
 
     def limit(self, resource: str) -> Quantity | None:
         """Return the total of the declared limits, or None if there are none.
 
         Containers without a limit add nothing; see `max_memory`.
         """
-        return pod_limits(self._pod, self._effective.features).get(resource)
+        return pod_limits(self._pod, self.effective.features).get(resource)
+
+    def sum_container_requests(self, resource: str) -> Quantity:
+        """Return the containers' total request, which pod-level resources can hide."""
+        return aggregate_container_requests(self._pod).get(resource, ZERO)
 
     def eviction_request(self, resource: str) -> Quantity:
         """Return the CPU, memory or ephemeral storage request that eviction compares usage with."""
-        return compute_eviction_requests(self._pod, self._effective.features).get(resource, ZERO)
+        return compute_eviction_requests(self._pod, self.effective.features).get(resource, ZERO)
 
     @property
     def max_memory(self) -> Quantity | None:
         """The most memory that the running pod can use, or None if it is unlimited."""
-        maximum = compute_max_memory(self._pod, self._effective.features)
+        maximum = compute_max_memory(self._pod, self.effective.features)
         return None if maximum is None else new_quantity(maximum, QuantityFormat.BINARY_SI)
 
     def ref(self, *path: str | int, part: FieldPart = FieldPart.ENTRY) -> FieldRef:
@@ -253,12 +277,7 @@ class PodView:
 
     def find_defaults(self, *path: str | int) -> tuple[RelatedField, ...]:
         """Return the fields of LimitRanges and other objects that set values under `path`."""
-        return tuple(find_default_sources(self._effective, path))
-
-    @cached_property
-    def details(self) -> PodDetails:
-        """Specialized analyses. Provisional: they can change in any release."""
-        return PodDetails(self._effective, self._kubelets, self._evaluation)
+        return tuple(find_default_sources(self.effective, path))
 
 
 def _build_ref(owner: EvaluatedWorkload | None, path: FieldPath, part: FieldPart) -> FieldRef:

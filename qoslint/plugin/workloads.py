@@ -1,4 +1,4 @@
-"""A workload and a namespace, as rules see them."""
+"""An object, a workload and a namespace, as rules see them."""
 
 from __future__ import annotations
 
@@ -11,8 +11,13 @@ from qoslint.analysis.rejections import report_rejection
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedNamespace
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.rejections import WorkloadRejection
-from qoslint.cluster.admission.steps import AdmissionStep
-from qoslint.cluster.manifests.selectors import PodSelector, matches_any_wildcard
+from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.cluster.manifests.selectors import (
+    PodSelector,
+    matches_any_wildcard,
+    matches_labels,
+    parse_label_selector,
+)
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.fields import as_mapping
 from qoslint.core.findings import FieldPart, FieldRef, ObjectId, Problem
@@ -21,22 +26,15 @@ from qoslint.k8s.api.admission_outcome import RejectionReason
 from qoslint.k8s.api.pod_resources import pod_requests
 from qoslint.k8s.api.qos import QOSClass
 from qoslint.k8s.api.quantity import ZERO, Quantity, quantity_from_nanos
-from qoslint.plugin.details import WorkloadDetails
 from qoslint.plugin.pods import ContainerView, PodView
 
 
-class WorkloadView:
-    """A Deployment, Job, Pod or other object that creates pods, in one cluster.
+class ObjectView:
+    """An object of any kind, as it is written or rendered."""
 
-    An object with several pod templates, such as a SparkApplication, is several workloads.
-    """
-
-    def __init__(self, evaluated: EvaluatedWorkload, kubelets: tuple[Kubelet, ...]) -> None:
-        """Wrap a workload of the cluster that has these kubelets."""
-        self._evaluated = evaluated
-        self._workload = evaluated.workload
-        self._object = evaluated.workload.object
-        self._kubelets = kubelets
+    def __init__(self, obj: KubeObject) -> None:
+        """Wrap an object."""
+        self._object = obj
 
     @property
     def kind(self) -> str:
@@ -55,23 +53,13 @@ class WorkloadView:
 
     @property
     def namespace(self) -> str:
-        """The namespace; `default` if none is stated."""
-        return self._evaluated.namespace
+        """The namespace that the manifest, or what deploys it, names; "" if there is none."""
+        return self._object.namespace or ""
 
     @property
-    def has_stated_namespace(self) -> bool:
-        """Whether the manifest, or what deploys it, names the namespace."""
-        return self._object.has_stated_namespace
-
-    @property
-    def cluster(self) -> str:
-        """The name of the cluster or variant."""
-        return self._evaluated.cluster
-
-    @property
-    def label(self) -> str:
-        """A phrase for messages: `Deployment shop/api`."""
-        return self._evaluated.label
+    def labels(self) -> Mapping[str, str]:
+        """The object's own labels."""
+        return self._object.labels
 
     @property
     def id(self) -> ObjectId:
@@ -83,6 +71,55 @@ class WorkloadView:
         """The manifest, chart or kustomization, relative to the project."""
         return self._object.file
 
+    def get(self, *path: str | int) -> object:
+        """Return a field as written, such as `get("spec", "paused")`, or None."""
+        return get_at_path(self._object.data, path)
+
+    def ref(self, *path: str | int, part: FieldPart = FieldPart.ENTRY) -> FieldRef:
+        """Return a reference to a field, such as `ref("spec", "replicas")`. It need not exist."""
+        return self._object.field_ref(path, part)
+
+
+class WorkloadView(ObjectView):
+    """A Deployment, Job, Pod or other object that creates pods, in one cluster.
+
+    It has the members of `ObjectView` too. An object with several pod templates, such as a
+    SparkApplication, is several workloads.
+    """
+
+    def __init__(self, evaluated: EvaluatedWorkload, kubelets: tuple[Kubelet, ...]) -> None:
+        """Wrap a workload of the cluster that has these kubelets."""
+        super().__init__(evaluated.workload.object)
+        self.evaluated = evaluated
+        """Internal: the workload with its result of admission."""
+        self._workload = evaluated.workload
+        self._kubelets = kubelets
+
+    @property
+    def namespace(self) -> str:
+        """The namespace of the pods; `default` if none is stated."""
+        return self.evaluated.namespace
+
+    @property
+    def has_stated_namespace(self) -> bool:
+        """Whether the manifest, or what deploys it, names the namespace."""
+        return self._object.has_stated_namespace
+
+    @property
+    def cluster(self) -> str:
+        """The name of the cluster or variant."""
+        return self.evaluated.cluster
+
+    @property
+    def label(self) -> str:
+        """A phrase for messages: `Deployment shop/api`."""
+        return self.evaluated.label
+
+    @property
+    def pods_phrase(self) -> str:
+        """A phrase for messages: `pods of OBJECT`, or only `OBJECT` for a Pod."""
+        return self.evaluated.pods_phrase
+
     @property
     def replicas(self) -> int | None:
         """The number of pods, or None if the object does not say, as for a DaemonSet."""
@@ -92,6 +129,11 @@ class WorkloadView:
     def is_serving(self) -> bool:
         """Whether it is a Deployment, StatefulSet, ReplicaSet or ReplicationController."""
         return self.kind in SERVING_KINDS
+
+    @property
+    def is_static(self) -> bool:
+        """Whether annotations mark it as a static pod, or as the mirror of one."""
+        return "static" in self._workload.tags or "mirror" in self._workload.tags
 
     @property
     def pod_labels(self) -> Mapping[str, str]:
@@ -106,10 +148,10 @@ class WorkloadView:
     @cached_property
     def pod(self) -> PodView | None:
         """The pod after admission, or None if it is rejected or cannot be determined."""
-        effective = self._evaluated.effective
+        effective = self.evaluated.effective
         if effective is None or effective.admitted is False:
             return None
-        return PodView(effective, self._kubelets, self._evaluated)
+        return PodView(effective, self._kubelets, self.evaluated)
 
     @property
     def evictable_pod(self) -> PodView | None:
@@ -119,7 +161,7 @@ class WorkloadView:
     @property
     def possible_classes(self) -> tuple[QOSClass, ...]:
         """The QoS classes that the pods can have; several if an input is unknown."""
-        effective = self._evaluated.effective
+        effective = self.evaluated.effective
         return effective.possible_classes if effective else ()
 
     @property
@@ -129,7 +171,7 @@ class WorkloadView:
 
     def is_in_namespace(self, patterns: Iterable[str]) -> bool:
         """Return whether a pattern such as `team-*` matches. An unstated namespace is ""."""
-        return matches_any_wildcard(self._evaluated.stated_namespace, patterns)
+        return matches_any_wildcard(self.evaluated.stated_namespace, patterns)
 
     def is_selected_by(self, selectors: Iterable[PodSelector]) -> bool:
         """Return whether the value of an option of type `selectors` selects the pods."""
@@ -138,13 +180,21 @@ class WorkloadView:
             for selector in selectors
         )
 
+    def matches_label_selector(self, selector: object) -> bool:
+        """Return whether a selector with `matchLabels` or `matchExpressions` selects the pods.
+
+        An empty selector matches; a missing or invalid one does not.
+        """
+        requirements = parse_label_selector(selector) if isinstance(selector, dict) else None
+        return requirements is not None and matches_labels(requirements, self.pod_labels)
+
     def get(self, *path: str | int) -> object:
         """Return a field of the object as written, such as `get("spec", "paused")`, or None."""
         return get_at_path(self._workload.data, path)
 
     def get_container_fields(self, container: ContainerView) -> Mapping[str, object]:
         """Return all fields of a container as written, such as `env`; none if it is injected."""
-        effective = self._evaluated.effective
+        effective = self.evaluated.effective
         if effective is None:
             return {}
         path = effective.primary_outcome.to_authored_path(container.path)
@@ -160,18 +210,11 @@ class WorkloadView:
 
     def find_rejections(self, reason: RejectionReason) -> list[WorkloadRejection]:
         """Return the API server's rejections of the object or its pods that have this reason."""
-        return [item for item in self._evaluated.rejections if item.reason is reason]
+        return [item for item in self.evaluated.rejections if item.reason is reason]
 
-    def report_rejection(
-        self, rejection: WorkloadRejection, defaults: Iterable[AdmissionStep] = ()
-    ) -> Problem:
-        """Quote a rejection at its field, with its cause and `defaults` as related fields."""
-        return report_rejection(self._evaluated, rejection, defaults)
-
-    @cached_property
-    def details(self) -> WorkloadDetails:
-        """Specialized analyses. Provisional: they can change in any release."""
-        return WorkloadDetails(self._evaluated, self._kubelets)
+    def report_rejection(self, rejection: WorkloadRejection) -> Problem:
+        """Quote a rejection at its field, with its cause as a related field."""
+        return report_rejection(self.evaluated, rejection)
 
 
 class NamespaceView:
@@ -208,6 +251,13 @@ class NamespaceView:
         """The workloads, sorted by kind and name."""
         kubelets = self._namespace.cluster.kubelets
         return tuple(WorkloadView(item, kubelets) for item in self._namespace.workloads)
+
+    def objects(self, kind: str) -> tuple[ObjectView, ...]:
+        """Return the objects of a namespaced kind, such as `Service` or `Gateway.example.com`.
+
+        This includes context, and objects that are not selected.
+        """
+        return tuple(map(ObjectView, self._namespace.cluster.cluster.list_objects(kind, self.name)))
 
     def has(self, kind: str) -> bool:
         """Return whether a `LimitRange` or `ResourceQuota` applies, even one with placeholders."""

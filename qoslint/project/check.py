@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from itertools import chain
@@ -14,6 +14,7 @@ from qoslint.analysis.expectations.unmatched import find_unmatched_expectations
 from qoslint.analysis.misplaced_fields import VALUES_FIELDS
 from qoslint.cluster.admission.node_evaluation import evaluate_node_configurations
 from qoslint.cluster.admission.summary import summarize_pods
+from qoslint.cluster.manifests.objects import truncate_label
 from qoslint.config.file import locate_project_refs
 from qoslint.config.loader import Config
 from qoslint.config.rule_pages import RulePack, RulePage
@@ -48,6 +49,7 @@ from qoslint.engine.suppression.filtering import (
     apply_suppressions,
     build_suppressed_findings,
 )
+from qoslint.plugin.workloads import ObjectView
 from qoslint.project.selection import Selection, get_route
 from qoslint.project.state import ProjectState, load_state
 from qoslint.source.document import Document, InvalidDocument
@@ -168,8 +170,25 @@ def _collect_subjects(state: ProjectState) -> Mapping[str, Iterable[CheckSubject
     return {
         **collect_subjects(_assign_invalid(state), state.clusters, nodes, declared),
         **collect_group_subjects(whole_clusters, is_selected),
+        "check_object": _iter_object_subjects(state, is_selected),
         "check_unmatched_expectation": _iter_unmatched_expectations(state),
     }
+
+
+def _iter_object_subjects(
+    state: ProjectState, is_selected: Callable[[ObjectId], bool]
+) -> Iterator[CheckSubject]:
+    """Yield each selected object of any kind, for the clusters in which it is not context."""
+    context = {item.cluster.name: item.cluster.context_paths for item in state.all_clusters}
+    for obj in chain(*state.inventory.by_kind.values()):
+        name = f"{obj.namespace}/{obj.name}" if obj.namespace else obj.name
+        affected = tuple(
+            AffectedObject(truncate_label(f"{obj.kind} {name}"), cluster)
+            for cluster in sorted(state.selector.router.find_names(obj.route))
+            if cluster not in context or not obj.is_under(context[cluster])
+        )
+        if affected and is_selected(obj.id):
+            yield CheckSubject(ObjectView(obj), affected)
 
 
 def _collect_unread_values(state: ProjectState) -> tuple[list[CheckSubject], tuple[Notice, ...]]:

@@ -23,13 +23,23 @@ def test_example_imports_only_the_plugin_api():
 
 
 def test_every_subject_is_exported_and_documented():
-    for name, annotation in CHECK_SUBJECTS.items():
-        subject = re.search(r"[A-Z]\w+", annotation)[0]
-        assert subject in plugin.__all__
-        assert re.search(f"`{name}`.*`{subject}`", GUIDE)
+    subjects = dict(re.findall(r"^\| `(check_\w+)` \| `(\w+)`", GUIDE, re.MULTILINE))
+    assert len(subjects) == 4
+    assert subjects.items() <= CHECK_SUBJECTS.items()
+    assert set(subjects.values()) <= set(plugin.__all__)
 
 
-@pytest.mark.parametrize("name", ["small_jvm", "unguarded_critical", "namespace_over_budget"])
+def test_reference_describes_every_name_and_no_internal_type():
+    reference = (ROOT / "docs/reference/plugin-api.md").read_text()
+    for name in plugin.__all__:
+        assert re.search(rf"^## {name}\n\n\w|^\| `{name}\b", reference, re.MULTILINE), name
+    assert not re.search("Evaluated|Effective|KubeObject|Kubelet", reference)
+
+
+@pytest.mark.parametrize(
+    "name",
+    ["small_jvm", "unguarded_critical", "namespace_over_budget", "missing_disruption_budget"],
+)
 def test_guide_shows_the_example_checks(name):
     assert (EXAMPLE / f"checks/{name}.py").read_text() in GUIDE
 
@@ -40,7 +50,7 @@ def test_guide_shows_an_example_page():
 
 def test_guide_lists_only_members_that_exist():
     rows = re.findall(r"^\| `(\w+View|Quantity)` \| (.*) \|$", GUIDE, re.MULTILINE)
-    assert len(rows) == 5
+    assert len(rows) == 6
     for name, members in rows:
         assert set(re.findall(r"`(\w+)[`(]", members)) <= set(dir(getattr(plugin, name)))
 
@@ -83,5 +93,6 @@ def test_longest_prefix_selects_the_help_url():
         "specific",
         "general",
         "general",
+        "general",
     ]
-    assert list_urls(OTHER="unrelated") == [""] * 4
+    assert list_urls(OTHER="unrelated") == [""] * 5

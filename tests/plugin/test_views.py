@@ -115,7 +115,7 @@ spec:
 def test_views_are_freed_without_the_garbage_collector(load):
     namespace = load(make_deployment())
     (workload,) = namespace.workloads
-    assert all((workload.details, workload.pod.details, workload.pod.containers))
+    assert all((workload.pod.evaluation, workload.pod.containers))
     references = [weakref.ref(view) for view in (workload, workload.pod)]
     gc.disable()
     try:

@@ -4,19 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.plugin import (
-    OBJECT,
-    PodDetails,
-    PodView,
-    Problem,
-    RelatedField,
-    WorkloadView,
-)
+from qoslint.cluster.admission.effective_pod import EffectivePod
+from qoslint.plugin import OBJECT, PodView, Problem, RelatedField, WorkloadView
 
 
 def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     """Report each such object once, with all the workloads that it would affect."""
-    for obj, alternative in workload.details.iter_alternatives():
+    for obj, alternative in workload.evaluated.alternatives:
         name = f"{obj.kind} {obj.name}"
         yield Problem(
             workload.ref("metadata", "name"),
@@ -29,13 +23,13 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
         )
 
 
-def _describe_effect(current: PodView | None, alternative: PodDetails) -> str:
-    if alternative.is_admitted is False:
+def _describe_effect(current: PodView | None, alternative: EffectivePod) -> str:
+    if alternative.admitted is False:
         return "is rejected"
     if current is None:
         return "is admitted"
     if alternative.qos not in (None, current.qos):
         return f"is {alternative.qos}"
-    if alternative.spec.priority != current.priority:
-        return f"has priority {alternative.spec.priority}"
-    return "has another QoS class" if current.details.is_admitted else "is admitted"
+    if alternative.pod.priority != current.priority:
+        return f"has priority {alternative.pod.priority}"
+    return "has another QoS class" if current.effective.admitted else "is admitted"

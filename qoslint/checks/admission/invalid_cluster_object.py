@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.plugin import OBJECT, DeclaredObject, Problem, RejectionReason
+from qoslint.analysis.declared_objects import DeclaredObject
+from qoslint.plugin import OBJECT, Problem, RejectionReason
 
 
-def check_object(declared: DeclaredObject) -> Iterator[Problem]:
+def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
     """Report one API validation error for each invalid field.
 
     QOS702 covers quantities and QOS310 reserved priorities. Errors in derived defaults are dropped

@@ -6,10 +6,12 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from itertools import groupby
 
+from qoslint.analysis.rejections import report_rejection
+from qoslint.cluster.admission.steps import AdmissionStep
+from qoslint.cluster.admission.wording import locate_defaults
+from qoslint.k8s.api.admission_outcome import AdmissionStage
 from qoslint.plugin import (
     OBJECT,
-    AdmissionStage,
-    AdmissionStep,
     FieldPart,
     Problem,
     RejectionReason,
@@ -25,7 +27,7 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     defaults = list(_iter_container_defaults(workload))
     for rejection in workload.find_rejections(RejectionReason.POD_LEVEL):
         steps = (step for step in defaults if step.path[-1] == rejection.path[-1])
-        problem = workload.report_rejection(rejection, steps)
+        problem = report_rejection(workload.evaluated, rejection, steps)
         yield replace(problem, severity=rejection.severity or Severity.ERROR)
     if not defaults or workload.pod is None:
         return
@@ -38,7 +40,7 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
         workload.spec_ref("resources", part=FieldPart.KEY),
         f"{OBJECT} has pod-level resources, but {_describe_defaults(limits or defaults)} per "
         f"container{consequence}.",
-        related=workload.details.locate_steps(defaults),
+        related=tuple(locate_defaults(defaults)),
         severity=None if limits else Severity.NOTE,
     )
 
@@ -46,7 +48,7 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
 def _iter_derived_pod_requests(workload: WorkloadView) -> Iterator[AdmissionStep]:
     """Yield pod-level requests derived from LimitRange container defaults (since v1.37)."""
     defaulted: set[str | int] = set()
-    for step in workload.details.steps:
+    for step in workload.evaluated.steps:
         if step.stage is AdmissionStage.LIMIT_RANGER and step.path[-2] == "requests":
             defaulted.add(step.path[-1])
         elif step.path[:2] == ("resources", "requests") and step.path[-1] in defaulted:
@@ -55,12 +57,12 @@ def _iter_derived_pod_requests(workload: WorkloadView) -> Iterator[AdmissionStep
 
 def _iter_container_defaults(workload: WorkloadView) -> Iterator[AdmissionStep]:
     """Yield the LimitRange defaults for resources that are also set at pod level."""
-    pod = workload.details.attempted_pod
-    if pod is None or pod.spec.resources is None or pod.authored_spec.resources is None:
+    effective = workload.evaluated.effective
+    if effective is None or effective.pod.resources is None or effective.authored.resources is None:
         return
-    block = pod.authored_spec.resources
+    block = effective.authored.resources
     resource_names = {*block.requests, *block.limits}
-    for step in workload.details.steps:
+    for step in workload.evaluated.steps:
         if step.stage is AdmissionStage.LIMIT_RANGER and step.path[-1] in resource_names:
             yield step
 

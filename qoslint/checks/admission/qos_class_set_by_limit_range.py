@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.cluster.admission.pod_evaluation import find_limit_range_qos_change
 from qoslint.plugin import OBJECT, FieldPart, PodView, Problem, Severity, join_truncated
 
 
@@ -12,7 +13,7 @@ def check_pod(pod: PodView) -> Iterator[Problem]:
 
     QOS110 covers pods that are Guaranteed only because of a LimitRange maximum.
     """
-    change = pod.details.limit_range_change
+    change = find_limit_range_qos_change(pod.evaluation)
     if change is None or change.steps_from_max or pod.qos is None:
         return
     limit_range, container = change.steps[0].actor, change.steps[0].path[:2]

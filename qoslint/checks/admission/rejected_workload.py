@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
+from qoslint.analysis.rejections import drop_defaulted_request_rejections
+from qoslint.core.errors import find_closest_match
 from qoslint.plugin import (
     CPU,
     EPHEMERAL_STORAGE,
@@ -13,7 +15,6 @@ from qoslint.plugin import (
     Problem,
     RejectionReason,
     WorkloadView,
-    find_closest_match,
 )
 
 _COMMON_RESOURCES = (CPU, MEMORY, EPHEMERAL_STORAGE)
@@ -21,7 +22,7 @@ _COMMON_RESOURCES = (CPU, MEMORY, EPHEMERAL_STORAGE)
 
 def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     """Report each rejected field that no more specific rule covers, with its last message."""
-    rejections = workload.details.distinct_rejections
+    rejections = drop_defaulted_request_rejections(workload.evaluated)
     by_field = {item.path: item for item in rejections if item.reason is RejectionReason.OTHER}
     for path, rejection in by_field.items():
         yield replace(workload.report_rejection(rejection), help=_suggest_resource(path))

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.plugin import CPU, Problem, RejectionReason, RelatedField, WorkloadView
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.steps import AdmissionStep
+from qoslint.cluster.admission.wording import format_container_clause
+from qoslint.plugin import CPU, FieldPath, Problem, RejectionReason, RelatedField, WorkloadView
 
 
 def check_workload(workload: WorkloadView) -> Iterator[Problem]:
@@ -12,15 +15,25 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     for rejection in workload.find_rejections(RejectionReason.REQUEST_ABOVE_DEFAULT_LIMIT):
         *block, _, resource = rejection.path
         request = workload.get(*rejection.path)
-        owner = workload.details.format_container_clause(rejection.path)
+        owner = format_container_clause(workload.evaluated.workload, rejection.path)
         name = "CPU" if resource == CPU else resource
-        step = workload.details.find_step((*block, "limits", resource))
+        step = _find_step(workload.evaluated, (*block, "limits", resource))
         source = f" {step.after} from {step.actor}" if step else ""
         yield Problem(
             workload.ref(*rejection.path),
-            f"The API server rejects {workload.details.pods_phrase}{owner}: "
+            f"The API server rejects {workload.pods_phrase}{owner}: "
             f"{name} request {request} exceeds the default limit{source}{rejection.condition}.",
             help=f"Set limits.{resource} to at least {request}, or lower the request.",
             related=(RelatedField(step.cause, step.actor),) if step and step.cause else (),
             severity=rejection.severity,
         )
+
+
+def _find_step(evaluated: EvaluatedWorkload, path: FieldPath) -> AdmissionStep | None:
+    """Return the first step that sets the field at `path` of the object."""
+    if effective := evaluated.effective:
+        spec_path = evaluated.workload.to_spec_path(path)
+        for step in effective.steps:
+            if effective.primary_outcome.to_authored_path(step.path) == spec_path:
+                return step
+    return None

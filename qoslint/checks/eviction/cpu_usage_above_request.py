@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.plugin import CPU, MeasuredRequest, Problem
+from qoslint.plugin import CPU, Problem
+from qoslint.usage.sizing import MeasuredRequest
 
 
 def check_usage(measured: MeasuredRequest) -> Iterator[Problem]:

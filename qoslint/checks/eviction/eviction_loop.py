@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.plugin import OBJECT, Problem, WorkloadView
+from qoslint.k8s.api.scheduling import NO_SCHEDULE, Taint, tolerates_taint
+from qoslint.plugin import OBJECT, PodView, Problem, WorkloadView
 
 _PRESSURE_TAINTS = ("node.kubernetes.io/disk-pressure", "node.kubernetes.io/pid-pressure")
 _LOOP = "under disk or PID pressure its pods are rejected and recreated in a loop"
@@ -18,14 +19,14 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     pod = workload.evictable_pod
     if pod is None or pod.priority is None or workload.replicas == 0:
         return
-    if workload.is_serving and (node_name := pod.details.spec.node_name):
+    if workload.is_serving and (node_name := pod.effective.pod.node_name):
         yield Problem(
             pod.ref("nodeName"),
             f"{OBJECT} sets nodeName {node_name}: {_LOOP}.",
             help="Replace nodeName with a nodeSelector or node affinity.",
         )
         return
-    for index, key, taint in pod.details.match_tolerations(_PRESSURE_TAINTS):
+    for index, key, taint in _match_tolerations(pod):
         if workload.is_serving:
             yield Problem(
                 pod.ref("tolerations", index),
@@ -42,3 +43,11 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
                 "running.",
             )
             return
+
+
+def _match_tolerations(pod: PodView) -> Iterator[tuple[int, str, str]]:
+    """Yield the index and key of each toleration of a pressure taint, and that taint."""
+    for index, toleration in enumerate(pod.effective.authored.tolerations):
+        for taint in _PRESSURE_TAINTS:
+            if tolerates_taint(toleration, Taint(taint, NO_SCHEDULE)):
+                yield index, toleration.key, taint

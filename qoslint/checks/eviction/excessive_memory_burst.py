@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.analysis.limits import find_loosest_bounds
 from qoslint.plugin import MEMORY, OBJECT, PodView, Problem, RuleOptions
 
 
@@ -12,7 +13,7 @@ def check_pod(pod: PodView, options: RuleOptions) -> Iterator[Problem]:
     if pod.is_critical or (pod.priority or 0) < options["priority"]:
         return
     request, maximum, ratio = pod.eviction_request(MEMORY), pod.max_memory, options["max-ratio"]
-    bounds = pod.details.find_loosest_bounds(MEMORY)
+    bounds = find_loosest_bounds(pod.evaluation, MEMORY)
     if request.nanos == 0 or bounds is None:
         return
     if maximum is None:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.analysis.priorities import infer_importance
+from qoslint.analysis.volumes import find_scratch_disks
 from qoslint.plugin import (
     EPHEMERAL_STORAGE,
     OBJECT,
@@ -20,11 +22,11 @@ from qoslint.plugin import (
 def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Problem]:
     """Report an evictable pod that writes to a disk emptyDir without a storage request."""
     pod = workload.evictable_pod
-    if pod is None or not (disks := workload.details.scratch_disks):
+    if pod is None or not (disks := find_scratch_disks(workload.evaluated)):
         return
     if pod.qos is None or workload.is_changed_by_operator:
         return
-    importance = workload.details.importance
+    importance = infer_importance(workload.evaluated)
     if importance is None and options["pods"] != "all":
         return
     if pod.eviction_request(EPHEMERAL_STORAGE).nanos:
@@ -40,7 +42,7 @@ def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Pro
 
 
 def _describe_missing_request(pod: PodView) -> str:
-    request = pod.details.sum_container_requests(EPHEMERAL_STORAGE)
+    request = pod.sum_container_requests(EPHEMERAL_STORAGE)
     if request.nanos:
         return f"pod-level resources hide its {request} {EPHEMERAL_STORAGE} request"
     return f"requests no {EPHEMERAL_STORAGE}"

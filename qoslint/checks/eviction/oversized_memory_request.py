@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.plugin import MEMORY, MeasuredRequest, Problem, RuleOptions
+from qoslint.plugin import MEMORY, Problem, RuleOptions
+from qoslint.usage.sizing import MeasuredRequest
 
 
 def check_usage(measured: MeasuredRequest, options: RuleOptions) -> Iterator[Problem]:

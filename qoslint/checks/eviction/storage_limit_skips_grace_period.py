@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.analysis.volumes import find_scratch_disks
 from qoslint.plugin import (
     EPHEMERAL_STORAGE,
     OBJECT,
@@ -20,7 +21,7 @@ def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Pro
     pod = workload.evictable_pod
     if pod is None:
         return
-    grace = pod.details.spec.termination_grace_period_seconds or 0
+    grace = pod.effective.pod.termination_grace_period_seconds or 0
     if grace > options["grace-period"]:
         skipped = f"its {grace}s grace period"
     elif workload.kind == "StatefulSet":
@@ -34,7 +35,7 @@ def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Pro
 
 def _iter_storage_limits(workload: WorkloadView, pod: PodView) -> Iterator[tuple[FieldRef, str]]:
     """Yield the field and description of each local storage limit."""
-    for disk in workload.details.scratch_disks:
+    for disk in find_scratch_disks(workload.evaluated):
         size = disk.volume.size_limit
         if size is not None and size.sign > 0:
             ref = pod.ref(*disk.path, "emptyDir", "sizeLimit")

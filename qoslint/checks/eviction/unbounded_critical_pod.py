@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.analysis.limits import iter_resource_bounds
 from qoslint.plugin import MEMORY, OBJECT, PodView, Problem, RelatedField
 
 
@@ -16,7 +17,7 @@ def check_pod(pod: PodView) -> Iterator[Problem]:
         return
     unlimited = [
         (pod.ref(*bounds.path, "limits", MEMORY), bounds.owner)
-        for bounds in pod.details.iter_bounds(MEMORY)
+        for bounds in iter_resource_bounds(pod.evaluation, MEMORY)
         if bounds.limit is None or bounds.limit.nanos == 0
     ]
     if not unlimited:

@@ -4,18 +4,20 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.analysis.priorities import infer_importance
+from qoslint.analysis.volumes import find_scratch_disks
 from qoslint.plugin import EPHEMERAL_STORAGE, OBJECT, Problem, RuleOptions, WorkloadView
 
 
 def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Problem]:
     """Report each writable disk emptyDir that has no limit or an unreachable sizeLimit."""
     pod = workload.evictable_pod
-    if pod is None or not (disks := workload.details.scratch_disks):
+    if pod is None or not (disks := find_scratch_disks(workload.evaluated)):
         return
     if pod.qos is None or workload.is_changed_by_operator:
         return
     limit = pod.limit(EPHEMERAL_STORAGE)
-    is_selected = options["pods"] == "all" or workload.details.importance is not None
+    is_selected = options["pods"] == "all" or infer_importance(workload.evaluated) is not None
     for disk in disks:
         size = disk.volume.size_limit
         ref = pod.ref(*disk.path, "emptyDir", "sizeLimit")

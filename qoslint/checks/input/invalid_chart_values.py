@@ -12,7 +12,7 @@ from qoslint.core.findings import OBJECT, FieldPart, Problem, RelatedField
 from qoslint.core.span import format_field_path
 
 
-def check_object(declared: DeclaredObject) -> Iterator[Problem]:
+def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
     """Report each request above its limit and each unknown PriorityClass in the values."""
     if not declared.is_values:
         return

@@ -4,23 +4,32 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.cluster.manifests.expressions import JVM_SIZE_PROBLEM
+from qoslint.cluster.manifests.quantities import BINARY_QUANTITY
+from qoslint.cluster.manifests.workloads import UnknownPods
+from qoslint.core.fields import as_str
 from qoslint.plugin import OBJECT, Problem, Severity, WorkloadView
 
 
 def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     """Report each unknown result. QOS211 and QOS301 cover unresolved references."""
-    if invalid := workload.details.find_invalid_operator_field():
-        path, reason = invalid
+    pods, effective = workload.evaluated.workload.unknown_pods, workload.evaluated.effective
+    if pods and pods.invalid_field and not _is_jvm_size(workload.get(*pods.invalid_field), pods):
         yield Problem(
-            workload.ref(*path),
-            f"Cannot determine the pods of {OBJECT}: {reason}.",
+            workload.ref(*pods.invalid_field),
+            f"Cannot determine the pods of {OBJECT}: {pods.reason}.",
             severity=Severity.WARNING,
             help="Correct this field, from which the operator builds the pods.",
         )
-    for unknown in workload.details.unknown_dependencies:
+    for unknown in effective.primary_outcome.unknowns if effective else ():
         if unknown.kind == "LimitRange":
             yield Problem(
                 workload.spec_ref(*unknown.path),
                 f"Admission of {OBJECT} is only partly checked: its conflicting LimitRanges have "
                 "too many possible orders.",
             )
+
+
+def _is_jvm_size(value: object, pods: UnknownPods) -> bool:
+    """Return whether the field is a JVM size with a Kubernetes suffix, which QOS707 reports."""
+    return pods.reason.endswith(JVM_SIZE_PROBLEM) and bool(BINARY_QUANTITY.fullmatch(as_str(value)))

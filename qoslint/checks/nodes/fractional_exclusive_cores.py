@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.cluster.nodes.placement import explain_node_mismatch
 from qoslint.plugin import CPU, OBJECT, PodView, Problem, QOSClass
 
 _MILLICORES_PER_CORE = 1000
@@ -11,9 +12,9 @@ _MILLICORES_PER_CORE = 1000
 
 def check_pod(pod: PodView) -> Iterator[Problem]:
     """Report each long-running container with a fractional request above one core."""
-    if pod.qos is not QOSClass.GUARANTEED or pod.details.uses_pod_level_resources:
+    if pod.qos is not QOSClass.GUARANTEED or pod.evaluation.uses_pod_level_resources:
         return
-    node = pod.details.find_static_cpu_node()
+    node = _find_static_cpu_node(pod)
     if node is None:
         return
     for container in pod.containers:
@@ -25,3 +26,14 @@ def check_pod(pod: PodView) -> Iterator[Problem]:
                 f"Container {container.name!r} of {OBJECT} requests {request} CPU, not a whole "
                 f"number, so it gets no exclusive cores on node {node}.",
             )
+
+
+def _find_static_cpu_node(pod: PodView) -> str | None:
+    """Name the first node profile that can run the pod and gives out exclusive cores."""
+    spec = pod.effective.pod
+    for kubelet in pod.kubelets:
+        if kubelet.configuration.cpu_manager_policy != "static" or not kubelet.has_cgroups(spec):
+            continue
+        if explain_node_mismatch(kubelet.node, spec, "") is None:
+            return kubelet.node.name
+    return None

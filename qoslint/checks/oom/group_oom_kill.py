@@ -29,7 +29,7 @@ def _describe_affected_nodes(pod: PodView) -> str:
 
     On cgroup v2, that is the default (`pkg/kubelet/kubelet.go NewMainKubelet`).
     """
-    nodes = pod.details.nodes
+    nodes = [kubelet.node for kubelet in pod.kubelets]
     for node in nodes:
         if (node.os, node.cgroup) == ("linux", "v2") and "singleProcessOOMKill" not in node.kubelet:
             return f"On node {node.name}"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.analysis.heaps import find_heap_limit
 from qoslint.plugin import MEMORY, OBJECT, Problem, RuleOptions, WorkloadView
 
 
@@ -12,12 +13,9 @@ def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Pro
     pod = workload.pod
     if pod is None or workload.is_changed_by_operator:
         return
-    heaps = dict(workload.details.iter_heap_limits())
-    if not heaps:
-        return
     for container in pod.containers:
-        heap, limit = heaps.get(container.path), container.limit(MEMORY)
-        if heap is None or not limit.value():
+        heap = find_heap_limit(workload.get_container_fields(container))
+        if heap is None or not (limit := container.limit(MEMORY)).value():
             continue
         percent = heap.resolve_bytes(limit.value()) * 100 // limit.value()
         if percent >= options["percent"]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.analysis.volumes import find_data_writers
 from qoslint.plugin import MEMORY, OBJECT, ContainerView, FieldRef, Problem, Severity, WorkloadView
 
 
@@ -12,12 +13,14 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     pod = workload.pod
     if pod is None or pod.is_windows:
         return
-    volumes = [item for item in enumerate(pod.details.spec.volumes) if item[1].medium == "Memory"]
+    spec, outcome = pod.effective.pod, pod.effective.primary_outcome
+    volumes = [item for item in enumerate(spec.volumes) if item[1].medium == "Memory"]
     if not volumes:
         return
     containers = {container.path: container for container in pod.containers}
+    writer_paths = find_data_writers(workload.evaluated.workload)
     for index, volume in volumes:
-        paths = workload.details.find_writers(volume.name)
+        paths = map(outcome.to_effective_path, writer_paths.get(volume.name, ()))
         writers = [containers[path] for path in paths if path in containers]
         if not writers:
             continue

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.plugin import MEMORY, MeasuredRequest, Problem
+from qoslint.plugin import MEMORY, Problem
+from qoslint.usage.sizing import MeasuredRequest
 
 _MAX_PERCENT = 90
 

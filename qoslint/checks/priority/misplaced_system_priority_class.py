@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
+from qoslint.k8s.admission.resource_quotas import SCOPE_PRIORITY_CLASS
 from qoslint.plugin import OBJECT, PodView, Problem, RuleOptions, Severity, WorkloadView
 
 _CSI = re.compile(r"csi\b|node-driver-registrar")
@@ -13,15 +14,15 @@ _CSI = re.compile(r"csi\b|node-driver-registrar")
 def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Problem]:
     """Report a system PriorityClass on a workload with an explicit non-system namespace."""
     pod = workload.pod
-    if pod is None or not pod.priority_class_name or pod.details.system_priority is None:
+    if pod is None or not pod.priority_class_name or pod.system_priority is None:
         return
     if not workload.has_stated_namespace or workload.is_in_namespace(options["namespaces"]):
         return
-    if workload.details.is_static or _is_csi_driver(pod) or pod.details.has_priority_class_quota:
+    if workload.is_static or _is_csi_driver(pod) or _has_class_quota(pod):
         return
     yield Problem(
         pod.ref("priorityClassName"),
-        f"{OBJECT} uses {pod.priority_class_name} (priority {pod.details.system_priority}) outside "
+        f"{OBJECT} uses {pod.priority_class_name} (priority {pod.system_priority}) outside "
         "the system namespaces.",
         severity=Severity.NOTE if workload.kind == "DaemonSet" else None,
     )
@@ -30,3 +31,13 @@ def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Pro
 def _is_csi_driver(pod: PodView) -> bool:
     regular = (item for item in pod.containers if not (item.is_init or item.is_sidecar))
     return any(_CSI.search(f"{item.name} {item.image}") for item in regular)
+
+
+def _has_class_quota(pod: PodView) -> bool:
+    """Return whether a ResourceQuota selects the class, which is how a cluster permits it."""
+    for quota in pod.effective.namespace_scope.scope.quotas:
+        for item in quota.iter_requirements():
+            lists_classes = item.scope == SCOPE_PRIORITY_CLASS and item.operator == "In"
+            if lists_classes and pod.priority_class_name in item.values:
+                return True
+    return False

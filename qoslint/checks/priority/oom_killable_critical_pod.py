@@ -25,14 +25,14 @@ def check_pod(pod: PodView, options: RuleOptions) -> Iterator[Problem]:
 
 def _describe_highest_score(pod: PodView, min_score: int) -> str:
     """Describe the highest oom_score_adj; empty if it is unknown or below `min_score`."""
-    if pod.details.nodes:
+    if pod.kubelets:
         worst = max(pod.oom_scores, key=attrgetter("score"), default=None)
         if worst is None or worst.score < min_score:
             return ""
         name = worst.container.name
         return f"container {name!r} has oom_score_adj {worst.score} on node {worst.node}"
     # Without a node, the score is known only for a container that requests no memory.
-    has_pod_level = pod.details.spec.resources is not None
+    has_pod_level = pod.effective.pod.resources is not None
     if min_score > _SCORE_WITHOUT_REQUEST or pod.is_windows or has_pod_level:
         return ""
     for container in pod.containers:

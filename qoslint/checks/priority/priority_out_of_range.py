@@ -17,7 +17,7 @@ from qoslint.k8s.api.priority import (
 )
 
 
-def check_object(declared: DeclaredObject, options: RuleOptions) -> Iterator[Problem]:
+def check_declared(declared: DeclaredObject, options: RuleOptions) -> Iterator[Problem]:
     """Report reserved names and values and, as a note, a global default below `cutoff`."""
     obj = declared.object
     if obj.kind != PRIORITY_CLASS_KIND or not is_scope_object(obj):

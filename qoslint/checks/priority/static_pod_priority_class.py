@@ -12,10 +12,10 @@ def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Pro
     pod = workload.pod
     if workload.kind != "Pod" or pod is None or pod.priority is None:
         return
-    has_custom_class = pod.priority_class_name and pod.details.system_priority is None
-    if not has_custom_class or pod.details.authored_spec.priority is not None:
+    has_custom_class = pod.priority_class_name and pod.system_priority is None
+    if not has_custom_class or pod.effective.authored.priority is not None:
         return
-    if workload.details.is_static or _matches_path(workload.file, options["paths"]):
+    if workload.is_static or _matches_path(workload.file, options["paths"]):
         yield Problem(
             pod.ref("priorityClassName"),
             f"{OBJECT} is a static pod, so the kubelet ignores PriorityClass "

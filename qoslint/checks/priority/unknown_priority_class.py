@@ -5,22 +5,33 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
+from qoslint.analysis.rejections import report_missing_class
+from qoslint.cluster.assembly.cluster import list_priority_class_names
+from qoslint.core.errors import correct_typo
+from qoslint.k8s.api.priority import PRIORITY_CLASS_KIND
 from qoslint.plugin import Problem, RejectionReason, SetField, Severity, WorkloadView
 
 
 def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     """Report a missing PriorityClass: an error in a complete cluster, otherwise a warning."""
-    details = workload.details
-    if details.attempted_pod is None:
+    effective = workload.evaluated.effective
+    if effective is None:
         # An operator's pods can be unknown although the class that it names is not.
         for rejection in workload.find_rejections(RejectionReason.NO_PRIORITY_CLASS):
             yield workload.report_rejection(rejection)
         return
-    for problem in details.report_missing_class(
-        "PriorityClass", unknown_severity=Severity.WARNING, rejected_severity=None
+    name = effective.authored.priority_class_name
+    known = list_priority_class_names(effective.namespace_scope)
+    for problem in report_missing_class(
+        workload.evaluated,
+        PRIORITY_CLASS_KIND,
+        name,
+        known,
+        unknown_severity=Severity.WARNING,
+        rejected_severity=None,
     ):
         # Correcting a typo is safe only if all classes of the cluster are known.
-        if problem.severity is None and (correction := details.correct_priority_class()):
+        if problem.severity is None and (correction := correct_typo(name, known)):
             yield replace(problem, edits=(SetField(problem.ref, correction),))
         else:
             yield problem

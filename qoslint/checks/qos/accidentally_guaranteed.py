@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.cluster.admission.pod_evaluation import find_limit_range_qos_change
 from qoslint.plugin import OBJECT, FieldPart, PodView, Problem, join_truncated
 
 
 def check_pod(pod: PodView) -> Iterator[Problem]:
     """Report the first container whose limit defaults to a LimitRange maximum."""
-    change = pod.details.limit_range_change
+    change = find_limit_range_qos_change(pod.evaluation)
     if change is None or not change.steps_from_max:
         return
     first = change.steps_from_max[0]

@@ -4,18 +4,23 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.analysis.qos_class import find_non_qos_resources
+from qoslint.cluster.admission.wording import describe_best_effort
 from qoslint.plugin import OBJECT, PodView, Problem, QOSClass, Severity, join_with_and
 
 
 def check_pod(pod: PodView) -> Iterator[Problem]:
     """Report the first resource of a BestEffort pod that does not affect the QoS class."""
-    if pod.qos is not QOSClass.BEST_EFFORT or not (resources := pod.details.non_qos_resources):
+    if pod.qos is not QOSClass.BEST_EFFORT:
+        return
+    resources = list(find_non_qos_resources(pod.evaluation))
+    if not resources:
         return
     first = resources[0]
     descriptions = [item.description for item in resources if item.container is first.container]
     yield Problem(
         pod.ref(*first.path),
-        f"{OBJECT} is {pod.details.best_effort_phrase}: {first.owner} "
+        f"{OBJECT} is {describe_best_effort(pod.effective.pod)}: {first.owner} "
         f"requests {join_with_and(descriptions)} but no CPU or memory.",
         severity=Severity.NOTE if pod.is_node_critical else None,
     )

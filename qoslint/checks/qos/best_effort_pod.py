@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.analysis.qos_class import find_non_qos_resources
+from qoslint.cluster.admission.wording import describe_best_effort
 from qoslint.plugin import OBJECT, FieldPart, PodView, Problem, QOSClass, Severity
 
 
@@ -12,9 +14,9 @@ def check_pod(pod: PodView) -> Iterator[Problem]:
 
     QOS104 covers pods that request resources other than CPU and memory.
     """
-    if pod.qos is not QOSClass.BEST_EFFORT or pod.details.non_qos_resources:
+    if pod.qos is not QOSClass.BEST_EFFORT or any(find_non_qos_resources(pod.evaluation)):
         return
-    if pod.details.uses_pod_level_resources:
+    if pod.evaluation.uses_pod_level_resources:
         ref = pod.ref("resources", part=FieldPart.KEY)
         reason = "its pod-level resources set no CPU or memory and override the containers"
     else:
@@ -22,6 +24,6 @@ def check_pod(pod: PodView) -> Iterator[Problem]:
         reason = "no container requests CPU or memory"
     yield Problem(
         ref,
-        f"{OBJECT} is {pod.details.best_effort_phrase}: {reason}.",
+        f"{OBJECT} is {describe_best_effort(pod.effective.pod)}: {reason}.",
         severity=Severity.NOTE if pod.is_node_critical else None,
     )

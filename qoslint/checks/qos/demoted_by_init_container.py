@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import groupby
+from operator import attrgetter
 
+from qoslint.cluster.admission.wording import describe_block
 from qoslint.plugin import OBJECT, FieldPart, PodView, Problem
 
 
@@ -12,14 +15,14 @@ def check_pod(pod: PodView) -> Iterator[Problem]:
 
     QOS151 and QOS153 cover injected containers, which the manifest cannot edit.
     """
-    details = pod.details
-    if not details.is_demoted_by_init:
+    evaluation = pod.evaluation
+    if not evaluation.is_demoted_by_init:
         return
-    consequence = details.worst_score_clause
-    for path in dict.fromkeys(obstacle.path for obstacle in details.authored_obstacles):
+    consequence = evaluation.worst_score_clause
+    for path, obstacles in groupby(evaluation.authored_obstacles, attrgetter("path")):
         yield Problem(
             pod.ref(*path, part=FieldPart.KEY),
             f"{OBJECT} is Burstable{consequence}, not Guaranteed: "
-            f"{details.describe_obstacles(path)}.",
+            f"{describe_block(list(obstacles))}.",
             related=pod.find_defaults(*path),
         )

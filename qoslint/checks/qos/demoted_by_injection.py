@@ -4,19 +4,20 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.plugin import OBJECT, InjectedDemotion, Problem, WorkloadView, join_with_and
+from qoslint.analysis.qos_class import InjectedDemotion, find_injected_demotions
+from qoslint.plugin import OBJECT, Problem, WorkloadView, join_with_and
 
 
 def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     """Report each injector that demotes the pod. QOS153 covers pods with size annotations."""
-    demotions = workload.details.injected_demotions
+    demotions = find_injected_demotions(workload.evaluated)
     if any(demotion.active.size_annotations for demotion in demotions):
         return
     for injection in dict.fromkeys(demotion.active for demotion in demotions):
         injector_demotions = [demotion for demotion in demotions if demotion.active is injection]
         verb = "injects" if injection.injector else "leaves"
         yield Problem(
-            workload.details.trigger_ref(injection.trigger),
+            workload.evaluated.trigger_ref(injection.trigger),
             f"{OBJECT} is Burstable, not Guaranteed: {injection.name} {verb} "
             f"{join_with_and(_describe_containers(injector_demotions))}.",
             help=_suggest_fix(injector_demotions),

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.analysis.qos_class import find_significant_zeros
 from qoslint.plugin import OBJECT, PodView, Problem, QOSClass, RelatedField, join_with_and
 
 
 def check_pod(pod: PodView) -> Iterator[Problem]:
     """Report the first such zero, with the others as related locations."""
-    zeros, qos_without_zeros = pod.details.significant_zeros
+    zeros, qos_without_zeros = find_significant_zeros(pod.evaluation)
     if not zeros:
         return
     first, *others = zeros

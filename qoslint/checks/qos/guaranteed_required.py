@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.analysis.expectations.qos_and_priority import find_qos_mismatch
 from qoslint.plugin import OBJECT, Problem, QOSClass, RuleOptions, Severity, WorkloadView
 
 
@@ -15,7 +16,7 @@ def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Pro
     policy = " ".join(_describe_conditions(options))
     if not policy or not all(_evaluate_conditions(workload, options)):
         return
-    mismatch = workload.details.find_qos_mismatch(QOSClass.GUARANTEED)
+    mismatch = find_qos_mismatch(workload.evaluated, QOSClass.GUARANTEED)
     if mismatch is None:
         return
     ref = mismatch.related[0].ref if mismatch.related else workload.spec_ref()

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.plugin import OBJECT, FieldRef, InjectedDemotion, Problem, WorkloadView, join_with_and
+from qoslint.analysis.qos_class import InjectedDemotion, find_injected_demotions
+from qoslint.cluster.mutation.webhooks import InjectionTrigger
+from qoslint.plugin import OBJECT, FieldRef, Problem, WorkloadView, join_with_and
 
 
 def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     """Report each injected container that demotes the pod despite size annotations."""
-    demotions = workload.details.injected_demotions
+    demotions = find_injected_demotions(workload.evaluated)
     if not any(demotion.active.size_annotations for demotion in demotions):
         return
     for demotion in demotions:
@@ -26,8 +28,8 @@ def _find_annotation(workload: WorkloadView, demotion: InjectedDemotion) -> Fiel
     """Return the pod's first size annotation, or else the field that enables injection."""
     for key in workload.pod_annotations:
         if key in demotion.active.size_annotations:
-            return workload.details.annotation_ref(key)
-    return workload.details.trigger_ref(demotion.active.trigger)
+            return workload.evaluated.trigger_ref(InjectionTrigger(("annotations", key)))
+    return workload.evaluated.trigger_ref(demotion.active.trigger)
 
 
 def _suggest_fix(demotion: InjectedDemotion) -> str:

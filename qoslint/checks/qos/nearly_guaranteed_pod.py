@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.analysis.qos_class import find_significant_zeros
+from qoslint.cluster.admission.wording import describe_block
 from qoslint.plugin import CPU, OBJECT, PodView, Problem, QOSClass
 
 
@@ -13,21 +15,23 @@ def check_pod(pod: PodView) -> Iterator[Problem]:
     QOS102 covers init containers, QOS106 explicit zeros and QOS111 pods without a memory request.
     Letting a whole pod burst on CPU is common practice and is not reported.
     """
-    details = pod.details
-    if pod.qos is not QOSClass.BURSTABLE or len(details.obstacles) != 1:
+    evaluation = pod.evaluation
+    if pod.qos is not QOSClass.BURSTABLE or len(evaluation.obstacles) != 1:
         return
-    if not details.authored_obstacles:
+    if not evaluation.authored_obstacles:
         return  # The container is injected.
-    if details.is_demoted_by_init or details.significant_zeros[0] or details.requests_no_memory:
+    if evaluation.is_demoted_by_init or evaluation.requests_no_memory:
         return
-    (obstacle,) = details.obstacles
-    is_whole_pod = obstacle.container is None or len(details.spec.containers) == 1
+    if find_significant_zeros(evaluation)[0]:
+        return
+    (obstacle,) = evaluation.obstacles
+    is_whole_pod = obstacle.container is None or len(pod.effective.pod.containers) == 1
     if obstacle.resource == CPU and is_whole_pod:
         return
     has_limit = obstacle.limit is not None and obstacle.limit.nanos != 0
     yield Problem(
         pod.ref(*obstacle.path, "requests" if has_limit else "limits", obstacle.resource),
-        f"{OBJECT} is Burstable{details.worst_score_clause}, not Guaranteed: "
-        f"{details.describe_obstacles(obstacle.path)}.",
+        f"{OBJECT} is Burstable{evaluation.worst_score_clause}, not Guaranteed: "
+        f"{describe_block([obstacle])}.",
         related=pod.find_defaults(*obstacle.path),
     )

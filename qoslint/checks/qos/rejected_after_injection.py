@@ -21,24 +21,24 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
 
 
 def _build_problem(workload: WorkloadView, rejection: WorkloadRejection) -> Problem:
-    details = workload.details
-    applied = details.injection.applied
-    actors = {step.actor for step in details.steps}
+    evaluated = workload.evaluated
+    applied = evaluated.effective.injection.applied if evaluated.effective else ()
+    actors = {step.actor for step in evaluated.steps}
     injections = [entry for entry in applied if entry.name in actors] or applied
     first = injections[0]
-    trigger = details.trigger_ref(first.trigger)
+    trigger = evaluated.trigger_ref(first.trigger)
     if first.injector:
         # An injected container is not in the manifest, so point at what enables it.
         action, ref, related = "injection", trigger, rejection.related
     else:
-        action, ref = "mutation", workload.spec_ref(*details.to_spec_path(rejection.path))
+        action, ref = "mutation", workload.ref(*rejection.path)
         related = (RelatedField(trigger, first.name), *rejection.related)
     if rejection.injected_container:
         action += f" of container {rejection.injected_container!r}"
     names = join_with_and(dict.fromkeys(entry.name for entry in injections))
     return Problem(
         ref,
-        f"{rejection.rejecter} rejects {details.pods_phrase} after {action} by {names}: "
+        f"{rejection.rejecter} rejects {workload.pods_phrase} after {action} by {names}: "
         f"{rejection.message.rstrip('.')}.",
         related=related,
         severity=rejection.severity,

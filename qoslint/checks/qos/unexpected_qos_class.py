@@ -4,15 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.plugin import (
-    OBJECT,
-    FieldRef,
-    Problem,
-    QOSClass,
-    Severity,
-    WorkloadView,
-    find_closest_match,
-)
+from qoslint.analysis.expectations.evaluation import describe_origin, get_expectation_ref
+from qoslint.analysis.expectations.qos_and_priority import find_qos_mismatch
+from qoslint.cluster.assembly.expectations import ExpectQos
+from qoslint.core.errors import find_closest_match
+from qoslint.plugin import OBJECT, FieldRef, Problem, QOSClass, Severity, WorkloadView
 
 _CLASSES = {qos.lower(): qos for qos in QOSClass}
 _MAX_VALUE_LENGTH = 40
@@ -25,18 +21,21 @@ _GUARANTEED_HELP = (
 
 def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     """Report each QoS class expectation that is invalid, violated or cannot be verified."""
-    for value, ref, origin in workload.details.iter_expected_classes():
+    for item in workload.evaluated.expectations:
+        if not isinstance(item.condition, ExpectQos):
+            continue
+        value, ref = item.condition.name, get_expectation_ref(workload.evaluated, item)
         if value not in _CLASSES.values():
             yield _report_invalid_class(ref, value)
             continue
-        mismatch = workload.details.find_qos_mismatch(QOSClass(value))
+        mismatch = find_qos_mismatch(workload.evaluated, QOSClass(value))
         if mismatch is None:
             continue
         if mismatch.proven:
             message = f"{OBJECT} should be {value}, but {mismatch.reason}."
         else:
             message = f"Cannot verify that {OBJECT} is {value}: {mismatch.reason}."
-        message += origin
+        message += describe_origin(item)
         severity = None if mismatch.proven else Severity.NOTE
         advice = _GUARANTEED_HELP if mismatch.proven and value == QOSClass.GUARANTEED else ""
         yield Problem(ref, message, mismatch.related, severity, help=advice)

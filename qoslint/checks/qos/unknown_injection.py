@@ -13,11 +13,11 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     """Report each unknown mutation that may apply to the pods."""
     if workload.pod is None:
         return
-    for mutation in workload.details.injection.unknown:
+    for mutation in workload.pod.effective.injection.unknown:
         effect = "may change" if mutation.unrestricted else "may add containers to"
-        unknown = "total resources" if workload.pod.details.is_admitted else "admission"
+        unknown = "total resources" if workload.pod.effective.admitted else "admission"
         yield Problem(
-            workload.details.trigger_ref(mutation.trigger),
+            workload.evaluated.trigger_ref(mutation.trigger),
             f"{mutation.mutator} {effect} {OBJECT} ({' or '.join(workload.possible_classes)}, "
             f"{unknown} unknown): {mutation.reason}.",
             help=mutation.remedy or _POLICY_HELP,

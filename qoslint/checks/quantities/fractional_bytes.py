@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.plugin import OBJECT, DeclaredObject, FieldPart, Problem, Quantity, parse_quantity
+from qoslint.analysis.declared_objects import DeclaredObject
+from qoslint.plugin import OBJECT, FieldPart, Problem, Quantity, parse_quantity
 
 _KIB = parse_quantity("1Ki")
 _UNITS = (("Gi", 2**30), ("Mi", 2**20), ("Ki", 2**10), ("", 1))
 
 
-def check_object(declared: DeclaredObject) -> Iterator[Problem]:
+def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
     """Report each quantity above 1Ki that includes a fraction of a byte."""
     for authored in declared.bytes:
         # The API server already rejects fractional huge pages.

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.plugin import OBJECT, Problem, UnreadValue, format_field_path
+from qoslint.core.span import format_field_path
+from qoslint.discovery.result import UnreadValue
+from qoslint.plugin import OBJECT, Problem
 
 
 def check_unread_value(value: UnreadValue) -> Iterator[Problem]:

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.plugin import OBJECT, DeclaredObject, FieldPart, Problem
+from qoslint.analysis.declared_objects import DeclaredObject
+from qoslint.plugin import OBJECT, FieldPart, Problem
 
 
-def check_object(declared: DeclaredObject) -> Iterator[Problem]:
+def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
     """Report each JVM size with a binary suffix such as Mi or Gi."""
     for size in declared.jvm_sizes:
         if parts := size.split_binary_suffix():

@@ -6,15 +6,9 @@ import json
 import re
 from collections.abc import Iterator
 
-from qoslint.plugin import (
-    OBJECT,
-    AuthoredQuantity,
-    DeclaredObject,
-    FieldPart,
-    Problem,
-    SetField,
-    parse_quantity,
-)
+from qoslint.analysis.declared_objects import DeclaredObject
+from qoslint.cluster.manifests.quantities import AuthoredQuantity
+from qoslint.plugin import OBJECT, FieldPart, Problem, SetField, parse_quantity
 
 _KIB = parse_quantity("1Ki")
 _NUMBER_AND_UNIT = re.compile(r"\s*([0-9]+(?:\.[0-9]+)?)\s*([A-Za-z]{1,3})\s*")
@@ -26,7 +20,7 @@ _UNITS = {
 }  # fmt: skip
 
 
-def check_object(declared: DeclaredObject) -> Iterator[Problem]:
+def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
     """Report each resource list entry that is not a valid quantity."""
     for authored in declared.invalid:
         ref = declared.ref(*authored.path, part=FieldPart.VALUE)

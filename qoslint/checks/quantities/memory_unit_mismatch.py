@@ -4,21 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.plugin import (
-    MEMORY,
-    OBJECT,
-    DeclaredObject,
-    FieldPart,
-    Problem,
-    RelatedField,
-    parse_quantity,
-)
+from qoslint.analysis.declared_objects import DeclaredObject
+from qoslint.plugin import MEMORY, OBJECT, FieldPart, Problem, RelatedField, parse_quantity
 
 _KIB = parse_quantity("1Ki")
 _MIN_RATIO = 500
 
 
-def check_object(declared: DeclaredObject) -> Iterator[Problem]:
+def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
     """Report each memory request whose limit is at least 500 times as large."""
     for request, limit in declared.pair_bytes():
         low, high = request.quantity, limit.quantity

@@ -18,7 +18,7 @@ from qoslint.core.text import join_with_and
 from qoslint.source.locations import locate_field
 
 
-def check_object(declared: DeclaredObject) -> Iterator[Problem]:
+def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
     """Report each duplicate key, and the misplaced fields of each mapping as one mistake."""
     obj = declared.object
     by_parent: dict[FieldPath, list[MisplacedField]] = {}

@@ -4,22 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.plugin import (
-    OBJECT,
-    AuthoredQuantity,
-    DeclaredObject,
-    FieldPart,
-    Problem,
-    RelatedField,
-    Severity,
-)
+from qoslint.analysis.declared_objects import DeclaredObject
+from qoslint.cluster.manifests.quantities import AuthoredQuantity
+from qoslint.plugin import OBJECT, FieldPart, Problem, RelatedField, Severity
 
 _DECIMAL_SUFFIXES = frozenset("kMGTPE")
 _MAX_SUFFIX_RATIO = 2**60 / 10**18
 """`Ei` to `E`, the most that the choice of suffix can change an amount."""
 
 
-def check_object(declared: DeclaredObject) -> Iterator[Problem]:
+def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
     """Report each byte limit whose suffix has a different base than its request's."""
     if not {2, 10} <= set(map(_get_suffix_base, declared.bytes)):
         return

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
+from qoslint.analysis.declared_objects import DeclaredObject
 from qoslint.plugin import (
     OBJECT,
-    DeclaredObject,
     FieldPart,
     FieldRef,
     Problem,
@@ -22,7 +22,7 @@ from qoslint.plugin import (
 _MILLIBYTES = re.compile(r"[1-9][0-9]{0,4}m")
 
 
-def check_object(declared: DeclaredObject, options: RuleOptions) -> Iterator[Problem]:
+def check_declared(declared: DeclaredObject, options: RuleOptions) -> Iterator[Problem]:
     """Report each byte quantity above zero and below `floor`."""
     floor: Quantity = options["floor"]
     swapped = {

@@ -4,21 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.plugin import (
-    OBJECT,
-    AuthoredQuantity,
-    DeclaredObject,
-    FieldPart,
-    Problem,
-    Quantity,
-    RuleOptions,
-)
+from qoslint.analysis.declared_objects import DeclaredObject
+from qoslint.cluster.manifests.quantities import AuthoredQuantity
+from qoslint.plugin import OBJECT, FieldPart, Problem, Quantity, RuleOptions
 
 _PER_CONTAINER_FIELDS = frozenset({"requests", "limits", "default", "defaultRequest", "min"})
 """Fields that size one container. A quota or `max` of 1,000 cores is plausible."""
 
 
-def check_object(declared: DeclaredObject, options: RuleOptions) -> Iterator[Problem]:
+def check_declared(declared: DeclaredObject, options: RuleOptions) -> Iterator[Problem]:
     """Report each container or pod CPU quantity of at least `cores`."""
     cores: Quantity = options["cores"]
     for authored in declared.cores:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.analysis.limits import iter_resource_bounds
 from qoslint.plugin import (
     CPU,
     OBJECT,
@@ -22,7 +23,7 @@ def check_pod(pod: PodView, options: RuleOptions) -> Iterator[Problem]:
         return
     is_guaranteed = pod.qos is QOSClass.GUARANTEED
     is_forbidden = policy == "forbidden" or (policy == "guaranteed-only" and not is_guaranteed)
-    for bounds in pod.details.iter_bounds(CPU):
+    for bounds in iter_resource_bounds(pod.evaluation, CPU):
         path = (*bounds.path, "limits", CPU)
         has_limit = bounds.limit is not None and bounds.limit.nanos != 0
         if is_forbidden and has_limit:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.analysis.limits import iter_resource_bounds
 from qoslint.plugin import (
     MEMORY,
     OBJECT,
@@ -23,7 +24,7 @@ def check_pod(pod: PodView, options: RuleOptions) -> Iterator[Problem]:
     if not matches_any_wildcard(pod.namespace, options["namespaces"]):
         return
     policy = options["memory-limits"]
-    for bounds in pod.details.iter_bounds(MEMORY):
+    for bounds in iter_resource_bounds(pod.evaluation, MEMORY):
         if violation := _describe_violation(bounds.request or _ZERO, bounds.limit, options):
             path = (*bounds.path, "limits", MEMORY)
             yield Problem(

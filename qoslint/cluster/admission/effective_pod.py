@@ -187,6 +187,11 @@ class EvaluatedWorkload:
         return None if self.effective is None else self.effective.qos
 
     @property
+    def steps(self) -> tuple[AdmissionStep, ...]:
+        """The changes that admission makes to the pod, in order."""
+        return self.effective.steps if self.effective else ()
+
+    @property
     def unknowns(self) -> tuple[str, ...]:
         """Descriptions of the inputs that the result depends on but the repository lacks."""
         if not self.effective:

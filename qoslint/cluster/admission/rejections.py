@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from qoslint.cluster.manifests.quantities import is_numeric
@@ -21,6 +20,7 @@ class WorkloadRejection:
     """A rejection with the Kubernetes message and a path into the workload object."""
 
     stage: AdmissionStage
+    """Internal: the step of admission."""
     message: str
     path: FieldPath
     reason: RejectionReason
@@ -71,16 +71,3 @@ def _classify_above_limit(path: FieldPath, workload: Workload) -> RejectionReaso
     if requested and limited:
         return RejectionReason.REQUEST_ABOVE_LIMIT
     return RejectionReason.REQUEST_ABOVE_DEFAULT_LIMIT if requested else RejectionReason.OTHER
-
-
-def drop_defaulted_request_rejections(
-    rejections: Sequence[WorkloadRejection], workload: Workload
-) -> Iterator[WorkloadRejection]:
-    """Filter out rejections of requests that were only defaulted from a rejected limit."""
-    paths = {rejection.path for rejection in rejections}
-    for rejection in rejections:
-        limit = (*rejection.path[:-2], "limits", *rejection.path[-1:])
-        in_requests = rejection.path[-2:-1] == ("requests",)
-        if in_requests and limit in paths and get_at_path(workload.data, rejection.path) is None:
-            continue
-        yield rejection

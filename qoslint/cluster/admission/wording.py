@@ -20,10 +20,7 @@ from qoslint.k8s.api.pod import (
     is_node_critical_pod,
 )
 from qoslint.k8s.api.qos import GuaranteedObstacle
-from qoslint.k8s.api.quantity import (
-    format_bytes,
-    parse_quantity,
-)
+from qoslint.k8s.api.quantity import format_bytes, parse_quantity
 
 _KIB = 1024
 _MIB = 2**20
@@ -70,6 +67,11 @@ def describe_container(container: Container | None) -> str:
     if container is None:
         return "the pod-level block"
     return f"{_CONTAINER_NOUNS[container.type]} {container.name!r}"
+
+
+def describe_block(obstacles: Sequence[GuaranteedObstacle]) -> str:
+    """Describe the obstacles of one `resources` block: `container 'app' has no memory limit`."""
+    return f"{describe_container(obstacles[0].container)} has {describe_obstacles(obstacles)}"
 
 
 def capitalize_first(text: str) -> str:
@@ -119,7 +121,7 @@ def locate_defaults(steps: Iterable[AdmissionStep]) -> Iterator[RelatedField]:
 
 def format_container_clause(workload: Workload, path: FieldPath) -> str:
     """Return ` (container 'app')`, or nothing if `path` is not in a container."""
-    subpath = path[len(workload.spec_path) :]
+    subpath = workload.to_spec_path(path)
     if workload.unknown_pods or len(subpath) < 2 or subpath[0] not in CONTAINER_LISTS:
         return ""
     name = get_at_path(workload.pod_spec, (*subpath[:2], "name"))

@@ -47,10 +47,7 @@ from qoslint.core.progress import stage
 from qoslint.core.text import join_truncated
 from qoslint.discovery.variants import DEFAULT_VARIANT
 from qoslint.k8s.api.features import Features, resolve_features
-from qoslint.k8s.api.priority import (
-    SYSTEM_PRIORITY_CLASSES,
-    PriorityClass,
-)
+from qoslint.k8s.api.priority import SYSTEM_PRIORITY_CLASSES, PriorityClass
 from qoslint.source.document import Route
 from qoslint.source.paths import PathSet
 
@@ -133,6 +130,16 @@ class Cluster:
         if namespaces is not None:
             items = [item for item in items if self.resolve_namespace(item.object) in namespaces]
         return tuple(_iter_workloads(items, self, self._finder))
+
+    def list_objects(self, qualified_kind: str, namespace: str) -> list[KubeObject]:
+        """Return a namespace's objects of a kind, such as `Job.batch`, or `Job` in any group."""
+        kinds = [
+            (group, kind)
+            for group, kind in self._finder.inventory.by_kind
+            if qualified_kind in (kind, f"{kind}.{group}")
+        ]
+        present = self._finder.list_present(*kinds)
+        return [obj for obj in present if self.resolve_namespace(obj) == namespace]
 
     def qualified_name(self, obj: KubeObject) -> str:
         """Return `namespace/name`, or only the name of a cluster-scoped object."""

@@ -140,6 +140,10 @@ class Workload:
         """The parts of the pod for which the operator's documented defaults are assumed."""
         return tuple(gap for gap in self.built.gaps if gap.is_assumed) if self.built else ()
 
+    def to_spec_path(self, path: FieldPath) -> FieldPath:
+        """Convert a path in the object, such as that of a rejection, to one in the PodSpec."""
+        return path[len(self.spec_path) :]
+
     @property
     def pod_spec(self) -> Fields:
         """The PodSpec as written. Empty if missing or not a mapping."""

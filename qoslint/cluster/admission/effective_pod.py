@@ -19,6 +19,7 @@ from qoslint.cluster.admission.rejections import WorkloadRejection
 from qoslint.cluster.admission.steps import AdmissionStep, build_admission_step
 from qoslint.cluster.assembly.expectations import Expectation
 from qoslint.cluster.assembly.scopes import NamespaceScope
+from qoslint.cluster.manifests.autoscalers import HorizontalAutoscaler
 from qoslint.cluster.manifests.kinds import ModelGap
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.cluster.manifests.workloads import UNKNOWN_KIND, Workload
@@ -173,6 +174,8 @@ class EvaluatedWorkload:
     """Expectations from annotations and the configuration."""
     alternatives: tuple[tuple[KubeObject, EffectivePod], ...] = ()
     """The scope objects that may apply and would change the result, each with the pod then."""
+    scalers: tuple[HorizontalAutoscaler, ...] = ()
+    """The horizontal autoscalers of a workload whose pod is known."""
 
     @property
     def admitted(self) -> bool | None:

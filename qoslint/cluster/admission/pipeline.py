@@ -24,10 +24,7 @@ from qoslint.cluster.admission.partial_pods import (
     depends_on_defaults,
     drop_uncertain_rejections,
 )
-from qoslint.cluster.admission.rejections import (
-    WorkloadRejection,
-    classify_rejection,
-)
+from qoslint.cluster.admission.rejections import WorkloadRejection, classify_rejection
 from qoslint.cluster.admission.steps import describe_admission_order, format_cause, locate_cause
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.assembly.expectations import (
@@ -386,7 +383,13 @@ def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
             reported += tuple(check_operator_fields(workload, namespace_scope))
         alternatives = tuple(iter_alternatives(workload, rejections, effective))
         return EvaluatedWorkload(
-            workload, cluster.name, namespace, reported, effective, alternatives=alternatives
+            workload,
+            cluster.name,
+            namespace,
+            reported,
+            effective,
+            alternatives=alternatives,
+            scalers=cluster.find_scalers(workload.object),
         )
 
     select_expectations = build_expectation_lookup(cluster.expectations)

@@ -34,7 +34,12 @@ from qoslint.cluster.assembly.scopes import (
     is_scope_object,
 )
 from qoslint.cluster.assembly.spec import ClusterSpec
-from qoslint.cluster.manifests.autoscalers import SCALER_KINDS
+from qoslint.cluster.manifests.autoscalers import (
+    SCALER_KINDS,
+    HorizontalAutoscaler,
+    ScaleTarget,
+    index_horizontal_autoscalers,
+)
 from qoslint.cluster.manifests.kinds import WorkloadKind
 from qoslint.cluster.manifests.objects import KubeObject, TargetKey
 from qoslint.cluster.manifests.workloads import Workload, build_operator_workloads
@@ -101,6 +106,7 @@ class Cluster:
     The last one applies in a declared cluster, and none in an inferred cluster.
     """
     _index: ScopeIndex
+    _scaling: Mapping[ScaleTarget, Sequence[HorizontalAutoscaler]]
     _target_webhooks: Mapping[TargetKey, Webhooks]
     _base: _BaseContext
     _kustomize_namespaces: Mapping[str, tuple[str, ...]]
@@ -182,6 +188,18 @@ class Cluster:
     def is_applied_with(self, obj: KubeObject, workload: KubeObject) -> bool:
         """Return whether an object, such as an autoscaler, is applied wherever a workload is."""
         return obj.target == workload.target or self._finder.is_shared(obj)
+
+    def find_scalers(self, workload: KubeObject) -> tuple[HorizontalAutoscaler, ...]:
+        """Return the horizontal autoscalers of a workload."""
+        found = []
+        name = workload.kind, workload.name
+        for scaler in self._scaling.get((self.resolve_namespace(workload), *name), ()):
+            home = scaler.object.target
+            # An autoscaler beside another workload of this name is meant for that one.
+            has_rival = home != workload.target and (home, *name) in self._finder.workload_names
+            if self.is_applied_with(scaler.object, workload) and not has_rival:
+                found.append(scaler)
+        return tuple(found)
 
     def get_webhooks(self, obj: KubeObject) -> Webhooks:
         """Return the mutators of an object, including those that stay within its target."""
@@ -344,6 +362,11 @@ class _ObjectFinder:
         default_factory=dict
     )
 
+    @cached_property
+    def workload_names(self) -> set[tuple[TargetKey, str, str]]:
+        objects = (item.object for item in (*self.members.workloads, *self.members.context))
+        return {(obj.target, obj.kind, obj.name) for obj in objects}
+
     def is_shared(self, obj: KubeObject) -> bool:
         return self.members.is_shared(obj) or obj.is_under(self.context_paths)
 
@@ -414,6 +437,7 @@ def _build_cluster(
         originals=members.originals,
         conflicts=tuple(tuple(item.object for item in items) for items in members.conflicts),
         _index=ScopeIndex(members, policies.generated, spec.namespace),
+        _scaling=index_horizontal_autoscalers(finder.list_present(*SCALER_KINDS), spec.namespace),
         _target_webhooks=_load_target_webhooks(spec, members, finder, loader),
         _base=base,
         _kustomize_namespaces=inventory.kustomize_namespaces,

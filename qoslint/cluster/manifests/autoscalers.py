@@ -14,10 +14,11 @@ from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
 from qoslint.cluster.manifests.objects import KubeObject
-from qoslint.core.fields import as_list, as_mapping, as_str
+from qoslint.core.fields import Fields, as_list, as_mapping, as_str
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.k8s.api.pod import CPU, MEMORY
 from qoslint.k8s.api.quantity import Quantity, QuantityError, quantity_from_json
+from qoslint.k8s.api.utilization import UtilizationTarget
 from qoslint.k8s.gocompat.integers import MAX_INT32
 
 VPA_GROUP, VPA_KIND = "autoscaling.k8s.io", "VerticalPodAutoscaler"
@@ -123,6 +124,8 @@ class HorizontalAutoscaler(NamedTuple):
     """None if unknown."""
     max_path: FieldPath
     """The path of the field that sets `max_replicas`."""
+    utilization: tuple[UtilizationTarget, ...]
+    """The metrics that depend on requests."""
 
 
 class _ReplicaFields(NamedTuple):
@@ -144,6 +147,8 @@ _REPLICA_FIELDS: Mapping[tuple[str, str], _ReplicaFields] = MappingProxyType(
     }
 )
 
+_METRIC_SOURCES = {"Resource": "resource", "ContainerResource": "containerResource"}
+
 SCALER_KINDS = tuple(_REPLICA_FIELDS)
 """The API group and kind of each horizontal autoscaler."""
 
@@ -154,14 +159,15 @@ def index_horizontal_autoscalers(
     """Group horizontal autoscalers by the workload that they scale."""
     by_target: dict[ScaleTarget, list[HorizontalAutoscaler]] = {}
     for obj in objects:
-        scaler = _parse_horizontal_autoscaler(obj)
+        scaler = parse_horizontal_autoscaler(obj)
         by_target.setdefault((obj.namespace or default_namespace, *scaler.target), []).append(
             scaler
         )
     return by_target
 
 
-def _parse_horizontal_autoscaler(obj: KubeObject) -> HorizontalAutoscaler:
+def parse_horizontal_autoscaler(obj: KubeObject) -> HorizontalAutoscaler:
+    """Parse an object of one of `SCALER_KINDS`, treating fields of the wrong type as missing."""
     fields = _REPLICA_FIELDS[obj.group, obj.kind]
     spec = as_mapping(obj.data.get("spec"))
     target = as_mapping(spec.get("scaleTargetRef"))
@@ -175,7 +181,34 @@ def _parse_horizontal_autoscaler(obj: KubeObject) -> HorizontalAutoscaler:
         min_replicas=min(minimums),
         max_replicas=_parse_replicas(spec.get(fields.max_key, fields.default_max)),
         max_path=("spec", fields.max_key),
+        utilization=tuple(
+            _parse_triggers(spec) if obj.kind == "ScaledObject" else _parse_metrics(spec)
+        ),
     )
+
+
+def _parse_metrics(spec: Fields) -> Iterator[UtilizationTarget]:
+    """Follow `pkg/controller/podautoscaler/horizontal.go computeStatusForResourceMetricGeneric`."""
+    if not spec.get("metrics"):  # This is autoscaling/v1, or the default metric of v2.
+        yield UtilizationTarget(CPU, path=("spec", "targetCPUUtilizationPercentage"))
+    for index, metric in enumerate(map(as_mapping, as_list(spec.get("metrics")))):
+        source = as_mapping(metric.get(_METRIC_SOURCES.get(as_str(metric.get("type")), "")))
+        target, resource = as_mapping(source.get("target")), as_str(source.get("name"))
+        # The controller goes by which field is set, not by `type`.
+        is_relative = target.get("averageUtilization") and target.get("averageValue") is None
+        if is_relative and resource in (CPU, MEMORY):
+            container = as_str(source.get("container"))
+            yield UtilizationTarget(resource, container, ("spec", "metrics", index))
+
+
+def _parse_triggers(spec: Fields) -> Iterator[UtilizationTarget]:
+    """Follow KEDA's `pkg/scalers/cpu_memory_scaler.go`."""
+    for index, trigger in enumerate(map(as_mapping, as_list(spec.get("triggers")))):
+        metadata, resource = as_mapping(trigger.get("metadata")), as_str(trigger.get("type"))
+        metric_type = trigger.get("metricType") or metadata.get("type")
+        if metric_type == "Utilization" and resource in (CPU, MEMORY):
+            container = as_str(metadata.get("containerName"))
+            yield UtilizationTarget(resource, container, ("spec", "triggers", index))
 
 
 def _parse_replicas(value: object) -> int | None:

@@ -6,6 +6,7 @@ The index is never written as a tree, because the repository may be read-only.
 from __future__ import annotations
 
 import os
+import re
 import shlex
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack
@@ -16,7 +17,8 @@ from qoslint.core.errors import UsageError
 from qoslint.git.process import Git, run_git, run_git_in_background, run_git_unchecked
 
 _MAX_NAME_LENGTH = 200
-_UNSHALLOW_ADVICE = "run `git fetch --unshallow`, or set `fetch-depth: 0` for actions/checkout"
+_CHECKOUT_ADVICE = "set `fetch-depth: 0` for actions/checkout"
+_UNSHALLOW_ADVICE = f"run `git fetch --unshallow`, or {_CHECKOUT_ADVICE}"
 
 
 class Commit(NamedTuple):
@@ -33,7 +35,7 @@ def resolve_revision(git: Git, name: str) -> Commit:
         raise UsageError(f"{short_name!r} is not a valid revision name")
     commit_id = find_commit(git, name)
     if commit_id is None:
-        raise UsageError(f"unknown revision {short_name!r}{_suggest_remedy(git, name)}")
+        raise UsageError(f"unknown revision {short_name!r}{_suggest_remedy(git, short_name)}")
     return Commit(name, commit_id)
 
 
@@ -85,11 +87,39 @@ def _suggest_remedy(git: Git, name: str) -> str:
         return f"; did you mean 'origin/{name}'?"
     if os.path.lexists(name):
         return ": this is a path; `qoslint diff` takes paths with --path"
-    if _is_shallow(git):
-        return f": this clone is shallow; {_UNSHALLOW_ADVICE}"
     if name == "HEAD":
         return ": the repository has no commit yet"
-    return f": run `git fetch origin {shlex.quote(name[:_MAX_NAME_LENGTH])}`"
+    is_shallow = _is_shallow(git)
+    ref = re.split(r"[~^]|@\{", name)[0] or "HEAD"  # `main` in `main~2`
+    if ref == "HEAD" or find_commit(git, ref):
+        return f": this clone is shallow; {_UNSHALLOW_ADVICE}" if is_shallow else ""
+    remotes = os.fsdecode(run_git(git, "remote")).split()
+    if not remotes:
+        return ": the repository has no such branch or tag, and no remote"
+    if is_shallow:  # The comparison will need the merge base too.
+        advice = _suggest_fetch("git fetch --unshallow", remotes, ref)
+        return f": this clone is shallow; {advice}, or {_CHECKOUT_ADVICE}"
+    return f": {_suggest_fetch('git fetch', remotes, ref)}"
+
+
+def _suggest_fetch(command: str, remotes: list[str], ref: str) -> str:
+    """Return the advice after which `ref` resolves.
+
+    Each refspec names its destination, because a single-branch clone would not store the branch.
+    """
+
+    def quote(*arguments: str) -> str:
+        return f"`{command} {shlex.join(arguments)}`"
+
+    remote, _, branch = ref.removeprefix("refs/").removeprefix("remotes/").partition("/")
+    if branch and remote in remotes:
+        return f"run {quote(remote, f'+{branch}:refs/remotes/{remote}/{branch}')}"
+    remote = "origin" if "origin" in remotes else remotes[0]
+    if re.fullmatch(r"[0-9a-f]{40,64}", ref):
+        return f"run {quote(remote, ref)}"
+    if re.fullmatch(r"[0-9a-f]{7,39}", ref):  # Servers do not resolve abbreviated object ids.
+        return f"run {quote(remote, f'+refs/heads/*:refs/remotes/{remote}/*')}"
+    return f"run {quote(remote, f'{ref}:{ref}')} (for a tag, {quote(remote, 'tag', ref)})"
 
 
 _IGNORED_OPTIONS = ("--others", "--ignored", "--exclude-standard")

@@ -69,7 +69,13 @@ def get_diff_error(history, *arguments):
 def test_unknown_revision_suggests_remedy(history):
     history.commit({"api.yaml": API})
     assert get_diff_error(history, "mian") == (
-        "unknown revision 'mian': run `git fetch origin mian`"
+        "unknown revision 'mian': the repository has no such branch or tag, and no remote"
+    )
+    assert get_diff_error(history, "HEAD~1") == "unknown revision 'HEAD~1'"
+    history.git("remote", "add", "upstream", "https://git.example/deploy")
+    assert get_diff_error(history, "mian") == (
+        "unknown revision 'mian': run `git fetch upstream mian:mian` "
+        "(for a tag, `git fetch upstream tag mian`)"
     )
     history.git("update-ref", "refs/remotes/origin/release", "HEAD")
     assert get_diff_error(history, "release") == (

@@ -5,6 +5,8 @@
   # pods. The hook exits early if no relevant file is staged. To stay offline, set `args: [--no-fetch]`.
   entry: qoslint check --staged --fetch --quiet
   language: python
+  stages: [pre-commit, pre-push, manual]
+  minimum_pre_commit_version: 3.2.0 # for these names of stages
   pass_filenames: false
   always_run: true
   require_serial: true

@@ -229,6 +229,25 @@ def test_reports_effect_of_edited_chart_helper(hooked_repo):
     assert "charted" in output
 
 
+def test_runs_once_if_other_hook_types_are_installed(hooked_repo):
+    hook_types = ("--hook-type=commit-msg", "--hook-type=post-commit")
+    run(hooked_repo.tool, "install", *hook_types, directory=hooked_repo.clone.directory)
+    hooked_repo.clone.write({"main.go": "package main\n"})
+    hooked_repo.clone.git("add", "--all")
+    committed, output = hooked_repo.commit()
+    assert committed
+    assert output.count("hook id: qoslint") == 1
+    assert "--all-files" not in output
+
+
+def test_all_files_says_that_it_checks_only_staged_changes(hooked_repo):
+    hooked_repo.clone.commit({"old.yaml": make_pod("old", REJECTED)})
+    hooked_repo.clone.write({"main.go": "package main\n"})
+    hooked_repo.clone.git("add", "--all")
+    result = run(hooked_repo.tool, "run", "--all-files", directory=hooked_repo.clone.directory)
+    assert "checking only the staged changes" in result.stdout
+
+
 def test_push_checks_pushed_range(hooked_repo):
     first = hooked_repo.clone.commit({"old.yaml": make_pod("old", REJECTED)})
     second = hooked_repo.clone.commit({"pod.yaml": make_pod(resources=REJECTED)})

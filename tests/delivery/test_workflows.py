@@ -134,6 +134,17 @@ def test_hooks_use_existing_options():
         ] == []
 
 
+@pytest.mark.parametrize("file", ["README.md", "docs/guides/ci.md"])
+def test_local_hook_matches_the_published_one(file):
+    blocks = re.findall(r"```yaml\n(.*?)```", (ROOT / file).read_text("utf-8"), re.DOTALL)
+    (config,) = [load_yaml(block) for block in blocks if "repo: local" in block]
+    (repository,) = config if isinstance(config, list) else config["repos"]
+    (local,) = repository["hooks"]
+    (published,) = load_yaml((ROOT / ".pre-commit-hooks.yaml").read_text("utf-8"))
+    for key in ("entry", "stages", "pass_filenames", "always_run", "verbose"):
+        assert local[key] == published[key]
+
+
 def iter_references(value):
     """Yield every `$ref` in a schema."""
     if isinstance(value, dict):

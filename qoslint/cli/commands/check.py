@@ -113,8 +113,11 @@ def _detect_hook_request(root: Path) -> HookRequest:
         until = os.environ.get("PRE_COMMIT_TO_REF") or "HEAD"
         is_checked_out = find_commit(git, until) == find_commit(git, "HEAD") and not staged_files
         return HookRequest(HookScope.CHANGE, since, None if is_checked_out else until)
-    if not staged_files and "GIT_INDEX_FILE" not in os.environ:
+    is_manual = "GIT_INDEX_FILE" not in os.environ
+    if is_manual and not staged_files:
         return HookRequest(HookScope.EVERYTHING)
+    if is_manual and "PRE_COMMIT" in os.environ:  # It does not tell hooks about --all-files.
+        print_stderr("qoslint: checking only the staged changes; --all-files needs a clean index")
     is_relevant = select_relevant_files(staged_files, (*staged_files, *list_tracked_files(git)))
     return HookRequest(HookScope.CHANGE if is_relevant else HookScope.NOTHING)
 

@@ -21,8 +21,8 @@ inputs:
     default: auto
   sarif:
     description: >-
-      Upload findings to code scanning (true or false). Skipped for pull requests from forks. Set it to false
-      if the repository has no code scanning.
+      Upload findings to code scanning (true or false). Skipped for pull requests from forks. If the upload is
+      refused, as in a repository without code scanning, the job gets a warning and annotations instead.
     default: "true"
   category:
     description: Code scanning category, to distinguish several uploads for one commit.
@@ -113,7 +113,7 @@ runs:
       env:
         QOSLINT_SCRATCH: ${{ steps.install.outputs.scratch }}
         QOSLINT_BASE: ${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
-        QOSLINT_FROM_FORK: ${{ github.event.pull_request.head.repo.full_name != github.event.pull_request.base.repo.full_name }}
+        QOSLINT_FROM_FORK: ${{ github.event.pull_request && github.event.pull_request.head.repo.full_name != github.event.pull_request.base.repo.full_name }}
         INPUT_PATHS: ${{ inputs.paths }}
         INPUT_CONFIG: ${{ inputs.config }}
         INPUT_BASELINE: ${{ inputs.baseline }}
@@ -138,11 +138,26 @@ runs:
         key: ${{ steps.restore.outputs.cache-primary-key }}
 
     - name: Upload to code scanning
+      id: upload
       if: ${{ steps.check.outputs.upload == 'true' }}
+      continue-on-error: true # Many private repositories have no code scanning.
       uses: github/codeql-action/upload-sarif@ff2f1c621b7f889edc0d3c761ac2e6a3f8cdb0dd # v4.37.7
       with:
         sarif_file: ${{ steps.check.outputs.sarif-file }}
         category: ${{ inputs.category }}
+
+    - name: Annotate the findings
+      if: ${{ !cancelled() && steps.check.outputs.annotations != '' }}
+      shell: bash
+      env:
+        FILE: ${{ steps.upload.outcome == 'failure' && steps.check.outputs.fallback-annotations || steps.check.outputs.annotations }}
+      run: cat "$FILE"
+
+    - name: Report a refused upload # GitHub shows only ten warnings of each step.
+      if: ${{ steps.upload.outcome == 'failure' }}
+      shell: bash
+      run: |
+        echo "::warning title=qoslint::Code scanning did not accept the findings: enable it and grant 'security-events: write', or set 'sarif: false'"
 
     - name: Upload the HTML report
       if: ${{ steps.check.outputs.report-file != '' }}

@@ -15,6 +15,7 @@ TOOLS = Path(".nox/tools").resolve()
 FRONTEND_TOOLS = ("@biomejs/biome@2.6.11", "axe-core@4.14.1", "lit-html@3.3.3", "typescript@7.1.2")
 DEPLOYERS = ("helmfile ==1.5.2", "kubernetes-helm ==4.2.0", "jsonnet ==0.22.0", "python 3.11.*")
 WORKFLOW_LINTERS = ("actionlint ==1.7.12", "shellcheck")
+ACT = "act ==0.2.87"
 NEWEST_PYTHON = "python 3.15.*"
 CONTROL_PLANE = ("kubernetes-server ==1.34.3", "etcd")
 RENDERERS = {
@@ -185,6 +186,7 @@ def _install_tools(session: nox.Session) -> dict[str, str]:
         multitool = _install_npm(session, "sarif", f"{name}@5") / name / "Sarif.Multitool"
         multitool.chmod(0o755)
         env["QOSLINT_SARIF_MULTITOOL"] = str(multitool)
+        env["QOSLINT_TEST_ACT"] = str(_install_conda(session, "act", ACT) / "act")
         env["QOSLINT_TEST_CONTROL_PLANE"] = str(
             _install_conda(session, "control-plane", *CONTROL_PLANE)
         )

@@ -93,7 +93,6 @@ class Job:
 
 def run_action(job: Job) -> int:
     """Run the check, publish its results and set the `exit-code` output. Return 0."""
-    annotations: list[str] = []
 
     @click.command(cls=GroupedCommand)
     @pass_check_options
@@ -105,7 +104,6 @@ def run_action(job: Job) -> int:
         status = decide_exit_status(run.result.report, options)
         if status < 2:  # Code scanning would close the alerts of a rule that crashed.
             _publish_results(run, options, job)
-            annotations.append(_format_annotations(run, job))
         return status
 
     with _stop_workflow_commands():
@@ -114,7 +112,6 @@ def run_action(job: Job) -> int:
         except QoslintError as error:
             print_stderr(f"qoslint: {error}")
             status = 2
-    write_output("".join(annotations))
     job.set_output("exit-code", status)
     if status > 1:
         write_output("::error title=qoslint::qoslint could not run: see the log of this step\n")
@@ -178,8 +175,13 @@ def _publish_results(run: CheckRun, options: CheckOptions, job: Job) -> None:
     job.add_summary(_format_summary(run))
     if job.is_enabled("sarif"):
         job.publish_file("sarif-file", "qoslint.sarif", _format_sarif(run, options, job))
+    annotations = _format_annotations(run, job, is_uploaded=job.uploads_sarif)
+    job.publish_file("annotations", "annotations.txt", annotations)
     if job.uploads_sarif:
         job.set_output("upload", "true")
+        # action.yml prints these instead if code scanning refuses the upload.
+        fallback = _format_annotations(run, job, is_uploaded=False)
+        job.publish_file("fallback-annotations", "fallback-annotations.txt", fallback)
     if job.is_enabled("report"):
         job.publish_file("report-file", "qoslint.html", run.project.report().document)
     if job.is_enabled("cache") and job.cache_directory.is_dir():
@@ -204,12 +206,12 @@ def _format_summary(run: CheckRun) -> str:
     return f"{summary}\n{render_other_changes(run.change.build_diff(), described)}"
 
 
-def _format_annotations(run: CheckRun, job: Job) -> str:
+def _format_annotations(run: CheckRun, job: Job, *, is_uploaded: bool) -> str:
     mode = job.get_input("annotations").lower()
     if mode == "false":
         return ""
     report = run.result.report
-    if mode == "auto" and job.uploads_sarif:
+    if mode == "auto" and is_uploaded:
         # Code scanning annotates its own alerts, which leaves the findings about the change.
         if run.change is None:
             return ""

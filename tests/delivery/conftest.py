@@ -29,6 +29,7 @@ class ActionRunner:
         self.install = None
         """An existing installation to use, or None to run the install step."""
         self.system = "Linux"
+        self.failing_actions = set()
         self.event = {"event_name": "push", "event": {}, "action_path": str(ROOT)}
 
     def run(self, **inputs):
@@ -49,6 +50,9 @@ class ActionRunner:
             if "uses" in step:
                 name = step["uses"].partition("@")[0]
                 (caches if "/cache/" in name else used)[name] = self._expand_values(step["with"])
+                if name in self.failing_actions:
+                    self.context["steps"][step.get("id")] = {"outcome": "failure"}
+                    self.failed = self.failed or not step.get("continue-on-error")
             elif step.get("id") == "install" and self.install is not None:
                 self.context["steps"]["install"] = {"outputs": {"scratch": self.install}}
             else:

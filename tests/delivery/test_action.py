@@ -108,6 +108,18 @@ def test_uploads_and_summarizes_findings_before_failing(runner, workspace):
     )
 
 
+@pytest.mark.parametrize(("annotations", "count"), [("auto", 1), ("true", 1), ("false", 0)])
+def test_refused_upload_warns_and_keeps_the_result(runner, workspace, annotations, count):
+    write_files(workspace, {"pod.yaml": REJECTED})
+    runner.failing_actions = {UPLOAD}
+    result = runner.run(annotations=annotations)
+    assert result.failed
+    assert parse_annotations(result.log) == [("QOS201", "pod.yaml")] * count
+    warning, failure = parse_workflow_commands(result.log)[count:]
+    assert warning.startswith("::warning title=qoslint::Code scanning did not accept")
+    assert failure == format_failure_command("error")
+
+
 def test_invalid_config_fails_without_upload(runner, workspace):
     write_files(workspace, {"pod.yaml": REJECTED, ".qoslint.yaml": "kubernetes: 1.36\n"})
     result = runner.run()

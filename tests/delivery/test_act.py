@@ -1,0 +1,139 @@
+"""The README's workflow under act, a runner for GitHub Actions, on this host and without GitHub.
+
+The Action is installed and run as it is. Local stand-ins replace the other actions.
+"""
+
+import json
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+ACT = os.environ.get("QOSLINT_TEST_ACT")
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(not ACT, reason="QOSLINT_TEST_ACT is not set")]
+
+ROOT = Path(__file__).parents[2]
+POD = """
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: %s, namespace: shop}
+    spec:
+      containers:
+        - {name: app, image: app, resources: {%s}}
+    """
+GUARANTEED = "limits: {cpu: 1, memory: 1Gi}"
+REJECTED = "requests: {memory: 2Gi}, limits: {memory: 1Gi}"
+STAND_INS = {
+    "actions/checkout": 'git clone --quiet --depth="$DEPTH" "$ORIGIN" .',
+    "actions/cache/restore": "true",
+    "actions/cache/save": "true",
+    "actions/upload-artifact": "true",
+    "github/codeql-action/upload-sarif": 'test "$HAS_CODE_SCANNING" = true; cp "$SARIF" "$UPLOAD"',
+}
+
+
+def write_stand_ins(directory):
+    """Write an action for each of STAND_INS, at the path of its name."""
+    inputs = {"DEPTH": "${{ inputs.fetch-depth }}", "SARIF": "${{ inputs.sarif_file }}"}
+    for name, script in STAND_INS.items():
+        action = {
+            "name": name,
+            "description": "A stand-in.",
+            "inputs": {"fetch-depth": {"default": "1"}, "sarif_file": {"default": ""}},
+            "runs": {
+                "using": "composite",
+                "steps": [{"shell": "bash", "env": inputs, "run": script}],
+            },
+        }
+        (directory / name).mkdir(parents=True)
+        (directory / name / "action.yml").write_text(json.dumps(action), "utf-8")
+
+
+@pytest.fixture
+def run_workflow(clone, source_copy, tmp_path):
+    """Return a function that runs the workflow on the HEAD of `clone`."""
+    readme = (ROOT / "README.md").read_text("utf-8")
+    (workflow,) = re.findall(r"```yaml\n(name: qoslint\n.*?)```", readme, re.DOTALL)
+    clone.write({".github/workflows/qoslint.yml": workflow})
+    write_stand_ins(tmp_path / "actions")
+    used = re.findall(
+        r"uses: ([\w-]+/[\w-]+)\S*@(\S+)", workflow + (ROOT / "action.yml").read_text("utf-8")
+    )
+    replacements = []
+    for repository, ref in used:
+        directory = (
+            source_copy if repository == "OWNER/qoslint" else tmp_path / "actions" / repository
+        )
+        replacements.append(f"--local-repository={repository}@{ref}={directory}")
+
+    def run(event_name, event, *, has_code_scanning):
+        (tmp_path / "event.json").write_text(json.dumps(event), "utf-8")
+        upload = tmp_path / "upload.sarif"
+        result = subprocess.run(
+            [
+                *(ACT, event_name, "--json", f"--eventpath={tmp_path / 'event.json'}"),
+                *("--platform=ubuntu-latest=-self-hosted", "--container-daemon-socket=-"),
+                *("--no-cache-server", "--no-skip-checkout", "--secret=GITHUB_TOKEN=unused"),
+                *replacements,
+            ],
+            cwd=clone.directory,
+            env=os.environ
+            | {
+                "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",
+                "XDG_CONFIG_HOME": str(tmp_path / "config"),
+                "ACT_DISABLE_VERSION_CHECK": "1",
+                "PIP_COMPILE": "false",  # It would take most of the time.
+                "ORIGIN": clone.directory.as_uri(),
+                "UPLOAD": str(upload),
+                "HAS_CODE_SCANNING": json.dumps(has_code_scanning),
+            },
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            encoding="utf-8",
+            check=False,
+        )
+        entries = [json.loads(line) for line in result.stdout.splitlines() if line.startswith("{")]
+        annotations = [
+            (entry["command"], entry["kvPairs"]["title"].split()[0], entry["kvPairs"].get("file"))
+            for entry in entries
+            if entry.get("command") in ("error", "warning")
+        ]
+        return SimpleNamespace(
+            status=result.returncode,
+            log="\n".join(entry["msg"] for entry in entries),
+            annotations=annotations,
+            sarif=upload.read_text("utf-8") if upload.exists() else "",
+        )
+
+    return run
+
+
+def test_push_uploads_the_findings_and_fails(clone, run_workflow):
+    clone.commit({"web.yaml": POD % ("web", REJECTED)})
+    result = run_workflow("push", {"ref": "refs/heads/main"}, has_code_scanning=True)
+    assert result.status == 1, result.log
+    assert '"ruleId": "QOS201"' in result.sarif, result.log
+    assert result.annotations == [("error", "qoslint", None)]
+
+
+def test_pull_request_passes_without_code_scanning(clone, run_workflow):
+    files = {"old.yaml": POD % ("old", REJECTED), "web.yaml": POD % ("web", GUARANTEED)}
+    base = clone.commit(files)
+    clone.git("switch", "--quiet", "--create", "feature")
+    clone.commit({"web.yaml": POD % ("web", "")})
+    clone.git("switch", "--quiet", "main")
+    clone.git("merge", "--quiet", "--no-ff", "--no-edit", "feature")
+    repository = {"full_name": "shop/deploy"}
+    sides = {"base": {"sha": base, "repo": repository}, "head": {"repo": repository}}
+    event = {"number": 1, "pull_request": sides}
+    result = run_workflow("pull_request", event, has_code_scanning=False)
+    assert result.status == 0, result.log
+    assert sorted(result.annotations) == [
+        ("warning", "QOS001", "web.yaml"),
+        ("warning", "QOS103", "web.yaml"),
+        ("warning", "qoslint", None),
+    ]

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import NamedTuple
 
+from qoslint.cluster.admission.wording import format_resource_name
 from qoslint.cluster.assembly.cluster import Cluster, list_priority_class_names
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.manifests.kinds import WorkloadKind
@@ -19,13 +20,16 @@ from qoslint.cluster.manifests.quantities import (
     find_authored_quantities,
     find_block_quantities,
     find_jvm_sizes,
+    find_requests_above_limits,
     pair_requests_and_limits,
 )
 from qoslint.cluster.manifests.resource_blocks import find_resource_blocks
 from qoslint.cluster.manifests.workloads import Workload
-from qoslint.core.findings import FieldPart, FieldRef, ObjectId
-from qoslint.core.span import FieldPath, get_at_path
+from qoslint.core.fields import as_mapping, get_field
+from qoslint.core.findings import OBJECT, FieldPart, FieldRef, ObjectId, Problem, RelatedField
+from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.k8s.admission.scope import ScopeObjectError
+from qoslint.k8s.api.pod import CPU, MEMORY
 from qoslint.k8s.api.quantity import QuantityError, quantity_from_json
 from qoslint.source.document import Document
 
@@ -61,6 +65,11 @@ class DeclaredObject:
     workloads: Collection[Workload] = ()
     kind: WorkloadKind | None = None
 
+    @property
+    def is_unread_values(self) -> bool:
+        """Whether this is a values file that no release reads, which others may override."""
+        return self.is_values and self.object.document.source.rendered is None
+
     def get(self, *path: str | int) -> builtins.object:
         """Return a field as written, such as `get("metadata", "name")`, or None."""
         return get_at_path(self.object.data, path)
@@ -72,6 +81,19 @@ class DeclaredObject:
     def pair_bytes(self) -> Iterator[tuple[AuthoredQuantity, AuthoredQuantity]]:
         """Yield each request in `bytes` that has a limit, with that limit."""
         return pair_requests_and_limits(self.bytes)
+
+    def report_requests_above_limits(self) -> Iterator[Problem]:
+        """Yield a problem for each request in Helm values that exceeds the limit beside it."""
+        for request, limit in find_requests_above_limits((*self.bytes, *self.cores)):
+            block = f" in {format_field_path(limit.path[:-2])}" if limit.path[:-2] else ""
+            limit_ref = self.ref(*limit.path, part=FieldPart.VALUE)
+            yield Problem(
+                self.ref(*request.path, part=FieldPart.VALUE),
+                f"The values of {OBJECT} set a {format_resource_name(request.resource)} request "
+                f"of {request.value} above the limit of {limit.value}{block}.",
+                help="Lower the request or raise the limit.",
+                related=(RelatedField(limit_ref, "limit set here"),),
+            )
 
 
 def build_declared_object(
@@ -133,8 +155,8 @@ def iter_declared_values(
 ) -> Iterator[tuple[DeclaredObject, str]]:
     """Yield (values, cluster name) for the values of unavailable charts and skipped files.
 
-    Only conventional keys are read: those ending in `resources` or `priorityClassName`. The cluster
-    name is empty if the configuration declares no clusters.
+    Only conventional keys are read: `requests`, `limits` and those ending in `priorityClassName`.
+    The cluster name is empty if the configuration declares no clusters.
     """
     known = {cluster.name: cluster for cluster in clusters}
     declared = [spec for spec in specs if spec.declared and spec.name in known]
@@ -161,18 +183,19 @@ def _build_values_object(document: Document) -> KubeObject:
 
 
 def _find_quantities(value: object, path: FieldPath) -> Iterator[AuthoredQuantity]:
-    """Yield the requests and limits under keys that end in `resources`."""
+    """Yield the requests and limits that are siblings, or under a key that ends in `resources`."""
+    blocks = {name: as_mapping(get_field(value, name)) for name in RESOURCE_LISTS}
+    is_resources = bool(path) and str(path[-1]).lower().endswith("resources")
+    # Under another key, these words may as well be about rate limits.
+    is_pair = all(CPU in block or MEMORY in block for block in blocks.values())
+    for name, block in blocks.items() if is_resources or is_pair else ():
+        for resource, amount in block.items():
+            # Most charts omit empty values.
+            if not isinstance(amount, dict | list) and amount not in (None, ""):
+                yield AuthoredQuantity((*path, name, resource), str(resource), amount)
     for key, child in _list_children(value):
-        child_path = (*path, key)
-        if isinstance(child, dict) and str(key).lower().endswith("resources"):
-            for block in RESOURCE_LISTS:
-                for resource, amount in _list_children(child.get(block)):
-                    # Most charts omit empty values.
-                    if not isinstance(amount, dict | list) and amount not in (None, ""):
-                        yield AuthoredQuantity(
-                            (*child_path, block, resource), str(resource), amount
-                        )
-        yield from _find_quantities(child, child_path)
+        if isinstance(child, dict | list):
+            yield from _find_quantities(child, (*path, key))
 
 
 def _find_unknown_classes(value: object, cluster: Cluster) -> Iterator[PriorityClassReference]:

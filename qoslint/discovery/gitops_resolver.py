@@ -13,9 +13,9 @@ from qoslint.core.cache import Cache
 from qoslint.core.fields import as_mapping
 from qoslint.gitops.argocd.application_set import ExpansionCache
 from qoslint.gitops.argocd.clusters import read_cluster_secret
+from qoslint.gitops.argocd.options import LOAD_RESTRICTOR_NONE, has_argocd_option
 from qoslint.gitops.argocd.plugins import find_plugin_commands
 from qoslint.gitops.argocd.resolver import resolve_argocd_targets
-from qoslint.gitops.argocd.sources import has_load_restrictor_none
 from qoslint.gitops.destinations import normalize_destination
 from qoslint.gitops.flux.kustomization import KUSTOMIZATION_GROUP
 from qoslint.gitops.flux.references import iter_data_references
@@ -168,7 +168,7 @@ class GitOpsResolver:
     def is_unrestricted(self) -> bool:
         """Whether Flux or Argo CD builds this repository without Kustomize's load restriction."""
         repository = self.repository
-        return repository.has_load_restrictor_none() or any(
+        return repository.has_argocd_option(LOAD_RESTRICTOR_NONE) or any(
             f"{KUSTOMIZATION_GROUP}/v" in (repository.read(file) or "")
             for file in repository.files
             if file.endswith((".yaml", ".yml"))
@@ -202,7 +202,7 @@ class GitOpsResolver:
                 Cache(self._options.cache),
                 lambda: f"{hash_own_code()} {self._renderers.helm_fingerprint}",
             ),
-            has_load_restrictor_none=cache(lambda: has_load_restrictor_none(self.repository)),
+            has_argocd_option=cache(lambda option: has_argocd_option(self.repository, option)),
         )
 
 

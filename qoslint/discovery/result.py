@@ -16,10 +16,10 @@ from qoslint.core.span import FieldPath, FileLine
 from qoslint.core.text import format_count, join_truncated
 from qoslint.discovery.graph import DeploymentGraph
 from qoslint.discovery.patches import PatchedObject
-from qoslint.gitops.objects import DEPLOYING_KINDS
+from qoslint.gitops.objects import DEPLOYING_KINDS, is_deploying_object
 from qoslint.gitops.releases.file_names import HELMFILE
 from qoslint.render.kustomize.references import Kustomizations, ReferencedFiles
-from qoslint.render.parsing import ParsedFile, UnreadReason, get_kind, has_any_kind
+from qoslint.render.parsing import ParsedFile, UnreadReason, get_kind
 from qoslint.render.records import ValuesLayer
 from qoslint.render.summary import TargetSummary
 from qoslint.render.target import CommandSpec, RenderResult, RenderTarget, UnresolvedTarget
@@ -315,7 +315,9 @@ class Discovery(NamedTuple):
 
 def has_deploying_object(parsed_file: ParsedFile) -> bool:
     """Return whether a file contains a GitOps object that deploys a chart or directory."""
-    return has_any_kind(parsed_file, DEPLOYING_KINDS)
+    if any(item.kind in DEPLOYING_KINDS for item in parsed_file.unparsed):
+        return True
+    return any(is_deploying_object(document.data) for document in parsed_file.documents)
 
 
 def build_discovery(
@@ -543,7 +545,7 @@ def _iter_placeholder_notices(targets: Iterable[TargetStatus]) -> Iterator[Notic
 
 def _iter_gitops_notices(documents: Iterable[Document]) -> Iterator[Notice]:
     """Yield a notice that counts the GitOps objects of a run that rendered nothing."""
-    deployers = [item for item in documents if get_kind(item.data) in DEPLOYING_KINDS]
+    deployers = [item for item in documents if is_deploying_object(item.data)]
     if deployers:
         kinds = Counter(get_kind(item.data) for item in deployers)
         listed = ", ".join(f"{count} {kind}" for kind, count in sorted(kinds.items()))

@@ -39,6 +39,7 @@ from qoslint.discovery.result import (
 from qoslint.discovery.skipped_values import read_skipped_values
 from qoslint.discovery.variants import ENVIRONMENT_WORD, VariantIndex
 from qoslint.gitops.objects import DEPLOYING_KINDS
+from qoslint.gitops.releases.file_names import is_manifest
 from qoslint.render.options import RenderOptions
 from qoslint.render.parsing import (
     KindFilter,
@@ -400,6 +401,8 @@ def _parse_entry(
     kind_filter: KindFilter,
     alias_budget: AliasBudget,
 ) -> ParsedFile:
+    if path in layout.release_files and not is_manifest(text):
+        return ParsedFile(reason=UnreadReason.NO_KIND)
     parsed_file = parse_file_text(path, text, kind_filter, alias_budget)
     if path == STDIN:
         return parsed_file

@@ -161,7 +161,7 @@ def _build_values_subject(entry: tuple[DeclaredObject, str]) -> CheckSubject:
     obj = declared.object
     name = f"{obj.namespace}/{obj.name}" if obj.namespace else obj.name
     affected = AffectedObject(truncate_label(f"{obj.kind} {name}"), cluster)
-    is_skipped_file = declared.is_values and obj.document.source.rendered is None
+    is_skipped_file = declared.is_unread_values
     return CheckSubject(declared, (affected,), may_be_unused=is_skipped_file)
 
 

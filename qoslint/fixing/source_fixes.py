@@ -19,6 +19,7 @@ from qoslint.gitops.objects import DEPLOYING_KINDS
 from qoslint.render.parsing import get_kind
 from qoslint.source.document import Document
 from qoslint.source.edit.changes import UnsafeEditError, build_change_tree, is_change_applied
+from qoslint.source.encoding import is_sops_encrypted
 from qoslint.source.locations import DocumentIndex
 from qoslint.source.paths import PathSet
 
@@ -52,6 +53,8 @@ def plan_fixes(
         files = {fix.file for fix in finding.fixes} or {finding.location.file}
         if not all(map(editable.contains, files)):
             plan.skipped[finding] = "the file is outside the paths being checked"
+        elif any(is_sops_encrypted(texts.get(file, "")) for file in files):
+            plan.skipped[finding] = "an edit would break the file's SOPS checksum"
         elif finding.fixes:
             plan.fixable.append(finding)
         else:

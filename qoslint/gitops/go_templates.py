@@ -4,6 +4,10 @@ Helm's delimiters, functions and handling of missing keys are fixed, so each tem
 token by token and written to a temporary chart. For example, `{{ .app.replicas }}` becomes
 `{{ (.app).replicas }}`, so that a missing `app` is no error.
 
+Values can only give Helm a `map[string]any`, but Argo CD's labels are a `map[string]string`:
+`index` gives "" for a missing one, and `hasKey` fails. Such a map is passed as the annotations of a
+subchart, which have that type.
+
 A template that only prints string fields needs no Helm, and is evaluated here.
 """
 
@@ -14,13 +18,13 @@ import contextlib
 import json
 import re
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from itertools import chain
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from itertools import chain, pairwise
 from pathlib import Path
 from typing import NamedTuple, TypeVar
 
 from qoslint.core.cache import NO_CACHE, Cache
-from qoslint.core.fields import Fields, get_field
+from qoslint.core.fields import Fields, as_string_map, get_field
 from qoslint.core.process import DEFAULT_LIMITS
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.render.errors import RendererUnavailableError, TemplateError
@@ -64,6 +68,8 @@ class _Job(NamedTuple):
     program: _Program
     data: str
     """The value of `.`, as JSON."""
+    string_maps: tuple[tuple[tuple[str, ...], str], ...]
+    """The path and JSON of each `map[string]string` in `data`."""
 
 
 def _reject_helm() -> HelmRenderer:
@@ -108,11 +114,21 @@ class GoTemplateEngine:
                         results[index] = function(item)
         return [results[index] for index in range(len(items))]
 
-    def render(self, templates: Sequence[str], data: Fields, dialect: Dialect) -> list[str]:
-        """Return the output of each template, or raise TemplateError."""
+    def render(
+        self,
+        templates: Sequence[str],
+        data: Fields,
+        dialect: Dialect,
+        string_maps: Iterable[tuple[str, ...]] = (),
+    ) -> list[str]:
+        """Return the output of each template, or raise TemplateError.
+
+        `string_maps` are the paths in `data` whose type is `map[string]string`.
+        """
         with contextlib.suppress(LookupError):
             return [_substitute_fields(template, data, dialect) for template in templates]
-        job = _Job(_Program(tuple(templates), dialect), json.dumps(data, default=dict))
+        maps = tuple(_encode_string_maps(data, string_maps, "".join(templates)))
+        job = _Job(_Program(tuple(templates), dialect), json.dumps(data, default=dict), maps)
         if job not in self._outputs:
             self._length += len(job.data)
             if self._is_spent:
@@ -158,15 +174,9 @@ class GoTemplateEngine:
         """Render each batch at once. Return the jobs that failed together, to be retried alone."""
         failed: list[_Job] = []
         with ScratchDirectory() as directory:
-            charts: dict[_Program, str] = {}
-            requests = []
-            for jobs in batches:
-                program = jobs[0].program
-                if program not in charts:
-                    chart = directory / str(len(charts))
-                    charts[program] = _write_chart(chart, program.templates, program.dialect)
-                requests.append(_build_request(charts[program], jobs))
-
+            requests = [
+                _build_request(directory / str(number), jobs) for number, jobs in enumerate(batches)
+            ]
             responses = get_runner(helm)(helm.command, directory, requests, DEFAULT_LIMITS)
             for jobs, response in zip(batches, responses, strict=True):
                 self._seconds += response.seconds
@@ -199,6 +209,16 @@ class GoTemplateEngine:
 
     def _build_key(self, job: _Job) -> str:
         return json.dumps([self._identify(), job])
+
+
+def _encode_string_maps(
+    data: Fields, paths: Iterable[tuple[str, ...]], templates: str
+) -> Iterator[tuple[tuple[str, ...], str]]:
+    for path in paths:
+        value = get_field(data, *path)
+        # Each one costs a subchart, so those that no template names are left out.
+        if path[-1] in templates and value == as_string_map(value):
+            yield path, json.dumps(value, ensure_ascii=False)
 
 
 def _split_into_batches(jobs: Iterable[_Job]) -> list[list[_Job]]:
@@ -252,16 +272,17 @@ def join_output(parts: Sequence[str]) -> str:
 _TOKEN = re.compile(
     r"""/\*.*?(?:\*/|\Z)|"(?>(?:[^"\\]|\\.)*)"?|`[^`]*+`?|'(?>(?:[^'\\]|\\.)*)'?
     |\)[.\w]*|\d[.\w]*
-    |(?P<string_map>index)(?=\s++\$?\w*+\.metadata\.(?:labels|annotations)\s)
     |slugify\s++(?P<length>\d{1,4})(?:\s++(?P<smart>true|false))?
     |(?=[$\w]|\.\w)(?P<root>\$?\w*)(?P<fields>(?:\.\w+)*)
     |.""",
     re.VERBOSE | re.DOTALL,
 )
+_STRING_MAP_NAMES = ("labels", "annotations", "values")
 _SLUG_CALL = re.compile(r'include "(slug (\d{1,4}) (true|false))"')
 
 _HELPERS = """
 {{- define "require" }}{{ $value := first . }}{{ range rest . }}{{ if kindIs "map" $value }}
+  {{- if typeIs "map[string]string" $value }}{{ $value = toJson $value | fromJson }}{{ end }}
   {{- if and (typeIs "map[string]interface {}" $value) (not (hasKey $value .)) }}
     {{- fail (printf "map has no entry for key %q" .) }}
   {{- end }}{{ $value = index $value . }}
@@ -276,6 +297,12 @@ _HELPERS = """
   {{- end }}{{ trunc .length $slug }}
 {{- end }}
 """
+_LOAD_DATA = """
+{{- $data := mustFromJson .json }}
+{{- range .maps }}{{ $parent := $data }}
+  {{- range initial .path }}{{ $parent = index $parent . }}{{ end }}
+  {{- $_ := set $parent (last .path) (index $.Subcharts .chart).Chart.Annotations }}
+{{- end }}"""
 
 
 def _escape_text(text: str) -> str:
@@ -306,9 +333,6 @@ def _translate(template: str, dialect: Dialect) -> str:
 
 
 def _translate_token(token: re.Match[str], functions: Mapping[str, str], strict: bool) -> str:
-    if token["string_map"]:
-        # Labels are a map[string]string in Argo CD, so a missing one is "" rather than nil.
-        return "get"
     if token["length"]:
         return f'include "slug {token["length"]} {token["smart"] or "true"}"'
     if not token["fields"]:
@@ -318,11 +342,16 @@ def _translate_token(token: re.Match[str], functions: Mapping[str, str], strict:
     if strict:
         keys = " ".join(map(json.dumps, names))
         return f'(or (include "require" (list {root or "."} {keys})) {root}{token["fields"]})'
-    # Without parentheses, Helm rejects a field of a missing map.
-    return "(" * (len(names) - 1) + root + "." + ").".join(names)
+    expression = f"{root}.{names[0]}"
+    for parent, name in pairwise(names):
+        # Helm gives "" for a missing field of a `map[string]string`, where Argo CD gives no value.
+        conversion = " | toJson | fromJson" if parent in _STRING_MAP_NAMES else ""
+        # Without parentheses, Helm rejects a field of a missing map.
+        expression = f"({expression}{conversion}).{name}"
+    return expression
 
 
-def _write_chart(directory: Path, templates: Sequence[str], dialect: Dialect) -> str:
+def _write_chart(directory: Path, templates: Sequence[str], dialect: Dialect) -> None:
     """Write a chart that prints `output: x,A,B,...`: each template, for each item of `data`."""
     files = {f"_{number}": _translate(text, dialect) for number, text in enumerate(templates)}
     # Base64 protects the output from Helm, which parses it as YAML and removes "<no value>".
@@ -332,19 +361,30 @@ def _write_chart(directory: Path, templates: Sequence[str], dialect: Dialect) ->
         f'{{{{ include "slug" (dict "text" . "length" {length} "smart" {smart}) }}}}{{{{ end }}}}'
         for name, length, smart in set(_SLUG_CALL.findall("".join(files.values())))
     )
-    files["output.yaml"] = (
-        "output: x{{ range .Values.data }}{{ $data := mustFromJson . }}" + outputs + "{{ end }}"
-    )
+    files["output.yaml"] = "output: x{{ range .Values.data }}" + _LOAD_DATA + outputs + "{{ end }}"
     (directory / "templates").mkdir(parents=True)
     (directory / "Chart.yaml").write_text("apiVersion: v2\nname: t\nversion: 1.0.0\n", "utf-8")
     for name, text in files.items():
         (directory / "templates" / name).write_text(text, "utf-8", "replace")
-    return str(directory)
 
 
-def _build_request(chart: str, jobs: Sequence[_Job]) -> HelmRequest:
-    data = [job.data for job in jobs]
-    return HelmRequest(chart, json.dumps({"data": data}), "t", "default", "1.30.0", (), False)
+def _build_request(chart: Path, jobs: Sequence[_Job]) -> HelmRequest:
+    """Write the chart of a batch, with a subchart for each distinct `map[string]string`."""
+    _write_chart(chart, *jobs[0].program)
+    subcharts: dict[str, str] = {}
+    data = []
+    for job in jobs:
+        maps = []
+        for path, content in job.string_maps:
+            maps.append(
+                {"path": path, "chart": subcharts.setdefault(content, f"m{len(subcharts)}")}
+            )
+        data.append({"json": job.data, "maps": maps})
+    for content, name in subcharts.items():
+        (chart / "charts" / name).mkdir(parents=True)
+        metadata = f"apiVersion: v2\nname: {name}\nversion: 1.0.0\nannotations: {content}\n"
+        (chart / "charts" / name / "Chart.yaml").write_text(metadata, "utf-8", "replace")
+    return HelmRequest(str(chart), json.dumps({"data": data}), "t", "default", "1.30.0", (), False)
 
 
 _ERROR_CONTEXT = re.compile(r".*(?:error at \([^()\s]+\)|>):\s+", re.DOTALL)

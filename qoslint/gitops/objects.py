@@ -7,7 +7,7 @@ from typing import Generic, NamedTuple, TypeAlias, TypeVar
 
 from qoslint.core.fields import Fields, as_mapping, get_str
 from qoslint.core.findings import FieldPart, Notice
-from qoslint.core.span import FieldPath, FileLine, get_at_path
+from qoslint.core.span import FieldPath, FileLine
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.metadata import LabelSelector, decode_label_selector
 from qoslint.render.errors import TemplateError
@@ -130,14 +130,6 @@ class GitOpsObject(NamedTuple):
             self.title, file, line, message, remote, parent_file=parent_file, field=field
         )
 
-    def report_unsupported(self, root: FieldPath, *fields: str) -> Iterator[Notice]:
-        """Yield a notice for each of the dotted `fields` below `root` that is set."""
-        for field in fields:
-            path = (*root, *field.split("."))
-            if get_at_path(self.data, path):
-                message = f"{self.kind} field {field} is not supported and was ignored."
-                yield Notice(message, *self.locate(*path))
-
     def build_layer(self, *path: str | int) -> ValuesLayer:
         """Return the Helm values in a field."""
         document, full_path = self.document, (*self.root, *path)
@@ -210,18 +202,23 @@ def _flatten_lists(obj: GitOpsObject, depth: int) -> Iterator[GitOpsObject]:
         yield obj
 
 
-DEPLOYING_KINDS = frozenset(
-    {
-        "Application",
-        "ApplicationSet",
-        "FluxInstance",
-        "HelmChart",
-        "HelmChartConfig",
-        "HelmRelease",
-        "Kustomization",
-        "ResourceSet",
-    }
-)
+_DEPLOYING_GROUPS = {
+    "Application": "argoproj.io",
+    "ApplicationSet": "argoproj.io",
+    "FluxInstance": "fluxcd.controlplane.io",
+    "HelmChart": "helm.cattle.io",
+    "HelmChartConfig": "helm.cattle.io",
+    "HelmRelease": "helm.toolkit.fluxcd.io",
+    "Kustomization": "kustomize.toolkit.fluxcd.io",
+    "ResourceSet": "fluxcd.controlplane.io",
+}
+DEPLOYING_KINDS = frozenset(_DEPLOYING_GROUPS)
+
+
+def is_deploying_object(data: object) -> bool:
+    """Return whether an object deploys a chart or directory. Other operators use its kind too."""
+    group = _DEPLOYING_GROUPS.get(get_str(data, "kind"))
+    return group == get_str(data, "apiVersion").rpartition("/")[0]
 
 
 DATA_KINDS = frozenset({"ConfigMap", "Secret"})

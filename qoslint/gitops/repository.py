@@ -100,8 +100,8 @@ class LocalRepository(NamedTuple):
     argo_clusters: tuple[ArgoCluster, ...] = ()
     """The Argo CD clusters from the configuration."""
     templates: GoTemplateEngine = GoTemplateEngine()
-    has_load_restrictor_none: Callable[[], bool] = lambda: False
-    """Whether Argo CD runs Kustomize with `--load-restrictor LoadRestrictionsNone`."""
+    has_argocd_option: Callable[[str], bool] = lambda _: False
+    """Whether Argo CD runs with one of the options in `argocd.options`."""
     find_plugin_commands: Callable[[], Mapping[str, str]] = dict
     """The commands of Argo CD's config management plugins, by name."""
     list_mount: Callable[[str], Sequence[str]] = lambda _: ()

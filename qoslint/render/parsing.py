@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Container, Iterable
+from dataclasses import replace
 from enum import StrEnum
 from typing import NamedTuple
 
-from qoslint.core.fields import get_str
+from qoslint.core.fields import get_field, get_str
+from qoslint.render.secrets import is_encrypted_value, mask_encrypted_data
 from qoslint.source.document import (
     AnyDocument,
     Document,
@@ -146,20 +148,27 @@ def parse_source(
     if not items:
         return ParsedFile(reason=UnreadReason.EMPTY)
     if is_sops_encrypted(text):
-        # Kustomize output may mix encrypted and unencrypted objects.
-        relevant = kind_filter.relevant
-        unencrypted = tuple(
-            item
+        readable = tuple(
+            replace(item, data=mask_encrypted_data(item.data))
             for item in parsed
-            if get_kind(item.data) not in relevant or not is_sops_encrypted(item.text)
+            if not _is_hidden_by_encryption(item, kind_filter.relevant)
         )
-        if unencrypted != parsed:
-            return ParsedFile(unencrypted, invalid, unparsed, SkipReason.SOPS)
+        if len(readable) < len(parsed):
+            return ParsedFile(readable, invalid, unparsed, SkipReason.SOPS)
+        parsed = readable
     if invalid and (parsed or unparsed or _MANIFEST_HINT.search(text)):
         return ParsedFile(parsed, invalid, unparsed, invalid[0].reason or UnreadReason.INVALID)
     if parsed or unparsed:
         return ParsedFile(parsed, unparsed=unparsed)
     return ParsedFile(reason=UnreadReason.NO_KIND)
+
+
+def _is_hidden_by_encryption(document: Document, kinds: Container[str]) -> bool:
+    """Return whether an object may affect pods, but too much is encrypted to tell how."""
+    kind = get_kind(document.data)
+    if is_encrypted_value(kind):
+        return "containers" in document.text
+    return kind in kinds and is_encrypted_value(get_field(document.data, "spec"))
 
 
 def _skip_access_rules(item: AnyDocument, kind_filter: KindFilter) -> AnyDocument:

@@ -50,6 +50,15 @@ def mask_encrypted_values(text: str) -> str:
     return _ENCRYPTED_VALUE.sub(UNKNOWN_VALUE, text)
 
 
+def mask_encrypted_data(value: object) -> object:
+    """Like `mask_encrypted_values`, for a parsed document."""
+    if isinstance(value, dict):
+        return {key: mask_encrypted_data(item) for key, item in value.items()}
+    if isinstance(value, list):
+        return [mask_encrypted_data(item) for item in value]
+    return UNKNOWN_VALUE if is_encrypted_value(value) else value
+
+
 def read_data_entries(data: object) -> dict[str, str]:
     """Return the decoded text entries of a ConfigMap or Secret. Encrypted ones stay as written."""
     entries = as_string_map(get_field(data, "data"))

@@ -351,3 +351,120 @@ def test_included_helmfile_gets_the_values_of_its_parent(pods):
         % "values: [{app: {memory: {{ .Values.size }} }}]",
     }
     assert pods(CHART | files, "--allow-exec") == ["default default/web 5Mi"]
+
+
+INHERITING = """
+    defaultInherit: small
+    kubeVersion: 1.29.4
+    templates:
+      small: {chart: ./charts/web, values: [{app: {memory: 100Mi}}]}
+      large: {namespace: big, values: [large.yaml]}
+      tiny: {inherit: [template: large], set: [{name: app.memory, value: 1Mi}]}
+    releases:
+    - {name: default}
+    - {name: own, values: [{app: {memory: 200Mi}}], kubeVersion: v1.31.0}
+    - {name: large, namespace: own, inherit: [template: large]}
+    - {name: nested, inherit: [template: tiny]}
+    - {name: except, inherit: [{template: tiny, except: [set]}]}
+"""
+
+
+@pytest.mark.slow
+def test_helmfile_inheritance_and_version_match_real_helmfile(pods, check, real_tools):
+    name = "{{ .Release.Name }}-{{ .Capabilities.KubeVersion.Minor }}"
+    pod = POD % (name + "\n  namespace: {{ .Release.Namespace }}", "{{ .Values.app.memory }}")
+    files = {
+        **CHART,
+        "charts/web/templates/pod.yaml": pod,
+        "helmfile.yaml": INHERITING,
+        "large.yaml": VALUES % "900Mi",
+    }
+    expected = [
+        "default big/except-29 900Mi",
+        "default big/nested-29 1Mi",
+        "default default/default-29 100Mi",
+        "default default/own-31 200Mi",
+        "default own/large-29 900Mi",
+    ]
+    assert pods(files) == expected
+    assert check({}, "--require-complete")[0] == 0
+    assert pods({"helmfile.yaml": INHERITING + "    # .gotmpl\n"}, "--allow-exec") == expected
+    assert check({}, "--require-complete", "--allow-exec")[0] == 0
+    config = configure("helmfile", "template", file="helmfile.yaml", inputs=["charts"])
+    assert pods(config, "--allow-exec") == expected
+
+
+@pytest.mark.parametrize("templates", ["{}", "{a: {inherit: [template: a]}}"])
+def test_missing_or_circular_helmfile_template(check, templates):
+    text = f"templates: {templates}\n" + RELEASE % "inherit: [template: a]"
+    status, output = check({**CHART, "helmfile.yaml": text})
+    assert (status, "template 'a' does not exist or inherits" in output) == (0, True), output
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("text", "field"),
+    [
+        ("  new: 1", "new"),
+        ("new: 1", "new"),
+        ("helmDefaults: {wait: true, args: [--wait, --set=a=b]}", "args"),
+    ],
+)
+def test_unknown_helmfile_field_fails_require_complete(check, pods, text, field):
+    files = {**CHART, "helmfile.yaml": RELEASE % "values: [{app: {memory: 1Gi}}]" + text}
+    status, output = check(files, "--require-complete")
+    assert (status, pods({})) == (1, ["default default/web 1Gi"])
+    assert f"field {field} is not supported" in output
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("real_tools")
+def test_oci_chart_of_a_templated_helmfile_is_a_remote_source(pods, check):
+    text = RELEASE % "values: [{app: {memory: {{ 1 }}Gi}}]" + (
+        "- {name: a, chart: vendor/web, version: 1.0.0, values: [{app: {memory: 2Mi}}]}\n"
+        "- {name: b, chart: 'oci://registry.example/charts/web', values: [{app: {memory: 3Mi}}]}\n"
+        "repositories: [{name: vendor, url: registry.example/charts, oci: true}]\n"
+    )
+    _, output = check({**CHART, "helmfile.yaml.gotmpl": text}, "--allow-exec")
+    assert len(pods({}, "--allow-exec")) == 1
+    assert "2 targets (remote source)" in output
+    assert "Run `qoslint fetch" in output
+    config = {".qoslint.yaml": "remotes: {'oci://registry.example/charts': charts}"}
+    assert len(pods(config, "--allow-exec")) == 3
+
+
+@pytest.mark.parametrize("file", ["helmfile.yaml", "helmfile.yaml.gotmpl", "stack.yaml"])
+def test_only_file_is_a_helmfile_that_embeds_a_manifest(check, file):
+    text = (
+        RELEASE % "values:\n  - extra:\n    - apiVersion: v1\n      kind: Pod\n{{ readFile `a` }}"
+    )
+    status, output = check({file: text})
+    assert (status, "--allow-exec" in output, "--exclude" in output) == (0, True, False), output
+
+
+def test_application_of_another_operator_is_not_a_gitops_object(check):
+    text = "apiVersion: paas.example/v1\nkind: Application\nmetadata: {name: a}\n"
+    assert "GitOps objects" not in check({"app.yaml": text})[1]
+
+
+ENCRYPTED = "ENC[AES256_GCM,data:AA==,iv:AA==,tag:AA==,type:str]"
+SOPS = f"      args: ['{ENCRYPTED}']\nsops:\n  mac: {ENCRYPTED}\n"
+
+
+def test_only_encrypted_values_are_unknown(repository):
+    files = {"a.yaml": POD % ("a", "1Mi") + SOPS, "b.yaml": POD % ("b", ENCRYPTED) + SOPS}
+    assert repository.write(files).check().coverage.pods == {"Burstable": 1, "unknown": 1}
+
+
+def test_fix_leaves_an_encrypted_file_alone(check, repository):
+    text = POD % ("a", "100m") + SOPS
+    assert "SOPS checksum" in check({"a.yaml": text}, "--fix")[1]
+    assert (repository.root / "a.yaml").read_text() == text
+
+
+@pytest.mark.slow
+def test_requirements_file_of_a_v2_chart_names_a_remote_source(check):
+    dependency = "dependencies: [{name: db, version: 1.0.0, repository: 'https://charts.example'}]"
+    files = {"charts/web/requirements.yaml": dependency, "charts/web/values.yaml": VALUES % "1Gi"}
+    status, output = check(CHART | files)
+    assert (status, "QOS902" in output, "QOS901" in output) == (0, True, False), output

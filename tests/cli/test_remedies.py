@@ -70,7 +70,10 @@ def assert_complete(qoslint, *options):
 EXCLUDABLE = {
     "a template": {"my [app].j2": WEB + "{% endif %}"},
     "does not parse": {"web.yaml": WEB + "- ["},
-    "SOPS": {"web.yaml": WEB + "sops:\n  mac: ENC[AES256_GCM,data:a]\n"},
+    "SOPS": {
+        "web.yaml": WEB.replace("Pod", "ENC[AES256_GCM,data:a]")
+        + "sops:\n  mac: ENC[AES256_GCM,data:a]\n"
+    },
     "not listed": {**OVERLAY, "app/old.yaml": POD % ("old", "1Gi")},
     "kustomization that is not built": {
         "c/kustomization.yaml": "kind: Component\npatches: [{path: patch.yaml}]",

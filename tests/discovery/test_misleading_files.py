@@ -85,7 +85,10 @@ def test_config_file_is_recognized_by_content(repository, texts, category):
         ("{apiVersion: v1, kind: List, items: []}", "read"),
         ("{apiVersion: template.openshift.io/v1, kind: Template, objects: []}", "read"),
         ("kind: Pod\na: [", INVALID),
-        (f"{POD}{SOPS}#ENC[AES256_GCM,", "not understood: encrypted with SOPS"),
+        (
+            f"kind: ENC[AES256_GCM,]\nspec: {{containers: []}}{SOPS}",
+            "not understood: encrypted with SOPS",
+        ),
         (VALUES_TEXT, VALUES),
         (CONFIG_MAP, VALUES),
         ("a: [", VALUES),

@@ -11,6 +11,7 @@ import pytest
 
 from qoslint.core.findings import Notice
 from qoslint.gitops.argocd import resolver as argocd_resolver
+from qoslint.gitops.argocd.options import has_argocd_option
 from qoslint.gitops.argocd.plugins import find_plugin_commands
 from qoslint.gitops.flux import resolver as flux_resolver
 from qoslint.gitops.go_templates import GoTemplateEngine
@@ -41,7 +42,8 @@ def _build_inputs(
     fields = {"origins": (ORIGIN,), "templates": ENGINE, **overrides}
     repository = LocalRepository(sorted(texts), texts.get, "1.36", **fields)
     return parsed, repository._replace(
-        find_plugin_commands=lambda: find_plugin_commands(repository)
+        find_plugin_commands=lambda: find_plugin_commands(repository),
+        has_argocd_option=lambda option: has_argocd_option(repository, option),
     )
 
 

@@ -182,7 +182,7 @@ def test_parameters_are_substituted_in_inline_values(argo):
 
 @pytest.mark.parametrize(
     "generator",
-    ["pullRequest: {}", "scmProvider: {}", "plugin: {}", "somethingNew: {}"],
+    ["clusterDecisionResource: {}", "scmProvider: {}", "plugin: {}", "somethingNew: {}"],
 )
 def test_external_generators_are_unresolved(argo, generator):
     (unresolved,) = argo({**APPS, "set.yaml": make_application_set(f"- {generator}")})
@@ -224,7 +224,7 @@ GO_TEMPLATES = [
     ("{{ index .list 9 }}", None),
     ("{{ .b", None),
     ("{{ b }}", None),
-    ("{{ len . }}", "5"),
+    ("{{ len . }}", "6"),
     ("{{ ((((.b)))) }}", "b"),
     ("{{ " + "(" * 500 + ".b" + ")" * 500 + " }}", "b"),
     ("{{ .b | .b }}", None),
@@ -253,6 +253,7 @@ def test_go_templates_are_evaluated_like_argocd(engine, strict):
         "d": {"e": 7},
         "list": ["x", "y"],
         "long": "abcdef",
+        "nameNormalized": "east",
         "metadata": {"labels": {}},
     }
 
@@ -397,3 +398,60 @@ def test_elements_yaml_is_rendered_from_flat_cluster_list(argo):
     text = make_application_set(matrix, "'apps/{{.metadata.labels.app}}'", "x", "goTemplate: true")
     targets = argo({**APPS, **CLUSTER_SECRETS, "set.yaml": text})
     assert _get_directories(targets) == ["apps/api", "apps/web"]
+
+
+def test_pull_request_generator_uses_placeholders(argo):
+    generator = "- {pullRequest: {values: {app: web}}, selector: {matchLabels: {branch: fix}}}"
+    text = make_application_set(generator, "'charts/{{values.app}}'", "'web-{{number}}'")
+    text += "        targetRevision: '{{head_sha}}'\n"
+    text += "        helm: {parameters: [{name: tag, value: '{{head_short_sha}}'}]}\n"
+    (target,) = argo({"charts/web/Chart.yaml": "", "set.yaml": text})
+    assert (target.spec.release, target.spec.has_unknown_values) == ("web-unknown-pr", True)
+    assert [item.value for item in target.spec.parameters] == ["${unknown-sha}"]
+
+
+@pytest.mark.parametrize(
+    ("setting", "is_new"),
+    [
+        ('applicationsetcontroller.enable.new.git.file.globbing: "true"', True),
+        ("args: [--enable-new-git-file-globbing]", True),
+        (
+            "- name: X_ENABLE_NEW_GIT_FILE_GLOBBING\n  value: 'true'",
+            True,
+        ),
+        ('applicationsetcontroller.enable.new.git.file.globbing: "false"\nother: true', False),
+        ("# args: [--enable-new-git-file-globbing]", False),
+    ],
+)
+def test_new_file_globbing(argo, setting, is_new):
+    files = {"apps/web/app.yaml": "", "apps/web/charts/db/app.yaml": "", "argocd.yaml": setting}
+    generator = f"- git: {{repoURL: '{ORIGIN}', files: [{{path: 'apps/*/app.yaml'}}]}}"
+    directories = _get_directories(argo({**files, "set.yaml": make_application_set(generator)}))
+    assert directories == (["apps/web"] if is_new else ["apps/web", "apps/web/charts/db"])
+
+
+def _render_for_cluster(engine, template, *, strict=False):
+    parameters = {
+        "nameNormalized": "east",
+        "metadata": {"labels": {"env": "prod"}, "annotations": {}},
+        "values": {"size": "1Gi"},
+        "other": {},
+    }
+    evaluator = TemplateEvaluator(engine, True, strict, has_string_values=True)
+    return engine.run(lambda text: evaluator.render(text, parameters), [template])[0]
+
+
+@pytest.mark.slow
+def test_labels_and_values_are_maps_of_strings(engine):
+    expected = {
+        '{{ eq (index .metadata "labels" "x") "" }}': "true",
+        '{{ $a := .metadata.annotations }}{{ eq (index $a "x") "" }}': "true",
+        '{{ with .values }}{{ index . "x" }}-{{ index . "size" }}{{ end }}': "-1Gi",
+        '{{ index .other "x" }} {{ .values.x }}': "<no value> <no value>",
+        "{{ .metadata.labels.env | upper }}": "PROD",
+    }
+    assert _render_for_cluster(engine, list(expected)) == list(expected.values())
+    with pytest.raises(TemplateError, match="wrong type"):
+        _render_for_cluster(engine, '{{ hasKey .metadata.labels "x" }}')
+    with pytest.raises(TemplateError, match="no entry for key"):
+        _render_for_cluster(engine, "{{ .metadata.labels.x }}", strict=True)

@@ -461,3 +461,12 @@ def test_helm_plugin(argo, application, arguments, files):
     else:
         assert (target.spec.release, target.spec.namespace) == ("web", "other")
         assert [layer.file for layer in target.spec.layers] == files
+
+
+def test_component_that_the_kustomization_lists_is_not_added_again(argo, application):
+    files = {
+        "web/kustomization.yaml": "components: [../a]",
+        "app.yaml": application("path: web\nkustomize: {components: [../a, ../b, ../b]}"),
+    }
+    (target,) = argo(files)
+    assert target.spec.additions["components"] == ["../b"]

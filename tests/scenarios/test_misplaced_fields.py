@@ -100,8 +100,8 @@ def test_skipped_values_get_only_warnings(repository):
         }
     )
     text = "resources:\n  requests: {cpu: 2}\n  limits: {cpu: 1, memory: 1GB}\n"
-    findings = find(repository, text, ("QOS7", "QOS9"))
+    findings = find(repository, text, ("QOS2", "QOS7"))
     assert [(item.rule, str(item.severity), item.location.file) for item in findings] == [
-        ("QOS907", "warning", "web.yaml"),
+        ("QOS217", "warning", "web.yaml"),
         ("QOS702", "warning", "web.yaml"),
     ]

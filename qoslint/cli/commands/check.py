@@ -263,7 +263,8 @@ def write_reports(result: CheckResult, options: CheckOptions) -> None:
 
 def _is_empty(report: Report) -> bool:
     coverage = report.coverage
-    return not (coverage.objects or coverage.not_understood or coverage.unrendered)
+    has_gap = any(notice.kind is NoticeKind.UNCHECKED for notice in report.notices)
+    return not (coverage.objects or coverage.not_understood or coverage.unrendered or has_gap)
 
 
 def _describe_paths(paths: tuple[str, ...]) -> str:

@@ -33,6 +33,7 @@ from qoslint.cluster.manifests.resource_blocks import find_resource_blocks, is_c
 from qoslint.core.fields import Fields, as_list, as_mapping, as_str, as_string_map
 from qoslint.core.findings import FieldPart, FieldRef
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
+from qoslint.source.encoding import is_sops_encrypted
 
 REMOVED_API = "removed API"
 """Tag: the API version is of a built-in group and no longer served."""
@@ -425,8 +426,10 @@ def _has_finished(obj: KubeObject) -> bool:
 
 def _find_unresolved(obj: KubeObject, template: FieldPath) -> tuple[FieldPath, ...]:
     # Searching the text is faster, unless it is that of a whole List.
-    if not (obj.id.root or obj.document.source.is_template or has_placeholder(obj.document.text)):
-        return ()
+    if not (obj.id.root or obj.document.source.is_template):
+        text = obj.document.text
+        if not (has_placeholder(text) or is_sops_encrypted(text)):
+            return ()
     parents = (get_at_path(obj.data, template[: depth + 1]) for depth in range(len(template)))
     if any(has_placeholder(as_str(parent)) for parent in parents):
         return (("containers",),)  # A placeholder stands for the whole template.

@@ -31,13 +31,16 @@ from qoslint.gitops.argocd.generators import (
     ParameterSet,
     RemoteRepositoryError,
     get_generator_kind,
+    has_string_values,
     run_generator,
+    walk_generators,
 )
 from qoslint.gitops.argocd.sources import resolve_application
 from qoslint.gitops.argocd.templates import ParsedTemplate, TemplateEvaluator, sanitize_name
 from qoslint.gitops.destinations import add_destination
 from qoslint.gitops.globs import get_literal_prefix
 from qoslint.gitops.go_templates import gather
+from qoslint.gitops.known_fields import report_unknown_fields
 from qoslint.gitops.objects import GitOpsObject, TargetResolution, apply_merge_patch
 from qoslint.gitops.repository import (
     REMOTES_ADVICE,
@@ -126,6 +129,7 @@ def resolve_application_sets(
     """
     generators = []
     for obj, instance in application_sets:
+        yield from _check_fields(obj)
         for number in range(len(as_list(get_field(obj.data, "spec", "generators")))):
             generators.append((obj, number, instance))
     expander = _Expander(cache)
@@ -147,6 +151,13 @@ def resolve_application_sets(
             f"To check the real clusters, {_CLUSTERS_ADVICE}.",
             *next(iter(assumed.values())).locate("spec", "generators"),
         )
+
+
+def _check_fields(obj: GitOpsObject) -> Iterator[Notice]:
+    yield from report_unknown_fields(obj, obj.kind, obj.data.get("spec"), "spec")
+    root = ("spec", "generators")
+    for path, generator in walk_generators(get_field(obj.data, *root), root):
+        yield from report_unknown_fields(obj, "ApplicationSet generator", generator, *path)
 
 
 def _summarize_unmatched(objects: Sequence[GitOpsObject], context: ArgoContext) -> Notice:
@@ -185,7 +196,10 @@ class _Expander:
         generator = as_mapping(get_at_path(obj.data, path))
         strict = "missingkey=error" in iter_strings(spec.get("goTemplateOptions"))
         evaluator = TemplateEvaluator(
-            argo.repository.templates, is_true(spec, "goTemplate"), strict
+            argo.repository.templates,
+            is_true(spec, "goTemplate"),
+            strict,
+            has_string_values(generator),
         )
         context = GeneratorContext(argo, evaluator, spec, {}, set())
         remote = None
@@ -263,10 +277,9 @@ class _Expander:
             data = _apply_template_patch(data, patch)
         text = json.dumps(data)
         self._count_characters(len(text))
-        is_assumed = _is_for_assumed_cluster(parameters, context)
-        if is_assumed and PLACEHOLDER_VALUE.search(text):
+        if PLACEHOLDER_VALUE.search(text):
             data = as_mapping(_make_names_valid(data))
-        return GeneratedApplication(data, is_assumed)
+        return GeneratedApplication(data, _is_for_assumed_cluster(parameters, context))
 
 
 def _drop_refuted(
@@ -352,17 +365,8 @@ def iter_application_set_paths(obj: GitOpsObject) -> Iterator[ReferencedPath]:
     yield from iter_application_paths(
         Application(obj, as_mapping(get_field(obj.data, *map(str, _TEMPLATE_PATH))), _TEMPLATE_PATH)
     )
-    yield from _iter_generator_paths(get_field(obj.data, "spec", "generators"), 0)
-
-
-def _iter_generator_paths(generators: object, depth: int) -> Iterator[ReferencedPath]:
-    for generator in iter_mappings(generators):
-        for key in ("git", "matrix", "merge"):
-            options = generator.get(key)
-            if key == "git":
-                yield from _iter_git_paths(as_mapping(options))
-            elif depth < 3:
-                yield from _iter_generator_paths(get_field(options, "generators"), depth + 1)
+    for _, generator in walk_generators(get_field(obj.data, "spec", "generators")):
+        yield from _iter_git_paths(as_mapping(generator.get("git")))
 
 
 def _iter_git_paths(options: Fields) -> Iterator[ReferencedPath]:

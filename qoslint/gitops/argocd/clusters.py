@@ -58,7 +58,7 @@ def strip_credentials(secret: Fields) -> Fields:
 
 PLACEHOLDER_NAME = "unknown-cluster"
 PLACEHOLDER_VALUE = re.compile(r"\$\{(unknown-[-a-z0-9]*)\}")
-"""Matches the value of a label or annotation of a placeholder cluster."""
+"""Matches a parameter of a placeholder cluster or pull request."""
 
 _METADATA_REFERENCE = re.compile(r"""metadata\.(labels|annotations)(?:\.|\s+["`])([-\w./]+)""")
 

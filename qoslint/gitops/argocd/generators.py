@@ -1,4 +1,4 @@
-"""The list, git, clusters, matrix and merge generators of ApplicationSets.
+"""The list, git, clusters, pull request, matrix and merge generators of ApplicationSets.
 
 A generator produces *parameter sets*, and the template is rendered once for each. Their shape
 depends on `goTemplate`. For the directory apps/web, the git generator gives, among others:
@@ -28,16 +28,19 @@ from qoslint.core.fields import (
     get_str,
     is_true,
     iter_mappings,
+    iter_strings,
 )
+from qoslint.core.span import FieldPath
 from qoslint.gitops.argocd.application import ArgoContext
 from qoslint.gitops.argocd.clusters import IN_CLUSTER, build_placeholder_cluster, is_hub
+from qoslint.gitops.argocd.options import NEW_FILE_GLOBBING
 from qoslint.gitops.argocd.templates import (
     ParsedTemplate,
     TemplateEvaluator,
     format_go_value,
     sanitize_name,
 )
-from qoslint.gitops.globs import compile_go_glob, compile_pathspec
+from qoslint.gitops.globs import compile_doublestar_glob, compile_go_glob, compile_pathspec
 from qoslint.gitops.go_templates import gather
 from qoslint.gitops.objects import parse_selector
 from qoslint.gitops.repository import PIPE_ADVICE, LocalRepository
@@ -170,6 +173,26 @@ def _add_values(
     return gather(add, _enforce_set_limit(parameter_sets)) if templates else parameter_sets
 
 
+_PULL_REQUEST = {
+    "number": "${unknown-pr}",
+    "title": "${unknown-title}",
+    "author": "${unknown-author}",
+    **dict.fromkeys(("branch", "branch_slug"), "${unknown-branch}"),
+    **dict.fromkeys(("target_branch", "target_branch_slug"), "${unknown-target}"),
+    **dict.fromkeys(("head_sha", "head_short_sha", "head_short_sha_7"), "${unknown-sha}"),
+}
+
+
+def _run_pull_request_generator(options: Fields, context: GeneratorContext) -> list[ParameterSet]:
+    """Return placeholders for one pull request (generators/pull_request.go)."""
+    parameters: ParameterSet = dict(_PULL_REQUEST)
+    if context.evaluator.go_template:
+        # It has the labels that the provider's options select it by.
+        labels = (iter_strings(get_field(provider, "labels")) for provider in options.values())
+        parameters["labels"] = list(chain.from_iterable(labels))
+    return _add_values([parameters], options, context)
+
+
 def _run_git_generator(options: Fields, context: GeneratorContext) -> list[ParameterSet]:
     url = get_str(options, "repoURL")
     source = build_argocd_source(url, get_str(options, "revision"))
@@ -236,21 +259,26 @@ def _match_directories(options: Fields, root: str, context: ArgoContext) -> Iter
             yield directory
 
 
+def _match_files(options: Fields, root: str, context: ArgoContext) -> list[str]:
+    """Return the matching files, relative to `root` (util/git LsFiles)."""
+    pathspecs = _compile_patterns(options.get("files"), compile_pathspec)
+    globs = _compile_patterns(
+        options.get("files"), lambda pattern: compile_doublestar_glob(posixpath.normpath(pattern))
+    )
+    files = [path.removeprefix(f"{root}/") for path in context.repository.list_files(root)]
+    context.budget.spend(len(files) * pathspecs.size)
+    old, new = list(filter(pathspecs.matches, files)), list(filter(globs.matches, files))
+    # The option is looked up last, because that reads every YAML file.
+    return new if new != old and context.repository.has_argocd_option(NEW_FILE_GLOBBING) else old
+
+
 def _iter_file_parameters(
     options: Fields, root: str, context: GeneratorContext
 ) -> Iterator[ParameterSet]:
-    repository = context.argo.repository
-    patterns = _compile_patterns(options.get("files"), compile_pathspec)
-    files = repository.list_files(root)
-    context.argo.budget.spend(len(files) * patterns.size)
-
-    prefix = f"{root}/" if root else ""
-    for path in files:
-        relative_path = path.removeprefix(prefix)
-        if patterns.matches(relative_path):
-            directory, file = posixpath.split(relative_path)
-            for entry in _read_parameter_file(path, repository):
-                yield _build_path_parameters(directory or ".", file, entry, options, context)
+    for path in _match_files(options, root, context.argo):
+        directory, file = posixpath.split(path)
+        for entry in _read_parameter_file(posixpath.join(root, path), context.argo.repository):
+            yield _build_path_parameters(directory or ".", file, entry, options, context)
 
 
 def _read_parameter_file(path: str, repository: LocalRepository) -> Iterator[Fields]:
@@ -301,7 +329,7 @@ def _load_generator_yaml(content: str, name: str) -> object:
 MAX_PARAMETER_SETS = 5000
 _MAX_GENERATOR_DEPTH = 3
 
-_EXTERNAL_GENERATORS = ("clusterDecisionResource", "scmProvider", "pullRequest", "plugin")
+_EXTERNAL_GENERATORS = ("clusterDecisionResource", "scmProvider", "plugin")
 
 
 def get_generator_kind(generator: Fields) -> str:
@@ -310,6 +338,26 @@ def get_generator_kind(generator: Fields) -> str:
     if len(kinds) > 1:
         raise TemplateError(f"a generator sets both {' and '.join(kinds)}")
     return kinds[0] if kinds else ""
+
+
+def walk_generators(
+    generators: object, path: FieldPath = (), depth: int = 0
+) -> Iterator[tuple[FieldPath, Fields]]:
+    """Yield each generator in a list and those nested in it, with its path below `path`."""
+    for index, generator in enumerate(map(as_mapping, as_list(generators))):
+        yield (*path, index), generator
+        for kind in ("matrix", "merge") if depth < _MAX_GENERATOR_DEPTH else ():
+            children = get_field(generator, kind, "generators")
+            yield from walk_generators(children, (*path, index, kind, "generators"), depth + 1)
+
+
+def has_string_values(generator: Fields) -> bool:
+    """Return whether the parameter `values` comes from the option of that name."""
+    return any(
+        get_field(options, "values")
+        for _, nested in walk_generators([generator])
+        for options in nested.values()
+    )
 
 
 def run_generator(
@@ -332,6 +380,8 @@ def run_generator(
             parameter_sets = _run_git_generator(options, context)
         case "clusters":
             parameter_sets = _run_clusters_generator(options, context)
+        case "pullRequest":  # Some pull request is assumed to match the selector.
+            return _run_pull_request_generator(options, context)
         case "matrix":
             parameter_sets = _run_matrix_generator(options, context, depth)
         case "merge":

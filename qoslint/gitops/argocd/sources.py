@@ -41,6 +41,7 @@ from qoslint.gitops.argocd.application import (
     iter_sources,
 )
 from qoslint.gitops.argocd.clusters import PLACEHOLDER_VALUE
+from qoslint.gitops.argocd.options import LOAD_RESTRICTOR_NONE
 from qoslint.gitops.argocd.plugins import translate_plugin
 from qoslint.gitops.argocd.templates import format_go_value
 from qoslint.gitops.destinations import add_destination
@@ -50,6 +51,7 @@ from qoslint.gitops.globs import (
     get_literal_prefix,
     has_wildcard,
 )
+from qoslint.gitops.known_fields import report_unknown_fields
 from qoslint.gitops.objects import TargetResolution
 from qoslint.gitops.repository import (
     PIPE_ADVICE,
@@ -69,6 +71,7 @@ from qoslint.remote.references import (
     format_remedy,
     normalize_repo_url,
 )
+from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.records import (
     ChartSpec,
     HelmParameter,
@@ -394,12 +397,12 @@ def _build_kustomize_spec(
         "images": [image for image in images if image],
         "replicas": list(_iter_replicas(options)),
         "patches": list(iter_mappings(options.get("patches"))),
-        "components": context.repository.list_components(options, directory),
+        "components": _list_new_components(options, directory, context.repository),
         "commonAnnotations": _build_annotations(source, options),
         **_build_labels(source, options),
     }
     additions.update({key: value for key, value in fields.items() if value})
-    unrestricted = context.repository.has_load_restrictor_none()
+    unrestricted = context.repository.has_argocd_option(LOAD_RESTRICTOR_NONE)
     owner, path = source.application.object, (*source.path, "kustomize")
     # Generator parameters and override files change the patches.
     is_verbatim = get_at_path(owner.data, (*path, "patches")) == options.get("patches")
@@ -407,25 +410,15 @@ def _build_kustomize_spec(
     return Overlay(directory, additions, origins, load_restrictor_none=unrestricted)
 
 
-_UNRESTRICTED_BUILD = re.compile(
-    r"^[^#\n]{0,200}[bB]uildOptions[^#]{0,300}?"
-    r"--load[-_]restrictor[=\s]+(?:LoadRestrictionsN|n)one",
-    re.MULTILINE,
-)
-
-
-def has_load_restrictor_none(repository: LocalRepository) -> bool:
-    """Return whether any file lifts Kustomize's load restriction in `kustomize.buildOptions`.
-
-    This is a text search, because the option is rarely in a complete argocd-cm. It is usually in
-    the values of a remote chart, a patch of a remote base, or an ArgoCD object.
-    """
-    texts = (
-        repository.read(file) or ""
-        for file in repository.files
-        if file.endswith((*MANIFEST_SUFFIXES, ".tf"))
-    )
-    return any("restrictor" in text and _UNRESTRICTED_BUILD.search(text) for text in texts)
+def _list_new_components(options: Fields, directory: str, repository: LocalRepository) -> list[str]:
+    """Leave out the components that are already listed, as `kustomize edit add component` does."""
+    components = dict.fromkeys(repository.list_components(options, directory))
+    for name in KUSTOMIZATION_FILE_NAMES if components else ():
+        file = posixpath.join(directory, name)
+        for document in parse_valid_documents(file, repository.read(file) or ""):
+            for component in iter_strings(get_field(document.data, "components")):
+                components.pop(component, None)
+    return list(components)
 
 
 def parse_image_override(argument: str) -> dict[str, str]:
@@ -494,6 +487,8 @@ def resolve_application(
     application: Application, context: ArgoContext
 ) -> Iterator[TargetResolution]:
     """Yield a target for each source of the Application, or the reason it has none."""
+    owner, spec = application.object, application.data.get("spec")
+    yield from report_unknown_fields(owner, "Application", spec, *application.root, "spec")
     for resolution in _resolve_sources(application, context):
         yield add_destination(resolution, application.object, application.data)
 
@@ -510,13 +505,18 @@ def _resolve_sources(application: Application, context: ArgoContext) -> Iterator
             # This source only provides values files to the others.
             continue
         try:
-            spec = _build_spec(source, ref_sources, context)
+            root, directory = _locate_source(source, context)
+            merged = apply_overrides(source, directory, context.repository)
+            spec = _build_spec(source, merged, directory, root, ref_sources, context)
         except UnresolvedTargetError as error:
             yield _add_known_inputs(error.unresolved, source, ref_sources, context)
         except LimitError as error:
             yield source.build_unresolved(str(error))
         else:
-            yield from _report_unsupported_fields(source)
+            for override in merged.files:
+                yield from report_unknown_fields(
+                    application.object, "ApplicationSource", override.data, *source.path
+                )
             yield _build_target(source, spec)
 
 
@@ -535,21 +535,6 @@ def _add_known_inputs(
         with contextlib.suppress(UnresolvedTargetError):
             _, directory = _locate_source(source, context)
     return unresolved._replace(layers=layers, directory=directory)
-
-
-def _report_unsupported_fields(source: ApplicationSource) -> Iterator[TargetResolution]:
-    application = source.application
-    yield from application.object.report_unsupported(
-        source.path,
-        "kustomize.version",
-        "kustomize.kubeVersion",
-        "kustomize.apiVersions",
-        "directory.disableExtensionFilter",
-        "tagPrefix",
-    )
-    yield from application.object.report_unsupported(
-        (*application.root, "spec"), "syncPolicy.managedNamespaceMetadata"
-    )
 
 
 def _build_target(
@@ -578,10 +563,13 @@ def _check_revision(source: ApplicationSource, context: ArgoContext) -> Iterator
 
 
 def _build_spec(
-    source: ApplicationSource, ref_sources: Mapping[str, ApplicationSource], context: ArgoContext
+    source: ApplicationSource,
+    merged: MergedSource,
+    directory: str,
+    root: str,
+    ref_sources: Mapping[str, ApplicationSource],
+    context: ArgoContext,
 ) -> ChartSpec | Overlay | DirectorySpec:
-    root, directory = _locate_source(source, context)
-    merged = apply_overrides(source, directory, context.repository)
     tool = _detect_tool(source, merged, directory, context)
     if tool == "plugin":
         translated = translate_plugin(merged.data["plugin"], source, context.repository)

@@ -73,6 +73,8 @@ class TemplateEvaluator(NamedTuple):
     """`goTemplate`. If false, only `{{name}}` tags are replaced."""
     strict: bool = False
     """`missingkey=error`: an unknown name is an error."""
+    has_string_values: bool = False
+    """Whether the parameter `values` is a map of strings, unlike that of a list or a file."""
 
     def render(self, value: object, parameters: Fields) -> object:
         """Render every string in a value, including keys, or raise TemplateError."""
@@ -83,10 +85,19 @@ class TemplateEvaluator(NamedTuple):
         texts = list(template.texts)
         if self.go_template:
             dialect = Dialect(self.strict, functions=_FUNCTIONS, is_cacheable=True)
-            outputs = self.engine.render(texts, parameters, dialect)
+            outputs = self.engine.render(
+                texts, parameters, dialect, self._list_string_maps(parameters)
+            )
         else:
             outputs = [_render_fast_template(text, parameters) for text in texts]
         return template.fill(dict(zip(texts, outputs, strict=True)))
+
+    def _list_string_maps(self, parameters: Fields) -> list[tuple[str, ...]]:
+        """Return the paths of the parameters that are a `map[string]string` in Argo CD."""
+        paths: list[tuple[str, ...]] = [("values",)] if self.has_string_values else []
+        if "nameNormalized" in parameters:  # They come from the clusters generator.
+            paths += [("metadata", "labels"), ("metadata", "annotations")]
+        return paths
 
 
 class ParsedTemplate:

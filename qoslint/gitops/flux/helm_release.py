@@ -293,13 +293,6 @@ def _resolve_target(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
     yield from values.notices
     release = _build_chart_spec(obj, spec, directory, values, context)
     release = _prepend_values_files(release, chart_files)
-    yield from obj.report_unsupported(
-        ("spec",),
-        "install.disableHooks",
-        "upgrade.disableHooks",
-        "upgrade.preserveValues",
-        "test.filters",
-    )
     field_path = chart_ref.field_path if chart_ref.owner is obj else ("spec",)
     source = find_source(chart_ref.source, chart_ref.owner, context.objects)
     yield obj.build_target(release, *field_path)._replace(

@@ -16,6 +16,7 @@ from qoslint.gitops.flux.resource_set import (
     PROVIDER_KIND,
     resolve_resource_set,
 )
+from qoslint.gitops.known_fields import report_unknown_fields
 from qoslint.gitops.objects import (
     GitOpsObject,
     ProximityIndex,
@@ -110,11 +111,18 @@ def resolve_flux_targets(
     sources = resolve_source_roots(repository, paths)
     yield from sources.notices
     resolutions = chain(
+        _check_fields(declared),
         _check_git_repositories(objects, context._replace(sources=sources)),
         _resolve_resource_sets(objects, context),
         _resolve_all(deployers, context._replace(sources=sources)),
     )
     yield from limit_targets(resolutions)
+
+
+def _check_fields(objects: Sequence[GitOpsObject]) -> Iterator[Notice]:
+    for obj in objects:
+        if obj.group.endswith((".toolkit.fluxcd.io", OPERATOR_GROUP)):
+            yield from report_unknown_fields(obj, obj.kind, obj.data.get("spec"), "spec")
 
 
 def _check_git_repositories(

@@ -11,10 +11,15 @@ _HELMFILE_EVIDENCE = re.compile(r"[ {]chart: *+\S|^(?:helmDefaults|helmfiles):",
 _KIND = re.compile(r"^kind:", re.MULTILINE)
 
 
+def is_manifest(text: str) -> bool:
+    """Return whether a text has a top-level `kind`, unlike a helmfile that only embeds objects."""
+    return _KIND.search(text) is not None
+
+
 def has_helmfile_content(text: str) -> bool:
     """Return whether a text, which may be a template, lists Helm releases or other helmfiles."""
     if "releases:" not in text and "helmfiles:" not in text:  # Much faster than the patterns.
         return False
     return bool(
-        _HELMFILE_KEY.search(text) and _HELMFILE_EVIDENCE.search(text) and not _KIND.search(text)
+        _HELMFILE_KEY.search(text) and _HELMFILE_EVIDENCE.search(text) and not is_manifest(text)
     )

@@ -29,6 +29,7 @@ from qoslint.core.findings import Notice
 from qoslint.core.span import get_at_path
 from qoslint.core.text import join_truncated
 from qoslint.gitops.flux.references import reject_object
+from qoslint.gitops.known_fields import report_unknown_fields
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.gitops.releases.file_names import HELMFILE
 from qoslint.gitops.releases.helmfile_build import (
@@ -38,6 +39,11 @@ from qoslint.gitops.releases.helmfile_build import (
     HelmfileProgram,
     list_environments,
     trace_values,
+)
+from qoslint.gitops.releases.helmfile_inheritance import (
+    iter_items,
+    list_inherited_parts,
+    merge_parts,
 )
 from qoslint.gitops.releases.release import (
     COMMAND_ADVICE,
@@ -51,7 +57,12 @@ from qoslint.gitops.releases.release import (
     resolve_path,
     resolve_release,
 )
-from qoslint.gitops.repository import LimitError, LocalRepository, ScanBudget
+from qoslint.gitops.repository import (
+    LimitError,
+    LocalRepository,
+    ScanBudget,
+    UnresolvedTargetError,
+)
 from qoslint.remote.references import RemoteChart
 from qoslint.render.records import HelmParameter, ValuesLayer
 from qoslint.render.secrets import UNKNOWN_VALUE
@@ -63,19 +74,20 @@ _TEMPLATE = re.compile(r"^[ \t]*+(?!#).*\{\{", re.MULTILINE)
 _CHART_LINE = re.compile(r"^[ -]*+chart: *+[\"']?([\w./-]+)", re.MULTILINE)
 _SECRET_REFERENCE = re.compile(r"\bref\+\w+://[^\s\"']+")
 _FILE_REFERENCE = re.compile(r"(?<![\w./*-])[\w./*-]+\.(?:ya?ml|gotmpl)\b")
-_NEEDS_PROGRAM = re.compile(r"\.gotmpl|(?:condition|inherit|Template|helmfiles):")
+_NEEDS_PROGRAM = re.compile(r"\.gotmpl|(?:condition|Template|helmfiles):")
 _EXEC_ADVICE = "pass --allow-exec to run helmfile"
 _MAX_PARTS = 100
-_EVALUATED_FIELDS = ("condition", "inherit", "installedTemplate", "setTemplate", "valuesTemplate")
-"""The fields of a release that need the helmfile program."""
-_UNSUPPORTED_FIELDS = (
-    "dependencies",
-    "forceNamespace",
-    "jsonPatches",
-    "postRenderer",
-    "strategicMergePatches",
-    "transformers",
+_EVALUATED_FIELDS = (
+    *("condition", "conditionTemplate", "installedTemplate", "setTemplate", "valuesTemplate"),
 )
+"""The fields of a release that need the helmfile program."""
+_OUTPUT_FIELDS = ("chartPath", "filepath", "helmfiles", "renderedvalues")
+"""The fields that the program has followed, or adds to what it prints."""
+_REWRITING_FIELDS = (
+    *("dependencies", "forceNamespace", "jsonPatches", "postRenderer"),
+    *("strategicMergePatches", "transformers"),
+)
+"""Unlike other unknown fields, these are certain to change the output, so nothing is rendered."""
 
 
 class HelmfileResolver:
@@ -146,6 +158,8 @@ class HelmfileResolver:
         # For each top-level key, the last part that sets it wins.
         owners = {key: part for part in parts for key in part.data}
         settings = {key: part.data[key] for key, part in owners.items()}
+        for part in parts:
+            yield from _check_fields(part)
         for item in as_list(settings.get("helmfiles")):
             included = self._glob(file, get_str(item) or get_str(item, "path"))
             if included and not get_field(item, "selectors"):
@@ -154,7 +168,13 @@ class HelmfileResolver:
                 self.resolved_files.discard(file)
         for index, _ in enumerate(as_list(settings.get("releases"))):
             entry = get_child(owners["releases"], "releases", index)
-            yield from self._resolve_entry(entry, settings, self._iter_layers(entry))
+            try:
+                inherited = list_inherited_parts(entry, owners)
+            except UnresolvedTargetError as error:
+                self._claim_charts(file)
+                yield error.unresolved._replace(name=f"helmfile {file}")
+            else:
+                yield from self._resolve_entry(inherited, settings)
 
     def _resolve_with_program(
         self, file: str, program: HelmfileProgram
@@ -186,14 +206,14 @@ class HelmfileResolver:
 
     def _resolve_built(self, built: BuiltHelmfile, variant: str) -> Iterator[TargetResolution]:
         text = self._repository.read(built.file) or ""
+        yield from _check_fields(_build_evaluated_entry(built.settings, built.file, text))
         for index, release in enumerate(map(as_mapping, as_list(built.settings.get("releases")))):
             condition = get_str(release, "condition")
             if condition and not is_true(built.settings, "renderedvalues", *condition.split(".")):
                 continue
             entry = _build_evaluated_entry(release, built.file, text)
             embedded = as_list(get_at_path(built.embedded, ("releases", index, "values")))
-            layers = self._iter_layers(entry, embedded)
-            yield from self._resolve_entry(entry, built.settings, layers, variant)
+            yield from self._resolve_entry([entry], built.settings, embedded, variant)
 
     def _read_parts(self, file: str, *, is_base: bool = False) -> list[GitOpsObject] | None:
         """Return the documents, each after its `bases`, or None if only helmfile can read them."""
@@ -231,19 +251,22 @@ class HelmfileResolver:
 
     def _resolve_entry(
         self,
-        entry: GitOpsObject,
+        parts: Sequence[GitOpsObject],
         settings: Fields,
-        layers: Iterable[ValuesLayer],
+        embedded: Sequence[object] | None = None,
         variant: str = "",
     ) -> Iterator[TargetResolution]:
+        """Resolve a release, given as the templates that it inherits and then its own entry."""
+        entry = merge_parts(parts)
         if entry.data.get("installed") is False:
             return
         defaults = as_mapping(settings.get("helmDefaults"))
         namespace = get_str(settings, "namespace") or get_str(entry.data, "namespace") or "default"
         chart = self._find_chart(entry, settings)
         fields = {**settings, **defaults, **entry.data}
+        layers = self._iter_layers(parts, embedded)
         yield from label_targets(
-            self._resolve_release(entry, fields, namespace, chart, layers),
+            self._resolve_release(parts, fields, namespace, chart, layers),
             "helmfile",
             f"release {namespace}/{get_str(entry.data, 'name')}",
             variant or get_str(entry.data, "kubeContext"),
@@ -274,15 +297,16 @@ class HelmfileResolver:
 
     def _resolve_release(
         self,
-        entry: GitOpsObject,
+        parts: Sequence[GitOpsObject],
         fields: Fields,
         namespace: str,
         chart: str | RemoteChart | None,
         layers: Iterable[ValuesLayer],
     ) -> Iterator[TargetResolution]:
+        entry = merge_parts(parts)
         for field in filter(fields.get, _EVALUATED_FIELDS):
             reject_object(entry, f"{field} is not supported; {_EXEC_ADVICE}", field)
-        for field in filter(fields.get, _UNSUPPORTED_FIELDS):
+        for field in filter(fields.get, _REWRITING_FIELDS):
             reject_object(entry, f"{field} is not supported; {COMMAND_ADVICE}", field)
         if chart is None:
             message = f"'{get_str(fields, 'chart')}' is not a chart directory in the repository"
@@ -295,26 +319,30 @@ class HelmfileResolver:
                 layer._replace(text=_SECRET_REFERENCE.sub(UNKNOWN_VALUE, layer.text))
                 for layer in layers
             ),
-            tuple(self._iter_parameters(entry)),
+            tuple(self._iter_parameters(parts)),
             "secrets" if entry.data.get("secrets") else "",
             tuple(iter_strings(fields.get("apiVersions"))),
             skip_schema=is_true(fields, "skipSchemaValidation"),
+            kubernetes=format_scalar(fields.get("kubeVersion")).removeprefix("v"),
         )
+        title = f"helmfile release {namespace}/{release.name}"
+        for part in parts:
+            yield from report_unknown_fields(part, "helmfile release", part.data, title=title)
         yield from resolve_release(entry, ("chart",), release, self._repository)
 
     def _iter_layers(
-        self, entry: GitOpsObject, embedded: Sequence[object] | None = None
+        self, parts: Sequence[GitOpsObject], embedded: Sequence[object] | None
     ) -> Iterator[ValuesLayer]:
         """Yield a release's values.
 
         If helmfile evaluated them, `embedded` has the content of each item that exists, in order.
         """
-        contents = iter(embedded or ())
-        for index, item in enumerate(as_list(entry.data.get("values"))):
+        entry, contents = merge_parts(parts), iter(embedded or ())
+        for part, index, item in iter_items(parts, "values"):
             if not isinstance(item, str):
                 next(contents, None)
                 if embedded is None:
-                    yield entry.build_layer("values", index)
+                    yield part.build_layer("values", index)
                 else:
                     yield _build_evaluated_layer(entry, item)
                 continue
@@ -332,7 +360,7 @@ class HelmfileResolver:
             else:
                 advice = COMMAND_ADVICE if self._program else _EXEC_ADVICE
                 message = f"values file '{file}' is not plain YAML; {advice}"
-                reject_object(entry, message, "values", index)
+                reject_object(part, message, "values", index)
 
     def _find_values_file(self, entry: GitOpsObject, name: str, index: int) -> str | None:
         """Return the file that an item of `values` names, or None if it may be missing and is."""
@@ -346,9 +374,10 @@ class HelmfileResolver:
             reject_object(entry, f"values file '{name}' is not in the repository", "values", index)
         return None
 
-    def _iter_parameters(self, entry: GitOpsObject) -> Iterator[HelmParameter]:
+    def _iter_parameters(self, parts: Sequence[GitOpsObject]) -> Iterator[HelmParameter]:
+        entry = parts[-1]  # Paths are relative to its file, even in a template of a base.
         for field in ("set", "setString"):
-            for index, item in enumerate(as_list(entry.data.get(field))):
+            for part, index, item in iter_items(parts, field):
                 value, file = format_scalar(get_field(item, "value")), get_str(item, "file")
                 value = _SECRET_REFERENCE.sub(UNKNOWN_VALUE, value)
                 if file:
@@ -357,14 +386,23 @@ class HelmfileResolver:
                     value = "{" + ",".join(map(format_scalar, values)) + "}"
                 if value:
                     parameter = build_parameter(
-                        entry, get_str(item, "name"), value, field, index, "value"
+                        part, get_str(item, "name"), value, field, index, "value"
                     )
                     yield parameter._replace(force_string=field == "setString", literal=bool(file))
 
 
+def _check_fields(part: GitOpsObject) -> Iterator[Notice]:
+    """Report the unknown fields of a helmfile, apart from those of its releases."""
+    yield from report_unknown_fields(part, "helmfile", part.data, title=f"helmfile {part.file}")
+    defaults, title = part.data.get("helmDefaults"), f"helmDefaults of {part.file}"
+    yield from report_unknown_fields(
+        part, "helmfile release", defaults, "helmDefaults", title=title
+    )
+
+
 def _build_evaluated_entry(release: Fields, file: str, template: str) -> GitOpsObject:
-    """Wrap a release that the program printed. `template` is the text of its helmfile."""
-    fields = {key: release[key] for key in release if key not in _EVALUATED_FIELDS}
+    """Wrap a release or the settings that the program printed. `template` is the helmfile."""
+    fields = {key: release[key] for key in release if key not in _EVALUATED_FIELDS + _OUTPUT_FIELDS}
     # As one line of JSON, all fields are located where the template names the release.
     name = re.search(rf"name: *\W?{re.escape(get_str(release, 'name'))}(?![\w-])", template)
     line = template.count("\n", 0, name.start()) + 1 if name else 1

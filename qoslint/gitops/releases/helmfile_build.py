@@ -1,7 +1,7 @@
 """Evaluation of templated helmfiles by the `helmfile` program, which needs `--allow-exec`.
 
-`helmfile build` prints a helmfile with its templates evaluated for one environment, and needs no
-charts. qoslint then renders each release itself, so that findings point into the values files.
+`helmfile build` prints a helmfile with its templates evaluated for one environment.
+qoslint then renders each release itself, so that findings point into the values files.
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ from pathlib import Path
 
 from qoslint.core.fields import Fields, as_mapping, get_field
 from qoslint.core.process import run_process
+from qoslint.core.scratch import ScratchDirectory
 from qoslint.render.helm.values import merge_maps
 from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.source.document import load_yaml
@@ -29,6 +30,17 @@ _MAX_ERROR_LENGTH = 300
 _SOURCE_COMMENT = re.compile(r"^#  Source: (.*)$", re.MULTILINE)
 _MISSING_VARIABLE = re.compile(r"required env var `(\w+)` is not set")
 _KEY_LINE = re.compile(r"( *+)(-(?= )|[\w./-]++(?=:))")
+_HELM_WRAPPER = """\
+#!/bin/sh
+case " $* " in
+*" registry login "*) ;;
+*" pull "*)
+  while [ $# -gt 0 ] && [ "$1" != --destination ]; do shift; done
+  [ -n "$2" ] && mkdir -p "$2/chart" && echo "name: chart" > "$2/chart/Chart.yaml" ;;
+*) PATH=${PATH#*:} exec helm "$@" ;;
+esac
+"""
+"""A `helm` that only pretends to download. `helmfile build` pulls OCI charts, but reads none."""
 
 
 class HelmfileError(Exception):
@@ -56,21 +68,25 @@ class HelmfileProgram:
 
     def build(self, file: str, environment: str) -> list[BuiltHelmfile]:
         """Evaluate a helmfile and those that it includes, or raise HelmfileError."""
-        states = self._parse_states(self._run(file, environment), file)
-        try:
-            output = self._run(file, environment, embed_values=True)
-            embedded = dict(enumerate(data for _, data in self._parse_states(output, file)))
-        except HelmfileError:  # Embedding also decrypts secrets, which needs their keys.
-            embedded = {}
+        with ScratchDirectory() as directory:
+            (directory / "helm").write_text(_HELM_WRAPPER, "utf-8")
+            (directory / "helm").chmod(0o700)
+            path = f"{directory}{os.pathsep}{os.environ.get('PATH', '')}"
+            states = self._parse_states(self._run(file, environment, path), file)
+            try:
+                output = self._run(file, environment, path, embed_values=True)
+                embedded = dict(enumerate(data for _, data in self._parse_states(output, file)))
+            except HelmfileError:  # Embedding also decrypts secrets, which needs their keys.
+                embedded = {}
         return [
             BuiltHelmfile(source, settings, embedded.get(index, {}))
             for index, (source, settings) in enumerate(states)
         ]
 
-    def _run(self, file: str, environment: str, *, embed_values: bool = False) -> str:
+    def _run(self, file: str, environment: str, path: str, *, embed_values: bool = False) -> str:
         directory, name = posixpath.split(file)
         command = ["helmfile", f"--file={name}", f"--environment={environment}", "build"]
-        variables = {"PATH": os.environ.get("PATH", "")}
+        variables = {"PATH": path}
         if embed_values:
             command.append("--embed-values")
             # Like Helm, the older YAML library accepts duplicate keys in values.

@@ -39,6 +39,8 @@ class Release(NamedTuple):
     """The field whose values are encrypted or in the cluster, if there is one."""
     api_versions: tuple[str, ...] = ()
     skip_schema: bool = False
+    kubernetes: str = ""
+    """The version passed to the chart, if it is not that of the cluster."""
 
 
 def get_child(owner: GitOpsObject, *path: str | int) -> GitOpsObject:
@@ -113,7 +115,7 @@ def resolve_release(
         chart,
         release.name,
         release.namespace,
-        repository.kubernetes,
+        release.kubernetes or repository.kubernetes,
         release.layers,
         release.parameters,
         release.api_versions,

@@ -369,11 +369,12 @@ def _build_tree(
 def _read_metadata(files: Mapping[str, bytes], display_path: str) -> Mapping[str, object]:
     metadata = _parse_metadata_file(files.get("Chart.yaml"), display_path)
     lock = "Chart.lock"
-    if metadata.get("apiVersion") != "v2" and "requirements.yaml" in files:
-        # Helm 2 charts list their dependencies in a separate file.
+    if "requirements.yaml" in files:
+        # Helm 2 charts list their dependencies there, and Helm reads it for any `apiVersion`.
         requirements = _parse_metadata_file(files["requirements.yaml"], display_path)
-        metadata = {**metadata, "dependencies": requirements.get("dependencies")}
-        lock = "requirements.lock"
+        if "dependencies" in requirements:
+            metadata = {**metadata, "dependencies": requirements["dependencies"]}
+            lock = "requirements.lock" if "requirements.lock" in files else lock
     if not get_str(metadata, "name"):
         raise RenderError("Chart.yaml has no name", display_path)
     return _apply_lock(metadata, files.get(lock, b"").decode(errors="replace"))
@@ -390,9 +391,9 @@ def _parse_metadata_file(content: bytes | None, display_path: str) -> Mapping[st
         ) from error
     except UnicodeDecodeError as error:
         raise RenderError("Chart.yaml is not UTF-8 text", display_path) from error
-    if not isinstance(value, dict):
+    if not isinstance(value, dict | None):
         raise RenderError("Chart.yaml is not a mapping", display_path)
-    return value
+    return value or {}
 
 
 _SubchartFiles = tuple[str, str | None, Mapping[str, bytes]]

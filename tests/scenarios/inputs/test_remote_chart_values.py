@@ -147,5 +147,5 @@ def test_message_mentions_partial_check(repository):
 def test_link_to_a_file_that_nothing_reads_is_checked(repository):
     repository.write({"sizes.txt": "resources: {requests: {memory: 2Gi}, limits: {memory: 1Gi}}"})
     (repository.root / "values.yaml").symlink_to("sizes.txt")
-    findings = [item for item in repository.check().findings if item.rule == "QOS907"]
+    findings = [item for item in repository.check().findings if item.rule == "QOS217"]
     assert [item.location.file for item in findings] == ["values.yaml"]

@@ -7,6 +7,7 @@ import pytest
 CHART = "{apiVersion: v2, name: web, version: 1.0.0}\n"
 REMOTE = "https://example.org/install.yaml"
 SOPS = "sops: {mac: 'ENC[AES256_GCM,data:x]', version: 3.8.0}\n"
+HIDDEN = "kind: ENC[AES256_GCM,data:x]\nmetadata: {name: h}\nspec: {containers: []}\n" + SOPS
 
 
 def make_deployment(name):
@@ -168,7 +169,7 @@ def test_counts_unreadable_deployed_manifest(run_check):
     files = {
         "app.yaml": make_application("web", "plain"),
         "plain/a.yaml": make_deployment("a"),
-        "plain/b.yaml": make_deployment("b") + SOPS,
+        "plain/b.yaml": HIDDEN,
     }
     coverage = run_check(files).coverage
     assert (coverage.read, coverage.not_understood) == (2, {"encrypted with SOPS": 1})
@@ -178,9 +179,9 @@ def test_encrypted_object_does_not_hide_rest_of_kustomization(run_check):
     report = run_check(
         {
             "kustomization.yaml": "resources: [web.yaml, secret.yaml, hidden.yaml]\n",
-            "web.yaml": make_deployment("web"),
+            "web.yaml": make_deployment("web") + SOPS,
             "secret.yaml": "apiVersion: v1\nkind: Secret\nmetadata: {name: s}\n" + SOPS,
-            "hidden.yaml": make_deployment("hidden") + SOPS,
+            "hidden.yaml": HIDDEN,
         }
     )
     assert list_pods(report) == ["default/web"]

@@ -1,0 +1,14 @@
+"""QOS217: a values file that no release reads sets a request above its limit."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.analysis.declared_objects import DeclaredObject
+from qoslint.core.findings import Problem
+
+
+def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
+    """Report each request above the limit beside it."""
+    if declared.is_unread_values:
+        yield from declared.report_requests_above_limits()

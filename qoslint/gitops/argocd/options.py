@@ -1,0 +1,41 @@
+"""The options of an Argo CD installation that change what it deploys.
+
+They are found by a text search, because they are rarely in a complete ConfigMap. They are usually
+in the values of a remote chart, a patch of a remote base, or an ArgoCD object.
+"""
+
+from __future__ import annotations
+
+import re
+
+from qoslint.gitops.repository import LocalRepository
+from qoslint.source.worktree import MANIFEST_SUFFIXES
+
+LOAD_RESTRICTOR_NONE = "restrictor"
+"""Kustomize runs with `--load-restrictor LoadRestrictionsNone`."""
+NEW_FILE_GLOBBING = "globbing"
+"""The `files` of git generators are doublestar patterns, not Git pathspecs."""
+
+_PATTERNS = {
+    LOAD_RESTRICTOR_NONE: re.compile(
+        r"^[^#\n]{0,200}[bB]uildOptions[^#]{0,300}?"
+        r"--load[-_]restrictor[=\s]+(?:LoadRestrictionsN|n)one",
+        re.MULTILINE,
+    ),
+    # A flag of the controller, or a key of argocd-cmd-params-cm or variable that is true.
+    NEW_FILE_GLOBBING: re.compile(
+        r"^[^#\n]{0,200}(?:--enable-new-git-file-globbing(?!=false)"
+        r"|enable[\\._]+new[\\._]+git[\\._]+file[\\._]+globbing\W{1,99}(?:value\W{1,9})?true)",
+        re.MULTILINE | re.IGNORECASE,
+    ),
+}
+
+
+def has_argocd_option(repository: LocalRepository, option: str) -> bool:
+    """Return whether any file turns on an option. Its name is a word that such a file contains."""
+    for file in repository.files:
+        if file.endswith((*MANIFEST_SUFFIXES, ".tf", ".env")):
+            text = repository.read(file) or ""
+            if (option in text or option.upper() in text) and _PATTERNS[option].search(text):
+                return True
+    return False

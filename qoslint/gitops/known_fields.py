@@ -1,0 +1,81 @@
+"""Notices for the fields of Argo CD, Flux and helmfile that qoslint does not apply.
+
+data/deployers/fields.yaml lists the known fields rather than the unsupported ones, so that a new
+upstream feature cannot change a result silently.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping
+from functools import cache
+from itertools import islice
+from typing import TypeAlias
+
+from qoslint.core.fields import as_list, as_mapping
+from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.package_data import find_data_dir
+from qoslint.core.span import FieldPath
+from qoslint.gitops.objects import GitOpsObject
+from qoslint.source.document import load_yaml
+
+_Schema: TypeAlias = Mapping[str, "_Schema | None"]
+"""The schema of each known field, or None if everything below it is known."""
+
+_MAX_NOTICES = 10
+
+
+def report_unknown_fields(
+    owner: GitOpsObject, kind: str, value: object, *root: str | int, title: str = ""
+) -> Iterator[Notice]:
+    """Yield a notice for each field of `value` that is set, but not listed under `kind`.
+
+    `value` is written at the path `root` in `owner`, or generated from it. `title` replaces the
+    title of `owner`. Nothing is reported for a kind that has no list.
+    """
+    schema = _load_schemas().get(kind)
+    for path in islice(_iter_unknown_fields(value, schema, ()), _MAX_NOTICES):
+        field = ".".join(key for key in path if isinstance(key, str))
+        yield Notice(
+            f"{title or owner.title}: field {field} is not supported and was ignored.",
+            *owner.locate(*root, *path),
+            kind=NoticeKind.UNCHECKED,
+        )
+
+
+def _iter_unknown_fields(
+    value: object, schema: _Schema | None, path: FieldPath
+) -> Iterator[FieldPath]:
+    if schema is None:
+        return
+    for index, item in enumerate(as_list(value)):
+        yield from _iter_unknown_fields(as_mapping(item), schema, (*path, index))
+    for key, child in as_mapping(value).items():
+        if key in schema:
+            yield from _iter_unknown_fields(child, schema[key], (*path, key))
+        elif child not in (None, "", [], {}) and not _has_known_value(key, child, schema):
+            yield (*path, key)
+
+
+def _has_known_value(key: str, value: object, schema: _Schema) -> bool:
+    for item in as_list(value) or [value]:
+        text = json.dumps(item) if isinstance(item, bool) else item
+        if not isinstance(text, str) or f"{key}={text}" not in schema:
+            return False
+    return True
+
+
+@cache
+def _load_schemas() -> _Schema:
+    lists = load_yaml((find_data_dir("deployers") / "fields.yaml").read_text("utf-8"))
+    return _parse_schema([lists])
+
+
+def _parse_schema(entries: object) -> _Schema:
+    schema: dict[str, _Schema | None] = {}
+    for entry in as_list(entries):
+        if isinstance(entry, str):
+            schema[entry] = None
+        for name, children in as_mapping(entry).items():
+            schema[name] = _parse_schema(children)
+    return schema

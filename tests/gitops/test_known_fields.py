@@ -1,0 +1,59 @@
+"""Fields that qoslint does not apply are reported, whether or not it has heard of them."""
+
+import pytest
+
+from qoslint.core.findings import Notice, NoticeKind
+from tests.gitops.test_argocd_application_sets import APPS, make_application_set
+
+CHART = {"charts/web/Chart.yaml": "name: web"}
+
+
+def list_fields(resolutions):
+    notices = [item for item in resolutions if isinstance(item, Notice)]
+    assert all(notice.kind is NoticeKind.UNCHECKED for notice in notices)
+    return [notice.message.partition(": field ")[2].split()[0] for notice in notices]
+
+
+@pytest.mark.parametrize(
+    ("spec", "fields"),
+    [
+        ("interval: 1m\ninstall: {disableHooks: false, remediation: {new: 1}}", []),
+        ("postRenderStrategy: combined\nnew: null", []),
+        ("postRenderStrategy: nohooks", ["postRenderStrategy"]),
+        ("new: false\ninstall: {disableHooks: true}", ["new", "install.disableHooks"]),
+        ("postRenderers: [{}, {kustomize: {new: [a]}}]", ["postRenderers.kustomize.new"]),
+    ],
+)
+def test_helm_release(flux, release, spec, fields):
+    assert list_fields(flux({**CHART, "r.yaml": release(spec)})) == fields
+
+
+def test_kustomization_and_its_source(flux, kustomization):
+    text = kustomization("path: ./apps\npatches: [{patch: a, options: {b: true}}]") + "  new: 1\n"
+    assert list_fields(flux({**APPS, "sync.yaml": text})) == ["patches.options", "new"]
+
+
+def test_application_and_its_override_file(argo, application):
+    files = {
+        **CHART,
+        "app.yaml": application("path: charts/web\nhelm:\n  valuesFiles: [a.yaml]"),
+        "charts/web/.argocd-source.yaml": "helm: {new: 1}",
+    }
+    resolutions = argo(files)
+    assert list_fields(resolutions) == ["source.helm.valuesFiles", "helm.new"]
+    assert (resolutions[0].file, resolutions[0].line) == ("app.yaml", 13)
+
+
+def test_application_set_its_generators_and_its_patch(argo):
+    text = make_application_set(
+        "- matrix: {generators: [list: {elements: [a: b], new: 1}, list: {elements: [c: d]}]}",
+        "apps/web",
+        extra_spec="newer: 1\ntemplatePatch: 'spec: {newest: 1}'",
+    )
+    assert list_fields(argo({**APPS, "set.yaml": text})) == ["newer", "list.new", "newest"]
+
+
+def test_each_object_gets_its_own_notice(flux, release):
+    text = release("new: 1")
+    files = {**CHART, "a.yaml": text, "b.yaml": text.replace("name: web", "name: api")}
+    assert list_fields(flux(files)) == ["new", "new"]

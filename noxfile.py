@@ -14,6 +14,7 @@ nox.options.default_venv_backend = "none"
 TOOLS = Path(".nox/tools").resolve()
 FRONTEND_TOOLS = ("@biomejs/biome@2.6.11", "axe-core@4.14.1", "lit-html@3.3.3", "typescript@7.1.2")
 DEPLOYERS = ("helmfile ==1.5.2", "kubernetes-helm ==4.2.0", "jsonnet ==0.22.0", "python 3.11.*")
+FLUX = "flux ==2.8.8"
 WORKFLOW_LINTERS = ("actionlint ==1.7.12", "shellcheck")
 ACT = "act ==0.2.87"
 NEWEST_PYTHON = "python 3.15.*"
@@ -178,6 +179,7 @@ def _install_tools(session: nox.Session) -> dict[str, str]:
     env = {
         "QOSLINT_TEST_RENDERERS": str(renderers),
         "QOSLINT_TEST_DEPLOYERS": str(_install_conda(session, "deployers", *DEPLOYERS)),
+        "QOSLINT_TEST_FLUX": str(_install_conda(session, "flux", FLUX)),
         "QOSLINT_TOOLS": str(Path(sys.executable).parent),
         "QOSLINT_TEST_AXE": str(modules / "axe-core/axe.min.js"),
     }

@@ -38,6 +38,7 @@ nav:
       - guides/argocd.md
       - guides/flux.md
       - guides/other-tools.md
+      - guides/other-linters.md
       - guides/remote-sources.md
       - guides/renderers.md
   - Clusters:

@@ -18,6 +18,7 @@ _MAX_TEXT_LENGTH = 20_000
 """Longer arguments and variables are scripts with embedded data, and are skipped."""
 
 _XMX = re.compile(r"(?<![\w-])-(?:Xmx|XX:MaxHeapSize=)(\d{1,18})([kKmMgGtT]?)(?![\w.])")
+_VARIABLE_SIZE = re.compile(r"-Xmx\d{0,18}[${<%@]")
 _PERCENTAGE = re.compile(r"(?<![\w-])-XX:MaxRAMPercentage=(\d{1,3})(?:\.(\d{1,4})\d{0,20})?(?!\w)")
 _OLD_SPACE = re.compile(r"(?<![\w-])--max[-_]old[-_]space[-_]size[= ](\d{1,9})(?![\w.])")
 _GO_LIMIT = re.compile(r"(\d{1,18})(?:B|([KMGT])iB)?")
@@ -67,7 +68,7 @@ def _iter_heap_limits(container: Fields) -> Iterator[HeapLimit]:
 
 
 def _parse_flags(path: FieldPath, argument: str) -> Iterator[HeapLimit]:
-    if len(argument) > _MAX_TEXT_LENGTH:
+    if len(argument) > _MAX_TEXT_LENGTH or _VARIABLE_SIZE.search(argument):
         return
     if sizes := [*_XMX.finditer(argument)]:
         number, unit = sizes[-1].groups()

@@ -17,6 +17,7 @@ from qoslint.cluster.admission.effective_pod import (
 )
 from qoslint.cluster.admission.pod_evaluation import PodEvaluation
 from qoslint.cluster.admission.wording import (
+    describe_amount,
     describe_container,
     describe_obstacles,
     format_resource_name,
@@ -98,17 +99,12 @@ def _build_demotion(
     container: Container,
     container_obstacles: tuple[GuaranteedObstacle, ...],
 ) -> InjectedDemotion:
-    templates = active.injector.containers if active.injector else ()
-    profiles = [profile for profile in templates if profile.name == container.name]
     keys: dict[str, None] = {}
     unset = []
     for obstacle in container_obstacles:
         fields = (("requests", obstacle.resource), ("limits", obstacle.resource))
         annotation_keys = [
-            key
-            for profile in profiles
-            for field in fields
-            if (key := profile.find_annotation(field))
+            key for field in fields if (key := active.find_annotation(container.name, field))
         ]
         keys.update(dict.fromkeys(annotation_keys))
         if not annotation_keys:
@@ -159,7 +155,7 @@ def _find_zero_amounts(evaluation: PodEvaluation) -> Iterator[IgnoredAmount]:
         for field, amounts in (("requests", block.requests), ("limits", block.limits)):
             for name, quantity in amounts.items():
                 if name in _QOS_RESOURCES and quantity.nanos == 0:
-                    description = f"{field}.{name} {quantity}"
+                    description = f"{field}.{name} {describe_amount(quantity)}"
                     yield IgnoredAmount((*path, field, name), container, description)
 
 

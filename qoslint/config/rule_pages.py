@@ -18,12 +18,15 @@ from typing import Any, NamedTuple, TypeAlias
 from qoslint.cluster.assembly.expectations import parse_pod_selector
 from qoslint.core.errors import PluginError, format_suggestion
 from qoslint.core.findings import Severity
-from qoslint.k8s.api.quantity import QuantityError, quantity_from_json
+from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, MEMORY, is_hugepage
+from qoslint.k8s.api.quantity import Quantity, QuantityError, quantity_from_json
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 
 RuleOptions: TypeAlias = Mapping[str, Any]
 """The options passed to a check, with quantities parsed and lists as tuples."""
+
+_STANDARD_RESOURCES = (CPU, MEMORY, EPHEMERAL_STORAGE)
 
 
 class RuleOption(NamedTuple):
@@ -32,9 +35,23 @@ class RuleOption(NamedTuple):
     default: object
     """None if the option is unset by default."""
     type: str
-    """`boolean`, `integer`, `quantity`, `string`, `strings`, `selectors`, or `choice`."""
+    """`boolean`, `integer`, `quantity`, `string`, `strings`, `selectors`, `ranges` or `choice`."""
     choices: tuple[str, ...] = ()
     description: str = ""
+
+
+class QuantityRange(NamedTuple):
+    """The inclusive bounds of an amount; None where there is no bound."""
+
+    minimum: Quantity | None
+    maximum: Quantity | None
+
+    @property
+    def clause(self) -> str:
+        """A suffix such as ` to at least 1 and at most 4`, or "" without bounds."""
+        bounds = {"at least": self.minimum, "at most": self.maximum}
+        parts = [f"{words} {amount}" for words, amount in bounds.items() if amount]
+        return f" to {' and '.join(parts)}" if parts else ""
 
 
 class InvalidOption(NamedTuple):
@@ -82,6 +99,8 @@ def _check_option_value(option: RuleOption, value: object) -> str:
             return "" if is_valid else "a list of strings"
         case "selectors":
             return _check_selectors(value)
+        case "ranges":
+            return _check_ranges(value)
         case "choice":
             if isinstance(value, str) and value in option.choices:
                 return ""
@@ -105,7 +124,37 @@ def _check_selectors(value: object) -> str:
     return ""
 
 
+def _check_ranges(value: object) -> str:
+    expected = "a mapping from resources to ranges, such as {cpu: any, memory: 16Mi..4Gi}"
+    if not isinstance(value, dict):
+        return expected
+    for resource, text in value.items():
+        if (
+            resource not in _STANDARD_RESOURCES
+            and "/" not in resource
+            and not is_hugepage(resource)
+        ):
+            hint = format_suggestion(resource, _STANDARD_RESOURCES)
+            return f"{expected}, but {resource!r} is not a resource{hint}"
+        try:
+            _parse_range(text)
+        except ValueError:
+            return f"{expected}, but that of {resource} is {text!r}"
+    return ""
+
+
+def _parse_range(text: object) -> QuantityRange:
+    """Parse `any`, `1..4`, `1..` or `..4`, or raise ValueError."""
+    low, high = ("", "") if text == "any" else str(text).split("..")
+    minimum, maximum = (quantity_from_json(end) if end else None for end in (low, high))
+    if minimum and maximum and minimum.exceeds(maximum):
+        raise ValueError("the range is empty")
+    return QuantityRange(minimum, maximum)
+
+
 def _parse_option_value(option: RuleOption, value: object) -> object:
+    if option.type == "ranges" and isinstance(value, dict):
+        return {resource: _parse_range(text) for resource, text in value.items()}
     if option.type == "quantity" and value is not None:
         return quantity_from_json(value)
     if option.type == "selectors" and isinstance(value, list | tuple):

@@ -9,6 +9,7 @@ from enum import IntEnum, StrEnum
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.span import FieldPath, Span, format_field_path
+from qoslint.core.text import join_with_and
 
 SourceTextLookup: TypeAlias = Callable[[str], str | None]
 """A function from a reported file to its text, or None if it is unavailable."""
@@ -69,6 +70,8 @@ class RelatedField:
 
     ref: FieldRef
     message: str
+    needs_same_fix: bool = False
+    """Whether the problem's advice applies here too, so that it also names this Helm value."""
 
 
 EditValue: TypeAlias = "str | int | float | bool | Mapping[str, EditValue] | None"
@@ -139,12 +142,13 @@ class Location:
     values_key: FieldPath = ()
     """The Helm value that controls the field, whether it is set or not; empty if there is none."""
 
-    @property
-    def values_advice(self) -> str:
-        """A sentence that names the Helm value to set, or "" if the span already shows it."""
-        if self.exact or not self.values_key:
-            return ""
-        return f"The Helm value to set is `{format_field_path(self.values_key)}`."
+
+def describe_values_keys(location: Location, keys: Sequence[FieldPath]) -> str:
+    """Return a sentence that names the Helm values to set, or "" if `location` shows them."""
+    names = join_with_and(f"`{format_field_path(key)}`" for key in keys)
+    if len(keys) > 1:
+        return f"The Helm values to set are {names}."
+    return f"The Helm value to set is {names}." if keys and not location.exact else ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -216,6 +220,10 @@ class Finding:
     """The names of the releases and other targets that render the affected objects."""
     is_chart_default: bool = False
     """Whether it is a note that a published chart leaves its resources to its users."""
+    values_keys: tuple[FieldPath, ...] = ()
+    """The Helm values to set, starting with that of `location`."""
+    list_order: int = 0
+    """Among findings of one severity, lower numbers are shown first."""
     fingerprint: str = ""
     """The finding's identity across runs; assigned when a report is formatted."""
 

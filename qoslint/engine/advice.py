@@ -6,7 +6,9 @@ during an upgrade. Rule pages mark recommendations with `advice`:
                                         sizing      tuning
     A hook of Helm or Argo CD           note        note
     An example that nothing deploys     note        note
+    A one-time, suspended or idle one   note        warning
     The defaults of a chart collection  note        warning
+    Defaults that environments replace  note        warning
     What a third party's chart chose    warning     note
 
 Charts leave sizing to their users by convention, and choose the rest deliberately.
@@ -14,8 +16,10 @@ Charts leave sizing to their users by convention, and choose the rest deliberate
 
 from __future__ import annotations
 
+from qoslint.analysis.priorities import is_stateful
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.config.rule_pages import RulePage
+from qoslint.core.fields import as_mapping
 from qoslint.core.findings import Location
 from qoslint.source.remote import is_vendored
 
@@ -33,7 +37,23 @@ def is_minor_advice(
         return True
     if page.advice == "tuning":
         return bool(location.remote_file or is_vendored(location.file))
-    return is_left_to_chart_users(page, evaluated)
+    return not evaluated.needs_sizing
+
+
+def get_list_order(page: RulePage, evaluated: EvaluatedWorkload | None) -> int:
+    """Order missing requests, which are common, after other findings, and stateful ones first."""
+    if page.advice != "sizing" or evaluated is None:
+        return 0
+    return 1 if _has_storage(evaluated) else 2
+
+
+def _has_storage(evaluated: EvaluatedWorkload) -> bool:
+    obj = evaluated.workload.object
+    # Operators of databases keep their volume claims out of the pod template.
+    if is_stateful(evaluated) or "storage" in as_mapping(obj.data.get("spec")):
+        return True
+    volumes = evaluated.effective.pod.volumes if evaluated.effective else ()
+    return any(volume.source == "persistentVolumeClaim" for volume in volumes)
 
 
 def is_left_to_chart_users(page: RulePage, evaluated: EvaluatedWorkload | None) -> bool:

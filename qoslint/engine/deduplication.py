@@ -24,7 +24,7 @@ from qoslint.core.findings import (
     Severity,
 )
 from qoslint.core.span import FieldPath, Span, format_field_path, get_at_path
-from qoslint.engine.advice import is_left_to_chart_users
+from qoslint.engine.advice import get_list_order, is_left_to_chart_users
 from qoslint.engine.fixes import compute_fixes
 from qoslint.engine.runner import Violation
 from qoslint.source.document import Document
@@ -127,6 +127,8 @@ def _build_finding(
         occurrences=tuple(dict.fromkeys(build_finding_key(item, documents) for item in items)),
         targets=_list_targets(items, documents),
         is_chart_default=all(map(_is_chart_default, items)),
+        values_keys=first.values_keys,
+        list_order=min(get_list_order(item.rule.page, item.affected.evaluated) for item in items),
     )
 
 

@@ -24,6 +24,7 @@ from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, iter_
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.manifests.kinds import WorkloadKind
+from qoslint.cluster.manifests.main_container import find_main_container
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.cluster.manifests.workloads import UNKNOWN_KIND, Workload
 from qoslint.cluster.nodes.configuration import NodeConfiguration
@@ -39,9 +40,10 @@ from qoslint.core.findings import (
     RelatedLocation,
     Severity,
     SuggestedSize,
+    describe_values_keys,
 )
 from qoslint.core.progress import stage
-from qoslint.core.span import FILE_START, format_field_path
+from qoslint.core.span import FILE_START, FieldPath, format_field_path
 from qoslint.engine.advice import is_left_to_chart_users, is_minor_advice
 from qoslint.engine.registry import Rule
 from qoslint.k8s.admission.scope import ScopeObjectError
@@ -181,12 +183,14 @@ def _collect_pod_subjects(clusters: Iterable[EvaluatedCluster]) -> Iterator[Chec
     """Yield one subject per distinct pod, covering all workloads that have it."""
     for cluster in clusters:
         for evaluation, workloads in cluster.evaluations:
-            # Skip templates that an operator completes: their final pod is unknown.
-            complete = [member for member in workloads if not member.workload.operator_changes]
-            if complete:
-                affected = tuple(map(_build_affected_object, complete))
-                view = PodView(evaluation.effective, evaluation.kubelets, evaluation=evaluation)
-                yield CheckSubject(view, affected)
+            by_main: dict[int, list[EvaluatedWorkload]] = {}
+            for member in workloads:
+                # Skip templates that an operator completes: their final pod is unknown.
+                if not member.workload.operator_changes:
+                    by_main.setdefault(find_main_container(member.workload), []).append(member)
+            for index, members in by_main.items():
+                view = PodView(evaluation.effective, evaluation.kubelets, None, evaluation, index)
+                yield CheckSubject(view, tuple(map(_build_affected_object, members)))
 
 
 def _collect_object_subjects(clusters: Iterable[EvaluatedCluster]) -> Iterator[CheckSubject]:
@@ -234,6 +238,7 @@ class Violation:
     group_key: str = ""
     help: str = ""
     size: SuggestedSize | None = None
+    values_keys: tuple[FieldPath, ...] = ()
 
     @property
     def message(self) -> str:
@@ -411,9 +416,10 @@ def _build_violation(
     if problem.object_label:
         affected = affected._replace(label=problem.object_label)
     location = locations[origin] if isinstance(origin, FieldRef) else origin
+    keys = _list_values_keys(location, problem, locations)
     advice = problem.help
-    if location.values_advice:
-        advice = f"{advice or rule.describe().help} {location.values_advice}"
+    if sentence := describe_values_keys(location, keys):
+        advice = f"{advice or rule.describe().help} {sentence}"
     return Violation(
         rule=rule,
         severity=_resolve_severity(rule, problem, affected, location),
@@ -428,7 +434,18 @@ def _build_violation(
         group_key=problem.group_key,
         help=advice,
         size=problem.size,
+        values_keys=keys,
     )
+
+
+def _list_values_keys(
+    location: Location, problem: Problem, locations: Mapping[FieldRef, Location]
+) -> tuple[FieldPath, ...]:
+    """Return the Helm values to set. The others alone would hide that the first field has none."""
+    if not location.values_key:
+        return ()
+    others = (locations[item.ref].values_key for item in problem.related if item.needs_same_fix)
+    return tuple(dict.fromkeys((location.values_key, *filter(None, others))))
 
 
 def _locate_related(location: Location, message: str) -> RelatedLocation:

@@ -26,7 +26,13 @@ from qoslint.core.findings import HERE, FieldPart, FieldRef, RelatedField
 from qoslint.core.span import FieldPath
 from qoslint.eviction.groups import EvictionGroup, compute_eviction_group
 from qoslint.eviction.usage import compute_max_memory
-from qoslint.k8s.api.pod import Container, ContainerType, is_critical_pod, is_node_critical_pod
+from qoslint.k8s.api.pod import (
+    MEMORY,
+    Container,
+    ContainerType,
+    is_critical_pod,
+    is_node_critical_pod,
+)
 from qoslint.k8s.api.pod_resources import (
     aggregate_container_requests,
     compute_eviction_requests,
@@ -116,6 +122,11 @@ class ContainerView:
         """Return a reference to a field of the container, which need not exist."""
         return _build_ref(self._owner, (*self._path, *path), part)
 
+    def report_unsized(self, *path: str, part: FieldPart = FieldPart.ENTRY) -> RelatedField:
+        """Internal: point at a field of a further container that needs a memory request."""
+        message = f"{self.label} has no memory request"
+        return RelatedField(self.ref(*path, part=part), message, needs_same_fix=True)
+
 
 @dataclass(frozen=True, slots=True)
 class OomScore:
@@ -135,6 +146,7 @@ class PodView:
         kubelets: tuple[Kubelet, ...],
         owner: EvaluatedWorkload | None = None,
         evaluation: PodEvaluation | None = None,
+        main_index: int = 0,
     ) -> None:
         """Wrap a pod. Without an `owner`, the engine binds each reference to all its workloads."""
         self.effective = effective
@@ -144,6 +156,7 @@ class PodView:
         self._pod = effective.pod
         self._owner = owner
         self._evaluation = evaluation
+        self._main_index = main_index
 
     @cached_property
     def evaluation(self) -> PodEvaluation:
@@ -166,15 +179,27 @@ class PodView:
             for path, container in self._pod.containers_with_paths()
         )
 
-    @property
+    @cached_property
     def main_container(self) -> ContainerView:
-        """The first regular container of the manifest."""
-        path = self.effective.primary_outcome.to_effective_path(("containers", 0))
+        """The default container of kubectl, else the one named like the workload or its chart.
+
+        Otherwise, it is the first regular container of the manifest.
+        """
+        path = self.effective.primary_outcome.to_effective_path(("containers", self._main_index))
         for container in self.containers:
             if container.path == path:
                 return container
         # An exported Pod is not validated, so it can lack containers.
         return ContainerView(Container(""), path, self.effective, self._owner)
+
+    def list_unsized_containers(self) -> list[ContainerView]:
+        """Return the manifest's long-running containers without a memory request, main first."""
+        unsized = [
+            item
+            for item in self.containers
+            if not (item.request(MEMORY).nanos or item.is_init or item.is_injected)
+        ]
+        return sorted(unsized, key=lambda item: item.path != self.main_container.path)
 
     @property
     def qos(self) -> QOSClass | None:

@@ -11,6 +11,7 @@ from qoslint.analysis.rejections import report_rejection
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedNamespace
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.rejections import WorkloadRejection
+from qoslint.cluster.manifests.main_container import find_main_container
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.manifests.selectors import (
     PodSelector,
@@ -151,7 +152,8 @@ class WorkloadView(ObjectView):
         effective = self.evaluated.effective
         if effective is None or effective.admitted is False:
             return None
-        return PodView(effective, self._kubelets, self.evaluated)
+        main_index = find_main_container(self._workload)
+        return PodView(effective, self._kubelets, self.evaluated, main_index=main_index)
 
     @property
     def evictable_pod(self) -> PodView | None:

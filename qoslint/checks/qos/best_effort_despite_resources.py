@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.analysis.qos_class import find_non_qos_resources
 from qoslint.cluster.admission.wording import describe_best_effort
-from qoslint.plugin import OBJECT, PodView, Problem, QOSClass, Severity, join_with_and
+from qoslint.plugin import OBJECT, FieldPart, PodView, Problem, QOSClass, Severity, join_with_and
 
 
 def check_pod(pod: PodView) -> Iterator[Problem]:
@@ -18,9 +18,12 @@ def check_pod(pod: PodView) -> Iterator[Problem]:
         return
     first = resources[0]
     descriptions = [item.description for item in resources if item.container is first.container]
+    unsized = [] if pod.evaluation.uses_pod_level_resources else pod.list_unsized_containers()
+    others = [item for item in unsized if item.path != first.path[:2]]
     yield Problem(
         pod.ref(*first.path),
         f"{OBJECT} is {describe_best_effort(pod.effective.pod)}: {first.owner} "
         f"requests {join_with_and(descriptions)} but no CPU or memory.",
+        related=tuple(item.report_unsized("resources", part=FieldPart.KEY) for item in others),
         severity=Severity.NOTE if pod.is_node_critical else None,
     )

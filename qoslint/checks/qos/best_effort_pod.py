@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.analysis.qos_class import find_non_qos_resources
 from qoslint.cluster.admission.wording import describe_best_effort
-from qoslint.plugin import OBJECT, FieldPart, PodView, Problem, QOSClass, Severity
+from qoslint.plugin import OBJECT, ContainerView, FieldPart, PodView, Problem, QOSClass, Severity
 
 
 def check_pod(pod: PodView) -> Iterator[Problem]:
@@ -16,14 +16,17 @@ def check_pod(pod: PodView) -> Iterator[Problem]:
     """
     if pod.qos is not QOSClass.BEST_EFFORT or any(find_non_qos_resources(pod.evaluation)):
         return
+    others: list[ContainerView] = []
     if pod.evaluation.uses_pod_level_resources:
         ref = pod.ref("resources", part=FieldPart.KEY)
         reason = "its pod-level resources set no CPU or memory and override the containers"
     else:
         ref = pod.main_container.ref("resources", part=FieldPart.KEY)
         reason = "no container requests CPU or memory"
+        others = pod.list_unsized_containers()[1:]
     yield Problem(
         ref,
         f"{OBJECT} is {describe_best_effort(pod.effective.pod)}: {reason}.",
+        related=tuple(item.report_unsized("resources", part=FieldPart.KEY) for item in others),
         severity=Severity.NOTE if pod.is_node_critical else None,
     )

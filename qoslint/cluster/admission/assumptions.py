@@ -7,10 +7,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.cluster.manifests.main_container import find_main_container
 from qoslint.cluster.mutation.mutations import MutatorOverride
 from qoslint.core.findings import Notice, NoticeKind
-from qoslint.k8s.api.pod import CPU, MEMORY
-from qoslint.k8s.api.qos import QOSClass
+from qoslint.k8s.api.pod import CPU, MEMORY, Resources
 
 
 def report_assumptions(clusters: Iterable[EvaluatedCluster]) -> Iterator[Notice]:
@@ -51,19 +51,23 @@ def _may_get_other_defaults(evaluated: EvaluatedWorkload, cluster: Cluster) -> b
     return any({CPU, MEMORY}.difference(item.resources.limits) for item in containers)
 
 
-def _needs_sizing(evaluated: EvaluatedWorkload) -> bool:
-    obj = evaluated.workload.object
-    return not (obj.is_in_chart_collection or obj.is_example or "hook" in evaluated.workload.tags)
+def _lacks_main_request(evaluated: EvaluatedWorkload) -> bool:
+    if evaluated.effective is None or evaluated.qos is None or not evaluated.needs_sizing:
+        return False
+    pod = evaluated.effective.authored
+    main = pod.containers[find_main_container(evaluated.workload) :][:1]
+    blocks = [*(container.resources for container in main), pod.resources or Resources()]
+    return not any(MEMORY in (*block.requests, *block.limits) for block in blocks)
 
 
 def _report_missing_namespaces(workloads: Sequence[EvaluatedWorkload]) -> Notice:
-    """State the assumption once. It is shown without `-v` if it makes a pod BestEffort."""
+    """State the assumption once. It is shown without `-v` if it leaves a pod unsized."""
     names = sorted({item.stated_namespace for item in workloads})
     if len(names) > 1:
         subject = f"{len(names)} namespaces"
     else:
         subject = f"namespace {names[0]}" if names[0] else "the target namespace"
-    is_decisive = any(item.qos is QOSClass.BEST_EFFORT for item in filter(_needs_sizing, workloads))
+    is_decisive = any(map(_lacks_main_request, workloads))
     return Notice(
         f"Assuming no LimitRange in {subject}; add one with --context.",
         kind=NoticeKind.INFO if is_decisive else NoticeKind.ASSUMPTION,

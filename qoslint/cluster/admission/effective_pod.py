@@ -246,6 +246,19 @@ class EvaluatedWorkload:
         return effective
 
     @property
+    def needs_sizing(self) -> bool:
+        """Whether these pods keep running as they are, so that missing requests are a risk."""
+        workload, obj = self.workload, self.workload.object
+        if obj.is_in_chart_collection or obj.is_default_of_environments or obj.is_example:
+            return False
+        if obj.kind == "Job" or (obj.kind == "Pod" and "hook" in workload.tags):
+            return False
+        if get_at_path(obj.data, ("spec", "suspend")) is True:
+            return False
+        # Unlike a HorizontalPodAutoscaler, KEDA scales up from zero.
+        return workload.replicas != 0 or any(item.min_replicas == 0 for item in self.scalers)
+
+    @property
     def stated_namespace(self) -> str:
         """The namespace, or "" if `default` is only assumed. Match this against patterns."""
         is_assumed = self.namespace == "default" and not self.workload.object.has_stated_namespace

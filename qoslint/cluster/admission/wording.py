@@ -20,7 +20,7 @@ from qoslint.k8s.api.pod import (
     is_node_critical_pod,
 )
 from qoslint.k8s.api.qos import GuaranteedObstacle
-from qoslint.k8s.api.quantity import format_bytes, parse_quantity
+from qoslint.k8s.api.quantity import Quantity, QuantityFormat, format_bytes, parse_quantity
 
 _KIB = 1024
 _MIB = 2**20
@@ -79,13 +79,18 @@ def capitalize_first(text: str) -> str:
     return f"{text[:1].upper()}{text[1:]}"
 
 
+def describe_amount(quantity: Quantity) -> str:
+    """Format a quantity, and explain one that is written as null or left empty."""
+    return "null (stored as 0)" if quantity.format is QuantityFormat.UNSET else str(quantity)
+
+
 def describe_obstacle(obstacle: GuaranteedObstacle) -> str:
     """Return a phrase to follow "has", such as `no memory limit`."""
     name = format_resource_name(obstacle.resource)
     if obstacle.limit is None:
         return f"no {name} limit"
     if obstacle.limit.nanos == 0:
-        return f"a {name} limit of 0"
+        return f"a {name} limit of {describe_amount(obstacle.limit)}"
     if obstacle.request is None:
         return f"no {name} request"
     return f"{name} request {obstacle.request} below its limit {obstacle.limit}"

@@ -216,6 +216,10 @@ def _iter_marked_objects(document: Document, discovery: Discovery) -> Iterator[K
     objects: Iterable[KubeObject] = iter_objects(document)
     if discovery.graph.is_example(document.source.route):
         objects = (replace(obj, is_example=True) for obj in objects)
+    rendered = document.source.rendered
+    is_default = rendered and rendered.is_standalone_chart and not rendered.variant
+    if is_default and document.source.path in discovery.detected_variants:
+        objects = (replace(obj, is_default_of_environments=True) for obj in objects)
     for obj in objects:
         if (
             not obj.is_rendered

@@ -60,6 +60,8 @@ class KubeObject:
     """Whether it is a plain manifest that the deployment graph does not reach."""
     is_example: bool = False
     """Whether it is in a directory such as `examples`, and nothing deploys it."""
+    is_default_of_environments: bool = False
+    """Whether it comes from the default values of a chart that also has environments."""
 
     @property
     def group(self) -> str:

@@ -234,6 +234,13 @@ class AppliedInjector(NamedTuple):
         """The name of the injector or policy."""
         return self.injection.injector
 
+    def find_annotation(self, container: str, field: ResourceField) -> str | None:
+        """Return the key of the annotation that sets an injected container's field, or None."""
+        for profile in self.injector.containers if self.injector else ():
+            if profile.name == container and (key := profile.find_annotation(field)):
+                return key
+        return None
+
 
 class InjectionPlan(NamedTuple):
     """The known injections and unknown mutations for the pods of a workload."""

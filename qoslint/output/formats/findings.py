@@ -153,7 +153,8 @@ def prepare_findings(report: Report, *, keep_clusters: bool = False) -> tuple[Fi
 
 def prepare_findings_by_severity(report: Report) -> tuple[Finding, ...]:
     """Return the fingerprinted findings, most severe first, for formats that truncate."""
-    return tuple(sorted(prepare_findings(report), key=lambda finding: -finding.severity))
+    findings = prepare_findings(report)
+    return tuple(sorted(findings, key=lambda finding: (-finding.severity, finding.list_order)))
 
 
 def _sort_findings(report: Report) -> tuple[Finding, ...]:

@@ -7,8 +7,8 @@ Thirty BestEffort pods are one thing to do, and thirty excerpts would bury the e
       apps/web.yaml:19:9  Deployment shop/web
       help: Give each container a memory request close to its actual usage.
 
-Findings that differ only in their object share a title, and those of one Helm release share an
-entry. Other findings of the rule keep their own message. Errors are never grouped.
+Findings that differ only in their object share a title, and those in one file of a Helm release
+share an entry. Other findings of the rule keep their own message. Errors are never grouped.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from qoslint.core.escaping import sanitize_text
-from qoslint.core.findings import OBJECT, Finding, Location, Report, Severity
+from qoslint.core.findings import OBJECT, Finding, Location, Report, Severity, describe_values_keys
 from qoslint.core.span import format_field_path
-from qoslint.core.text import format_count, format_remainder, join_truncated
+from qoslint.core.text import format_count, join_truncated
 from qoslint.output.formats.findings import (
     format_location,
     join_first,
@@ -32,7 +32,7 @@ _MAX_WARNING_ENTRIES = 20
 """The number of entries that all lists of warnings share."""
 _MIN_ENTRIES = 3
 _MAX_FULL_ITEMS = 4
-"""The number of findings and lists after which a note gets only one line."""
+"""The number of findings and lists after which notes are shortened."""
 _MAX_KEYS = 12
 
 
@@ -42,6 +42,7 @@ class GroupEntry:
 
     location: Location
     text: str
+    objects: tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,7 +60,7 @@ class FindingGroup:
 def group_findings(report: Report, *, fold_notes: bool = True) -> list[Finding | FindingGroup]:
     """Return the findings, most severe first, with a short list in place of repeats.
 
-    `fold_notes` reduces the notes of a long report to a title, which then includes the location.
+    `fold_notes` reduces the notes of a long report to a title and the names of their objects.
     """
     items: list[Finding | FindingGroup] = []
     by_rule: dict[tuple[Severity, str], list[Finding]] = defaultdict(list)
@@ -109,16 +110,20 @@ def _find_named_object(finding: Finding) -> str:
 
 def _get_advice(finding: Finding, report: Report) -> str:
     """Return the help without the values key, which the entry shows."""
-    own = finding.help.removesuffix(finding.location.values_advice).rstrip()
+    own = finding.help.removesuffix(_describe_keys(finding)).rstrip()
     return own or next((rule.help for rule in report.rules if rule.code == finding.rule), "")
+
+
+def _describe_keys(finding: Finding) -> str:
+    return describe_values_keys(finding.location, finding.values_keys)
 
 
 def _list_objects(findings: Sequence[Finding], report: Report) -> FindingGroup:
     by_entry: dict[object, list[Finding]] = defaultdict(list)
     for finding in findings:
-        by_entry[finding.targets if finding.location.values_key else finding.location].append(
-            finding
-        )
+        # Releases of different clusters can have the same name.
+        release = (finding.targets, finding.location.file)
+        by_entry[release if finding.values_keys else finding.location].append(finding)
     entries = tuple(map(_build_entry, by_entry.values()))
     workloads = {f"{pod.kind} {pod.namespace}/{pod.name}" for pod in report.pods}
     first = findings[0]
@@ -131,16 +136,17 @@ def _list_objects(findings: Sequence[Finding], report: Report) -> FindingGroup:
 
 def _build_entry(findings: Sequence[Finding]) -> GroupEntry:
     first = findings[0]
-    if first.location.values_key:
-        keys = dict.fromkeys(format_field_path(item.location.values_key) for item in findings)
+    objects = tuple(dict.fromkeys(name for item in findings for name in item.objects))
+    if first.values_keys:
+        keys = dict.fromkeys(
+            format_field_path(key) for item in findings for key in item.values_keys
+        )
         text = f"{join_truncated(first.targets, limit=1)}: {join_truncated(keys, limit=_MAX_KEYS)}"
     else:
-        text = join_truncated(
-            dict.fromkeys(name for item in findings for name in item.objects), limit=2
-        )
+        text = join_truncated(objects, limit=2)
     if clusters := dict.fromkeys(name for item in findings for name in item.clusters):
         text += f" ({join_truncated(clusters, limit=3)})"
-    return GroupEntry(first.location, sanitize_text(text))
+    return GroupEntry(first.location, sanitize_text(text), objects)
 
 
 def _list_messages(findings: Sequence[Finding], report: Report) -> FindingGroup:
@@ -149,10 +155,10 @@ def _list_messages(findings: Sequence[Finding], report: Report) -> FindingGroup:
     shared = advice.pop() if len(advice) == 1 else ""
     entries = []
     for finding in _spread_over_objects(findings):
-        own = finding.location.values_advice if shared else finding.help
+        own = _describe_keys(finding) if shared else finding.help
         text = join_sentences(finding.message, *filter(None, [own]))
         text = f"{text} {describe_other_objects(finding)}".rstrip()
-        entries.append(GroupEntry(finding.location, sanitize_text(text)))
+        entries.append(GroupEntry(finding.location, sanitize_text(text), finding.objects))
     title = next((rule.summary for rule in report.rules if rule.code == first.rule), "")
     return FindingGroup(first.rule, first.severity, title, tuple(entries), shared)
 
@@ -181,31 +187,33 @@ def _summarize_chart_defaults(findings: Sequence[Finding]) -> FindingGroup:
     charts = {target for finding in findings for target in finding.targets}
     pods = format_count(len({name for finding in findings for name in finding.objects}), "pod")
     title = (
-        f"BestEffort with default values: {pods} of {format_count(len(charts), 'chart')} (list: -v)"
+        f"BestEffort or unsized with default values: {pods} of "
+        f"{format_count(len(charts), 'chart')} (list: -v)"
     )
     return FindingGroup(min(finding.rule for finding in findings), Severity.NOTE, title)
 
 
 def _fold_late_notes(items: Sequence[Finding | FindingGroup]) -> list[Finding | FindingGroup]:
-    """Give a note only one line if many items precede it, or one of its rule does."""
+    """Shorten a note to a line or two if many items precede it, or one of its rule does."""
     result: list[Finding | FindingGroup] = []
     rules = set()
     for item in items:
         is_late = len(result) >= _MAX_FULL_ITEMS or item.rule in rules
-        result.append(_fold_to_title(item) if is_late and item.severity is Severity.NOTE else item)
+        result.append(_fold_note(item) if is_late and item.severity is Severity.NOTE else item)
         rules.add(item.rule)
     return result
 
 
-def _fold_to_title(item: Finding | FindingGroup) -> FindingGroup:
+def _fold_note(item: Finding | FindingGroup) -> FindingGroup:
     if isinstance(item, Finding):
         title = f"{format_location(item.location)}: {item.message}"
-    elif item.entries:
-        first = format_location(item.entries[0].location)
-        title = f"{first}{format_remainder(len(item.entries))}: {item.title}"
-    else:
+        return FindingGroup(item.rule, item.severity, title)
+    if not item.entries:
         return item
-    return FindingGroup(item.rule, item.severity, title)
+    objects = tuple(dict.fromkeys(name for entry in item.entries for name in entry.objects))
+    text = sanitize_text(join_truncated(objects, limit=_MIN_ENTRIES))
+    entry = GroupEntry(item.entries[0].location, text, objects)
+    return FindingGroup(item.rule, item.severity, item.title, (entry,))
 
 
 def _shorten_lists(items: Sequence[Finding | FindingGroup]) -> Iterator[Finding | FindingGroup]:

@@ -126,7 +126,7 @@ def _check_selectors(value: object) -> str:
 
 def _check_ranges(value: object) -> str:
     expected = "a mapping from resources to ranges, such as {cpu: any, memory: 16Mi..4Gi}"
-    if not isinstance(value, dict):
+    if not isinstance(value, Mapping):
         return expected
     for resource, text in value.items():
         if (
@@ -153,7 +153,7 @@ def _parse_range(text: object) -> QuantityRange:
 
 
 def _parse_option_value(option: RuleOption, value: object) -> object:
-    if option.type == "ranges" and isinstance(value, dict):
+    if option.type == "ranges" and isinstance(value, Mapping):
         return {resource: _parse_range(text) for resource, text in value.items()}
     if option.type == "quantity" and value is not None:
         return quantity_from_json(value)

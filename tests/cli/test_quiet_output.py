@@ -46,9 +46,9 @@ def test_error_precedes_one_list_of_repeats(qoslint, repository):
 
 def test_note_after_many_findings_is_one_line(qoslint, repository):
     repository.write({f"{name}.yaml": pod(name, REJECTED) for name in "abcd"})
-    repository.write({"e.yaml": pod("e", "{requests: {cpu: 1}}")})
+    repository.write({"e.yaml": pod("e", "{requests: {memory: 1.1Gi}}")})
     (note,) = qoslint("check").stdout.split("\n\n")[-2].splitlines()
-    assert note.startswith("note QOS111 e.yaml:9:")
+    assert note.startswith("note QOS704 e.yaml:9:")
 
 
 def test_findings_that_differ_keep_their_messages(qoslint, repository):
@@ -63,7 +63,7 @@ def test_defaults_of_a_chart_collection_are_one_line(qoslint, severities, reposi
     assert severities(chart_files()) == [("QOS103", "warning")]
     assert severities(chart_files(name="api")) == [("QOS103", "note")] * 2
     assert qoslint("check").stdout.startswith(
-        "note QOS103 BestEffort with default values: 2 pods of 2 charts (list: -v)\n\n"
+        "note QOS103 BestEffort or unsized with default values: 2 pods of 2 charts (list: -v)\n\n"
     )
     repository.commit()
     assert severities({}, "web") == [("QOS103", "note")]

@@ -11,7 +11,7 @@ from tests.remote.download.manifests import chart_files
 
 pytestmark = pytest.mark.slow
 
-SUMMARY = "note QOS103 BestEffort with default values: {} (list: -v)\n"
+SUMMARY = "note QOS103 BestEffort or unsized with default values: {} (list: -v)\n"
 
 
 @pytest.fixture

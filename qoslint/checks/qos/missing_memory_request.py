@@ -6,21 +6,43 @@ from collections.abc import Iterator
 
 from qoslint.analysis.qos_class import find_significant_zeros
 from qoslint.cluster.admission.wording import capitalize_first
-from qoslint.plugin import MEMORY, OBJECT, PodView, Problem, QOSClass, Severity
+from qoslint.plugin import (
+    MEMORY,
+    OBJECT,
+    ContainerView,
+    PodView,
+    Problem,
+    QOSClass,
+    Severity,
+    WorkloadView,
+)
 
 _LIKE_BEST_EFFORT = "so it is evicted like a BestEffort pod"
 
 
-def check_pod(pod: PodView) -> Iterator[Problem]:
+def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     """Warn about the main container, and note other ones. QOS106 covers zeros that matter."""
-    if pod.qos is not QOSClass.BURSTABLE or pod.is_critical:
+    pod = workload.pod
+    if pod is None or pod.qos is not QOSClass.BURSTABLE or workload.is_changed_by_operator:
         return
-    evaluation, pod_level = pod.evaluation, pod.effective.pod.resources
-    if pod_level and MEMORY in pod_level.requests and not evaluation.requests_no_memory:
+    unsized = [item for item in pod.list_unsized_containers() if _is_editable(workload, pod, item)]
+    pod_level = pod.effective.pod.resources
+    if pod.is_critical or not (unsized or pod_level):
         return
-    unsized = pod.list_unsized_containers()
-    if not (unsized or evaluation.requests_no_memory) or find_significant_zeros(evaluation)[0]:
+    evaluation = pod.evaluation
+    is_covered = not unsized or (pod_level is not None and MEMORY in pod_level.requests)
+    if (is_covered and not evaluation.requests_no_memory) or find_significant_zeros(evaluation)[0]:
         return
+    yield from _report_unsized(pod, unsized)
+
+
+def _is_editable(workload: WorkloadView, pod: PodView, container: ContainerView) -> bool:
+    """Return False for a helper that an operator adds, which rarely has a field for its size."""
+    return workload.evaluated.workload.built is None or container.path == pod.main_container.path
+
+
+def _report_unsized(pod: PodView, unsized: list[ContainerView]) -> Iterator[Problem]:
+    evaluation = pod.evaluation
     field = ("resources", "requests", MEMORY)
     is_main_unsized = bool(unsized) and unsized[0].path == pod.main_container.path
     if evaluation.requests_no_memory and evaluation.uses_pod_level_resources:

@@ -5,12 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
+from qoslint.cluster.admission.assumptions import lacks_main_request
 from qoslint.plugin import Problem, RejectionReason, WorkloadView
 
 
 def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     """Report, for each quota, the first container that lacks a required field."""
     for rejection in workload.find_rejections(RejectionReason.QUOTA_REQUIRED_FIELD):
-        field = ".".join(map(str, rejection.path[-3:]))
-        fix = f"Set {field}, or add a default for it to a LimitRange."
+        fix = "Set each listed field in each listed container, or add defaults to a LimitRange."
+        # With only CPU amounts, the pod would be admitted and then evicted first.
+        if "memory" not in rejection.message and lacks_main_request(workload.evaluated):
+            fix += " Also give each container a memory request."
         yield replace(workload.report_rejection(rejection), help=fix)

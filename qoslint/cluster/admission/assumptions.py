@@ -51,8 +51,9 @@ def _may_get_other_defaults(evaluated: EvaluatedWorkload, cluster: Cluster) -> b
     return any({CPU, MEMORY}.difference(item.resources.limits) for item in containers)
 
 
-def _lacks_main_request(evaluated: EvaluatedWorkload) -> bool:
-    if evaluated.effective is None or evaluated.qos is None or not evaluated.needs_sizing:
+def lacks_main_request(evaluated: EvaluatedWorkload) -> bool:
+    """Return whether a workload needs a memory request, and its manifest has none for the app."""
+    if evaluated.effective is None or not evaluated.needs_sizing:
         return False
     pod = evaluated.effective.authored
     main = pod.containers[find_main_container(evaluated.workload) :][:1]
@@ -67,7 +68,7 @@ def _report_missing_namespaces(workloads: Sequence[EvaluatedWorkload]) -> Notice
         subject = f"{len(names)} namespaces"
     else:
         subject = f"namespace {names[0]}" if names[0] else "the target namespace"
-    is_decisive = any(map(_lacks_main_request, workloads))
+    is_decisive = any(item.qos and lacks_main_request(item) for item in workloads)
     return Notice(
         f"Assuming no LimitRange in {subject}; add one with --context.",
         kind=NoticeKind.INFO if is_decisive else NoticeKind.ASSUMPTION,

@@ -1,0 +1,400 @@
+"""Doing what the help says gives the intended pod, and causes no other warning.
+
+The rules about measured usage are followed with `--fix` in `tests/fixing`.
+"""
+
+import re
+from typing import NamedTuple
+
+import pytest
+
+import qoslint
+from qoslint.core.findings import Severity
+
+
+def container(name, resources="{}", fields=""):
+    return f"{{name: {name}, image: x, {fields} resources: {resources}}}"
+
+
+def deployment(*containers, spec="", metadata="", name="web", replicas=1):
+    return f"""
+apiVersion: apps/v1
+kind: Deployment
+metadata: {{name: {name}, namespace: shop}}
+spec:
+  replicas: {replicas}
+  selector: {{matchLabels: {{app: web}}}}
+  template:
+    metadata: {{labels: {{app: web}}, {metadata}}}
+    spec:
+      containers: [{", ".join(containers)}]
+      {spec}
+"""
+
+
+def app(resources, fields="", **options):
+    return deployment(container("app", resources, fields), **options)
+
+
+def beside(kind, spec, version="v1"):
+    metadata = "{name: a, namespace: shop}"
+    return f"---\napiVersion: {version}\nkind: {kind}\nmetadata: {metadata}\nspec: {spec}\n"
+
+
+def limit_range(fields, kind="Container"):
+    return beside("LimitRange", f"{{limits: [{{type: {kind}, {fields}}}]}}")
+
+
+TARGET = "{apiVersion: apps/v1, kind: Deployment, name: web}"
+AUTOSCALER = beside(
+    "HorizontalPodAutoscaler", f"{{scaleTargetRef: {TARGET}, maxReplicas: 5}}", "autoscaling/v2"
+)
+EQUAL = "{limits: {cpu: 1, memory: 1Gi}}"
+MEMORY = "{requests: {memory: 1Gi}}"
+MESHED = "annotations: {linkerd.io/inject: enabled}"
+NODES = 'nodes: [{name: small, capacity: {cpu: "4", memory: 16Gi}}]'
+PROXY = "config.linkerd.io/proxy"
+PROXY_SIZES = (
+    f"{PROXY}-cpu-request: 1m, {PROXY}-cpu-limit: 1m, "
+    f"{PROXY}-memory-request: 32Mi, {PROXY}-memory-limit: 32Mi"
+)
+GUARANTEED = "Guaranteed app 1/1 1Gi/1Gi"
+
+
+class Case(NamedTuple):
+    rule: str
+    manifest: str
+    advice: str
+    """A pattern for the help. The edit can refer to its groups."""
+    edit: tuple[str, str]
+    pod: str
+    """The class, and each container with its CPU and memory as request/limit."""
+    config: str = "{}"
+
+
+CASES = [
+    Case(
+        "QOS101",
+        app("{requests: {cpu: 1}}", metadata="annotations: {qoslint.dev/expect-qos: Guaranteed}"),
+        "CPU and memory requests, and equal limits",
+        ("{cpu: 1}", "{cpu: 1, memory: 1Gi}, limits: {cpu: 1, memory: 1Gi}"),
+        GUARANTEED,
+    ),
+    Case(
+        "QOS102",
+        app(EQUAL, spec=f"initContainers: [{container('init')}]"),
+        "Set equal CPU and memory requests and limits",
+        ("resources: {}", f"resources: {EQUAL}"),
+        "Guaranteed init 1/1 1Gi/1Gi app 1/1 1Gi/1Gi",
+    ),
+    Case(
+        "QOS103",
+        deployment(container("proxy"), container("web")),
+        "Give each container a memory request",
+        ("resources: {}", f"resources: {MEMORY}"),
+        "Burstable proxy 0/0 1Gi/0 web 0/0 1Gi/0",
+    ),
+    Case(
+        "QOS104",
+        app("{limits: {nvidia.com/gpu: 1}}"),
+        "CPU and memory requests",
+        ("{limits", "{requests: {cpu: 1, memory: 1Gi}, limits"),
+        "Burstable app 1/0 1Gi/0",
+    ),
+    Case(
+        "QOS106",
+        app("{requests: {cpu: 0}, limits: {cpu: 1, memory: 1Gi}}"),
+        "Remove the zeros",
+        ("cpu: 0", ""),
+        GUARANTEED,
+    ),
+    Case(
+        "QOS107",
+        app(EQUAL, spec="resources: {}"),
+        "remove `spec.resources` if it is empty",
+        ("resources: {}", ""),
+        GUARANTEED,
+    ),
+    Case(
+        "QOS110",
+        app("{}") + limit_range("max: {cpu: 1, memory: 1Gi}"),
+        "Set requests and limits in the manifest",
+        ("resources: {}", "resources: {limits: {cpu: 500m, memory: 64Mi}}"),
+        "Guaranteed app 500m/500m 64Mi/64Mi",
+    ),
+    Case(
+        "QOS111",
+        deployment(container("proxy", MEMORY), container("web"), container("logs")),
+        "Give each container a memory request",
+        ("resources: {}", f"resources: {MEMORY}"),
+        "Burstable proxy 0/0 1Gi/0 web 0/0 1Gi/0 logs 0/0 1Gi/0",
+    ),
+    Case(
+        "QOS151",
+        app(EQUAL, metadata=MESHED),
+        f"Set equal requests and limits with these annotations: ({PROXY}-[a-z-]+(, |.$)){{4}}",
+        ("inject: enabled", f"inject: enabled, {PROXY_SIZES}"),
+        "Guaranteed linkerd-init 1m/1m 32Mi/32Mi linkerd-proxy 1m/1m 32Mi/32Mi app 1/1 1Gi/1Gi",
+        "injectors: [linkerd]",
+    ),
+    Case(
+        "QOS153",
+        app(EQUAL, metadata=MESHED.replace("}", f", {PROXY_SIZES.rpartition(',')[0]}}}")),
+        r"Add the missing annotations: (\S+)\.$",
+        ("inject: enabled", r"inject: enabled, \1: 32Mi"),
+        "Guaranteed linkerd-init 1m/1m 32Mi/32Mi linkerd-proxy 1m/1m 32Mi/32Mi app 1/1 1Gi/1Gi",
+        "injectors: [linkerd]",
+    ),
+    Case(
+        "QOS154",
+        app(MEMORY, metadata=MESHED) + beside("ResourceQuota", "{hard: {requests.memory: 9Gi}}"),
+        "for the injected container, using pod annotations",
+        ("inject: enabled", f"inject: enabled, {PROXY}-memory-request: 32Mi"),
+        "Burstable linkerd-init 0/0 32Mi/0 linkerd-proxy 0/0 32Mi/0 app 0/0 1Gi/0",
+        "injectors: [linkerd]",
+    ),
+    Case(
+        "QOS201",
+        app("{requests: {cpu: 2}, limits: {cpu: 1, memory: 1Gi}}"),
+        "Lower the request",
+        ("cpu: 2", "cpu: 1"),
+        GUARANTEED,
+    ),
+    Case(
+        "QOS201",
+        app("{requests: {cpu: 1}, limits: {cpu: null, memory: 1Gi}}"),
+        "null or empty limit is stored as 0. For no limit, omit its key",
+        ("cpu: null, ", ""),
+        "Burstable app 1/0 1Gi/1Gi",
+    ),
+    Case(
+        "QOS202",
+        app(MEMORY) + limit_range("default: {memory: 64Mi}"),
+        r"Set limits\.(\w+) to at least (\w+)",
+        ("{requests", r"{limits: {\1: \2}, requests"),
+        "Burstable app 0/0 1Gi/1Gi",
+    ),
+    Case(
+        "QOS203",
+        app("{limits: {memory: 2Gi}}") + limit_range("max: {memory: 1Gi}"),
+        "within the allowed range",
+        ("2Gi", "1Gi"),
+        "Burstable app 0/0 1Gi/1Gi",
+    ),
+    Case(
+        "QOS207",
+        app("{limits: {memory: 2Gi}}") + limit_range("max: {memory: 1Gi}", "Pod"),
+        "Adjust the pod's memory: .* limits total (2Gi)",
+        ("2Gi", "1Gi"),
+        "Burstable app 0/0 1Gi/1Gi",
+    ),
+    Case(
+        "QOS210",
+        app("{limits: {memory: 2Gi}}", spec="resources: {limits: {memory: 1Gi}}"),
+        "Set container requests and limits that fit the pod's",
+        ("2Gi", "1Gi"),
+        "Burstable app 0/0 1Gi/1Gi",
+    ),
+    Case(
+        "QOS212",
+        app("{limits: {hugepages-2Mi: 3Mi}}"),
+        "in whole pages, together with a memory request or limit",
+        ("3Mi", "4Mi, memory: 1Gi"),
+        "Burstable app 0/0 1Gi/1Gi",
+    ),
+    Case(
+        "QOS213",
+        app("{requests: {memroy: 1Gi}}"),
+        r"Did you mean '(\w+)'",
+        ("memroy", r"\1"),
+        "Burstable app 0/0 1Gi/0",
+    ),
+    Case(
+        "QOS503",
+        app("{requests: {memory: 1Gi}, limits: {memory: 64Gi}}"),
+        "Lower the memory limit",
+        ("64Gi", "8Gi"),
+        "Burstable app 0/0 1Gi/8Gi",
+        NODES,
+    ),
+    Case(
+        "QOS504",
+        app("{limits: {cpu: 1, memory: 768Mi}}", "args: [-Xmx769m],"),
+        "raise the memory request and limit",
+        ("768Mi", "2Gi"),
+        "Guaranteed app 1/1 2Gi/2Gi",
+    ),
+    Case(
+        "QOS505",
+        app(
+            MEMORY,
+            "volumeMounts: [{name: cache, mountPath: /cache}],",
+            spec="volumes: [{name: cache, emptyDir: {medium: Memory}}]",
+        ),
+        "Give the writing containers a memory limit, and set `sizeLimit` well below it",
+        ("requests(.*)Memory", r"limits\\1Memory, sizeLimit: 64Mi"),
+        "Burstable app 0/0 1Gi/1Gi",
+    ),
+    Case(
+        "QOS507",
+        app("{limits: {memory: 4Mi}}"),
+        r"`4Mi` instead of `(\w+)`",
+        ("4Mi", r"\1"),
+        "Burstable app 0/0 4Gi/4Gi",
+    ),
+    Case(
+        "QOS701",
+        app("{limits: {memory: 512m}}"),
+        r"Did you mean (\w+)",
+        ("512m", r"\1"),
+        "Burstable app 0/0 512Mi/512Mi",
+    ),
+    Case(
+        "QOS702",
+        app("{limits: {memory: 1GiB}}"),
+        r"Did you mean (\w+)",
+        ("1GiB", r"\1"),
+        "Burstable app 0/0 1Gi/1Gi",
+    ),
+    Case(
+        "QOS703",
+        app("{requests: {memory: 1G}, limits: {cpu: 1, memory: 1Gi}}"),
+        "Use the same suffix",
+        ("1G}", "1Gi}"),
+        GUARANTEED,
+    ),
+    Case(
+        "QOS704",
+        app("{requests: {memory: 1.1Gi}}"),
+        r"Round it up to (\w+)",
+        ("1.1Gi", r"\1"),
+        "Burstable app 0/0 1127Mi/0",
+    ),
+    Case(
+        "QOS705",
+        app("{requests: {cpu: 1500, memory: 1Gi}}"),
+        r"Did you mean (\w+)",
+        ("1500", r"\1"),
+        "Burstable app 1500m/0 1Gi/0",
+    ),
+    Case(
+        "QOS708",
+        app("{requests: {cpu: 100Mi, memory: 1Gi}}"),
+        r"millicores such as `(\w+)`",
+        ("100Mi", r"\1"),
+        "Burstable app 100m/0 1Gi/0",
+    ),
+    Case(
+        "QOS709",
+        app("{requests: {memory: 1Mi}, limits: {memory: 1Gi}}"),
+        "Correct the unit of the request",
+        ("1Mi", "1Gi"),
+        "Burstable app 0/0 1Gi/1Gi",
+    ),
+    Case(
+        "QOS710",
+        app("{request: {memory: 1Gi}}"),
+        r"`(requests)`",
+        ("request:", r"\1:"),
+        "Burstable app 0/0 1Gi/0",
+    ),
+    Case(
+        "QOS801",
+        app("{requests: {memory: 64Gi}}"),
+        "Lower the pod's requests",
+        ("64Gi", "8Gi"),
+        "Burstable app 0/0 8Gi/0",
+        NODES,
+    ),
+    Case(
+        "QOS802",
+        app("{}") + beside("ResourceQuota", "{hard: {requests.cpu: 9, limits.cpu: 9}}"),
+        "Set each listed field .* Also give each container a memory request",
+        ("resources: {}", "resources: {requests: {cpu: 1, memory: 1Gi}, limits: {cpu: 2}}"),
+        "Burstable app 1/2 1Gi/0",
+    ),
+    Case(
+        "QOS803",
+        app(MEMORY, replicas=9) + beside("ResourceQuota", "{hard: {requests.memory: 4Gi}}"),
+        r"Raise the quota or reduce requests.memory: 9 x 1Gi",
+        ("4Gi", "16Gi"),
+        "Burstable app 0/0 1Gi/0",
+    ),
+    Case(
+        "QOS810",
+        deployment(container("web", MEMORY), container("proxy", MEMORY)) + AUTOSCALER,
+        r"Set requests\.(\w+) on each container",
+        ("{memory", r"{\1: 1, memory"),
+        "Burstable web 1/0 1Gi/0 proxy 1/0 1Gi/0",
+    ),
+    Case(
+        "QOS810",
+        app("{requests: {cpu: 1, memory: 1Gi}}", metadata=MESHED) + AUTOSCALER,
+        r"'linkerd-proxy' in the pod annotation `(\S+)`",
+        ("inject: enabled", r"inject: enabled, \1: 10m"),
+        "Burstable linkerd-init 10m/0 0/0 linkerd-proxy 10m/0 0/0 app 1/0 1Gi/0",
+        "injectors: [linkerd]",
+    ),
+]
+
+
+def check_and_describe(repository):
+    """Return the report and a description of each admitted pod."""
+    project = qoslint.load(repository.root)
+    pods = []
+    for cluster in project.state.clusters:
+        for evaluated in (item for item in cluster.workloads if item.admitted):
+            words = [evaluated.qos]
+            for _, item in evaluated.effective.pod.containers_with_paths():
+                requests, limits = item.resources.requests, item.resources.limits
+                words.append(item.name)
+                for name in ("cpu", "memory"):
+                    words.append(f"{requests.get(name, 0)}/{limits.get(name, 0)}")
+            pods.append(" ".join(words))
+    return project.check().report, pods
+
+
+def get_help(report, rule):
+    finding = next(item for item in report.findings if item.rule == rule)
+    return finding.help or next(item.help for item in report.rules if item.code == rule)
+
+
+@pytest.mark.parametrize("case", CASES, ids=lambda case: case.rule)
+def test_advice_gives_the_intended_pod(repository, case):
+    report = repository.write({"app.yaml": case.manifest, ".qoslint.yaml": case.config}).check()
+    advice = re.search(case.advice, get_help(report, case.rule))
+    assert advice, get_help(report, case.rule)
+    old, new = case.edit
+    pattern = old if "(" in old else re.escape(old)
+    edited = re.sub(pattern, advice.expand(new), case.manifest, flags=re.DOTALL)
+    report, pods = check_and_describe(repository.write({"app.yaml": edited}))
+    assert pods == [case.pod]
+    assert not [
+        item.message
+        for item in report.findings
+        if item.rule == case.rule or item.severity > Severity.NOTE
+    ]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("rule", "init"), [("QOS103", "{}"), ("QOS111", MEMORY)])
+def test_helm_values_in_the_advice_size_every_container(repository, rule, init):
+    template = deployment(
+        container("reloader", "{{ toJson .Values.reloader.resources }}"),
+        container("wiki", "{{ toJson .Values.resources }}"),
+        spec=f"initContainers: [{container('init', init)}]",
+    ).replace("}}}", "}} }")
+    repository.write(
+        {
+            "Chart.yaml": "{apiVersion: v2, name: wiki, version: 1.0.0}",
+            "templates/app.yaml": template,
+            "values.yaml": "reloader: {resources: {}}\nresources: {}\n",
+        }
+    )
+    keys = re.findall(r"`([\w.]*resources)", get_help(repository.check(), rule))
+    assert keys == ["resources", "reloader.resources"]
+    values = [key.replace(".", ": {") + f": {MEMORY}" + "}" * key.count(".") for key in keys]
+    repository.write({"values.yaml": "\n".join(values)})
+    report, (pod,) = check_and_describe(repository)
+    assert pod.endswith("reloader 0/0 1Gi/0 wiki 0/0 1Gi/0")
+    assert not report.findings

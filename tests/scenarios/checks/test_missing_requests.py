@@ -1,0 +1,139 @@
+"""Which containers and workloads need requests, and how urgently."""
+
+import pytest
+
+from tests.scenarios.checks.test_following_advice import (
+    AUTOSCALER,
+    EQUAL,
+    MEMORY,
+    app,
+    beside,
+    container,
+    deployment,
+)
+
+JOB = """
+apiVersion: batch/v1
+kind: Job
+metadata: {name: a}
+spec: {template: {spec: {restartPolicy: Never, containers: [{name: a, image: x}]}}}
+"""
+CRON_JOB = """
+apiVersion: batch/v1
+kind: CronJob
+metadata: {name: a}
+spec:
+  suspend: false
+  schedule: "@daily"
+  jobTemplate: {spec: {template: {spec: {restartPolicy: Never, containers: [{name: a, image: x}]}}}}
+"""
+SCALED_OBJECT = beside("ScaledObject", "{scaleTargetRef: {name: web}}", "keda.sh/v1alpha1")
+
+
+@pytest.fixture
+def check(repository):
+    def run(files):
+        report = repository.write(files if isinstance(files, dict) else {"a.yaml": files}).check()
+        assert not report.failed_checks
+        return [f"{item.severity} {item.rule}" for item in report.findings]
+
+    return run
+
+
+@pytest.mark.parametrize(
+    ("name", "annotated", "severity"),
+    [
+        ("other", "unknown", "note"),
+        ("other", "server", "warning"),
+        ("server", "proxy", "note"),
+        ("shop-server", "", "warning"),
+        ("server-prod", "", "warning"),
+        ("server-proxy", "", "note"),
+        ("observer", "", "note"),
+    ],
+)
+def test_main_container(check, name, annotated, severity):
+    metadata = f"annotations: {{kubectl.kubernetes.io/default-container: '{annotated}'}}"
+    containers = container("proxy", MEMORY), container("server")
+    assert check(deployment(*containers, name=name, metadata=metadata)) == [f"{severity} QOS111"]
+
+
+def test_identical_pods_can_have_different_main_containers(repository):
+    containers = container("a"), container("b")
+    files = {f"{name}.yaml": deployment(*containers, name=name) for name in "ab"}
+    fields = [item.field for item in repository.write(files).check().findings]
+    assert fields == [f"spec.template.spec.containers[{index}].resources" for index in (0, 1)]
+
+
+@pytest.mark.parametrize(
+    ("manifest", "severity"),
+    [
+        (JOB, "note"),
+        (CRON_JOB, "warning"),
+        (CRON_JOB.replace("false", "true"), "note"),
+        (app("{}", replicas=0), "note"),
+        (app("{}", replicas=0) + SCALED_OBJECT, "warning"),
+    ],
+)
+def test_workloads_that_rarely_run_get_notes(check, manifest, severity):
+    assert check(manifest) == [f"{severity} QOS103"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("prod", "severity"), [(MEMORY, "note"), ("{}", "warning")])
+def test_chart_defaults_are_a_note_if_environments_override_them(check, prod, severity):
+    files = {
+        "Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+        "templates/app.yaml": app("{{ toJson .Values.resources }} "),
+        "values.yaml": "resources: {}",
+        "values-prod.yaml": f"resources: {prod}",
+    }
+    assert {item for item in check(files) if item.startswith(severity)} == {f"{severity} QOS103"}
+    assert ("warning QOS103" in check({})) == (severity == "warning")
+
+
+def test_stateful_workloads_are_listed_first(run_text):
+    claim = "volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]"
+    files = {
+        "a.yaml": app("{}", name="a"),
+        "b.yaml": app("{}", name="b", spec=claim),
+        "c.yaml": app("{}", name="c").replace("Deployment", "StatefulSet"),
+        "d.yaml": app("{requests: {memory: 1Mi}, limits: {memory: 1Gi}}", name="d"),
+    }
+    text = run_text("check", files)
+    assert sorted("abcd", key=lambda name: text.index(f"{name}.yaml")) == list("dbca")
+
+
+def test_shortened_notes_name_their_workloads(run_text):
+    files = {f"{name}.yaml": app("{}", name=name, replicas=0) for name in "ab"}
+    critical = "priorityClassName: system-node-critical"
+    files |= {f"{name}.yaml": app("{}", name=name, spec=critical) for name in "cd"}
+    text = run_text("check", files, "--select", "QOS103")
+    assert all(f"Deployment shop/{name}" in text for name in "abcd")
+
+
+@pytest.mark.parametrize(
+    ("files", "is_reported"),
+    [
+        ({"web/a.yaml": app(MEMORY), "scaling/b.yaml": AUTOSCALER}, True),
+        ({"envs/dev/a.yaml": app(MEMORY), "envs/prod/b.yaml": AUTOSCALER}, False),
+        ({"north/a.yaml": app(MEMORY), "south/a.yaml": app(EQUAL) + AUTOSCALER}, False),
+        ({"a.yaml": app("{requests: {cpu: '${CPU}', memory: 1Gi}}") + AUTOSCALER}, False),
+        ({"a.yaml": app(MEMORY) + AUTOSCALER.replace("5}", "5, metrics: '${METRICS}'}")}, False),
+        ({"a.yaml": app(MEMORY) + AUTOSCALER.replace("5}", "5, metrics: [1, {type: []}]}")}, False),
+    ],
+    ids=["other directory", "other variant", "rival", "placeholder", "unknown metrics", "invalid"],
+)
+def test_autoscaler_must_certainly_lack_the_request(check, files, is_reported):
+    assert ("warning QOS810" in check(files)) == is_reported
+
+
+@pytest.mark.parametrize("argument", ["-Xmx4g -Xmx${HEAP}", "-Xmx4000$(UNIT)", "-Xmx1g"])
+def test_heap_that_is_unknown_or_fits_is_not_reported(check, argument):
+    assert check(app(EQUAL, f"args: ['{argument}'],")) == []
+
+
+def test_null_is_explained_where_it_changes_the_class(repository):
+    manifest = app("{requests: {cpu: null}, limits: {cpu: 1, memory: 1Gi}}")
+    (finding,) = repository.write({"a.yaml": manifest}).check().findings
+    assert finding.message.endswith("sets requests.cpu null (stored as 0).")

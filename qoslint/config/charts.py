@@ -180,8 +180,7 @@ def _resolve_values_file(file: ConfigFile, field: FieldPath, chart: str) -> str:
             return missing  # Rendering reports the environment as unchecked.
         parent = posixpath.dirname(missing)
         hint = format_suggestion(posixpath.basename(path), list_files(file.root, parent))
-        is_local = "path" in file.get_value(field[:_ENTRY_PATH_LENGTH])
-        scope = f" in the chart {chart!r}" if is_local and not raw_path.startswith("/") else ""
+        scope = "" if raw_path.startswith("/") else f" in {chart!r}"
         raise file.field_error(
             field, f"refers to {raw_path!r}, which does not exist{scope}{hint}"
         ) from error
@@ -206,9 +205,7 @@ def _expand_values_pattern(
             if name not in explicit:
                 yield field, directory, ChartEnvironment(name, (values,))
     if not matched and not file.origin:
-        scope = f"the chart {charts[0]!r}" if len(charts) == 1 else f"the {len(charts)} charts"
-        if "url" in file.get_value(field[:_ENTRY_PATH_LENGTH]):
-            scope = "the directory of the configuration"
+        scope = repr(charts[0]) if len(charts) == 1 else f"the {len(charts)} charts"
         raise file.field_error(field, f"is {pattern!r}, which matches no file in {scope}")
 
 

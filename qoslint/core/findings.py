@@ -46,6 +46,8 @@ class FieldPart(StrEnum):
     ENTRY = "entry"
     VERSION = "version"
     """The line that selects the version of the remote source that has the field."""
+    PLACEMENT = "placement"
+    """The line that puts the field where it is, which need not be the one with its value."""
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -141,6 +143,8 @@ class Location:
     """The mounted path of the field, if the span is only the reference to a remote source."""
     values_key: FieldPath = ()
     """The Helm value that controls the field, whether it is set or not; empty if there is none."""
+    cause: str = ""
+    """Why the field is missing or misplaced although an input sets it correctly, and the fix."""
 
 
 def describe_values_keys(location: Location, keys: Sequence[FieldPath]) -> str:

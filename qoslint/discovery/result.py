@@ -172,8 +172,10 @@ class UnreadValue:
     suggestions: tuple[FieldPath, ...]
     """The most similar keys that have an effect."""
     location: Location
-    is_default: bool
-    """Whether it is in the values.yaml of the chart or a subchart."""
+    is_own_default: bool
+    """Whether it is in the values.yaml of a chart whose templates the repository maintains."""
+    alternatives: tuple[FieldPath, ...]
+    """The keys that are set for the same component, which apply instead."""
 
     @property
     def ref(self) -> FieldRef:

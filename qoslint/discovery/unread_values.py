@@ -298,13 +298,15 @@ class UnreadValueSearch:
         if inner and field and field.path and field.path[-len(inner) :] == inner:
             block = replace(field, path=field.path[: -len(inner)])
             location = Location(block.file, self._files.locate(block))
+        is_default = setting.source not in (*release.chart.layers, *release.chart.parameters)
         return UnreadValue(
             release.status,
             release.chart.release,
             unread.name,
             unread.suggestions,
             location,
-            is_default=setting.source not in (*release.chart.layers, *release.chart.parameters),
+            is_own_default=is_default and unread.has_own_templates,
+            alternatives=unread.alternatives,
         )
 
 

@@ -418,11 +418,16 @@ def _build_violation(
     location = locations[origin] if isinstance(origin, FieldRef) else origin
     keys = _list_values_keys(location, problem, locations)
     advice = problem.help
+    severity = _resolve_severity(rule, problem, affected, location)
+    if location.cause:
+        # The usual advice is to set what is set already, but an error must name its assumptions.
+        advice = f"{location.cause} {advice if severity is Severity.ERROR else ''}".rstrip()
+        keys = keys[1:]
     if sentence := describe_values_keys(location, keys):
         advice = f"{advice or rule.describe().help} {sentence}"
     return Violation(
         rule=rule,
-        severity=_resolve_severity(rule, problem, affected, location),
+        severity=severity,
         ref=problem.ref,
         template=problem.message,
         location=location,

@@ -109,7 +109,7 @@ class ChartSourceMap:
             key = location.values_key or origin.key or ()
             if location.remote_file:  # The line of the reference must not be cached.
                 location = Location(location.remote_file, FILE_START, exact=False)
-            yield replace(location, values_key=key)
+            yield replace(location, values_key=key, cause=origin.location.cause)
 
     def _follow_origin(
         self, release: RenderedRelease, origin: HelmFieldOrigin

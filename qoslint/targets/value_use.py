@@ -189,8 +189,8 @@ def _decode_use(data: CachedJson) -> ValueUse:
     return ValueUse(
         [ChartDefaults(file, tuple(prefix)) for file, prefix in defaults],
         [
-            UnreadKey(tuple(key), tuple(name), tuple(map(tuple, suggestions)))
-            for key, name, suggestions in unread
+            UnreadKey(tuple(key), tuple(name), (*map(tuple, free),), (*map(tuple, taken),), is_own)
+            for key, name, free, taken, is_own in unread
         ],
         [tuple(key) for key in inactive],
         [tuple(key) for key in failed],

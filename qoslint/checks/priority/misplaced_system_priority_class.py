@@ -18,13 +18,19 @@ def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Pro
         return
     if not workload.has_stated_namespace or workload.is_in_namespace(options["namespaces"]):
         return
-    if workload.is_static or _is_csi_driver(pod) or _has_class_quota(pod):
+    is_gke = any(kubelet.node.name.startswith("gke/") for kubelet in pod.kubelets)
+    if workload.is_static or _has_class_quota(pod) or (_is_csi_driver(pod) and not is_gke):
         return
     yield Problem(
         pod.ref("priorityClassName"),
         f"{OBJECT} uses {pod.priority_class_name} (priority {pod.system_priority}) outside "
-        "the system namespaces.",
-        severity=Severity.NOTE if workload.kind == "DaemonSet" else None,
+        "the system namespaces; GKE rejects that without a quota.",
+        help=(
+            "Use a custom PriorityClass, or permit this one with a ResourceQuota in the namespace: "
+            "`spec: {hard: {pods: 1000}, scopeSelector: {matchExpressions: [{scopeName: "
+            f"PriorityClass, operator: In, values: [{pod.priority_class_name}]}}]}}}}`."
+        ),
+        severity=Severity.NOTE if workload.kind == "DaemonSet" and not is_gke else None,
     )
 
 

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
-from qoslint.core.span import format_field_path
+from qoslint.core.span import FieldPath, format_field_path
 from qoslint.discovery.result import UnreadValue
 from qoslint.plugin import OBJECT, Problem
 
@@ -12,9 +12,16 @@ from qoslint.plugin import OBJECT, Problem
 def check_unread_value(value: UnreadValue) -> Iterator[Problem]:
     """Report the value, with the keys that the chart reads instead."""
     message = f"`{format_field_path(value.key)}` has no effect on {OBJECT}"
-    if names := [f"`{format_field_path(key)}`" for key in value.suggestions]:
-        message += f"; did you mean {' or '.join(names)}?"
-    else:
-        message += ", because no template reads it."
-    advice = "Read it in a template, or remove it." if value.is_default and not names else ""
-    yield Problem(value.ref, message, help=advice)
+    if value.suggestions:
+        yield Problem(value.ref, f"{message}; did you mean {_join_keys(value.suggestions)}?")
+        return
+    advice = "Read it in a template, or remove it." if value.is_own_default else "Remove it."
+    if value.alternatives:
+        advice = (
+            f"Remove it, and check the amounts in {_join_keys(value.alternatives)}, which is set."
+        )
+    yield Problem(value.ref, f"{message}, because no template reads it.", help=advice)
+
+
+def _join_keys(keys: Iterable[FieldPath]) -> str:
+    return " or ".join(f"`{format_field_path(key)}`" for key in keys)

@@ -12,7 +12,7 @@ from qoslint.analysis.misplaced_fields import (
     find_misplaced_fields,
 )
 from qoslint.cluster.manifests.objects import KubeObject
-from qoslint.core.findings import OBJECT, Edit, EditValue, FieldRef, Problem, RemoveField, SetField
+from qoslint.core.findings import OBJECT, Edit, EditValue, FieldPart, Problem, RemoveField, SetField
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, split_lines
 from qoslint.core.text import join_with_and
 from qoslint.source.locations import locate_field
@@ -28,7 +28,7 @@ def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
         names = join_with_and(f"`{field.path[-1]}`" for field in fields)
         verb = "has" if len(fields) == 1 else "have"
         yield Problem(
-            _build_ref(obj, fields[0].path),
+            obj.field_ref(fields[0].path, FieldPart.PLACEMENT),
             f"{names} {verb} no effect in {_describe_mapping(parent)} of {OBJECT}.",
             help=" ".join(dict.fromkeys(field.remedy for field in fields)),
             edits=_build_edits(obj, fields),
@@ -44,15 +44,6 @@ def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
 
 def _describe_mapping(path: FieldPath) -> str:
     return format_field_path(path).split("template.spec.")[-1] or "the top level"
-
-
-def _build_ref(obj: KubeObject, path: FieldPath) -> FieldRef:
-    """In a rendered object, point at a leaf, which the source map can trace to a value or patch."""
-    value = get_at_path(obj.data, path)
-    while obj.document.source.rendered and isinstance(value, dict) and value:
-        key, value = next(iter(value.items()))
-        path = (*path, key)
-    return obj.field_ref(path)
 
 
 def _build_edits(obj: KubeObject, fields: list[MisplacedField]) -> tuple[Edit, ...]:

@@ -263,9 +263,7 @@ def _validate_paths(checkouts: _Checkouts) -> None:
     if needs_chart_directory(checkouts.request.options):
         chart_files = [f"{path}/Chart.yaml" for path in checkouts.paths]
         if not any(is_regular_file(root, file) for root in roots for file in chart_files):
-            raise UsageError(
-                "--values, --set and --release-namespace require a chart directory or URL"
-            )
+            raise UsageError("--values, --set and --release-namespace require a chart directory")
 
 
 def _load_effective_configs(

@@ -17,7 +17,7 @@ _MAX_BLOCK_DEPTH = 3
 
 
 def iter_settings(values: object) -> Iterator[tuple[FieldPath, object]]:
-    """Yield the key and value of each amount and PriorityClass name that is set.
+    """Yield the key and value of each amount, size preset and PriorityClass name that is set.
 
     Examples are `web.resources.limits.memory`, `cpuRequest`, `persistence.size` and
     `priorityClassName`, but not `targetCPUUtilization` or `storage: s3`.
@@ -25,7 +25,8 @@ def iter_settings(values: object) -> Iterator[tuple[FieldPath, object]]:
     for key, value in walk_fields(values):
         if not value or isinstance(value, dict | list | bool):
             continue
-        if is_priority_key(key) or (_AMOUNT.fullmatch(str(value)) and is_amount_key(key)):
+        is_name = is_priority_key(key) or is_preset_key(key)
+        if is_name or (_AMOUNT.fullmatch(str(value)) and is_amount_key(key)):
             yield key, value
 
 
@@ -38,6 +39,11 @@ def is_priority_key(key: FieldPath) -> bool:
     """Return whether the last step is a name such as `priorityClassName` or `priority_class`."""
     name = str(key[-1]).lower().replace("_", "") if key else ""
     return name.endswith(("priorityclassname", "priorityclass"))
+
+
+def is_preset_key(key: FieldPath) -> bool:
+    """Return whether the last step is a name such as `resourcesPreset`, which selects a size."""
+    return bool(key) and str(key[-1]).lower().endswith(("resourcespreset", "resourcepreset"))
 
 
 def is_amount_key(key: FieldPath) -> bool:

@@ -97,7 +97,7 @@ def coalesce_values(node: ChartTree, release_values: HelmValues) -> dict[str, ob
 
     A null removes the default. `import-values` is not applied.
     """
-    result = _coalesce_maps(_load_chart_defaults(node), release_values)
+    result = _coalesce_maps(load_chart_defaults(node), release_values)
     for subchart in node.subcharts:
         subchart_values = result.get(subchart.name)
         if subchart_values is None or isinstance(subchart_values, dict):
@@ -111,7 +111,7 @@ def coalesce_values(node: ChartTree, release_values: HelmValues) -> dict[str, ob
     return result
 
 
-def _load_chart_defaults(node: ChartTree) -> HelmValues:
+def load_chart_defaults(node: ChartTree) -> HelmValues:
     """Parse a chart's values.yaml. Return {} if it is invalid, since Helm reports that."""
     try:
         value = load_yaml_cached(node.files.get("values.yaml", b"").decode())

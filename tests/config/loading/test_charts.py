@@ -196,7 +196,7 @@ charts:
         (
             "charts:\n- path: charts/web\n  environments:\n    a: {values: [values-prd.yaml]}\n",
             "4: charts[0].environments.a.values[0] refers to 'values-prd.yaml', which does not "
-            "exist in the chart 'charts/web', did you mean 'values-prod.yaml'?",
+            "exist in 'charts/web', did you mean 'values-prod.yaml'?",
         ),
         (
             "charts:\n- path: charts/web\n  environments:\n    a: {values: [/env/x.yaml]}\n",
@@ -232,8 +232,7 @@ charts:
         ),
         (
             "charts:\n- path: charts/web\n  valuesPattern: vals-*.yaml\n",
-            "3: charts[0].valuesPattern is 'vals-*.yaml', which matches no file in the chart "
-            "'charts/web'",
+            "3: charts[0].valuesPattern is 'vals-*.yaml', which matches no file in 'charts/web'",
         ),
         (
             "charts:\n"

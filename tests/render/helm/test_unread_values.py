@@ -7,6 +7,7 @@ from unittest import mock
 import pytest
 from click.testing import CliRunner
 
+from qoslint import load
 from qoslint.cli.main import cli
 from qoslint.core import process
 from qoslint.render.helm.sourcemap import trials
@@ -341,3 +342,65 @@ def test_key_that_is_set_for_another_component_is_not_suggested(
     values = nest("worker:", MISPLACED) + other_values
     repository.write({**chart(template=template, values=defaults), "web/values-prod.yaml": values})
     assert list_messages(check()) == [f"`worker.resources` has no effect on release web{ending}"]
+
+
+def wrapper(values, template=POD, defaults=DEFAULTS):
+    files = chart(values=values, dependencies=[REMOTE]) | chart("web/charts/db", template, defaults)
+    del files["web/templates/pod.yaml"]
+    return files
+
+
+PRESET_POD = POD.replace(
+    "{{ toJson .Values.server.resources }}",
+    '{{ $sizes := dict "nano" "1Gi" "large" "2Gi" }}{limits: {memory: '
+    '{{ get $sizes .Values.server.resourcesPreset | required "unknown preset" }} }}',
+)
+
+
+@pytest.mark.parametrize(
+    ("values", "template", "key"),
+    [
+        (nest("db:", MISPLACED), POD, "db.server.resources"),
+        (MISPLACED, POD, "db.server.resources"),
+        (nest("db:", nest("deployment:", MISPLACED)), POD, "db.server.resources"),
+        ("db: {resourcesPreset: large}", PRESET_POD, "db.server.resourcesPreset"),
+    ],
+)
+def test_moving_a_wrappers_value_as_suggested_sets_the_limit(
+    repository, check, values, template, key
+):
+    defaults = "server: {resources: {}, resourcesPreset: nano}"
+    repository.write(wrapper(values, template, defaults))
+    [message] = list_messages(check())
+    assert message.endswith(f"did you mean `{key}`?")
+
+    moved = "large" if "Preset" in key else {"limits": {"memory": "2Gi"}}
+    for step in reversed(key.split(".")):
+        moved = {step: moved}
+    repository.write({"web/values.yaml": json.dumps(moved)})
+    assert list_messages(check()) == []
+    [pod] = load(repository.root).pods().document["pods"]
+    assert pod["memoryLimit"] == "2Gi"
+
+
+SET = "server:\n  resources: {limits: {memory: 3Gi}}\n"
+SIDECAR = SET + textwrap.indent(nest("proxy:", MISPLACED), "  ")
+
+
+@pytest.mark.parametrize(
+    ("files", "advice"),
+    [
+        (chart() | {"web/values-prod.yaml": SIDECAR}, "Remove it."),
+        (chart(values=SIDECAR), "Read it in a template, or remove it."),
+        (wrapper(nest("db:", SIDECAR)), "Remove it."),
+        (
+            wrapper(nest("db:", SET + MISPLACED)),
+            "Remove it, and check the amounts in `db.server.resources`, which is set.",
+        ),
+    ],
+)
+def test_advice_spares_set_keys_and_third_party_templates(repository, check, files, advice):
+    repository.write(files)
+    [finding] = check()["findings"]
+    assert finding["message"].endswith("because no template reads it.")
+    assert finding["help"] == advice

@@ -7,19 +7,29 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
-from qoslint.core.findings import Location
-from qoslint.core.span import FILE_START, FieldPath
-from qoslint.render.helm.sourcemap.key_search import FieldSearch, search_keys
+from qoslint.core.findings import FieldPart, Location
+from qoslint.core.span import FILE_START, FieldPath, format_field_path, get_at_path, walk_fields
+from qoslint.render.helm.resource_settings import (
+    RESOURCE_SECTIONS,
+    is_resources_key,
+)
+from qoslint.render.helm.sourcemap.conditions import iter_conditions
+from qoslint.render.helm.sourcemap.key_search import FieldSearch, parse_objects, search_keys
 from qoslint.render.helm.sourcemap.probes import Prober, RenderedRelease, search_releases
+from qoslint.render.helm.sourcemap.references import iter_own_charts
 from qoslint.render.helm.sourcemap.template_lines import TemplateLineMap, collect_template_sources
 from qoslint.render.helm.sourcemap.trials import TrialBudget, TrialTask
 from qoslint.render.helm.sourcemap.value_keys import locate_values_key
 from qoslint.render.records import HelmRenderer
 from qoslint.source.document import Document, LocationQuery
 from qoslint.source.remote import is_mounted
+
+_MAX_CONDITIONS = 10
+"""Each takes a render."""
 
 
 class HelmFieldOrigin(NamedTuple):
@@ -47,12 +57,17 @@ def trace_charts(
 
 
 def _trace(prober: Prober, queries: Sequence[LocationQuery]) -> TrialTask[list[HelmFieldOrigin]]:
-    fields = yield from search_keys(prober, queries)
+    fields = yield from search_keys(prober, map(_descend_to_leaf, queries))
     origins = {field: _locate_key(prober, field) for field in fields}
     in_templates = [field for field in fields if _is_in_template(prober, field, origins[field])]
     sources = collect_template_sources(prober.prepared.tree)
     line_map = TemplateLineMap(prober.release.rendered, sources)
-    names = {field.query.document.source.name for field in in_templates}
+    placements = {
+        field: query.path
+        for field, query in zip(fields, queries, strict=True)
+        if query.part is FieldPart.PLACEMENT
+    }
+    names = {field.query.document.source.name for field in (*in_templates, *placements)}
     yield from line_map.build(prober.prepared, names, TrialBudget())
     for field in in_templates:
         document, path, part = field.query
@@ -60,7 +75,63 @@ def _trace(prober: Prober, queries: Sequence[LocationQuery]) -> TrialTask[list[H
             line = line_map.locate_field(document.source.name, document, path, part)
             if line.exact or field.key is None:
                 origins[field] = HelmFieldOrigin(line, field.key)
+    for field, path in placements.items():
+        origins[field] = _blame_template(prober, line_map, field, path) or origins[field]
+    yield from _blame_conditions(prober, origins)
     return list(origins.values())
+
+
+def _descend_to_leaf(query: LocationQuery) -> LocationQuery:
+    """Only a scalar of a misplaced mapping can be traced to a key."""
+    if query.part is FieldPart.PLACEMENT:
+        for path, value in walk_fields(get_at_path(query.data, query.path)):
+            if not isinstance(value, dict | list):
+                return query._replace(path=(*query.path, *path))
+    return query
+
+
+def _blame_template(
+    prober: Prober, line_map: TemplateLineMap, leaf: FieldSearch, path: FieldPath
+) -> HelmFieldOrigin | None:
+    """Return the template line that misplaces the field at `path`; None if the values do."""
+    document, key = leaf.query.document, leaf.key or ()
+    assert isinstance(document, Document), "only a valid document has fields"
+    line = line_map.locate_field(document.source.name, document, path, FieldPart.KEY)
+    texts = line_map.list_output_lines(line)
+    is_literal = bool(texts) and texts[0].lstrip(" -").startswith(f"{path[-1]}:")
+    # Values such as `resources.requests.cpu` are right, wherever a template writes them.
+    is_amount = is_resources_key(key[:-2]) and key[-2] in RESOURCE_SECTIONS
+    if not is_literal and (not is_amount or leaf.query.path[-3:-2] == ("resources",)):
+        return None
+
+    own = (node.locate_file("templates/")[0] for _, node in iter_own_charts(prober.prepared.tree))
+    if not line.file.startswith(tuple(own)):
+        cause = "The chart misplaces it, whatever the values. Upgrade it, or patch its output."
+        return HelmFieldOrigin(replace(_locate_key(prober, leaf).location, cause=cause), leaf.key)
+    if is_literal:
+        return HelmFieldOrigin(line)
+    cause = (
+        f"This line writes the value `{format_field_path(key[:-2])}` to the wrong level. "
+        "Indent it under `resources:`, or delete it if another line does that."
+    )
+    return HelmFieldOrigin(replace(line_map.find_output(line, str(key[-3])), cause=cause))
+
+
+def _blame_conditions(
+    prober: Prober, origins: dict[FieldSearch, HelmFieldOrigin]
+) -> TrialTask[None]:
+    """Move each missing field that a condition on another key withholds to that condition."""
+    missing = [field for field in origins if field.is_resource and not field.value]
+    for condition in islice(iter_conditions(prober), _MAX_CONDITIONS) if missing else ():
+        for probe in (yield from prober.probe(condition.sentinels)):
+            for field in missing:
+                search, name = FieldSearch(field.query), field.query.document.source.name
+                search.read_probe(probe, parse_objects(probe.templates.get(name, "")))
+                if search.key is not None:
+                    line = condition.location or _locate_key(prober, search).location
+                    origins[field] = HelmFieldOrigin(
+                        replace(line, cause=condition.cause), search.key
+                    )
 
 
 def _locate_key(prober: Prober, field: FieldSearch) -> HelmFieldOrigin:

@@ -14,6 +14,7 @@ from qoslint.render.helm.charts import ChartTree
 from qoslint.render.helm.resource_settings import (
     RESOURCE_SECTIONS,
     is_amount_key,
+    is_preset_key,
     is_priority_key,
     is_resources_key,
     iter_settings,
@@ -80,7 +81,8 @@ def find_tokens(value: object) -> set[str]:
 def iter_resource_keys(tree: ChartTree, merged: HelmValues) -> Iterator[FieldPath]:
     """Yield the settings, and the resource and priority keys that are declared but not set."""
     for key, _ in iter_settings(merged):
-        yield key
+        if not is_preset_key(key):  # A chart rejects a preset that it does not know.
+            yield key
     for key, value in walk_fields(merged):
         if _is_resources_mapping(key, value) or is_priority_key(key):
             yield from expand_key(merged, key)

@@ -10,6 +10,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from itertools import takewhile
 from typing import NamedTuple
 
 from qoslint.core.findings import FieldPart, Location
@@ -71,6 +72,7 @@ _ACTION = re.compile(
     re.DOTALL,
 )
 _LITERAL_KEY = re.compile(r"([ \t]*)(?:- |-\r?$|[\"']?[\w./@$-]+[\"']?:(?:[ \t\r]|$))")
+_OUTPUT_ACTION = re.compile(r"\b(?:toYaml|toJson|include|template|tpl)\b")
 _MARKER_PREFIX = "# qoslint-line:"
 _MAX_MARKER_DIGITS = 9
 # Whitespace trimming can move a marker after other text. That line then continues on the next.
@@ -269,6 +271,21 @@ class TemplateLineMap:
             return Location(template.file, FILE_START, exact=False)
         text = self._texts[origin.file, origin.archive_path].split("\n")[origin.line - 1]
         return Location(origin.file, _get_trimmed_span(origin.line, text))
+
+    def list_output_lines(self, location: Location) -> list[str]:
+        """Return a line that `locate_line` gave, and those after it that have no literal key."""
+        text = self._texts.get((location.file, ""), "") if location.exact else ""
+        lines = text.split("\n")[location.span.start.line - 1 :]
+        return [*lines[:1], *takewhile(lambda line: not _LITERAL_KEY.match(line), lines[1:])]
+
+    def find_output(self, location: Location, name: str) -> Location:
+        """Return the one of the `list_output_lines` that writes the value `name`."""
+        is_named = False
+        for number, text in enumerate(self.list_output_lines(location), location.span.start.line):
+            is_named |= name in text.partition("{{")[2]  # `with` can name it on an earlier line.
+            if is_named and _OUTPUT_ACTION.search(text):
+                return Location(location.file, _get_trimmed_span(number, text))
+        return location
 
 
 def _get_trimmed_span(number: int, text: str) -> Span:

@@ -21,17 +21,23 @@ from qoslint.render.helm.charts import ChartTree, parse_dependencies
 from qoslint.render.helm.rendering import collect_templates
 from qoslint.render.helm.resource_settings import (
     find_block,
+    is_preset_key,
     is_priority_key,
     is_resources_key,
     iter_settings,
 )
 from qoslint.render.helm.sourcemap import sentinels
 from qoslint.render.helm.sourcemap.probes import Prober
-from qoslint.render.helm.sourcemap.references import iter_scopes
+from qoslint.render.helm.sourcemap.references import (
+    find_scope,
+    has_manifests,
+    iter_own_charts,
+    iter_scopes,
+)
 from qoslint.render.helm.sourcemap.trials import TrialOutput, TrialTask
 from qoslint.render.helm.value_use.data_flow import ValueReads
-from qoslint.render.helm.value_use.suggestions import suggest_keys
-from qoslint.render.helm.values import HelmValues, coalesce_values, is_dependency_enabled
+from qoslint.render.helm.value_use.suggestions import is_same_component, suggest_keys
+from qoslint.render.helm.values import HelmValues, is_dependency_enabled, load_chart_defaults
 from qoslint.render.records import RenderedTemplate
 
 _SWITCHES = {"enabled": False, "enable": False, "create": False, "deploy": False, "disabled": True}
@@ -48,7 +54,11 @@ class UnreadKey(NamedTuple):
     name: FieldPath
     """What to report: the whole block if no template reads any of it, or else the key."""
     suggestions: tuple[FieldPath, ...]
-    """The most similar keys that have an effect."""
+    """The most similar keys that have an effect, and that the user has not set."""
+    alternatives: tuple[FieldPath, ...]
+    """The keys that the user has set for the same component, which apply instead."""
+    has_own_templates: bool
+    """Whether the repository maintains the templates that could read the key."""
 
 
 class SearchResult(NamedTuple):
@@ -154,58 +164,101 @@ def _add_suggestions(
 ) -> TrialTask[list[UnreadKey]]:
     if not keys:
         return []
-    defaults = dict(iter_settings(coalesce_values(prober.prepared.tree, {})))
-    overridden: set[FieldPath] = set()  # the settings that the release changes, and their parents
-    for key, value in iter_settings(prober.merged):
-        if defaults.get(key) != value:
-            overridden.update(key[: end + 1] for end in range(len(key)))
+    suggester = _Suggester(prober, keys, reads)
     probes = yield from prober.probe_resource_keys()
     effective = [item.key for probe in probes for item in probe.sentinels.values()]
+    effective += _iter_read_presets(prober, reads)
 
     # That probe lacks the unset keys that templates reach through `range` or a named template.
     # Those that would be suggested get one of their own.
     probed = set(sentinels.iter_resource_keys(prober.prepared.tree, prober.merged))
     readable = islice(_iter_read_settings(reads, prober.merged), sentinels.MAX_SENTINELS)
     others = [key for key in readable if key not in probed]
-    hopeful = _describe_keys(keys, reads, defaults, overridden, [*effective, *others])
-    suggested = {key for item in hopeful for key in item.suggestions}
+    hopeful = suggester.describe_keys([*effective, *others])
+    suggested = {key for item in hopeful for key in (*item.suggestions, *item.alternatives)}
     untested = (key for key in others if is_under_any_key(key, suggested))
     if replacements := sentinels.create_sentinels(prober.merged, untested):
         [output] = yield from prober.render([replacements])
         tokens = sentinels.find_tokens(output)
         effective += [item.key for item in replacements if item.token in tokens]
-    return _describe_keys(keys, reads, defaults, overridden, effective)
+    return suggester.describe_keys(effective)
 
 
-def _describe_keys(
-    keys: Sequence[FieldPath],
-    reads: ValueReads,
-    declared: Container[FieldPath],
-    overridden: Container[FieldPath],
-    effective: Sequence[FieldPath],
-) -> list[UnreadKey]:
-    unread = []
-    counts = Counter(key[:end] for key in keys for end in range(len(key)))
-    for number, key in enumerate(keys):
+class _Suggester:
+    """The description of a release's unread keys, given those that have an effect."""
+
+    def __init__(self, prober: Prober, keys: Sequence[FieldPath], reads: ValueReads) -> None:
+        self._tree, self._keys, self._reads = prober.prepared.tree, keys, reads
+        self._counts = Counter(key[:end] for key in keys for end in range(len(key)))
+        self._own_charts = dict(iter_own_charts(self._tree))
+        self._declared = dict(_iter_declared_settings(self._tree))
+
+        self._overridden: set[FieldPath] = set()
+        """The settings with an effect that a user of their chart has set, and their parents."""
+        unread = set(keys)
+        for key, value in iter_settings(prober.merged):
+            is_set = get_at_path(prober.prepared.values, key) or self._declared.get(key) != value
+            if is_set and key not in unread:
+                self._overridden.update(key[: end + 1] for end in range(len(key)))
+
+    def describe_keys(self, effective: Sequence[FieldPath]) -> list[UnreadKey]:
+        """Return each key with its suggestions."""
+        return [
+            self._describe_key(key, effective if number < _MAX_SUGGESTED_KEYS else ())
+            for number, key in enumerate(self._keys)
+        ]
+
+    def _describe_key(self, key: FieldPath, effective: Sequence[FieldPath]) -> UnreadKey:
+        scope, chart = find_scope(self._tree, key)
+        candidates = [other for other in effective if is_under_any_key(other, [scope, ("global",)])]
         name = block = find_block(key)
-        candidates = effective if number < _MAX_SUGGESTED_KEYS else []
-        depth = reads.count_named_steps(key)
+        depth = self._reads.count_named_steps(key)
         if depth >= len(block):  # The block is in the right place, but a part of it is not read.
             part = key[: depth + 1]
-            name = part if counts[part] > 1 else key
+            name = part if self._counts[part] > 1 else key
             siblings = [other for other in candidates if other[: len(block)] == block]
             candidates = siblings or candidates
-        suggestions = suggest_keys(key, name, candidates, is_declared=key in declared)
-        if depth > 0 and depth == len(block) - 1:
-            # The chart knows this component. A key outside it that the release sets as well is
-            # meant for another one: `resources` for the web pod, next to `worker.resources`.
-            suggestions = [
-                other
-                for other in suggestions
-                if other not in overridden or is_under_any_key(other, [block[:-1]])
-            ]
-        unread.append(UnreadKey(key, name, tuple(suggestions)))
-    return unread
+
+        suggestions, alternatives = [], []
+        for other in suggest_keys(key, name, candidates, is_declared=key in self._declared):
+            occupant = self._find_occupant(name, other)
+            if occupant is None:
+                suggestions.append(other)
+            elif is_same_component(name, other):
+                alternatives.append(occupant)
+        has_own_templates = scope in self._own_charts and has_manifests(chart)
+        return UnreadKey(key, name, (*suggestions,), (*alternatives,), has_own_templates)
+
+    def _find_occupant(self, name: FieldPath, destination: FieldPath) -> FieldPath | None:
+        """Return the user's key that moving `name` would overwrite or be overridden by, if any."""
+        if destination in self._overridden:
+            return destination
+        resources = (*destination[:-1], "resources")
+        if is_preset_key(destination) and resources in self._overridden:
+            return resources
+        # An unread default would move within its file.
+        for key in self._keys:
+            is_moved = key in self._declared and key[: len(name)] == name
+            if is_moved and (*destination, *key[len(name) :]) in self._declared:
+                return destination
+        return None
+
+
+def _iter_declared_settings(tree: ChartTree) -> Iterator[tuple[FieldPath, object]]:
+    """Yield the defaults that charts have for their own templates, and not for a subchart's."""
+    for prefix, node in iter_scopes(tree):
+        subcharts = {subchart.name for subchart in node.subcharts}
+        for key, value in iter_settings(load_chart_defaults(node) if has_manifests(node) else {}):
+            if key[0] not in subcharts:
+                yield (*prefix, *key), value
+
+
+def _iter_read_presets(prober: Prober, reads: ValueReads) -> Iterator[FieldPath]:
+    """Yield the presets of the enabled components. No sentinel is a valid name for one."""
+    disabled = set(list_disabled_keys(prober.prepared.tree, prober.merged))
+    for key, _ in walk_fields(prober.merged):
+        if is_preset_key(key) and reads.has_setting(key) and not is_under_any_key(key, disabled):
+            yield key
 
 
 def _iter_read_settings(reads: ValueReads, merged: HelmValues) -> Iterator[FieldPath]:

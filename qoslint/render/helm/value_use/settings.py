@@ -7,12 +7,11 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from qoslint.core.span import FieldPath
-from qoslint.render.helm.charts import FILE_SCHEME, ChartTree, parse_dependencies
+from qoslint.render.helm.charts import ChartTree
 from qoslint.render.helm.resource_settings import iter_settings
-from qoslint.render.helm.sourcemap.references import is_library
+from qoslint.render.helm.sourcemap.references import iter_own_charts
 from qoslint.render.helm.values import HelmValues, build_release_values, merge_layers
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer
-from qoslint.source.remote import is_mounted, is_vendored
 
 
 class ChartDefaults(NamedTuple):
@@ -33,21 +32,11 @@ class Setting(NamedTuple):
     """The number of leading steps of `key` that name a subchart, and are not in the source."""
 
 
-def iter_own_defaults(node: ChartTree, prefix: FieldPath = ()) -> Iterator[ChartDefaults]:
+def iter_own_defaults(tree: ChartTree) -> Iterator[ChartDefaults]:
     """Yield the defaults that are maintained in the repository, in increasing precedence."""
-    file, archive_path = node.locate_file("values.yaml")
-    if archive_path or is_mounted(file) or is_vendored(file) or is_library(node):
-        return
-    downloaded = {
-        dependency.key
-        for dependency in parse_dependencies(node.metadata)
-        if dependency.repository and not dependency.repository.startswith(FILE_SCHEME)
-    }
-    for subchart in node.subcharts:
-        if subchart.name not in downloaded:
-            yield from iter_own_defaults(subchart, (*prefix, subchart.name))
-    if node.files.get("values.yaml"):
-        yield ChartDefaults(file, prefix)
+    for prefix, node in iter_own_charts(tree):
+        if node.files.get("values.yaml"):
+            yield ChartDefaults(node.locate_file("values.yaml")[0], prefix)
 
 
 def iter_layer_settings(layer: ValuesLayer, prefix: FieldPath = ()) -> Iterator[Setting]:

@@ -11,7 +11,12 @@ from collections.abc import Collection, Iterable
 from difflib import SequenceMatcher
 
 from qoslint.core.span import FieldPath
-from qoslint.render.helm.resource_settings import find_block, is_priority_key, split_words
+from qoslint.render.helm.resource_settings import (
+    find_block,
+    is_preset_key,
+    is_priority_key,
+    split_words,
+)
 
 _MAX_SUGGESTIONS = 3
 _MIN_SIMILARITY = 0.75
@@ -26,7 +31,7 @@ _RESOURCES = {
 _SECTIONS = ("limit", "request")
 _GENERIC_WORDS = frozenset(
     {*_RESOURCES, *_SECTIONS, "limits", "requests", "resource", "resources", "size"}
-    | {"priority", "class", "name", "global"}
+    | {"priority", "class", "name", "global", "preset"}
 )
 _MAIN_COMPONENTS = frozenset({"app", "controller", "main", "master", "primary", "server"})
 """The usual names of the component that a key at the top level is meant for."""
@@ -54,15 +59,21 @@ def suggest_keys(
     return sorted(suggestions, key=str)[:_MAX_SUGGESTIONS]
 
 
+def is_same_component(key: FieldPath, other: FieldPath) -> bool:
+    """Return whether `key` names nothing that `other` does not: it only omits or misspells."""
+    return all(_match_step(step, _get_component(other)) for step in _get_component(key))
+
+
 def _is_related(key: FieldPath, other: FieldPath) -> bool:
     """Return whether the components differ only in spelling and by added or omitted levels."""
-    shorter, longer = sorted((_get_component(key), _get_component(other)), key=len)
-    return all(_match_step(step, longer) for step in shorter)
+    shorter, longer = sorted((key, other), key=lambda item: len(_get_component(item)))
+    return is_same_component(shorter, longer)
 
 
 def _is_same_kind(key: FieldPath, other: FieldPath) -> bool:
-    if is_priority_key(key) or is_priority_key(other):
-        return is_priority_key(key) and is_priority_key(other)
+    for is_kind in (is_priority_key, is_preset_key):
+        if is_kind(key) or is_kind(other):
+            return is_kind(key) and is_kind(other)
     sections = _find_section(key), _find_section(other)
     is_same_section = sections[0] == sections[1] or not sections[0]
     return is_same_section and _find_resource(key) == _find_resource(other)

@@ -9,20 +9,22 @@ Three methods are tried in order:
 1. `match_unambiguous`: only one input has the value, so no build is needed.
 2. `LeafSearch`: several have it, so they are told apart by rebuilding.
 3. `_locate_by_structure`: no input was shown to set it, so its path is followed in the manifest.
+
+Missing resources that an input does set map to the patch that drops them; see `patch_removal`.
 """
 
 from __future__ import annotations
 
 import json
 from collections import defaultdict
-from collections.abc import Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property, partial
 from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
-from qoslint.core.findings import EditValue, FieldPart, Location
+from qoslint.core.findings import FieldPart, Location
 from qoslint.core.process import DEFAULT_LIMITS, ProcessLimits
 from qoslint.core.span import FILE_START, FieldPath, get_at_path
 from qoslint.render.errors import RenderError
@@ -48,9 +50,12 @@ from qoslint.render.kustomize.sourcemap.leaves import (
     iter_leaf_values,
     locate_input_field,
 )
+from qoslint.render.kustomize.sourcemap.patch_removal import rank_culprit, remove_patches
+from qoslint.render.parsing import get_resource_id
 from qoslint.render.records import BuiltOverlay, DocumentOrigin, Overlay
 from qoslint.source.document import Document, LocationQuery, load_yaml
 from qoslint.source.loader import YamlError
+from qoslint.source.remote import strip_mounts
 
 # Keys that identify list items in a merge, in order of preference.
 _MERGE_KEYS = ("name", "containerPort", "mountPath", "devicePath", "port", "key")
@@ -63,10 +68,10 @@ def _translate_path(built: object, path: FieldPath, source: object) -> FieldPath
     """
     steps: list[str | int] = []
     for step in path:
-        if isinstance(built, dict) and isinstance(source, dict) and isinstance(step, str):
+        if isinstance(built, dict | None) and isinstance(source, dict) and isinstance(step, str):
             if step not in source:
                 break
-            built, source = built.get(step), source[step]
+            built, source = get_at_path(built, (step,)), source[step]
             steps.append(step)
         elif isinstance(built, list) and isinstance(source, list) and isinstance(step, int):
             index = _find_source_index(built, step, source)
@@ -108,6 +113,7 @@ def _find_source_index(built: list[object], step: int, source: list[object]) -> 
 
 
 _MAX_LEAVES_PER_FIELD = 40
+_MAX_REMOVED_PATCHES = 20
 
 _IDENTITY_FIELDS = frozenset({("metadata", "name"), ("kind",), ("apiVersion",)})
 
@@ -129,25 +135,28 @@ def locate_overlay_fields(
     sources = _BuildSources(checkout, overlay, inputs, built, documents)
     targets = {target: value for item in fields for target, value in sources.iter_targets(item)}
     matches = dict(sources.match_unambiguous(targets))
-    if ambiguous := {target: value for target, value in targets.items() if target not in matches}:
+    ambiguous = {target: value for target, value in targets.items() if target not in matches}
+    dropped = {item: source for item in fields if (source := sources.find_dropped_source(item))}
+    culprits: dict[LocationQuery, Location] = {}
+    if ambiguous or dropped:
         with BuildSandbox(checkout, overlay, inputs) as sandbox:
-            rebuild = partial(
-                _rebuild_with_sentinels, sandbox, sources, renderer=renderer, limits=limits
+            rebuild = partial(_rebuild, sandbox, sources, renderer=renderer, limits=limits)
+            culprits.update(sources.blame_patches(dropped, rebuild) if dropped else ())
+            search = LeafSearch(
+                sources.leaves, documents, lambda new: rebuild(insert_sentinels(sources.texts, new))
             )
-            search = LeafSearch(sources.leaves, documents, rebuild)
             search.run(ambiguous)
         matches |= search.matches
-    return [sources.locate(item, matches) for item in fields]
+    return [culprits.get(item) or sources.locate(item, matches) for item in fields]
 
 
-def _rebuild_with_sentinels(
+def _rebuild(
     sandbox: BuildSandbox,
     sources: _BuildSources,
-    sentinels: Mapping[InputLeaf, EditValue],
+    texts: dict[str, str],
     renderer: KustomizeRenderer,
     limits: ProcessLimits,
 ) -> list[str] | None:
-    texts = insert_sentinels(sources.texts, sentinels)
     additions = texts.pop(ADDITIONS_FILE, None)
     sandbox.write(texts, sources.overlay.additions if additions is None else json.loads(additions))
     try:
@@ -210,17 +219,22 @@ class _BuildSources:
             if leaf := self._find_only_source(target, value, overrides):
                 yield target, leaf
 
-    def _index_overrides(self) -> _Overrides | None:
-        """Index all inputs but the manifests. Return None if a value could come from anywhere."""
+    @cached_property
+    def _override_leaves(self) -> list[InputLeaf]:
+        """The leaves of all inputs but the manifests."""
         files = {
             file: role for file, role in self._inputs.files.items() if role is not InputRole.BASE
         }
-        if self._inputs.charts or InputRole.PLUGIN_CONFIG in files.values():
+        inputs = self._inputs._replace(files=files, charts=())
+        return collect_input_leaves(self._checkout, inputs, self.overlay.additions)
+
+    def _index_overrides(self) -> _Overrides | None:
+        """Index those leaves. Return None if a value could come from anywhere."""
+        if self._inputs.charts or InputRole.PLUGIN_CONFIG in self._inputs.files.values():
             return None
-        inputs = self._inputs._replace(files=files)
         by_value = defaultdict(list)
         replaced_keys = set()
-        for leaf in collect_input_leaves(self._checkout, inputs, self.overlay.additions):
+        for leaf in self._override_leaves:
             if leaf.key == "op" and leaf.value in ("copy", "move"):
                 return None
             if leaf.key == "fieldPaths":
@@ -287,6 +301,50 @@ class _BuildSources:
             in_origin = (item for item in proven if _is_same_document(matches[item].source, origin))
             target = next(in_origin, target)
         return self._locate_leaf(matches[target], target.path[len(field.path) :], field.part)
+
+    def find_dropped_source(self, field: LocationQuery) -> InputDocument | None:
+        """Return the manifest or patch that sets resources which the output lacks."""
+        built, path = self.load_built(field.document.number), field.path
+        origin = self._get_origin_document(field.document.number)
+        if origin is None or "resources" not in path or get_at_path(built, path):
+            return None
+        identity = get_resource_id(origin.document.data)
+        for source in dict.fromkeys((origin, *(leaf.source for leaf in self._override_leaves))):
+            other = get_resource_id(source.document.data)
+            is_same_object = (other.kind, other.name) == (identity.kind, identity.name)
+            if is_same_object and _has_field(source.document.data, built, path):
+                return source
+        return None
+
+    def blame_patches(
+        self,
+        dropped: dict[LocationQuery, InputDocument],
+        rebuild: Callable[[dict[str, str]], list[str] | None],
+    ) -> Iterator[tuple[LocationQuery, Location]]:
+        """Yield the patch that drops each field, and remove that field from `dropped`."""
+        contents = {item.source.path: item.data for item in self._inputs.kustomizations.values()}
+        kustomizations = {ADDITIONS_FILE: dict(self.overlay.additions), **contents}
+        trials = remove_patches(kustomizations, self._override_leaves)
+        for patch, texts in islice(trials, _MAX_REMOVED_PATCHES):
+            objects = {get_resource_id(data): data for data in map(load_yaml, rebuild(texts) or ())}
+            for field in [*dropped]:
+                if _has_field(objects.get(get_resource_id(field.data)), field.data, field.path):
+                    yield field, self._locate_culprit(patch, field, dropped.pop(field))
+            if not dropped:
+                return
+
+    def _locate_culprit(
+        self, patch: Sequence[InputLeaf], field: LocationQuery, source: InputDocument
+    ) -> Location:
+        container = get_at_path(field.data, (*field.path[: field.path.index("resources")], "name"))
+        name = get_resource_id(source.document.data).name
+        leaf = max(patch, key=lambda leaf: rank_culprit(leaf, name, container))
+        cause = f"This patch drops the resources that {strip_mounts(source.file) or 'another'} sets"
+        if "resources" in str(get_at_path(leaf.source.document.data, leaf.path[:-1])):
+            cause += ". Leave them out of the patch, or set all amounts here."
+        else:
+            cause += ", because it replaces the container. Repeat them here."
+        return replace(self._locate_path(leaf.source, leaf.path[:-1], FieldPart.KEY), cause=cause)
 
     def _locate_leaf(self, leaf: InputLeaf, suffix: FieldPath, part: FieldPart) -> Location:
         """Locate the ancestor of a leaf that remains after removing `suffix` from its path."""
@@ -425,6 +483,12 @@ class _BuildSources:
     def _get_kustomization_file(self) -> str:
         document = self._inputs.kustomizations.get(self.overlay.directory)
         return document.source.path if document is not None else self.overlay.directory
+
+
+def _has_field(data: object, built: object, path: FieldPath) -> bool:
+    """Return whether another version of a built object sets the field at `path`."""
+    translated = _translate_path(built, path, data)
+    return len(translated) == len(path) and bool(get_at_path(data, translated))
 
 
 def _is_same_document(source: InputDocument, origin: InputDocument) -> bool:

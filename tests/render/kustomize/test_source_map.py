@@ -211,12 +211,6 @@ def test_field_maps_to_line_to_edit(kind, name, path, line, built, kubectl):
         (
             "Deployment",
             "p-web",
-            (*POD, "containers", 2, "resources", "limits", "memory"),
-            "base/app.yaml: resources: {requests: {cpu: 0.1, memory: 32Mi}, limits: {",
-        ),
-        (
-            "Deployment",
-            "p-web",
             (*POD, "containers", 0, "resources", "requests", "cpu"),
             "base/app.yaml: - name: bare",
         ),
@@ -243,6 +237,16 @@ def test_absent_field_maps_to_nearest_parent(kind, name, path, line, built, kube
     (location,) = locate_overlay_fields(ROOT, PROD, built, [query], kubectl)
     assert format_source_line(location).startswith(line)
     assert not location.exact
+
+
+def test_field_that_a_patch_sets_to_null_maps_to_that_patch(built, kubectl):
+    document = get_document(built, find_document_number(built, "Deployment", "p-web"))
+    query = LocationQuery(
+        document, (*POD, "containers", 2, "resources", "limits", "memory"), FieldPart.KEY
+    )
+    (location,) = locate_overlay_fields(ROOT, PROD, built, [query], kubectl)
+    assert format_source_line(location) == "prod/web.yaml: - name: proxy"
+    assert "drops the resources that base/app.yaml sets" in location.cause
 
 
 def test_controller_additions_map_to_gitops_object(repository, kubectl):

@@ -36,11 +36,6 @@ _QUANTITY = re.compile(r"\d+(?:\.\d+)?(?=[A-Za-z]*\b)")
 _MARKER = "4321"
 
 
-class _AllKinds:
-    def __contains__(self, kind: object) -> bool:
-        return True
-
-
 def find_containers(data: object, path: FieldPath = ()) -> Iterator[tuple[FieldPath, object]]:
     """Yield the path and data of every container anywhere in an object."""
     if isinstance(data, dict):
@@ -60,7 +55,7 @@ def iter_memory_fields(rendered: RenderedChart) -> Iterator[LocationQuery]:
     """Yield a query for each container's memory limit, or request if it has only that."""
     for template in rendered.templates:
         source = Source(template.name, template.file, template.text, name=template.name)
-        for document in parse_documents(source, _AllKinds()):
+        for document in parse_documents(source):
             if isinstance(document, Document):
                 for path, container in find_containers(document.data):
                     limit = ("resources", "limits", "memory")

@@ -8,7 +8,6 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple, TypeAlias
 
-from qoslint.cluster.nodes.kubelet_sources import NODE_KINDS
 from qoslint.config.loader import Config, load_config
 from qoslint.config.lookup import ProjectInputs, find_project
 from qoslint.config.plugins import PluginRegistry
@@ -141,7 +140,7 @@ def verify_examples(
     for example in page.parse_examples():
         markers = set(example.parse_markers())
         _validate_markers(page, example, codes)
-        _validate_yaml(page, example, plugins)
+        _validate_yaml(page, example)
         try:
             result = run_example(example, plugins)
             fix_result = fix_example(example, plugins)
@@ -165,13 +164,13 @@ def _validate_markers(page: RulePage, example: RuleExample, codes: Collection[st
             raise PluginError(f"{location}: unknown rule {code!r}{format_suggestion(code, codes)}")
 
 
-def _validate_yaml(page: RulePage, example: RuleExample, plugins: PluginRegistry) -> None:
+def _validate_yaml(page: RulePage, example: RuleExample) -> None:
     """Reject invalid YAML unless a marker expects a finding on that line."""
     marked = {(file, line) for file, line, _ in example.parse_markers()}
     for file, text in example.files.items():
         if not file.endswith(MANIFEST_SUFFIXES):
             continue
-        for item in parse_documents(Source(file, file, text), plugins.kinds.names | NODE_KINDS):
+        for item in parse_documents(Source(file, file, text)):
             if not isinstance(item, InvalidDocument) or item.reason:
                 continue
             line = item.span.start.line

@@ -21,9 +21,7 @@ from qoslint.core.span import FieldPath, Position, Span, format_field_path
 from qoslint.source.document import (
     Document,
     InvalidDocument,
-    SkippedDocument,
-    Source,
-    parse_documents,
+    parse_all_documents,
 )
 from qoslint.source.encoding import NotTextError, decode_text
 from qoslint.source.locations import DocumentIndex, locate_field, locate_refs
@@ -35,13 +33,6 @@ _MAX_VALUES = 250_000
 """YAML aliases can expand a few bytes into many values, which are slow to validate."""
 
 _MAX_MESSAGE_LENGTH = 2000
-
-
-class _AnyKind:
-    """A kind filter that accepts everything, so a stray `kind` key cannot hide a config."""
-
-    def __contains__(self, kind: object) -> bool:
-        return True
 
 
 class ConfigFile(NamedTuple):
@@ -198,8 +189,7 @@ def _parse_single_document(name: str, text: str) -> Document | None:
 
 
 def _parse_strictly(name: str, text: str) -> Iterator[Document]:
-    for document in parse_documents(Source(name, name, text), _AnyKind()):
-        assert not isinstance(document, SkippedDocument), "every kind is parsed"
+    for document in parse_all_documents(name, text):
         if isinstance(document, InvalidDocument):
             raise ConfigError(f"{name}:{document.span.start.line}: {document.message}")
         for notice in document.notices:

@@ -211,7 +211,7 @@ def _parse_objects(source: Source) -> _SourceObjects:
     stubbed = source.rendered.stubbed_documents if source.rendered else frozenset()
     documents, argocd_documents, clusters = [], [], []
     references: set[tuple[str, str]] = set()
-    for document in parse_documents(source, GITOPS_KINDS):
+    for document in parse_documents(source):
         if not isinstance(document, Document) or document.number in stubbed:
             continue
         kind = get_kind(document.data)

@@ -12,7 +12,6 @@ from qoslint.discovery import patches
 from qoslint.gitops.releases.file_names import FLEET_FILES, HELMFILE, has_helmfile_content
 from qoslint.render.kustomize import references
 from qoslint.render.kustomize.references import (
-    KUSTOMIZATION_KINDS,
     ReferencedFiles,
     collect_referenced_files,
     is_kustomization,
@@ -118,9 +117,7 @@ def iter_ancestor_files(tree: WorkTree, paths: Iterable[str]) -> Iterator[str]:
             yield posixpath.join(directory, name)
 
 
-def read_layout(
-    tree: WorkTree, candidates: Iterable[str], kinds: Container[str]
-) -> RepositoryLayout:
+def read_layout(tree: WorkTree, candidates: Iterable[str]) -> RepositoryLayout:
     """Read the charts, kustomizations and policy tests among `candidates`."""
     charts: dict[str, Mapping[str, object]] = {}
     kustomization_files = {}
@@ -129,7 +126,7 @@ def read_layout(
     test_inputs: set[str] = set()
     candidates = dict.fromkeys(candidates)
     files = (path for path in candidates if posixpath.basename(path) in KUSTOMIZATION_FILE_NAMES)
-    preload_documents((read_text(tree, path) or "" for path in files), KUSTOMIZATION_KINDS)
+    preload_documents(read_text(tree, path) or "" for path in files)
     for path in candidates:
         directory, name = posixpath.split(path)
         if name == CHART_FILE:
@@ -154,9 +151,7 @@ def read_layout(
         kustomizations=kustomizations,
         patch_directories=frozenset(map(posixpath.dirname, referenced.patches)),
         references=referenced,
-        patched=patches.find_patched_objects(
-            kustomizations, kinds, lambda path: read_text(tree, path)
-        ),
+        patched=patches.find_patched_objects(kustomizations, lambda path: read_text(tree, path)),
         namespaces=references.find_namespace_overrides(kustomizations),
         test_inputs=frozenset(test_inputs - referenced.applied),
         release_files=tuple(release_files),
@@ -177,7 +172,7 @@ def _is_renamed_helmfile(tree: WorkTree, path: str, layout: RepositoryLayout) ->
 
 def _read_test_inputs(tree: WorkTree, path: str) -> Iterator[str]:
     text = read_text(tree, path) or ""
-    for item in parse_documents(Source(path, path, text), _POLICY_TEST_KINDS):
+    for item in parse_documents(Source(path, path, text)):
         if isinstance(item, Document):
             yield from _iter_policy_test_inputs(posixpath.dirname(path), item.data)
 
@@ -197,7 +192,7 @@ def _read_kustomization(tree: WorkTree, path: str) -> ParsedFile | None:
     text = read_text(tree, path)
     if text is None:
         return None
-    for item in parse_documents(Source(path, path, text), KUSTOMIZATION_KINDS):
+    for item in parse_documents(Source(path, path, text)):
         match item:
             case InvalidDocument():
                 return ParsedFile(invalid=(item,), reason=item.reason or UnreadReason.INVALID)

@@ -6,7 +6,7 @@ This works without a build, to show which files do not have their final resource
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Container, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import cache
 from itertools import islice
 from typing import Any, NamedTuple, TypeAlias
@@ -38,17 +38,17 @@ _TargetsByDirectory: TypeAlias = Mapping[str, frozenset[_KindAndName]]
 
 
 def find_patched_objects(
-    kustomizations: Kustomizations, kinds: Container[str], read: Callable[[str], str | None]
+    kustomizations: Kustomizations, read: Callable[[str], str | None]
 ) -> frozenset[PatchedObject]:
     """Return the objects targeted by a patch that mentions `resources`.
 
-    `kinds` selects the patch documents to parse. `read` returns the text of a file, or None if it
+    `read` returns the text of a file, or None if it
     is unreadable.
     """
 
     @cache
     def parse_targets(text: str) -> frozenset[_KindAndName]:
-        return frozenset(_parse_patch_targets(text, kinds))
+        return frozenset(_parse_patch_targets(text))
 
     by_directory = {
         directory: frozenset(_iter_patch_targets(directory, content, parse_targets, read))
@@ -102,8 +102,8 @@ def _read_patch(
     return selector, inline if isinstance(inline, str) else None
 
 
-def _parse_patch_targets(text: str, kinds: Container[str]) -> Iterator[_KindAndName]:
-    for item in parse_documents(Source("patch", "patch", text), kinds):
+def _parse_patch_targets(text: str) -> Iterator[_KindAndName]:
+    for item in parse_documents(Source("patch", "patch", text)):
         data = item.data if isinstance(item, Document) else None
         metadata = data.get("metadata") if isinstance(data, dict) else None
         if isinstance(data, dict) and isinstance(metadata, dict):

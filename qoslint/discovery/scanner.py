@@ -122,7 +122,7 @@ def discover_documents(
         UsageError: `tree` cannot walk one of the paths.
     """
     entries = _list_entries(tree, paths, options)
-    layout = read_layout(tree, _iter_layout_files(tree, paths, entries), kind_filter.relevant)
+    layout = read_layout(tree, _iter_layout_files(tree, paths, entries))
     entries = [*_include_templates(entries, tree, layout, kind_filter, named)]
     parser = _FileParser(tree, layout, kind_filter, AliasBudget())
     variants = VariantIndex((item.path for item in entries), options.project_directory)
@@ -238,7 +238,7 @@ class _FileParser:
     def parse(self, entries: Iterable[_Entry]) -> dict[str, ParsedFile]:
         """Return the documents of each file, or the reason why it has none, by path."""
         texts = {item.path: _read_entry(self.tree, item, self.layout) for item in entries}
-        preload_texts((text for text in texts.values() if isinstance(text, str)), self.kind_filter)
+        preload_texts(text for text in texts.values() if isinstance(text, str))
         parsed = {}
         for path, text in texts.items():
             if isinstance(text, ParsedFile):

@@ -65,7 +65,7 @@ def read_skipped_values(
 
 
 def _parse_values(source: Source, alias_budget: AliasBudget) -> Iterator[Document]:
-    items = [] if source.is_template else list(parse_documents(source, (), alias_budget))
+    items = [] if source.is_template else list(parse_documents(source, alias_budget))
     if source.is_template or any(map(_has_template_syntax, items)):
         yield from _iter_literal_blocks(source._replace(is_template=True))
         return

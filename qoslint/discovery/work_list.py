@@ -621,14 +621,9 @@ def _collect_gitops_sources(
     sources = []
     for path, parsed_file in plain.items():
         if path not in inputs and has_gitops_object(parsed_file):
-            sources.append(_get_source(parsed_file))
+            sources.append(parsed_file.documents[0].source)
     for result in results:
         for source, parsed_file in zip(result.sources, result.parsed_files, strict=True):
             if has_gitops_object(parsed_file):
                 sources.append(source)
     return sources
-
-
-def _get_source(parsed_file: ParsedFile) -> Source:
-    unparsed = parsed_file.unparsed
-    return unparsed[0].source if unparsed else parsed_file.documents[0].source

@@ -76,15 +76,23 @@ _HARMLESS_REASONS = frozenset(
 )
 
 
+# Every pod template has `containers`, and operators have `resources` outside one.
+_POD_FIELDS = re.compile(r"ontainers|resources\b(?<!\wresources)|\nitems")
+
+
 class KindFilter(NamedTuple):
-    """The kinds of the documents to parse."""
+    """The kinds of object that qoslint reads."""
 
     relevant: frozenset[str]
     """The kinds that affect the evaluation of a cluster."""
-    parsed: frozenset[str]
-    """The kinds that are always parsed, regardless of content."""
+    known: frozenset[str]
+    """Those, and the kinds that deploy or mutate other objects."""
     keywords: frozenset[str] = frozenset()
     """The texts that target summaries look for, because the kind alone does not show a role."""
+
+    def may_affect_pods(self, kind: str, text: str) -> bool:
+        """Return whether a document is of a known kind, or may contain pods or other objects."""
+        return kind in self.known or kind.endswith("List") or _POD_FIELDS.search(text) is not None
 
 
 class ParsedFile(NamedTuple):
@@ -103,10 +111,6 @@ class ParsedFile(NamedTuple):
 
 # Lists and OpenShift templates contain other objects.
 _WRAPPER_KIND_SUFFIXES = ("List", "Template")
-_ACCESS_RULE_KINDS = frozenset(
-    {"Role", "ClusterRole", "ValidatingAdmissionPolicy", "ValidatingWebhookConfiguration"}
-)
-_ACCESS_RULE_GROUPS = ("rbac.authorization.k8s.io/", "admissionregistration.k8s.io/")
 _OBJECT_FIELDS = frozenset({"apiVersion", "metadata", "spec", "items"})
 
 # An invalid file without `apiVersion` or a top-level `kind` is not a manifest, but a values file, a
@@ -119,9 +123,9 @@ _MANIFEST_HINT = re.compile(
 )
 
 
-def preload_texts(texts: Iterable[str], kind_filter: KindFilter) -> None:
+def preload_texts(texts: Iterable[str]) -> None:
     """Speed up later `parse_source` calls for these texts; see `preload_documents`."""
-    preload_documents((text for text in texts if "kind" in text), kind_filter.parsed)
+    preload_documents(text for text in texts if "kind" in text)
 
 
 def parse_file_text(
@@ -139,8 +143,7 @@ def parse_source(
     if "kind" not in text:
         return ParsedFile(reason=UnreadReason.NO_KIND if text.strip() else UnreadReason.EMPTY)
     items = [
-        _skip_access_rules(item, kind_filter)
-        for item in parse_documents(source, kind_filter.parsed, alias_budget)
+        _skip_if_irrelevant(item, kind_filter) for item in parse_documents(source, alias_budget)
     ]
     parsed = tuple(item for item in items if isinstance(item, Document) and _is_object(item.data))
     unparsed = tuple(item for item in items if isinstance(item, SkippedDocument))
@@ -171,25 +174,17 @@ def _is_hidden_by_encryption(document: Document, kinds: Container[str]) -> bool:
     return kind in kinds and is_encrypted_value(get_field(document.data, "spec"))
 
 
-def _skip_access_rules(item: AnyDocument, kind_filter: KindFilter) -> AnyDocument:
-    """Leave out an object such as a Role, which was parsed only because it says `resources`.
-
-    These are half of the documents of a typical fleet. A cache entry keeps only their kind.
-    """
-    if not isinstance(item, Document):
+def _skip_if_irrelevant(item: AnyDocument, kind_filter: KindFilter) -> AnyDocument:
+    """Leave out an invalid document that cannot affect pods, such as a templated Ingress."""
+    if not isinstance(item, InvalidDocument) or not item.kind:
         return item
-    kind = get_kind(item.data)
-    if kind not in _ACCESS_RULE_KINDS or kind in kind_filter.parsed:
-        return item
-    is_built_in = get_str(item.data, "apiVersion").startswith(_ACCESS_RULE_GROUPS)
-    return SkippedDocument(item.source, item.number, kind) if is_built_in else item
+    skipped = SkippedDocument(item.source, item.number, item.kind)
+    return item if kind_filter.may_affect_pods(item.kind, skipped.text) else skipped
 
 
 def has_any_kind(parsed_file: ParsedFile, kinds: Container[str]) -> bool:
-    """Return whether any document, parsed or not, has one of the kinds."""
-    return any(unparsed.kind in kinds for unparsed in parsed_file.unparsed) or any(
-        get_kind(document.data) in kinds for document in parsed_file.documents
-    )
+    """Return whether any document has one of the kinds."""
+    return any(get_kind(document.data) in kinds for document in parsed_file.documents)
 
 
 def get_kind(data: object) -> str:

@@ -16,7 +16,6 @@ from qoslint.core.cache import CachedJson
 from qoslint.core.fields import as_mapping
 from qoslint.render.parsing import ParsedFile, get_resource_id
 from qoslint.source.document import Document, SkippedDocument
-from qoslint.source.stream import CRD_KIND
 
 ANY = "*"
 """Stands for kinds or namespaces that are not known."""
@@ -93,11 +92,9 @@ def summarize_document(
     document: Document | SkippedDocument, keywords: frozenset[str]
 ) -> TargetSummary:
     """Return the summary of one document. The namespace of a skipped one is of no concern."""
-    text = document.text
     if isinstance(document, SkippedDocument):
-        found = _find_keywords(text, keywords) if document.kind != CRD_KIND else frozenset()
-        return TargetSummary(frozenset([document.kind]), keywords=found)
-    data = document.data
+        return TargetSummary(frozenset([document.kind]))
+    text, data = document.text, document.data
     if not {"items", "objects"}.isdisjoint(as_mapping(data)):  # a List or an OpenShift Template
         return estimate_summary(text, keywords)
     _, kind, namespace, name = get_resource_id(data)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 from functools import lru_cache, partial
@@ -18,7 +18,7 @@ from qoslint.source import loader
 from qoslint.source.loader import AliasBudget, LoadResult, YamlError
 from qoslint.source.paths import PathSet
 from qoslint.source.remote import RemoteSource
-from qoslint.source.stream import is_skippable, scan_kind, split_documents
+from qoslint.source.stream import CRD_KIND, is_plain_crd, scan_kind, split_documents
 from qoslint.source.templates import load_template, mask_expressions
 from qoslint.source.worktree import SkipReason
 
@@ -206,7 +206,7 @@ class InvalidDocument:
 
 
 class SkippedDocument(NamedTuple):
-    """A document that is left out, usually without parsing, because it cannot contain pods."""
+    """A document that is only counted: a CRD, or an invalid one that cannot affect pods."""
 
     source: Source
     number: int
@@ -233,12 +233,12 @@ def load_yaml_cached(text: str) -> object:
 
 
 def parse_documents(
-    source: Source, kinds: Container[str], alias_budget: AliasBudget | None = None
+    source: Source, alias_budget: AliasBudget | None = None
 ) -> Iterator[AnyDocument]:
     """Yield the nonempty documents of a source, numbered from 0.
 
-    Documents that `is_skippable` accepts are not parsed, unless they have one of the `kinds`. Share
-    one `alias_budget` between calls to limit alias expansion across sources.
+    CRDs are not parsed, because they are large and create no pods; see `parse_all_documents`.
+    Share one `alias_budget` between calls to limit alias expansion across sources.
     """
     alias_budget = AliasBudget() if alias_budget is None else alias_budget
     alias_budget.add_source(source.text)
@@ -251,13 +251,23 @@ def parse_documents(
         )
         return
     for number, chunk in enumerate(_index_chunks(source.text)):
-        if chunk.kind and chunk.is_skipped_for(kinds):
-            yield SkippedDocument(source, number, chunk.kind)
+        if chunk.is_crd:
+            yield SkippedDocument(source, number, CRD_KIND)
         else:
             yield _parse_chunk(source, number, chunk, alias_budget)
 
 
-def preload_documents(texts: Iterable[str], kinds: Container[str]) -> None:
+def parse_all_documents(file: str, text: str) -> Iterator[Document | InvalidDocument]:
+    """Yield every document of a file, even one that says that it is a CRD."""
+    source, alias_budget = Source(file, file, text), AliasBudget()
+    for item in parse_documents(source, alias_budget):
+        if isinstance(item, SkippedDocument):
+            yield _parse_chunk(source, item.number, _index_chunks(text)[item.number], alias_budget)
+        else:
+            yield item
+
+
+def preload_documents(texts: Iterable[str]) -> None:
     """Parse large inputs in worker processes, so that `parse_documents` finds them cached.
 
     Documents with errors or aliases are left to `parse_documents`, because their result depends on
@@ -268,7 +278,7 @@ def preload_documents(texts: Iterable[str], kinds: Container[str]) -> None:
     copies: defaultdict[bytes, list[_Chunk]] = defaultdict(list)
     for text in islice(filterfalse(_has_too_many_documents, texts), _MAX_CACHED_TEXTS):
         for chunk in _index_chunks(text):
-            if not chunk.loaded and not chunk.is_skipped_for(kinds):
+            if not chunk.loaded and not chunk.is_crd:
                 copies[sha256(chunk.text.encode(errors="surrogatepass")).digest()].append(chunk)
     distinct = [chunks[0] for chunks in copies.values()]
     if sum(chunk.end - chunk.start for chunk in distinct) < MIN_PARALLEL_CHARACTERS:
@@ -277,15 +287,6 @@ def preload_documents(texts: Iterable[str], kinds: Container[str]) -> None:
     for chunks, loaded in zip(copies.values(), results, strict=True):
         for chunk in chunks:
             chunk.loaded = loaded
-
-
-def parse_skipped(skipped: SkippedDocument, containing: str) -> Document | None:
-    """Parse a skipped document that contains a text. Returns None for others and if invalid."""
-    chunk = _index_chunks(skipped.source.text)[skipped.number]
-    if containing not in chunk.text:
-        return None
-    document = _parse_chunk(skipped.source, skipped.number, chunk, AliasBudget())
-    return document if isinstance(document, Document) else None
 
 
 @dataclass(slots=True)
@@ -297,21 +298,13 @@ class _Chunk:
     end: int
     line: int
     kind: str | None
+    is_crd: bool
     loaded: LoadResult | None = None
     """The result of parsing, once it is known to have no errors or aliases."""
-    is_skippable: bool | None = None
-    """None until it is needed."""
 
     @property
     def text(self) -> str:
         return self.stream[self.start : self.end]
-
-    def is_skipped_for(self, kinds: Container[str]) -> bool:
-        if not self.kind or self.kind in kinds:
-            return False
-        if self.is_skippable is None:
-            self.is_skippable = is_skippable(self.text, self.kind)
-        return self.is_skippable
 
 
 def _has_too_many_documents(text: str) -> bool:
@@ -320,10 +313,13 @@ def _has_too_many_documents(text: str) -> bool:
 
 @lru_cache(maxsize=_MAX_CACHED_TEXTS)
 def _index_chunks(stream: str) -> tuple[_Chunk, ...]:
-    return tuple(
-        _Chunk(stream, start, start + len(text), line, scan_kind(text))
-        for text, line, start in split_documents(stream)
-    )
+    chunks = []
+    for text, line, start in split_documents(stream):
+        kind = scan_kind(text)
+        chunks.append(
+            _Chunk(stream, start, start + len(text), line, kind, is_plain_crd(text, kind))
+        )
+    return tuple(chunks)
 
 
 def _load_in_worker(chunk: _Chunk, table: dict[object, object]) -> LoadResult | None:

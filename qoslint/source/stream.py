@@ -25,12 +25,8 @@ _KIND_NAME = re.compile(r"([\"']?)([A-Za-z0-9]+)\1[ \t]*\r?(?:[ \t]#.*)?")
 # scanned kind is unreliable.
 _NOT_PLAIN_BLOCK = re.compile(r"\n(?:---[ \t]+[^#\s]|[\"'?!&*{\[<|>}\]])")
 _UNUSUAL_LINE_START = re.compile("\r(?!\n)|[\x85\u2028\u2029\ufeff]")
-# Every pod template contains both fragments (as in `jobTemplate` and `initContainers`).
-_TEMPLATE_FIELDS = ("emplate", "ontainers")
 # An escaped key could spell any field name.
 _ESCAPED_KEY = re.compile(r'"[^"\\\n]*+\\[^"\n]*+"[ \t]*+:')
-# Container resources can also appear outside pod templates. A leading `\b` would be much slower.
-_RESOURCES = re.compile(r"resources\b(?<!\wresources)")
 
 
 class DocumentChunk(NamedTuple):
@@ -59,17 +55,9 @@ def scan_kind(text: str) -> str | None:
     return name[2] if name is not None else None
 
 
-def is_skippable(text: str, kind: str) -> bool:
-    """Return whether a document can be skipped without parsing, unless its kind is needed.
-
-    Its kind must be unambiguous. It must not be a list, or mention a pod template or `resources`.
-    A CRD may mention them, because its schema creates no pods.
-    """
-    if kind.endswith("List") or "\nitems" in f"\n{text}":
-        return False
-    if kind != CRD_KIND and (
-        all(fragment in text for fragment in _TEMPLATE_FIELDS) or _RESOURCES.search(text)
-    ):
+def is_plain_crd(text: str, kind: str | None) -> bool:
+    """Return whether a document with this scanned kind is certainly a CRD, without parsing it."""
+    if kind != CRD_KIND or "\nitems" in f"\n{text}":
         return False
     return not (_may_hide_keys(text) or ("\\" in text and _ESCAPED_KEY.search(text)))
 

@@ -5,20 +5,17 @@ from __future__ import annotations
 import json
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
-from itertools import chain
 from typing import Literal, NamedTuple, TypeAlias
 
 from qoslint.core.cache import Cache, CachedJson
 from qoslint.core.findings import FieldPart, Location
 from qoslint.core.span import FILE_START, Position, Span
-from qoslint.render.parsing import get_kind
 from qoslint.render.target import RenderResult, RenderTarget
 from qoslint.source.document import (
     Document,
     InvalidDocument,
     LocationQuery,
     SourceMap,
-    parse_documents,
 )
 from qoslint.targets.shared_renders import RenderKey
 
@@ -170,10 +167,8 @@ def _translate_query(query: LocationQuery, name: str, result: RenderResult) -> L
             continue
         if (source.id, source.text) == (document.source.id, document.source.text):
             return query
-        kind = document.kind if isinstance(document, InvalidDocument) else get_kind(document.data)
-        reparsed = parse_documents(source, frozenset({kind or ""}))
-        for item in chain(parsed_file.invalid, parsed_file.documents, reparsed):
-            if item.number == document.number and isinstance(item, Document | InvalidDocument):
+        for item in (*parsed_file.invalid, *parsed_file.documents):
+            if item.number == document.number:
                 return query._replace(document=item)
     return None
 

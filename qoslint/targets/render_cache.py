@@ -1,7 +1,7 @@
 """Keys and entries of the render cache.
 
-Entries contain only what the rules read. The data of ConfigMaps, Secrets and irrelevant objects is
-never stored. Fresh renders are redacted in the same way, so a cache hit cannot change a result.
+The data of ConfigMaps and Secrets, and the schemas of CRDs, are never stored. Fresh renders are
+redacted in the same way, so a cache hit cannot change a result.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from qoslint.core.cache import CachedJson
 from qoslint.core.fields import Fields, as_list, as_mapping, as_string_map, get_field, get_str
 from qoslint.core.findings import Location, Notice, NoticeKind
 from qoslint.gitops.argocd.clusters import read_cluster_secret, strip_credentials
-from qoslint.gitops.objects import DATA_KINDS, GITOPS_KINDS
+from qoslint.gitops.objects import DATA_KINDS
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.capabilities import list_builtin_apis, strip_crd_schemas
 from qoslint.render.kustomize.inputs import TextReader
@@ -161,12 +161,11 @@ class _UncacheableError(Exception):
     """A text cannot be redacted safely."""
 
 
-def build_cache_entry(result: RenderResult, read: TextReader) -> RenderOutput | None:
+def build_cache_entry(result: RenderResult, context: RenderContext) -> RenderOutput | None:
     """Return the redacted cache entry for a result, or None if it must not be cached.
 
     A result is not cached if it uses `valuesFrom`, was not fully parsed, failed in a way that may
-    not recur, or repeats the value of a Secret in a form that none of its inputs has. `read`
-    returns the text of an input.
+    not recur, or repeats the value of a Secret in a form that none of its inputs has.
     """
     if result.target.has_values_from or not _CACHEABLE_REASONS.issuperset(
         _iter_unread_reasons(result)
@@ -180,12 +179,14 @@ def build_cache_entry(result: RenderResult, read: TextReader) -> RenderOutput | 
     redacted: list[Fields] = []
     try:
         texts = tuple(
-            RenderedText(name, _redact_text(content, parsed_file, redacted))
+            RenderedText(name, _redact_text(content, parsed_file, context.kind_filter, redacted))
             for (name, content), parsed_file in zip(
                 result.output.texts, result.parsed_files, strict=True
             )
         )
-        entry = _hide_secret_values(result.output._replace(texts=texts), redacted, read)
+        entry = _hide_secret_values(
+            result.output._replace(texts=texts), redacted, context.checkout.read_text
+        )
     except (_UncacheableError, YamlError):
         return None
     names = frozenset((get_str(obj, "kind"), get_str(obj, "metadata", "name")) for obj in redacted)
@@ -258,16 +259,16 @@ def _iter_unread_reasons(result: RenderResult) -> Iterator[object]:
     return (parsed_file.reason for parsed_file in result.parsed_files)
 
 
-def _redact_text(content: str, parsed_file: ParsedFile, redacted: list[Fields]) -> str:
+def _redact_text(
+    content: str, parsed_file: ParsedFile, kind_filter: KindFilter, redacted: list[Fields]
+) -> str:
     """Redact a text, preserving document numbers. Append stripped objects to `redacted`."""
     parsed: Iterable[Document | SkippedDocument] = (*parsed_file.documents, *parsed_file.unparsed)
     by_number = {item.number: item for item in parsed}
     documents = []
     for number, piece in enumerate(split_documents(content)):
         item = by_number.get(number)
-        is_crd = isinstance(item, SkippedDocument) and item.kind == CRD_KIND
-        text = strip_crd_schemas(piece.text) if is_crd else piece.text
-        document = _redact_document(text, item, redacted)
+        document = _redact_document(piece.text, item, kind_filter, redacted)
         is_separated = number == 0 or document.startswith("---")
         documents.append(document if is_separated else f"---\n{document}")
     joined = "".join(documents)
@@ -277,12 +278,17 @@ def _redact_text(content: str, parsed_file: ParsedFile, redacted: list[Fields]) 
 
 
 def _redact_document(
-    content: str, item: Document | SkippedDocument | None, redacted: list[Fields]
+    content: str,
+    item: Document | SkippedDocument | None,
+    kind_filter: KindFilter,
+    redacted: list[Fields],
 ) -> str:
     if item is None:  # not a Kubernetes object
         return "{}\n"
-    if isinstance(item, SkippedDocument) and item.kind not in (*GITOPS_KINDS, CRD_KIND):
-        return f"kind: {item.kind}\n"
+    if isinstance(item, SkippedDocument):
+        if item.kind != CRD_KIND:
+            return f"kind: {item.kind}\nmetadata: {{}}\n"
+        content = strip_crd_schemas(content)
     data = (
         item.data
         if isinstance(item, Document) and item.text == content
@@ -297,10 +303,8 @@ def _redact_document(
         return _dump_document(strip_credentials(as_mapping(data)))
     if any(map(read_cluster_secret, data_objects)):
         raise _UncacheableError
-    if isinstance(item, SkippedDocument):
-        if item.kind not in DATA_KINDS:
-            raise _UncacheableError
-        return f"kind: {item.kind}\n"
+    if not kind_filter.may_affect_pods(get_kind(data), content):
+        return _dump_document(_keep_identity(as_mapping(data)))
     return _dump_document(_strip_data(data))
 
 
@@ -340,15 +344,14 @@ def _strip_data(value: object) -> object:
     if not _is_data_object(value) or "items" in value:
         # The data is mixed with other content, such as the values of a HelmRelease.
         raise _UncacheableError
-    metadata = {
-        key: item
-        for key, item in as_string_map(value.get("metadata")).items()
-        if key in _IDENTITY_FIELDS
-    }
-    return {
-        **{key: value[key] for key in as_string_map(value) if key in _IDENTITY_FIELDS},
-        "metadata": metadata,
-    }
+    return _keep_identity(value)
+
+
+def _keep_identity(obj: Fields) -> Fields:
+    def select(fields: object) -> dict[str, str]:
+        return {key: item for key, item in as_string_map(fields).items() if key in _IDENTITY_FIELDS}
+
+    return {**select(obj), "metadata": select(obj.get("metadata"))}
 
 
 def _iter_searchable_texts(texts: Iterable[RenderedText]) -> Iterator[str]:

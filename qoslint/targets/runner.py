@@ -109,7 +109,7 @@ class RenderRunner:
             for _, text in self._entries[key.id].texts:
                 if target.variables is None or "$" not in text:  # Substitution changes the others.
                     texts.append(text)
-        preload_texts(texts, self.context.kind_filter)
+        preload_texts(texts)
 
     def render_unredacted(self, targets: Sequence[RenderTarget]) -> list[RenderResult]:
         """Return the results of already rendered targets with their ConfigMap and Secret data."""
@@ -191,7 +191,7 @@ class RenderRunner:
         return results
 
     def _store(self, key: RenderKey, result: RenderResult) -> None:
-        entry = build_cache_entry(result, self.context.checkout.read_text)
+        entry = build_cache_entry(result, self.context)
         self._summaries.record(key.id, result)
         if entry is not None:
             data = encode_cache_entry(entry)

@@ -33,13 +33,6 @@ TEMPLATE = f"{{metadata: {{labels: {{a: b}}}}, spec: {POD_SPEC}}}"
 POD_LOOKALIKE = "{containers: [{name: c}], resources: {requests: {cpu: 1}}}"
 
 
-class EveryKind:
-    """A kind filter that accepts every kind."""
-
-    def __contains__(self, kind: object) -> bool:
-        return True
-
-
 class Repository:
     """A test repository on disk."""
 
@@ -118,7 +111,7 @@ def parse_objects():
 
     def read(text: str) -> list[KubeObject]:
         source = Source("a.yaml", "a.yaml", textwrap.dedent(text))
-        parsed = list(parse_documents(source, EveryKind()))
+        parsed = list(parse_documents(source))
         assert parsed
         return [obj for item in parsed if isinstance(item, Document) for obj in iter_objects(item)]
 

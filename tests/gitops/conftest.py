@@ -15,7 +15,6 @@ from qoslint.gitops.argocd.options import has_argocd_option
 from qoslint.gitops.argocd.plugins import find_plugin_commands
 from qoslint.gitops.flux import resolver as flux_resolver
 from qoslint.gitops.go_templates import GoTemplateEngine
-from qoslint.gitops.objects import GITOPS_KINDS
 from qoslint.gitops.repository import LocalRepository
 from qoslint.render.helm.renderers import find_helm_renderer
 from qoslint.render.target import RenderTarget, UnresolvedTarget
@@ -36,7 +35,7 @@ def _build_inputs(
         item
         for path, text in sorted(texts.items())
         if path.endswith((".yaml", ".yml", ".json"))
-        for item in parse_documents(Source(path, path, text), GITOPS_KINDS | {"List"})
+        for item in parse_documents(Source(path, path, text))
         if isinstance(item, Document)
     ]
     fields = {"origins": (ORIGIN,), "templates": ENGINE, **overrides}

@@ -33,7 +33,7 @@ def rendered_application(application):
         text = application(text).replace("  namespace: argocd\n", "")
         rendered = RenderInfo("apps", FixedSourceMap(), (), "argocd")
         source = Source("apps!web", "apps/Chart.yaml", text, rendered)
-        return next(parse_documents(source, {"Application"}))
+        return next(parse_documents(source))
 
     return document
 

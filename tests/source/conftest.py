@@ -24,7 +24,7 @@ def parse_document() -> Callable[..., Document]:
     """Return a function that parses a single-document text."""
 
     def parse(text: str, path: str = "a.yaml") -> Document:
-        (document,) = parse_documents(Source(path, path, text), kinds=())
+        (document,) = parse_documents(Source(path, path, text))
         assert isinstance(document, Document), document
         return document
 
@@ -53,7 +53,7 @@ def apply_edits() -> Callable[..., str | None]:
     """Return a function that edits the last document of a text, or gives None if unsafe."""
 
     def edit(text: str, *edits: tuple[FieldPath, NewValue]) -> str | None:
-        *_, document = parse_documents(Source("a.yaml", "a.yaml", text), kinds=())
+        *_, document = parse_documents(Source("a.yaml", "a.yaml", text))
         assert isinstance(document, Document), document
         (replacements,) = compute_replacements(document, [edits])
         lines = LineIndex(text)

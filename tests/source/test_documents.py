@@ -19,11 +19,9 @@ from qoslint.source.document import (
 from qoslint.source.loader import ALIAS_NODES_PER_DOCUMENT, ALIAS_NODES_PER_RUN, AliasBudget
 from qoslint.source.worktree import SkipReason
 
-KINDS = frozenset({"Pod"})
 
-
-def parse(text, kinds=KINDS):
-    return list(parse_documents(Source("a.yaml", "a.yaml", text), kinds))
+def parse(text):
+    return list(parse_documents(Source("a.yaml", "a.yaml", text)))
 
 
 def summarize_documents(text):
@@ -73,50 +71,18 @@ class TestSplitting:
 
 
 class TestSkipping:
-    def test_a_kind_without_pods_is_not_parsed(self):
-        assert parse("kind: ConfigMap\ndata: {a: [}\n") == [
-            SkippedDocument(
-                Source("a.yaml", "a.yaml", "kind: ConfigMap\ndata: {a: [}\n"), 0, "ConfigMap"
-            )
-        ]
-
-    @pytest.mark.parametrize(
-        "spec",
-        ["managedResources: {}", "resourcesPerNode: 1", "template: {}", "containers: []"],
-    )
-    def test_partial_keyword_matches_are_skipped(self, spec):
-        text = f"kind: Thing\nspec: {{{spec}}}\n"
-        assert parse(text) == [SkippedDocument(Source("a.yaml", "a.yaml", text), 0, "Thing")]
+    def test_only_crds_are_skipped(self):
+        documents = parse("kind: ConfigMap\n---\nkind: CustomResourceDefinition\nspec: {a: [}\n")
+        assert [type(item) for item in documents] == [Document, SkippedDocument]
 
     @pytest.mark.parametrize(
         "text",
         [
-            "kind: Pod\n",
-            "kind: Pod # c\r\n",
-            "kind : 'Pod'\n",
-            "kind: PodList\n",
-            "kind: Thing\nspec: {template: {spec: {containers: []}}}\n",
-            "kind: Thing\nspec: {jobTemplate: {spec: {initContainers: []}}}\n",
-            "kind: Thing\nresources: {}\n",
-            "kind: Thing\n'resources': {}\n",
-            'kind: Thing\nspec: {template: {spec: {"c\\x6fntainers": []}}}\n',
-            'kind: Thing\nspec:\n  "t\\x65mplate" :\n    spec: {containers: []}\n',
-            "a: 1\n",
-            '{"kind": "ConfigMap"}\n',
-            "  kind: ConfigMap\n",
-        ],
-    )
-    def test_possible_workloads_are_parsed(self, text):
-        assert [type(item) for item in parse(text)] == [Document]
-
-    @pytest.mark.parametrize(
-        "text",
-        [
-            'note: "\nkind: ConfigMap"\n"kind": Pod\n',
-            "--- {a: b,\nkind: ConfigMap\n}\n",
-            "kind: ConfigMap\nkind: Pod\n",
-            "kind: ConfigMap\n? kind\n: Pod\n",
-            "kind: &a ConfigMap\n",
+            'note: "\nkind: CustomResourceDefinition"\n"kind": Pod\n',
+            "--- {a: b,\nkind: CustomResourceDefinition\n}\n",
+            "kind: CustomResourceDefinition\nkind: Pod\n",
+            "kind: CustomResourceDefinition\n? kind\n: Pod\n",
+            "kind: &a CustomResourceDefinition\n",
         ],
     )
     def test_ambiguous_kind_is_parsed(self, text):
@@ -192,7 +158,7 @@ class TestAliases:
         text = self.build_text(20)
         budget = AliasBudget()
         source = Source("a.yaml", "a.yaml", text)
-        results = [next(parse_documents(source, KINDS, budget)) for _ in range(30)]
+        results = [next(parse_documents(source, budget)) for _ in range(30)]
         assert [type(item) for item in results[:10]] == [Document] * 10
         assert InvalidDocument in {type(item) for item in results}
         added = sum(20 * 501 for item in results if isinstance(item, Document))
@@ -202,7 +168,7 @@ class TestAliases:
         budget = AliasBudget()
         text = "a: &a {x: 1, y: 2}\n" + "".join(f"b{n}:\n  <<: *a\n" for n in range(50))
         source = Source("a.yaml", "a.yaml", text)
-        results = [next(parse_documents(source, KINDS, budget)) for _ in range(1000)]
+        results = [next(parse_documents(source, budget)) for _ in range(1000)]
         assert {type(item) for item in results} == {Document}
 
 
@@ -238,7 +204,7 @@ def test_preloading_does_not_change_the_documents(monkeypatch):
     document._index_chunks.cache_clear()
     monkeypatch.setattr(document, "MIN_PARALLEL_CHARACTERS", 0)
     with limit_jobs(2):
-        document.preload_documents([text], KINDS)
+        document.preload_documents([text])
     assert repr(parse(text)) == expected
     first, second, *_ = parse(text)[0].data["a"]
     assert first is second
@@ -250,7 +216,6 @@ def test_crd_that_describes_pods_is_skipped():
     assert [type(item) for item in documents] == [SkippedDocument, Document]
 
 
-@pytest.mark.parametrize("kind", ["CustomResourceDefinition", "Service"])
 @pytest.mark.parametrize(
     "template",
     [
@@ -260,14 +225,16 @@ def test_crd_that_describes_pods_is_skipped():
         " {kind: Pod, a: {\nkind: KIND\n }}\n",
     ],
 )
-def test_decoy_kind_does_not_hide_a_pod(template, kind):
-    (parsed,) = parse(template.replace("KIND", kind))
+def test_decoy_kind_does_not_hide_a_pod(template):
+    (parsed,) = parse(template.replace("KIND", "CustomResourceDefinition"))
     assert parsed.data["kind"] == "Pod"
 
 
 @pytest.mark.parametrize("header", ["", "---\n", "  # é\n--- # b\n\n", "---\r\n"])
 def test_header_does_not_prevent_skipping(header):
-    assert [type(item) for item in parse(f"{header}kind: Service\n")] == [SkippedDocument]
+    assert [type(item) for item in parse(f"{header}kind: CustomResourceDefinition\n")] == [
+        SkippedDocument
+    ]
 
 
 @pytest.mark.parametrize(

@@ -33,7 +33,7 @@ for file in tree.walk(["."]):
     except NotTextError as error:
         outcomes.append(error.reason)
         continue
-    for item in parse_documents(Source(file.path, file.path, text), {"Pod"}):
+    for item in parse_documents(Source(file.path, file.path, text)):
         if isinstance(item, Document) and item.number < 10:
             locate_field(item, ("a", 0, "b"), FieldPart.VALUE)
         outcomes.append(getattr(item, "message", type(item).__name__))
@@ -123,7 +123,7 @@ def build_merge_chain():
             id="100,000 documents",
         ),
         pytest.param(
-            lambda: "kind: ConfigMap\ndata: {}\n---\n" * 100_000,
+            lambda: "kind: CustomResourceDefinition\nspec: {}\n---\n" * 100_000,
             ["SkippedDocument"] * 100_000,
             id="100,000 passed documents",
         ),

@@ -16,7 +16,7 @@ from qoslint.cluster.manifests.workloads import KUSTOMIZED, PATCHED, Workload, e
 from qoslint.core.fields import as_str
 from qoslint.discovery.patches import PatchedObject
 from qoslint.discovery.result import Discovery
-from qoslint.source.document import Document, Route, SkippedDocument, parse_skipped
+from qoslint.source.document import Document, Route
 from qoslint.source.worktree import STDIN
 
 
@@ -148,9 +148,6 @@ class Inventory:
         self.targets = discovery.statuses
         self.failed_routes = discovery.failed_routes
         self.detected_variants = discovery.detected_variants
-        self._unparsed: dict[str, list[SkippedDocument]] = {}
-        for skipped in discovery.unparsed:
-            self._unparsed.setdefault(skipped.kind, []).append(skipped)
         self._files = [item.object.file for item in self.items]
 
     def build_item(self, obj: KubeObject) -> InventoryItem:
@@ -159,17 +156,11 @@ class Inventory:
         return InventoryItem(obj, workloads, self._interner, self._kinds.find(obj.group, obj.kind))
 
     def search(self, qualified_kind: str, text: str) -> Iterator[KubeObject]:
-        """Yield the objects of a kind, such as `Deployment.apps`, whose manifest contains `text`.
-
-        This includes documents that discovery did not parse, in which findings cannot be located.
-        """
+        """Yield the objects of a kind, such as `Job.batch`, whose manifest contains `text`."""
         kind, _, group = qualified_kind.partition(".")
         for parsed, objects in groupby(self.by_kind.get((group, kind), ()), attrgetter("document")):
             if text in parsed.text:
                 yield from objects
-        for skipped in self._unparsed.get(kind, ()):
-            if document := parse_skipped(skipped, text):
-                yield from (obj for obj in iter_objects(document) if obj.group == group)
 
     def iter_under(self, paths: Iterable[str]) -> Iterator[InventoryItem]:
         """Yield each item under `paths` once, in order. "." matches every file."""

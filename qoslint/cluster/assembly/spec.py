@@ -1,4 +1,4 @@
-"""Cluster definitions from the configuration, and the kinds to parse for them."""
+"""Cluster definitions from the configuration, and the kinds that they read."""
 
 from __future__ import annotations
 
@@ -72,9 +72,9 @@ class ClusterSpec(NamedTuple):
 
 
 def build_kind_filter(kinds: KindRegistry, clusters: Iterable[ClusterSpec]) -> KindFilter:
-    """Return the filter that selects the documents to parse.
+    """Return the kinds that a run reads.
 
-    In addition to `kinds`, it selects GitOps objects, mutating policies and the size sources of
+    In addition to `kinds`, they include GitOps objects, mutating policies and the size sources of
     injectors, so that a source without sizes can be distinguished from a missing one.
     """
     names = kinds.names | NODE_KINDS

@@ -39,7 +39,7 @@ def resolve_bundle(file: str, repository: LocalRepository) -> Iterator[TargetRes
     text, name = repository.read(file) or "", f"bundle {posixpath.dirname(file) or '.'}"
     if not _BUNDLE_KEY.search(text):
         return  # Other tools use the file name too.
-    document = next(parse_documents(Source(file, file, text), ()), None)
+    document = next(parse_documents(Source(file, file, text)), None)
     if isinstance(document, InvalidDocument):
         yield UnresolvedTarget(f"Fleet {name}", file, document.span.start.line, document.message)
     if isinstance(document, Document):

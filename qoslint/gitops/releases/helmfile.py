@@ -221,7 +221,7 @@ class HelmfileResolver:
         if text is None or _TEMPLATE.search(text):
             return None
         parts: list[GitOpsObject] = []
-        for document in parse_documents(Source(file, file, text), ()):
+        for document in parse_documents(Source(file, file, text)):
             if not isinstance(document, Document):
                 return None
             part = GitOpsObject(document, as_mapping(document.data), ())

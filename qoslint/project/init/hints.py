@@ -11,7 +11,6 @@ from typing import Literal, NamedTuple
 
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.assembly.inventory import Inventory, InventoryItem
-from qoslint.cluster.manifests.objects import iter_objects
 from qoslint.cluster.mutation.injectors import load_injectors
 from qoslint.cluster.nodes.kubelet_sources import KUBELET_SOURCE_READERS, read_kubelet_sources
 from qoslint.cluster.nodes.presets import find_instance_preset
@@ -20,7 +19,7 @@ from qoslint.core.schema import validate_json
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.discovery.result import Discovery
 from qoslint.render.parsing import UnreadReason
-from qoslint.source.document import Document, Route, load_yaml, parse_documents
+from qoslint.source.document import Route, load_yaml
 from qoslint.source.encoding import NotTextError, decode_text
 from qoslint.source.loader import YamlError
 from qoslint.source.worktree import UnreadableFileError, WorkTree
@@ -57,13 +56,7 @@ class Hint(NamedTuple):
 
 def find_hints(tree: WorkTree, discovery: Discovery, inventory: Inventory) -> Iterator[Hint]:
     """Yield hints from provisioning manifests, node profiles and exports of live clusters."""
-    kinds = {kind for _, kind in _VERSION_FIELDS}
-    sources = dict.fromkeys(item.source for item in discovery.unparsed if item.kind in kinds)
-    documents = (item for source in sources for item in parse_documents(source, kinds))
-    objects = (
-        obj for item in documents if isinstance(item, Document) for obj in iter_objects(item)
-    )
-    for obj in (*objects, *inventory.non_workloads):
+    for obj in inventory.non_workloads:
         route = obj.document.source.route
         if path := _VERSION_FIELDS.get((obj.group, obj.kind)):
             yield from _find_versions(obj.data, [path], route, obj.name)

@@ -50,7 +50,7 @@ from qoslint.render.kustomize.renderers import KUBECTL_ENVIRONMENT, KustomizeRen
 from qoslint.render.kustomize.sandbox import BuildSandbox, reject_alias_bombs, reject_symlinks
 from qoslint.render.parsing import ResourceId
 from qoslint.render.records import BuiltOverlay, DocumentOrigin, Overlay
-from qoslint.source.document import InvalidDocument, Source, parse_documents
+from qoslint.source.document import InvalidDocument, parse_all_documents
 from qoslint.source.paths import join_path
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
@@ -163,8 +163,7 @@ def _locate_syntax_error(stderr: str, checkout: Path, file: str) -> tuple[str, i
 
 
 def _find_invalid_line(file: str, content: str) -> int | None:
-    all_kinds = set(re.findall(r"kind\W+(\w+)", content))
-    for document in parse_documents(Source(file, file, content), all_kinds):
+    for document in parse_all_documents(file, content):
         if isinstance(document, InvalidDocument):
             return document.span.start.line
     return None

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from qoslint.render.parsing import ResourceId
-from qoslint.source.document import AnyDocument, Document, Source, load_yaml, parse_documents
+from qoslint.source.document import Document, Source, load_yaml, parse_documents
 from qoslint.source.encoding import NotTextError, decode_text
 from qoslint.source.loader import YamlError
 from qoslint.source.stream import scan_kind
@@ -118,20 +118,6 @@ def _parse_origin(text: str) -> Mapping[str, object]:
     return origin if isinstance(origin, dict) else {}
 
 
-class _AllKinds:
-    """A kind filter that accepts everything, as Kustomize does."""
-
-    def __contains__(self, kind: object) -> bool:
-        return True
-
-
-class _AllKindsExceptCrd:
-    """A kind filter that skips CRDs, which are large and never located."""
-
-    def __contains__(self, kind: object) -> bool:
-        return kind != "CustomResourceDefinition"
-
-
 def read_checkout_file(checkout: Path, file: str) -> str | None:
     """Return the text of a file, or None if it is missing or unreadable."""
     try:
@@ -143,13 +129,8 @@ def read_checkout_file(checkout: Path, file: str) -> str | None:
 
 def parse_valid_documents(file: str, content: str, name: str = "") -> tuple[Document, ...]:
     """Parse the documents of a file, dropping invalid ones. `name` becomes `Source.name`."""
-    items = parse_documents(Source(file, file, content, name=name), _AllKindsExceptCrd())
+    items = parse_documents(Source(file, file, content, name=name))
     return tuple(item for item in items if isinstance(item, Document))
-
-
-def parse_all_documents(file: str, content: str) -> Iterator[AnyDocument]:
-    """Yield every document of a file, valid or not."""
-    return parse_documents(Source(file, file, content), _AllKinds())
 
 
 _SPECIAL_IN_YAML = re.compile("[\x7f-\x9f\u2028\u2029\ud800-\udfff\ufeff\ufffe\uffff]")

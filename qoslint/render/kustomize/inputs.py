@@ -14,7 +14,6 @@ from qoslint.core.findings import FieldPart
 from qoslint.core.span import FieldPath
 from qoslint.remote.references import build_chart_source, format_remedy, parse_kustomize_url
 from qoslint.render.errors import RenderError
-from qoslint.render.kustomize.documents import parse_all_documents
 from qoslint.render.kustomize.kustomization import (
     PLUGIN_FIELDS,
     ChartEntry,
@@ -34,7 +33,7 @@ from qoslint.render.kustomize.plugin_configs import (
 )
 from qoslint.render.kustomize.references import is_kustomization, walk_paths
 from qoslint.render.records import build_chart_remote
-from qoslint.source.document import Document, RemoteDependency
+from qoslint.source.document import Document, RemoteDependency, parse_all_documents
 from qoslint.source.locations import locate_field
 from qoslint.source.paths import join_path
 from qoslint.source.remote import MOUNT_ROOT, redact_url

@@ -17,9 +17,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from qoslint.core.fields import as_list, get_str
-from qoslint.render.kustomize.documents import dump_document, parse_all_documents
+from qoslint.render.kustomize.documents import dump_document
 from qoslint.render.kustomize.kustomization import PLUGIN_FIELDS, is_inline_config
-from qoslint.source.document import Document, InvalidDocument
+from qoslint.source.document import Document, InvalidDocument, parse_all_documents
 
 _KINDS_WITHOUT_PATHS = frozenset(
     {

@@ -1,4 +1,4 @@
-"""The kinds that are selected for parsing."""
+"""The kinds that a run reads."""
 
 from qoslint.cluster.assembly.spec import ClusterSpec, build_kind_filter
 from qoslint.cluster.manifests.kinds import build_kind_registry, load_builtin_kinds
@@ -10,16 +10,16 @@ from qoslint.gitops.objects import DEPLOYING_KINDS
 KINDS = build_kind_registry(load_builtin_kinds())
 
 
-def test_gitops_and_policy_kinds_are_parsed():
+def test_gitops_and_policy_kinds_are_known():
     kind_filter = build_kind_filter(KINDS, ())
     assert kind_filter.relevant == KINDS.names | NODE_KINDS
     extra_kinds = {*DEPLOYING_KINDS, "MutatingWebhookConfiguration"}
-    assert extra_kinds <= kind_filter.parsed - kind_filter.relevant
-    assert {kind for _, kind in POLICY_KINDS} <= kind_filter.parsed
+    assert extra_kinds <= kind_filter.known - kind_filter.relevant
+    assert {kind for _, kind in POLICY_KINDS} <= kind_filter.known
 
 
-def test_size_sources_of_declared_injectors_are_parsed():
+def test_size_sources_of_declared_injectors_are_known():
     declared = ClusterSpec(injectors=(load_injectors()["istio"],))
-    assert "IstioOperator" not in build_kind_filter(KINDS, [ClusterSpec()]).parsed
+    assert "IstioOperator" not in build_kind_filter(KINDS, [ClusterSpec()]).known
     kind_filter = build_kind_filter(KINDS, [ClusterSpec(), declared])
-    assert "IstioOperator" in kind_filter.parsed - kind_filter.relevant
+    assert "IstioOperator" in kind_filter.known - kind_filter.relevant

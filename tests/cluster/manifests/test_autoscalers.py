@@ -12,7 +12,7 @@ TYPE_META = "apiVersion: autoscaling.k8s.io/v1\nkind: VerticalPodAutoscaler\n"
 
 def parse_vpa(spec):
     source = Source("s", "s.yaml", f"{TYPE_META}metadata: {{name: app}}\nspec: {spec}\n")
-    (document,) = parse_documents(source, {"VerticalPodAutoscaler"})
+    (document,) = parse_documents(source)
     (obj,) = iter_objects(document)
     return parse_vertical_autoscaler(obj)
 

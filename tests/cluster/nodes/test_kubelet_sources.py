@@ -16,16 +16,11 @@ from qoslint.k8s.kubelet.config import KUBELET_FIELDS
 from qoslint.source.document import Source, parse_documents
 
 
-class EveryKind:
-    def __contains__(self, kind):
-        return True
-
-
 def read_sources(text):
     text = textwrap.dedent(text)
     return [
         source
-        for document in parse_documents(Source("f.yaml", "f.yaml", text), EveryKind())
+        for document in parse_documents(Source("f.yaml", "f.yaml", text))
         for source in find_kubelet_sources(document)
     ]
 

@@ -109,7 +109,7 @@ def test_source_locations_match_binary(checkout, embedded_helm, binary):
         by_template = {}
         for template in output.templates:
             source = Source(template.name, template.file, template.text, name=template.name)
-            for document in parse_documents(source, AllKinds()):
+            for document in parse_documents(source):
                 assert isinstance(document, Document)
                 for path in iter_memory_limit_paths(document.data, ()):
                     query = LocationQuery(document, path)
@@ -120,11 +120,6 @@ def test_source_locations_match_binary(checkout, embedded_helm, binary):
         traces.append(dict(zip(by_template, traced, strict=True)))
     assert len(traces[0]) >= 10
     assert traces[0] == traces[1]
-
-
-class AllKinds:
-    def __contains__(self, kind):
-        return True
 
 
 def iter_memory_limit_paths(data, path):

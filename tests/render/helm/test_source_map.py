@@ -23,11 +23,6 @@ FIELDS = [
 NEW_VALUE = "4321"
 
 
-class AllKinds:
-    def __contains__(self, kind):
-        return True
-
-
 def iter_containers(data, path=()):
     if isinstance(data, dict):
         for key, value in data.items():
@@ -46,7 +41,7 @@ def collect_resource_fields(rendered):
     fields = {}
     for template in rendered.templates:
         for document in parse_documents(
-            Source(template.name, template.file, template.text, name=template.name), AllKinds()
+            Source(template.name, template.file, template.text, name=template.name)
         ):
             if not isinstance(document, Document):
                 continue
@@ -183,7 +178,7 @@ def render_and_locate(root, renderer, chart, *paths):
     [output] = render_charts(root, [chart], renderer)
     [template] = output.templates
     source = Source(template.name, template.file, template.text, name=template.name)
-    [document] = parse_documents(source, AllKinds())
+    [document] = parse_documents(source)
     queries = [LocationQuery(document, path) for path in paths]
     [origins] = trace_charts(root, {RenderedRelease(chart, output): queries}, renderer)
     return [origin.location for origin in origins]

@@ -48,7 +48,7 @@ def parse_objects(built):
 
 
 def get_document(built, number):
-    return list(parse_documents(Source("", "", built.text), ()))[number]
+    return list(parse_documents(Source("", "", built.text)))[number]
 
 
 def find_document_number(built, kind, name):

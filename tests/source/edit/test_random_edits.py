@@ -108,7 +108,7 @@ class RandomStyleWriter:
 
 
 def parse_last_document(text):
-    *_, document = parse_documents(Source("a.yaml", "a.yaml", text), kinds=())
+    *_, document = parse_documents(Source("a.yaml", "a.yaml", text))
     assert isinstance(document, Document), document
     return document
 

@@ -37,7 +37,7 @@ APP = ("spec", "containers", 0)
 
 
 def parse_last_document(text):
-    *_, document = parse_documents(Source("a.yaml", "a.yaml", text), kinds=())
+    *_, document = parse_documents(Source("a.yaml", "a.yaml", text))
     assert isinstance(document, Document), document
     return document
 
@@ -249,7 +249,7 @@ def test_same_edit_of_anchor_and_alias_is_applied_once(apply_edits):
 
 
 def test_rendered_text_is_not_edited():
-    *_, document = parse_documents(Source("chart#1", "a.yaml", "a: 1\n"), kinds=())
+    *_, document = parse_documents(Source("chart#1", "a.yaml", "a: 1\n"))
     assert compute_replacements(document, [[(("a",), NewValue(2))]]) == [()]
 
 

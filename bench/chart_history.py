@@ -94,7 +94,7 @@ def load_with_charts(clones: Path, path: Path, **options: object) -> Project:
     project = qoslint.load(path, **options)
     store = SourceStore(project.config.rendering.fetch.directory, {})
     is_extended = False
-    for source in project.state.discovery.missing_sources:
+    for source in project.state.discovery.plan.missing_sources:
         name = source.name if source.kind == "chart" else source.url.rpartition("/")[2]
         version = source.ref or source.range
         tree = store.add_tree(

@@ -17,8 +17,9 @@ sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.core.findings import Finding
-from qoslint.project import check as commands
+from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins
+from qoslint.project.request import Request, Selection
 
 _CONTEXT_LINES = 6
 
@@ -31,7 +32,9 @@ def list_repositories(parent: Path) -> list[Path]:
 def check_repository(root: Path) -> Iterator[tuple[str, Finding, Mapping[str, str]]]:
     """Yield `(repository name, finding, file contents)` for each finding."""
     project = find_project([str(root)])
-    result = commands.check(project.paths, load_config(project, load_builtin_plugins()))
+    result = Project(
+        Request(load_config(project, load_builtin_plugins()), Selection(project.paths))
+    ).check()
     report, texts = result.report, result.texts
     for finding in report.findings:
         yield root.name, finding, texts

@@ -230,7 +230,7 @@ def on_files(files: Files, config: MkDocsConfig) -> None:
             File.generated(config, f"rules/{rule.file}", content=format_rule_markdown(rule))
         )
     example = ROOT / "examples/pressure"
-    report = qoslint.load(example).report(usage=example / "usage.yaml")
+    report = qoslint.load(example, usage=[str(example / "usage.yaml")]).report()
     files.append(File.generated(config, "example-report.html", content=report.document))
 
 

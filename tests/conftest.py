@@ -11,9 +11,9 @@ from hypothesis import settings
 
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
-from qoslint.project import check as commands
 from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins
+from qoslint.project.request import Request, Selection
 from qoslint.source.git_metadata import CI_REVISION_VARIABLES
 
 settings.register_profile("untimed", deadline=None)
@@ -65,11 +65,19 @@ class Repository:
 
     def check(self, *paths):
         project = find_project([str(self.root / path) for path in paths] or [str(self.root)])
-        return commands.check(project.paths, load_config(project, BUILTIN_PLUGINS)).report
+        return (
+            Project(Request(load_config(project, BUILTIN_PLUGINS), Selection(project.paths)))
+            .check()
+            .report
+        )
 
     def facts(self, *paths):
         project = find_project([str(self.root / path) for path in paths] or [str(self.root)])
-        return Project(project.paths, load_config(project, BUILTIN_PLUGINS)).facts().document
+        return (
+            Project(Request(load_config(project, BUILTIN_PLUGINS), Selection(project.paths)))
+            .facts()
+            .document
+        )
 
 
 @pytest.fixture

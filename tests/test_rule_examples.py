@@ -14,8 +14,8 @@ from qoslint.config.rules import load_pages
 from qoslint.core.findings import Problem
 from qoslint.core.package_data import find_data_dir
 from qoslint.core.schema import validate_json
+from qoslint.engine.kinds import CHECK_KINDS
 from qoslint.engine.registry import extract_first_sentence
-from qoslint.engine.signatures import CHECK_SUBJECTS
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.source.document import load_yaml
 
@@ -73,11 +73,11 @@ class TestPage:
 
     def test_its_check_has_exactly_one_subject(self, page: RulePage):
         module = importlib.import_module(page.check)
-        (name,) = [name for name in CHECK_SUBJECTS if hasattr(module, name)]
-        check = getattr(module, name)
+        (kind,) = [kind for kind in CHECK_KINDS if hasattr(module, kind.name)]
+        check = getattr(module, kind.name)
         assert inspect.isgeneratorfunction(check)
         (_, subject), *more = inspect.get_annotations(check, eval_str=True).items()
-        assert subject == eval(CHECK_SUBJECTS[name], vars(module))
+        assert subject == eval(kind.subject, vars(module))
         assert [name for name, _ in more] == [*["options"][: len(page.options)], "return"]
         assert dict(more)["return"] == Iterator[Problem]
 

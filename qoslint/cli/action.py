@@ -29,6 +29,7 @@ from qoslint.core.findings import Severity
 from qoslint.git.process import find_git
 from qoslint.git.revisions import find_commit
 from qoslint.output.formats.registry import render_report
+from qoslint.project.request import RANKING_NEEDS
 from qoslint.reports.diff.text import render_other_changes
 
 
@@ -97,7 +98,7 @@ def run_action(job: Job) -> int:
     @click.command(cls=GroupedCommand)
     @pass_check_options
     def check(options: CheckOptions) -> int:
-        run = run_check(options, is_full=True)
+        run = run_check(options, RANKING_NEEDS)
         if run is None:
             return 0
         write_reports(run.result, options)

@@ -23,6 +23,7 @@ from qoslint.config.overrides import Options
 from qoslint.core.errors import UsageError
 from qoslint.output.formats.registry import FORMATS
 from qoslint.project.api import Project, load
+from qoslint.project.request import Needs
 
 _STDIN = "-"
 _FAIL_LEVELS = ("error", "warning", "note", "never")
@@ -73,12 +74,15 @@ class CheckOptions(NamedTuple):
         return self.staged or self.since is not None
 
     @property
-    def is_brief(self) -> bool:
-        """Whether the findings are only printed as text, without details, and not counted."""
-        if self.fix or self.write_baseline or self.statistics or self.fail_on == "note":
-            return False
+    def needs(self) -> Needs:
+        """What the reports need. The default text only counts some notes."""
         formats = {output.format_name for output in self.list_outputs()}
-        return formats == {"text"} and self.output.style.verbosity <= 0
+        is_default_text = formats == {"text"} and self.output.style.verbosity <= 0
+        uses_notes = self.fix or self.write_baseline or self.statistics or self.fail_on == "note"
+        return Needs(
+            note_lines=bool(uses_notes) or not is_default_text,
+            unchanged=self.require_current_baseline,
+        )
 
     @property
     def sarif_category(self) -> str:
@@ -227,8 +231,8 @@ def _find_conflicts(options: CheckOptions) -> Iterator[str]:
         yield "--stdin-filename requires - as the only PATH"
     if options.fix and is_piped:
         yield "--fix cannot be used with standard input"
-    if options.cluster and (options.fix or options.write_baseline):
-        yield "--cluster cannot be used with --fix or --write-baseline"
+    if options.cluster and options.write_baseline:
+        yield "--cluster cannot be used with --write-baseline"
     if options.staged and options.since is not None:
         yield "--staged cannot be used with --since"
     if options.is_change and (options.fix or options.write_baseline or is_piped):

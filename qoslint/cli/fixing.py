@@ -27,9 +27,7 @@ from qoslint.source.worktree import WorkTree
 def run_fixes(project: Project, options: CheckOptions) -> CheckResult:
     """Rewrite the files, or print a diff. Return the findings that the files then have."""
     with show_progress():
-        result = fix(
-            project.paths, project.config, resize=options.unsafe_fixes, downsize=options.downsize
-        )
+        result = fix(project.request, resize=options.unsafe_fixes, downsize=options.downsize)
     tree = WorkTree(project.config.root)
     for rewrite in result.rewrites:
         if options.dry_run:

@@ -332,9 +332,14 @@ def pass_project(command: _Callback) -> _Callback:
     @load_options(*PROJECT_OPTIONS)
     @wraps(command)
     def wrapper(
-        paths: tuple[str, ...], context: tuple[str, ...], options: Options, **params: object
+        paths: tuple[str, ...],
+        context: tuple[str, ...],
+        options: Options,
+        usage: tuple[str, ...] = (),
+        **params: object,
     ) -> int:
         cluster = str(params.get("cluster") or "")
+        options["usage"] = usage
         return command(project=load(paths, context=context, cluster=cluster, **options), **params)
 
     return wrapper

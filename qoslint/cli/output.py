@@ -68,7 +68,7 @@ class Output(NamedTuple):
         notes = [item for item in notices if item.kind is not NoticeKind.COVERAGE]
         if coverage is not None:
             report = Report((), tuple(notices), (), coverage, ())
-            gaps = describe_unchecked(report, is_brief=verbosity <= 0)
+            gaps = describe_unchecked(report, is_shortened=verbosity <= 0)
             lines = [f"not checked: {join_remedy(*gap)}" for gap in gaps]
             notes = [item for item in notes if item.kind is not NoticeKind.UNCHECKED]
         if verbosity > 0:

@@ -15,8 +15,9 @@ from qoslint.config.rule_pages import AFTER_DIR, BEFORE_DIR, RuleExample, RulePa
 from qoslint.core.errors import PluginError, QoslintError, format_suggestion
 from qoslint.core.findings import Finding, Report
 from qoslint.fixing.draft import fix
-from qoslint.project import check as commands
+from qoslint.project.api import Project
 from qoslint.project.change.comparison import RevisionInput, check_since
+from qoslint.project.request import Needs, Request
 from qoslint.reports.diff.document import WORK_TREE, ComparedRevision
 from qoslint.source.document import InvalidDocument, Source, parse_documents
 from qoslint.source.worktree import MANIFEST_SUFFIXES
@@ -43,7 +44,7 @@ def run_example(example: RuleExample, plugins: PluginRegistry) -> ExampleResult:
         report = _check_change_example(example, plugins)
     else:
         with _create_temp_project(example.files) as project:
-            report = commands.check(project.paths, _load_example_config(project, plugins)).report
+            report = Project(Request(_load_example_config(project, plugins))).check().report
     return ExampleResult(
         frozenset(example.parse_markers()),
         frozenset(
@@ -74,7 +75,7 @@ def _check_change_example(example: RuleExample, plugins: PluginRegistry) -> Repo
             RevisionInput(name, _load_example_config(project, plugins), project.paths)
             for name, project in zip(names, (base, head), strict=True)
         )
-        return check_since(base_input, head_input).result.report
+        return check_since(base_input, head_input, "", Needs()).result.report
 
 
 class ExampleFixResult(NamedTuple):
@@ -92,7 +93,7 @@ def fix_example(example: RuleExample, plugins: PluginRegistry) -> ExampleFixResu
     if example.is_change:
         return ExampleFixResult(files, frozenset(), frozenset(), frozenset())
     with _create_temp_project(files) as project:
-        result = fix(project.paths, _load_example_config(project, plugins))
+        result = fix(Request(_load_example_config(project, plugins)))
     return ExampleFixResult(
         {**files, **{rewrite.path: rewrite.after.decode("utf-8") for rewrite in result.rewrites}},
         frozenset(map(_build_key, result.initial.report.findings)),

@@ -177,7 +177,7 @@ def _add_context(spec: ClusterSpec, file: ConfigFile, owner: FieldPath) -> Clust
             remote.append(parse_context_url(entry, FileLine(file.name, file.find_line(field) or 1)))
         else:
             local.append(file.resolve_path(field))
-    return spec._replace(context=(*spec.context, *local)).add_remote_context(remote)
+    return spec._replace(context=(*spec.context, *local)).add_external_context(remote)
 
 
 def _add_snapshot(spec: ClusterSpec, snapshot: Snapshot, version: KubernetesVersion) -> ClusterSpec:

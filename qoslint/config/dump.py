@@ -14,6 +14,7 @@ from qoslint.core.escaping import sanitize_text
 from qoslint.core.fields import as_mapping
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, get_at_path
+from qoslint.remote.context import RemoteContext
 from qoslint.render.helm.strvals import typed_val
 from qoslint.render.options import ChartEnvironment
 from qoslint.render.records import HelmParameter
@@ -123,7 +124,8 @@ def _build_line(name: str, value: Json, view: _ConfigView, *parents: str) -> Ann
 
 
 def _list_context(spec: ClusterSpec) -> list[str]:
-    urls = {entry.name: entry.url for entry in spec.remote_context}
+    remote = (entry for entry in spec.external_context if isinstance(entry, RemoteContext))
+    urls = {entry.name: entry.url for entry in remote}
     return [urls.get(path, path) for path in spec.context]
 
 

@@ -42,7 +42,7 @@ from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.gitops.destinations import normalize_destination
 from qoslint.k8s.api.features import VERIFIED_VERSIONS, KubernetesVersion, find_nearest_version
-from qoslint.remote.context import RemoteContext
+from qoslint.remote.context import ExternalContext
 from qoslint.remote.options import FetchOptions
 from qoslint.render.options import DEFAULT_RENDER_OPTIONS, RenderOptions
 from qoslint.render.records import ArgoCluster
@@ -98,10 +98,16 @@ class Config(NamedTuple):
         return (*self.node_documents, *(item.document for item in self.snapshots.values()))
 
     @property
-    def remote_context(self) -> tuple[RemoteContext, ...]:
-        """The context of all clusters that is in other repositories."""
-        entries = {item.name: item for spec in self.clusters for item in spec.remote_context}
+    def external_context(self) -> tuple[ExternalContext, ...]:
+        """The context of all clusters that is outside the project."""
+        entries = {item.name: item for spec in self.clusters for item in spec.external_context}
         return tuple(entries.values())
+
+    @property
+    def local_context(self) -> list[str]:
+        """The files and directories of the project that any cluster has as `context`."""
+        external = {entry.name for entry in self.external_context}
+        return [path for spec in self.clusters for path in spec.context if path not in external]
 
     def with_fetch(self, fetch: FetchOptions) -> Config:
         """Return the config with other fetch options."""
@@ -314,7 +320,9 @@ def _add_stdin_and_context(config: Config, project: ProjectInputs) -> Config:
     """Add stdin and context paths."""
     config = config._replace(
         directory=project.directory,
-        clusters=tuple(spec.add_remote_context(project.remote_context) for spec in config.clusters),
+        clusters=tuple(
+            spec.add_external_context(project.external_context) for spec in config.clusters
+        ),
     )
     paths = project.context_paths
     if project.stdin is None:

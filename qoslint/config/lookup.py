@@ -12,8 +12,7 @@ from typing import NamedTuple
 from qoslint.config.file import ConfigFile, read_config_file
 from qoslint.config.paths import find_git_root, make_absolute
 from qoslint.core.errors import UsageError
-from qoslint.core.span import FileLine
-from qoslint.remote.context import RemoteContext, is_git_url, parse_context_url
+from qoslint.remote.context import ExternalContext, OutsideContext, is_git_url, parse_context_url
 from qoslint.source.paths import is_under_any
 from qoslint.source.worktree import MAX_FILE_BYTES, STDIN
 
@@ -42,8 +41,8 @@ class ProjectInputs(NamedTuple):
     """The content of standard input, if `-` was requested."""
     context_paths: tuple[str, ...] = ()
     """Paths that are read but not checked: `--context`, and paths that accompany `-`."""
-    remote_context: tuple[RemoteContext, ...] = ()
-    """The Git URLs of `--context`."""
+    external_context: tuple[ExternalContext, ...] = ()
+    """The Git URLs among them, and the paths outside the root."""
 
     @property
     def directory(self) -> str | None:
@@ -68,50 +67,61 @@ def find_project(
     The root is the Git root of the paths' common ancestor, else the enclosing GitHub workspace,
     else the current directory if it has a `.qoslint.yaml` and contains the paths, else the ancestor
     itself. Without `config_path`, the nearest `.qoslint.yaml` between the ancestor and the root is
-    used. The path `-` reads standard input and counts as the current directory. `search=False`
-    skips the search for a config file.
+    used. The path `-` reads standard input and counts as the current directory; other paths are
+    then context. Context never affects the root. `search=False` skips the search for a config file.
 
     Raises:
         UsageError: A path does not exist or leaves the root through a symlink.
         ConfigError: The config file cannot be read.
     """
-    requested = [_require_existing(path) for path in paths if path != _STDIN_ARGUMENT]
     uses_stdin = _STDIN_ARGUMENT in paths
-    starts = [Path.cwd()] if uses_stdin or not requested else []
-    starts += requested
-    absolute_context = [_require_existing(path) for path in context if not is_git_url(path)]
-    remote = parse_remote_context(context)
-    ancestor = Path(
-        os.path.commonpath([_get_directory(path) for path in (*starts, *absolute_context)])
-    )
+    named = [path for path in paths if path != _STDIN_ARGUMENT]
+    if uses_stdin:
+        named, context = [], (*context, *named)
+    starts = [*map(_require_existing, named)] or [Path.cwd()]
+    ancestor = Path(os.path.commonpath([_get_directory(path) for path in starts]))
     root = (
         find_git_root(ancestor)
         or _find_github_workspace(ancestor)
         or _find_root_without_git(ancestor)
     )
-    for path in (*starts, *absolute_context):
+    context_paths, external = split_context(context, root)
+    local_context = [_require_existing(path) for path in context if not is_git_url(path)]
+    for path in (*starts, *(path for path in local_context if path.is_relative_to(root))):
         if not Path(os.path.realpath(path)).is_relative_to(root.resolve()):
             raise UsageError(f"'{path}' resolves outside '{root}' through a symbolic link")
-    start = starts[0] if uses_stdin else ancestor
     file = None
     if config_path:
         file = _read_explicit_config(config_path, root)
     elif search:
-        file = _find_nearest_config(start, root)
-    relative = tuple(path.relative_to(root).as_posix() for path in requested or starts)
-    context_paths = tuple(path.relative_to(root).as_posix() for path in absolute_context)
+        file = _find_nearest_config(ancestor, root)
     if uses_stdin:
-        context_paths = (*context_paths, *(relative if requested else ()))
-        return ProjectInputs(root.resolve(), (STDIN,), file, read_stdin(), context_paths, remote)
-    return ProjectInputs(
-        root.resolve(), relative, file, context_paths=context_paths, remote_context=remote
-    )
+        return ProjectInputs(root.resolve(), (STDIN,), file, read_stdin(), context_paths, external)
+    relative = tuple(path.relative_to(root).as_posix() for path in starts)
+    return ProjectInputs(root.resolve(), relative, file, None, context_paths, external)
 
 
-def parse_remote_context(arguments: Sequence[str]) -> tuple[RemoteContext, ...]:
-    """Return the Git URLs among the arguments of --context."""
-    urls = filter(is_git_url, arguments)
-    return tuple(parse_context_url(url, FileLine("--context", 1)) for url in urls)
+def split_context(
+    arguments: Sequence[str], root: Path
+) -> tuple[tuple[str, ...], tuple[ExternalContext, ...]]:
+    """Return the arguments of --context that are under the root, relative to it, and the others.
+
+    Raises:
+        UsageError: A path outside the root does not exist.
+    """
+    inside = []
+    external: list[ExternalContext] = []
+    for argument in arguments:
+        if is_git_url(argument):
+            external.append(parse_context_url(argument, OutsideContext.reference))
+        elif make_absolute(argument).is_relative_to(root):
+            inside.append(make_absolute(argument).relative_to(root).as_posix())
+        else:
+            path = _require_existing(argument).resolve()
+            own_root = find_git_root(_get_directory(path)) or _get_directory(path)
+            relative = path.relative_to(own_root).as_posix()
+            external.append(OutsideContext(own_root, relative, root.resolve()))
+    return tuple(inside), tuple(external)
 
 
 def _require_existing(path: str) -> Path:

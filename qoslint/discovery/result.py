@@ -6,7 +6,7 @@ import json
 import posixpath
 import re
 from collections import Counter, defaultdict
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
@@ -15,24 +15,17 @@ from qoslint.core.findings import OBJECT, FieldRef, Location, Notice, NoticeKind
 from qoslint.core.span import FieldPath, FileLine
 from qoslint.core.text import format_count, join_truncated
 from qoslint.discovery.graph import DeploymentGraph
-from qoslint.discovery.patches import PatchedObject
+from qoslint.discovery.layout import RepositoryLayout
+from qoslint.discovery.plan import Plan, TargetStatus
 from qoslint.gitops.objects import DEPLOYING_KINDS, is_deploying_object
 from qoslint.gitops.releases.file_names import HELMFILE
-from qoslint.render.kustomize.references import Kustomizations, ReferencedFiles
 from qoslint.render.parsing import ParsedFile, UnreadReason, get_kind
-from qoslint.render.records import ValuesLayer
-from qoslint.render.summary import TargetSummary
-from qoslint.render.target import CommandSpec, RenderResult, RenderTarget, UnresolvedTarget
+from qoslint.render.target import RenderResult, UnresolvedTarget
 from qoslint.source.document import (
     Document,
-    DocumentKey,
     InvalidDocument,
-    RenderInfo,
-    Route,
     SkippedDocument,
-    Source,
 )
-from qoslint.source.locations import FileSourceMap
 from qoslint.source.remote import RemoteSource, strip_mounts
 from qoslint.source.worktree import SkipReason
 
@@ -105,7 +98,6 @@ def _detect_tool(file: str) -> str | None:
 
 _FilesByReason: TypeAlias = Mapping[str, tuple[str, ...]]
 
-_NO_REFERENCES = ReferencedFiles()
 _REMOTE_REASONS = frozenset({UnreadReason.REMOTE, UnreadReason.FETCH_FAILED})
 
 
@@ -121,45 +113,6 @@ TARGET_INPUT_REASONS = frozenset(
 
 # Charts and kustomizations have their own notices, and a parse error is a finding.
 _REPORTED_ELSEWHERE = TARGET_INPUT_REASONS | {UnreadReason.INVALID}
-
-
-class TargetStatus(NamedTuple):
-    """A target, and what came of rendering it."""
-
-    name: str
-    route: Route
-    files: tuple[str, ...]
-    """The files that declare the target. It is reported at the last one."""
-    inputs: tuple[str, ...]
-    """The files that it reads or would have read."""
-    declared_by: DocumentKey | None
-    reason: UnreadReason | None = None
-    """The category of the failure; None if it rendered."""
-    failure: str = ""
-    missing_values: Mapping[str, InvalidDocument] = MappingProxyType({})
-    """See `RenderResult.missing_values`."""
-    definition: RenderTarget | None = None
-    """None if the target could not be resolved."""
-    summary: TargetSummary | None = None
-    """Set only if the target was skipped."""
-    content: Hashable = None
-    """A value that is equal at two revisions only if the output is."""
-    blocked_by: str = ""
-    """See `RenderResult.blocked_by`."""
-
-    @property
-    def document(self) -> Document:
-        """An empty document, to which findings about the target as a whole can refer."""
-        file, variant, destination = self.route
-        source_id = f"{self.name}, {self.route}"
-        info = RenderInfo(
-            self.name,
-            FileSourceMap({source_id: file}),
-            variant=variant,
-            destination=destination,
-            declared_by=self.declared_by,
-        )
-        return Document(Source(source_id, file, "", info), 0, 1, {})
 
 
 @dataclass(frozen=True, slots=True)
@@ -200,11 +153,8 @@ class RenderBatch(NamedTuple):
     missing_sources: Mapping[RemoteSource, FileLine] = MappingProxyType({})
 
 
-EMPTY_BATCH = RenderBatch()
-
-
 class Discovery(NamedTuple):
-    """The discovered documents and the status of each file.
+    """The plan, the documents of its loaded targets and the status of each file.
 
     A file is in exactly one of three groups. `read`: its documents were parsed or have irrelevant
     kinds. `skipped`: it is not a manifest. `not_understood`: it could not be fully read, although
@@ -212,6 +162,7 @@ class Discovery(NamedTuple):
     count.
     """
 
+    plan: Plan
     documents: tuple[Document, ...]
     invalid: tuple[InvalidDocument, ...]
     unparsed: tuple[SkippedDocument, ...]
@@ -222,65 +173,18 @@ class Discovery(NamedTuple):
     """The directories of unrendered charts; "." is the root."""
     kustomizations: tuple[str, ...] = ()
     """The directories of unbuilt kustomizations; "." is the root."""
-    kustomized: frozenset[str] = frozenset()
-    """The files that kustomizations list as resources, and may therefore modify."""
-    renamed: frozenset[str] = frozenset()
-    """The kustomized files whose objects are renamed."""
-    patched: frozenset[PatchedObject] = frozenset()
-    """The objects whose container resources a patch changes."""
-    namespaces: Mapping[str, tuple[str, ...]] = MappingProxyType({})
-    """The namespaces that kustomizations assign, by file."""
     assumptions: tuple[Notice, ...] = ()
     values: tuple[Document, ...] = ()
     """The locally declared values of remote charts."""
-    graph: DeploymentGraph = DeploymentGraph()
-    statuses: tuple[TargetStatus, ...] = ()
     resolved_helmfiles: frozenset[str] = frozenset()
-    command_inputs: frozenset[str] = frozenset()
-    """The inputs of the commands that failed or did not run."""
     raw_inputs: frozenset[str] = frozenset()
     """The files that failed targets would have read."""
-    failed_routes: frozenset[Route] = frozenset()
-    """The routes of the local targets that failed, whose objects are missing from `documents`."""
-    detected_variants: Mapping[str, frozenset[str]] = MappingProxyType({})
-    """The variants that come from `values-*.yaml` files or Fleet, by declaring file."""
-    missing_sources: Mapping[RemoteSource, FileLine] = MappingProxyType({})
-    """The remote sources that any target needs, each with its first reference."""
-    kustomization_data: Kustomizations = MappingProxyType({})
-    """The content of each kustomization, by directory."""
     has_targets: bool = False
     """Whether the project has any target, selected or not."""
-    resume: Callable[[Iterable[RenderTarget]], Discovery] | None = None
-    """Continues the render loop with more required targets; None if there is no such loop."""
-    unresolved_layers: tuple[ValuesLayer, ...] = ()
-    """The sources of `values` that belong to remote charts."""
-    find_unread_values: (
-        Callable[[Discovery, Callable[[TargetStatus], bool]], list[UnreadValue | Notice]] | None
-    ) = None
-    """See `WorkList.find_unread_values`; None if there are no targets."""
 
-    def load_targets(self, targets: Sequence[TargetStatus]) -> Discovery:
-        """Return the result after also rendering these skipped targets."""
-        if not targets or self.resume is None:
-            return self
-        return self.resume(item.definition for item in targets if item.definition)
-
-    def amend(self, edit: Callable[[Discovery], Discovery]) -> Discovery:
-        """Apply `edit` to this result, and to each one that `load_targets` returns later."""
-        resume = self.resume
-        if resume is None:
-            return edit(self)
-        return edit(self)._replace(resume=lambda targets: resume(targets).amend(edit))
-
-    @property
-    def unrendered(self) -> list[TargetStatus]:
-        """The targets that were not fully rendered."""
-        return [target for target in self.statuses if target.reason]
-
-    @property
-    def target_count(self) -> int:
-        """The number of targets, rendered or not."""
-        return len(self.statuses)
+    def add_notices(self, notices: Iterable[Notice]) -> Discovery:
+        """Return the result with further assumptions."""
+        return self._replace(assumptions=(*self.assumptions, *notices))
 
     @property
     def file_count(self) -> int:
@@ -291,22 +195,23 @@ class Discovery(NamedTuple):
     def notices(self) -> tuple[Notice, ...]:
         """Notices about assumptions and unchecked input."""
         return (
-            *_iter_placeholder_notices(self.statuses),
+            *_iter_placeholder_notices(self.plan.targets),
             *self.assumptions,
             *(replace(item, kind=NoticeKind.COVERAGE) for item in _iter_coverage_notices(self)),
             *(() if self.has_targets else _iter_gitops_notices(self.documents)),
-            *report_unsupported_tools({*self.tool_files} - self.command_inputs),
+            *report_unsupported_tools({*self.tool_files} - self.plan.command_inputs),
         )
 
     @property
     def tool_files(self) -> tuple[str, ...]:
         """The unchecked files that only another tool, such as Jsonnet, can render."""
+        command_inputs = self.plan.command_inputs
         handled = {*self.skipped.get(SkipReason.EXCLUDED, ()), *self.resolved_helmfiles, *self.read}
         return tuple(
             file
             for file in self._paths
             if file not in handled
-            and (_detect_tool(file) or file.endswith(".libsonnet") or file in self.command_inputs)
+            and (_detect_tool(file) or file.endswith(".libsonnet") or file in command_inputs)
         )
 
     @property
@@ -324,18 +229,15 @@ def has_deploying_object(parsed_file: ParsedFile) -> bool:
 
 def build_discovery(
     parsed_files: Iterable[tuple[str, ParsedFile]],
-    batch: RenderBatch = EMPTY_BATCH,
+    batch: RenderBatch,
+    layout: RepositoryLayout,
     *,
     charts: Iterable[str] = (),
     kustomizations: Iterable[str] = (),
-    references: ReferencedFiles = _NO_REFERENCES,
-    patched: frozenset[PatchedObject] = frozenset(),
-    namespaces: Mapping[str, tuple[str, ...]] = MappingProxyType({}),
 ) -> Discovery:
     """Combine (path, parsed file) pairs and render results into a Discovery.
 
-    The keyword arguments fill the fields of the same names. In `charts` and `kustomizations`, the
-    root is "".
+    The keyword arguments fill the fields of the same names, except that their root is "".
     """
     parsed_files = list(parsed_files)
     contents = [parsed_file for _, parsed_file in parsed_files]
@@ -354,6 +256,7 @@ def build_discovery(
 
     read, skipped, not_understood = _group_files(parsed_files)
     return Discovery(
+        plan=Plan(tuple(_iter_statuses(batch)), batch.graph, layout, batch.missing_sources),
         documents=tuple(documents),
         invalid=(*invalid, *failures, *batch.failures),
         unparsed=tuple(unparsed),
@@ -362,46 +265,12 @@ def build_discovery(
         not_understood=not_understood,
         charts=tuple(sorted(directory or "." for directory in charts)),
         kustomizations=tuple(sorted(directory or "." for directory in kustomizations)),
-        kustomized=references.applied,
-        renamed=references.renamed,
-        patched=patched,
-        namespaces=namespaces,
         assumptions=(*batch.notices, *_iter_encryption_notices(batch.results)),
         values=batch.values,
-        unresolved_layers=tuple(layer for item in batch.unresolved for layer in item.layers),
         resolved_helmfiles=batch.resolved_helmfiles,
-        command_inputs=frozenset(_iter_failed_command_inputs(batch.results)),
-        graph=batch.graph,
-        has_targets=bool(batch.results or batch.unresolved),
         raw_inputs=frozenset(batch.raw_inputs),
-        statuses=tuple(_iter_statuses(batch)),
-        missing_sources=batch.missing_sources,
-        failed_routes=frozenset(_iter_failed_routes(batch)),
-        detected_variants=_index_detected_variants(batch.results),
+        has_targets=bool(batch.results or batch.unresolved),
     )
-
-
-def _iter_failed_command_inputs(results: Iterable[RenderResult]) -> Iterator[str]:
-    for result in results:
-        if result.failures and isinstance(result.target.spec, CommandSpec):
-            yield from result.target.spec.inputs
-
-
-def _iter_failed_routes(batch: RenderBatch) -> Iterator[Route]:
-    for result in batch.results:
-        if result.failures:
-            yield result.target.route
-    for target in batch.unresolved:
-        if not target.remote:
-            yield target.route
-
-
-def _index_detected_variants(results: Iterable[RenderResult]) -> Mapping[str, frozenset[str]]:
-    variants: dict[str, frozenset[str]] = {}
-    for target in (result.target for result in results):
-        if target.variant and not target.is_configured and target.deployer in ("", "Fleet"):
-            variants[target.file] = variants.get(target.file, frozenset()) | {target.variant}
-    return variants
 
 
 def _iter_statuses(batch: RenderBatch) -> Iterator[TargetStatus]:
@@ -448,6 +317,8 @@ def _describe_unresolved(target: UnresolvedTarget, failure: InvalidDocument) -> 
         reason=reason,
         failure=target.message,
         content=(target.message, *(layer.text for layer in target.layers)),
+        layers=target.layers,
+        is_remote=target.remote is not None,
     )
 
 
@@ -504,13 +375,13 @@ def _sort_reasons(files: Mapping[str, list[str]]) -> _FilesByReason:
 
 def _iter_coverage_notices(discovery: Discovery) -> Iterator[Notice]:
     by_reason = defaultdict(list)
-    for target in discovery.unrendered:
+    for target in discovery.plan.unrendered:
         by_reason[target.reason].append(target)
     for target_reason, targets in by_reason.items():
         names = list(dict.fromkeys(target.name for target in targets))
         code = "QOS902" if target_reason in _REMOTE_REASONS else "QOS901"
         yield Notice(
-            f"{len(targets)} of {format_count(discovery.target_count, 'target')} not checked "
+            f"{len(targets)} of {format_count(len(discovery.plan.targets), 'target')} not checked "
             f"{target_reason} ({code}): {join_truncated(names)}.",
             targets[0].files[-1],
         )

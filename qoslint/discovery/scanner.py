@@ -14,12 +14,13 @@ from __future__ import annotations
 
 import posixpath
 import re
-from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
 from typing import TYPE_CHECKING, TypeAlias
 
 from qoslint.core.fields import get_field
+from qoslint.core.findings import Notice
 from qoslint.core.progress import stage
 from qoslint.discovery.failures import mark_unreached
 from qoslint.discovery.graph import DeploymentGraph, is_sample
@@ -30,9 +31,11 @@ from qoslint.discovery.layout import (
     iter_ancestor_files,
     read_layout,
 )
+from qoslint.discovery.plan import TargetStatus
 from qoslint.discovery.result import (
     Discovery,
     RenderBatch,
+    UnreadValue,
     build_discovery,
     has_deploying_object,
 )
@@ -103,65 +106,79 @@ _HELM_RESOURCES = re.compile(r"^ {0,4}resources:\s++(?:requests|limits):", re.MU
 _UNUSED_IF_UNREACHED = (UnreadReason.INVALID, UnreadReason.KUSTOMIZATION, UnreadReason.PATCH)
 
 
-@stage("reading and rendering manifests")
-def discover_documents(
-    tree: WorkTree,
-    paths: Sequence[str],
-    kind_filter: KindFilter,
-    options: RenderOptions,
-    shared: SharedRenders,
-    named: frozenset[str] = frozenset(),
-) -> Discovery:
-    """Parse the manifests and render the targets under `paths`.
+class Scanner:
+    """The discovery of one revision. It keeps its renders, so that it can be asked for more."""
 
-    Charts and kustomizations in parent directories count too, so that a single template or patch is
-    recognized. `shared` holds the renders of other revisions. `named` holds the PATH arguments,
-    which must parse and render.
+    @stage("reading manifests")
+    def __init__(
+        self,
+        tree: WorkTree,
+        paths: Sequence[str],
+        kind_filter: KindFilter,
+        options: RenderOptions,
+        shared: SharedRenders,
+        named: frozenset[str] = frozenset(),
+    ) -> None:
+        """Read the layout and the plain manifests under `paths`.
 
-    Raises:
-        UsageError: `tree` cannot walk one of the paths.
-    """
-    entries = _list_entries(tree, paths, options)
-    layout = read_layout(tree, _iter_layout_files(tree, paths, entries))
-    entries = [*_include_templates(entries, tree, layout, kind_filter, named)]
-    parser = _FileParser(tree, layout, kind_filter, AliasBudget())
-    variants = VariantIndex((item.path for item in entries), options.project_directory)
+        Charts and kustomizations in parent directories count too, so that a single template or
+        patch is recognized. `shared` holds the renders of other revisions. `named` holds the PATH
+        arguments, which must parse and render.
 
-    def create_work_list() -> WorkList:
-        # Plain manifests need none of the renderers and resolvers that this imports.
-        from qoslint.discovery.work_list import WorkList
+        Raises:
+            UsageError: `tree` cannot walk one of the paths.
+        """
+        self._tree, self._options, self._named = tree, options, named
+        entries = _list_entries(tree, paths, options)
+        self._layout = layout = read_layout(tree, _iter_layout_files(tree, paths, entries))
+        self._entries = entries = [*_include_templates(entries, tree, layout, kind_filter, named)]
+        self._parser = parser = _FileParser(tree, layout, kind_filter, AliasBudget())
+        self._variants = VariantIndex((item.path for item in entries), options.project_directory)
 
-        return WorkList(tree, layout, options, kind_filter, parser.alias_budget, shared, variants)
+        def create_work_list() -> WorkList:
+            # Plain manifests need none of the renderers and resolvers that this imports.
+            from qoslint.discovery.work_list import WorkList
 
-    work_list = None
-    is_configured = bool(options.commands or options.remote_releases)
-    if options.renderer == "none":
-        plain = parser.parse(entries)
-    elif is_configured or layout.charts or layout.kustomizations or layout.release_files:
-        work_list = create_work_list()
-        overlay_inputs = work_list.get_overlay_inputs() - {STDIN}
-        plain = parser.parse(item for item in entries if item.path not in overlay_inputs)
-    else:
-        plain = parser.parse(entries)
-        if any(map(has_deploying_object, plain.values())):
-            work_list = create_work_list()
+            budget = parser.alias_budget
+            return WorkList(tree, layout, options, kind_filter, budget, shared, self._variants)
 
-    if work_list is None:
-        configured = PathSet.from_paths(options.cluster_paths)
-        batch = RenderBatch(graph=DeploymentGraph(configured=configured, variants=variants))
-        return _combine_files_and_renders(tree, entries, layout, plain, batch, named)
+        self._work_list: WorkList | None = None
+        is_configured = bool(options.commands or options.remote_releases)
+        if options.renderer == "none":
+            self._plain = parser.parse(entries)
+        elif is_configured or layout.charts or layout.kustomizations or layout.release_files:
+            self._work_list = create_work_list()
+            overlay_inputs = self._work_list.get_overlay_inputs() - {STDIN}
+            self._plain = parser.parse(item for item in entries if item.path not in overlay_inputs)
+        else:
+            self._plain = parser.parse(entries)
+            if any(map(has_deploying_object, self._plain.values())):
+                self._work_list = create_work_list()
 
-    def render(required: Iterable[RenderTarget]) -> Discovery:
-        batch = work_list.render_all(plain, required)
-        # The inputs of failed builds may declare more targets.
-        while remaining := _list_unread_entries(entries, plain, batch):
-            plain.update(parser.parse(remaining))
-            batch = work_list.render_all(plain)
-        batch = work_list.finish(batch, plain, named)
-        discovery = _combine_files_and_renders(tree, entries, layout, plain, batch, named)
-        return discovery._replace(resume=render, find_unread_values=work_list.find_unread_values)
+    @stage("rendering")
+    def discover(self, required: Iterable[RenderTarget] = ()) -> Discovery:
+        """Render the wanted targets, those that deploy others, and all that were ever required."""
+        work_list, plain = self._work_list, self._plain
+        if work_list is None:
+            configured = PathSet.from_paths(self._options.cluster_paths)
+            graph = DeploymentGraph(configured=configured, variants=self._variants)
+            batch = RenderBatch(graph=graph)
+        else:
+            batch = work_list.render_all(plain, required)
+            # The inputs of failed builds may declare more targets.
+            while remaining := _list_unread_entries(self._entries, plain, batch):
+                plain.update(self._parser.parse(remaining))
+                batch = work_list.render_all(plain)
+            batch = work_list.finish(batch, plain, self._named)
+        return _combine_files_and_renders(
+            self._tree, self._entries, self._layout, plain, batch, self._named
+        )
 
-    return render(())
+    def find_unread_values(
+        self, discovery: Discovery, is_selected: Callable[[TargetStatus], bool]
+    ) -> list[UnreadValue | Notice]:
+        """Return the settings without effect in the selected targets. This may render again."""
+        return self._work_list.find_unread_values(discovery, is_selected) if self._work_list else []
 
 
 def _list_entries(tree: WorkTree, paths: Sequence[str], options: RenderOptions) -> list[_Entry]:
@@ -307,14 +324,12 @@ def _combine_files_and_renders(
     discovery = build_discovery(
         [(item.path, files[item.path]) for item in entries],
         batch,
+        layout,
         charts=charts & walked,
         kustomizations=kustomizations & walked,
-        references=layout.references,
-        patched=layout.patched,
-        namespaces=layout.namespaces,
     )
     values = (*batch.values, *read_skipped_values(tree, files, batch))
-    return discovery._replace(kustomization_data=layout.kustomizations, values=values)
+    return discovery._replace(values=values)
 
 
 def _iter_unused_files(

@@ -13,6 +13,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Seq
 from contextlib import suppress
 from dataclasses import replace
 from functools import cached_property
+from itertools import chain
 from typing import NamedTuple
 
 from qoslint.core.cache import Cache
@@ -20,7 +21,8 @@ from qoslint.core.fields import get_str
 from qoslint.core.findings import Location, Notice, NoticeKind
 from qoslint.core.span import FieldPath, format_field_path, get_line_span, walk_fields
 from qoslint.core.text import join_truncated
-from qoslint.discovery.result import Discovery, TargetStatus, UnreadValue
+from qoslint.discovery.plan import TargetStatus
+from qoslint.discovery.result import Discovery, UnreadValue
 from qoslint.gitops.objects import DEPLOYING_KINDS, GITOPS_KINDS
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.value_use.search import UnreadKey
@@ -109,7 +111,7 @@ class UnreadValueSearch:
     @cached_property
     def _releases(self) -> list[_Release]:
         releases = []
-        for status in self._discovery.statuses:
+        for status in self._discovery.plan.targets:
             targets = [status.definition] if status.definition else []
             if targets and isinstance(targets[0].spec, Overlay):
                 inputs = self._checkout.find_inputs(targets[0].spec)
@@ -187,7 +189,7 @@ class UnreadValueSearch:
                     continue
                 if not self._is_forwarded(release, setting.value):
                     yield release, setting
-        for layer in self._discovery.unresolved_layers:
+        for layer in chain.from_iterable(item.layers for item in self._discovery.plan.targets):
             with suppress(RenderError):
                 for setting in iter_layer_settings(layer):
                     if self._may_be_among(setting, values_by_file):

@@ -35,8 +35,9 @@ from qoslint.discovery.gitops_resolver import (
 )
 from qoslint.discovery.graph import DeploymentGraph, build_graph
 from qoslint.discovery.layout import CHART_FILE, RepositoryLayout
+from qoslint.discovery.plan import TargetStatus
 from qoslint.discovery.remote_values import build_values_documents
-from qoslint.discovery.result import Discovery, RenderBatch, TargetStatus, UnreadValue
+from qoslint.discovery.result import Discovery, RenderBatch, UnreadValue
 from qoslint.discovery.skipping import DiscoveryNeeds, TargetSkipper
 from qoslint.discovery.unread_values import UnreadValueSearch
 from qoslint.discovery.variants import VariantIndex
@@ -242,7 +243,7 @@ class WorkList:
     ) -> _RoundPlan:
         """Plan the round that follows the one with these results."""
         sources = _collect_gitops_sources(plain, results)
-        if self._options.is_lazy:
+        if not self._options.wanted.contains("."):
             self._skipper.start_round(results, self._gitops.find_data_references(sources))
         deployed = self._gitops.resolve_targets(sources)
         resolutions = (
@@ -347,7 +348,8 @@ class WorkList:
         for target_id, target in zip(ids, targets, strict=True):
             result = self._known.get(target_id)
             if result is None or result.target != target:
-                result = self._runner.summarize(target) if self._options.is_lazy else None
+                is_wanted = self._options.wanted.contains(target.file)
+                result = None if is_wanted else self._runner.summarize(target)
             if result is None or (result.summary and not self._skipper.can_skip(result)):
                 pending.append(target)
             else:

@@ -26,6 +26,7 @@ from qoslint.core.findings import (
 from qoslint.core.span import FieldPath, Span, format_field_path, get_at_path
 from qoslint.engine.advice import get_list_order, is_left_to_chart_users
 from qoslint.engine.fixes import compute_fixes
+from qoslint.engine.kinds import DOCUMENT_CHECK
 from qoslint.engine.runner import Violation
 from qoslint.source.document import Document
 from qoslint.source.locations import DocumentIndex
@@ -89,7 +90,7 @@ def _merge_across_clusters(
         first = group[0]
         path = format_field_path(first.ref.path)
         # Targets that share a declaration can fail for unrelated reasons.
-        cause = first.template if first.rule.check.name == "check_document" else ""
+        cause = first.template if first.rule.check.kind is DOCUMENT_CHECK else ""
         field = (first.rule.page.code, first.location, path, cause)
         clusters = {item.affected.cluster for item in group}
         ordinal = max(counts[*field, cluster] for cluster in clusters)

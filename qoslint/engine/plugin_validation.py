@@ -26,8 +26,8 @@ from qoslint.core.errors import PluginError, format_suggestion
 from qoslint.core.findings import FieldPart, FieldRef, ObjectId
 from qoslint.core.schema import Json
 from qoslint.core.span import format_field_path
+from qoslint.engine.kinds import CHECK_KINDS
 from qoslint.engine.registry import Check, import_check
-from qoslint.engine.signatures import CHECK_SUBJECTS
 from qoslint.k8s.api.features import DEFAULT_VERSION
 from qoslint.plugin import hooks
 from qoslint.source.document import Document, Source, load_yaml
@@ -132,14 +132,14 @@ def _check_import_allowed(page: RulePage, pack: RulePack) -> None:
 
 def _check_subject_type(page: RulePage, check: Check) -> None:
     """Reject an annotation for another kind of check, which a type checker cannot detect."""
-    expected = CHECK_SUBJECTS[check.name]
+    name, expected = check.kind.name, check.kind.subject
     parameters = list(inspect.signature(check.function).parameters.values())
     if not parameters:
-        raise PluginError(f"{page.file}: {check.name} must take an argument of type {expected}")
+        raise PluginError(f"{page.file}: {name} must take an argument of type {expected}")
     words = set(re.findall(r"\w+", str(parameters[0].annotation)))
-    for other in CHECK_SUBJECTS.values():
+    for other in (kind.subject for kind in CHECK_KINDS):
         if other in words and other not in expected:
-            raise PluginError(f"{page.file}: {check.name} receives {expected}, not {other}")
+            raise PluginError(f"{page.file}: {name} receives {expected}, not {other}")
 
 
 def _check_options(page: RulePage, check: Callable[..., object]) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import importlib
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass
 from functools import cached_property, partial
 from typing import NamedTuple
@@ -13,17 +13,18 @@ from qoslint.config.rule_pages import RuleOptions, RulePack, RulePage, RuleTrait
 from qoslint.config.rules import RuleSettings, load_pages
 from qoslint.core.errors import PluginError, UsageError
 from qoslint.core.findings import Problem, RuleInfo, Severity
-from qoslint.engine.signatures import CHECK_SUBJECTS
+from qoslint.engine.kinds import CHECK_KINDS, CheckKind, Input
 
 _SENTENCE_END = re.compile(r"[.!?] (?=[A-Z])")
 
+_CHANGE_CHECKS = "qoslint.checks.changes."
 _PRESET_LEVELS = {"default": 1, "pedantic": 2, "opt-in": 3}
 
 
 class Check(NamedTuple):
-    """A check function and its name, a key of `CHECK_SUBJECTS`."""
+    """A check function and its kind."""
 
-    name: str
+    kind: CheckKind
     function: Callable[..., Iterable[Problem]]
 
 
@@ -43,8 +44,8 @@ class Rule:
     @cached_property
     def check(self) -> Check:
         """The check with the options bound, imported on first use."""
-        name, function = import_check(self.page)
-        return Check(name, partial(function, options=self.options) if self.options else function)
+        kind, function = import_check(self.page)
+        return Check(kind, partial(function, options=self.options) if self.options else function)
 
     def describe(self) -> RuleInfo:
         """Return the rule's metadata for reports."""
@@ -80,13 +81,14 @@ def import_check(page: RulePage) -> Check:
         raise PluginError(
             f"{page.file}: check {page.check} cannot be imported: {type(error).__name__}: {error}"
         ) from error
-    check_names = [name for name in CHECK_SUBJECTS if hasattr(module, name)]
-    if len(check_names) != 1:
+    kinds = [kind for kind in CHECK_KINDS if hasattr(module, kind.name)]
+    if len(kinds) != 1:
+        defined = " and ".join(kind.name for kind in kinds) or "none"
         raise PluginError(
-            f"{page.file}: check {page.check} must define one of {', '.join(CHECK_SUBJECTS)}, "
-            f"and defines {' and '.join(check_names) or 'none'}"
+            f"{page.file}: check {page.check} must define one of "
+            f"{', '.join(kind.name for kind in CHECK_KINDS)}, and defines {defined}"
         )
-    return Check(check_names[0], getattr(module, check_names[0]))
+    return Check(kinds[0], getattr(module, kinds[0].name))
 
 
 def select_rules(settings: RuleSettings, packs: Iterable[RulePack]) -> tuple[Rule, ...]:
@@ -104,6 +106,14 @@ def select_rules(settings: RuleSettings, packs: Iterable[RulePack]) -> tuple[Rul
         for page in pages
         if _is_selected(page, settings) and not page.code.startswith(settings.ignore)
     )
+
+
+def filter_runnable(rules: Iterable[Rule], inputs: Collection[Input]) -> tuple[Rule, ...]:
+    """Return the rules that require nothing but `inputs`."""
+    if Input.CHANGE not in inputs:
+        # Asking these rules for their kind would import the whole comparison of revisions.
+        rules = [rule for rule in rules if not rule.page.check.startswith(_CHANGE_CHECKS)]
+    return tuple(rule for rule in rules if rule.check.kind.requires in (None, *inputs))
 
 
 def _is_selected(page: RulePage, settings: RuleSettings) -> bool:

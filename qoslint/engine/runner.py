@@ -1,4 +1,4 @@
-"""Collection of check subjects, and execution of the checks on them.
+"""Execution of the checks on their subjects.
 
 A subject is the argument of one call, with the objects that its result applies to. If the
 Deployments `api` and `web` have identical pods, `check_pod` runs once:
@@ -12,22 +12,12 @@ Each problem is bound to its objects, adapted to what is known about them, and t
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
-from itertools import chain
-from typing import Any, NamedTuple, TypeAlias
+from typing import NamedTuple, TypeAlias
 
-from qoslint.analysis.declared_objects import DeclaredObject, build_declared_object
 from qoslint.cluster.admission.assumptions import describe_assumptions
-from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, iter_namespaces
-from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.assembly.cluster import Cluster
-from qoslint.cluster.manifests.kinds import WorkloadKind
-from qoslint.cluster.manifests.main_container import find_main_container
-from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.cluster.manifests.workloads import UNKNOWN_KIND, Workload
-from qoslint.cluster.nodes.configuration import NodeConfiguration
 from qoslint.config.rule_pages import RuleTrait
 from qoslint.core.findings import (
     HERE,
@@ -35,7 +25,6 @@ from qoslint.core.findings import (
     Edit,
     FieldRef,
     Location,
-    ObjectId,
     Problem,
     RelatedLocation,
     Severity,
@@ -45,181 +34,12 @@ from qoslint.core.findings import (
 from qoslint.core.progress import stage
 from qoslint.core.span import FILE_START, FieldPath, format_field_path
 from qoslint.engine.advice import is_left_to_chart_users, is_minor_advice
+from qoslint.engine.kinds import CheckKind
 from qoslint.engine.registry import Rule
-from qoslint.k8s.admission.scope import ScopeObjectError
-from qoslint.plugin.pods import PodView
-from qoslint.plugin.workloads import NamespaceView, WorkloadView
-from qoslint.source.document import Document, InvalidDocument
-from qoslint.usage.sizing import MeasuredRequest
+from qoslint.engine.subjects import AffectedObject, CheckSubject
+from qoslint.source.document import Document
 
-_CHANGE_CHECKS = "qoslint.checks.changes."
 _MAX_STATED_ASSUMPTIONS = 2
-
-
-class AffectedObject(NamedTuple):
-    """The object that a violation is reported for; `evaluated` is set for workloads."""
-
-    label: str
-    cluster: str
-    evaluated: EvaluatedWorkload | None = None
-
-
-class CheckSubject(NamedTuple):
-    """The argument of one check call and the objects that its result applies to."""
-
-    value: Any
-    affected_objects: tuple[AffectedObject, ...]
-    origin: FieldRef | Location | None = None
-    """The location to report problems at, for subjects such as comments that are not objects."""
-    may_be_unused: bool = False
-    """Whether it may never reach a cluster as written, so that no problem is an error."""
-    is_selected: Callable[[ObjectId], bool] | None = None
-    """For a subject with many objects, the test of which ones to report problems for."""
-    build_view: Callable[[Any], object] | None = None
-    """Wraps `value` for the checks. A view holds derived data, so it lives only while they run."""
-
-
-ChangeSubjects: TypeAlias = Mapping[str, tuple[CheckSubject, ...]]
-"""The subjects of rules that compare revisions, keyed by check function name."""
-
-
-def collect_subjects(
-    invalid_documents: Iterable[tuple[InvalidDocument, Sequence[str]]],
-    clusters: Iterable[EvaluatedCluster],
-    nodes: Iterable[NodeConfiguration] = (),
-    values: Iterable[tuple[DeclaredObject, str]] = (),
-) -> Mapping[str, Iterable[CheckSubject]]:
-    """Return the subjects by check function name, in file and cluster order.
-
-    Each invalid document comes with the names of its clusters, if they are known.
-    `values` holds unrendered Helm values and release objects, with cluster names. Subjects are
-    built on demand, so the result can be passed to `run_checks` only once.
-    """
-    all_clusters = tuple(clusters)
-    return {
-        "check_document": tuple(map(_build_document_subject, invalid_documents)),
-        "check_declared": chain(
-            _collect_object_subjects(all_clusters), map(_build_values_subject, values)
-        ),
-        "check_workload": tuple(_collect_workload_subjects(all_clusters)),
-        "check_pod": _collect_pod_subjects(all_clusters),
-        "check_node": tuple(
-            CheckSubject(node, (AffectedObject(node.name, node.cluster),)) for node in nodes
-        ),
-        "check_suppression": (),  # run later, once the other results are known
-    }
-
-
-def collect_group_subjects(
-    clusters: Sequence[EvaluatedCluster], is_selected: Callable[[ObjectId], bool]
-) -> Mapping[str, Iterable[CheckSubject]]:
-    """Return the subjects of the checks that relate objects to each other.
-
-    They see every object of `clusters`, so that a selection cannot change a total or a ranking.
-    """
-
-    def build(value: object, label: str, cluster: str) -> CheckSubject:
-        return CheckSubject(value, (AffectedObject(label, cluster),), is_selected=is_selected)
-
-    return {
-        "check_namespace": (
-            build(NamespaceView(namespace), f"Namespace {namespace.name}", item.cluster.name)
-            for item in clusters
-            for namespace in iter_namespaces(item)
-        ),
-        "check_cluster": [
-            build(item, f"cluster {item.cluster.name}", item.cluster.name) for item in clusters
-        ],
-        "check_repository": [build(tuple(clusters), "the repository", "")],
-    }
-
-
-def collect_usage_subjects(
-    requests: Sequence[MeasuredRequest], changes: ChangeSubjects
-) -> Mapping[str, Iterable[CheckSubject]]:
-    """Return the subjects of `check_usage`, and those of `check_change` with their usage."""
-    by_workload: dict[EvaluatedWorkload, list[MeasuredRequest]] = {}
-    for request in requests:
-        by_workload.setdefault(request.evaluated, []).append(request)
-    subjects: dict[str, list[CheckSubject]] = {"check_usage": []}
-    for evaluated, measured in by_workload.items():
-        affected = (_build_affected_object(evaluated),)
-        subjects["check_usage"] += [CheckSubject(request, affected) for request in measured]
-    for subject in changes.get("check_change", ()):
-        change = replace(subject.value, measured=tuple(by_workload.get(subject.value.after, ())))
-        subjects.setdefault("check_change", []).append(subject._replace(value=change))
-    return subjects
-
-
-def _build_document_subject(entry: tuple[InvalidDocument, Sequence[str]]) -> CheckSubject:
-    document, clusters = entry
-    rendered = document.source.rendered
-    label = rendered.target if rendered else document.source.path
-    return CheckSubject(document, tuple(AffectedObject(label, name) for name in clusters or [""]))
-
-
-def _build_values_subject(entry: tuple[DeclaredObject, str]) -> CheckSubject:
-    declared, cluster = entry
-    obj = declared.object
-    name = f"{obj.namespace}/{obj.name}" if obj.namespace else obj.name
-    affected = AffectedObject(truncate_label(f"{obj.kind} {name}"), cluster)
-    is_skipped_file = declared.is_unread_values
-    return CheckSubject(declared, (affected,), may_be_unused=is_skipped_file)
-
-
-def _build_affected_object(evaluated: EvaluatedWorkload) -> AffectedObject:
-    return AffectedObject(evaluated.label, evaluated.cluster, evaluated)
-
-
-def _collect_workload_subjects(clusters: Iterable[EvaluatedCluster]) -> Iterator[CheckSubject]:
-    for cluster in clusters:
-        build_view = partial(WorkloadView, kubelets=cluster.kubelets)
-        for evaluated in cluster.workloads:
-            affected = (_build_affected_object(evaluated),)
-            yield CheckSubject(evaluated, affected, build_view=build_view)
-
-
-def _collect_pod_subjects(clusters: Iterable[EvaluatedCluster]) -> Iterator[CheckSubject]:
-    """Yield one subject per distinct pod, covering all workloads that have it."""
-    for cluster in clusters:
-        for evaluation, workloads in cluster.evaluations:
-            by_main: dict[int, list[EvaluatedWorkload]] = {}
-            for member in workloads:
-                # Skip templates that an operator completes: their final pod is unknown.
-                if not member.workload.operator_changes:
-                    by_main.setdefault(find_main_container(member.workload), []).append(member)
-            for index, members in by_main.items():
-                view = PodView(evaluation.effective, evaluation.kubelets, None, evaluation, index)
-                yield CheckSubject(view, tuple(map(_build_affected_object, members)))
-
-
-def _collect_object_subjects(clusters: Iterable[EvaluatedCluster]) -> Iterator[CheckSubject]:
-    """Yield one subject per object, covering all of its clusters."""
-    clusters_by_object: dict[KubeObject, list[Cluster]] = {}
-    workloads: dict[KubeObject, list[Workload]] = {}
-    errors: dict[KubeObject, tuple[ScopeObjectError, ...]] = {}
-    kinds: dict[KubeObject, WorkloadKind] = {}
-    for evaluated in clusters:
-        cluster = evaluated.cluster
-        kinds.update(cluster.kinds)
-        for invalid in cluster.find_invalid_objects():
-            if not invalid.unresolved:
-                errors[invalid.object] = invalid.errors
-        for workload in cluster.workloads:
-            workloads.setdefault(workload.object, []).append(workload)
-        for obj in cluster.objects:
-            clusters_by_object.setdefault(obj, []).append(cluster)
-    for obj, owners in clusters_by_object.items():
-        affected = (
-            AffectedObject(truncate_label(f"{obj.kind} {owner.qualified_name(obj)}"), owner.name)
-            for owner in owners
-        )
-        # Every cluster has its own copy of each pod template; one is enough.
-        object_workloads = {item.spec_path: item for item in workloads.get(obj, ())}.values()
-        yield CheckSubject(
-            build_declared_object(obj, object_workloads, errors.get(obj, ()), kinds.get(obj)),
-            tuple(affected),
-        )
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -259,30 +79,22 @@ _PendingViolation: TypeAlias = tuple[Rule, Problem, AffectedObject, FieldRef | L
 RefLocator: TypeAlias = Callable[[Iterable[FieldRef]], Mapping[FieldRef, Location]]
 
 
-def filter_runnable(rules: Iterable[Rule], subjects: Collection[str]) -> tuple[Rule, ...]:
-    """Return the rules whose check name is in `subjects`; change rules need two revisions."""
-    if "check_change" not in subjects:
-        # Asking these rules for their check would import the whole comparison of revisions.
-        rules = [rule for rule in rules if not rule.page.check.startswith(_CHANGE_CHECKS)]
-    return tuple(rule for rule in rules if rule.check.name in subjects)
-
-
 @stage("running rules")
 def run_checks(
     rules: Sequence[Rule],
-    subjects: Mapping[str, Iterable[CheckSubject]],
+    collect: Callable[[CheckKind], Iterable[CheckSubject]],
     locate: RefLocator,
+    workloads: Sequence[Workload] = (),
     needs_lines: Callable[[Document], bool] = lambda _: True,
 ) -> CheckRun:
-    """Run each rule on its subjects, which are keyed by check function name.
+    """Run each rule on the subjects that `collect` gives for its kind.
 
     An exception in a check is recorded, and the run continues. `locate` is called once for all
     fields, because it may render again. It is not asked about a note on a chart's defaults, unless
     `needs_lines` holds for the document.
     """
     failures: list[str] = []
-    workloads = [subject.value.workload for subject in subjects.get("check_workload", ())]
-    problems = _call_checks(rules, subjects, failures.append)
+    problems = _call_checks(rules, collect, failures.append)
     bound = _bind_to_objects(problems, workloads)
     adapted = _adapt_to_operators(bound, workloads)
     pending = [_place_at_chart(violation, needs_lines) for violation in adapted]
@@ -356,13 +168,13 @@ def _lower_error(rule: Rule, problem: Problem) -> Problem:
 
 def _call_checks(
     rules: Sequence[Rule],
-    subjects: Mapping[str, Iterable[CheckSubject]],
+    collect: Callable[[CheckKind], Iterable[CheckSubject]],
     on_failure: Callable[[str], None],
 ) -> Iterator[tuple[Rule, CheckSubject, Problem]]:
-    for name in dict.fromkeys(rule.check.name for rule in rules):
-        checks = [(rule, rule.check.function) for rule in rules if rule.check.name == name]
+    for kind in dict.fromkeys(rule.check.kind for rule in rules):
+        checks = [(rule, rule.check.function) for rule in rules if rule.check.kind is kind]
         # Run all rules on one subject before the next, so they share derived data.
-        for subject in subjects[name]:
+        for subject in collect(kind):
             argument = subject.build_view(subject.value) if subject.build_view else subject.value
             for rule, check in checks:
                 try:

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from itertools import chain
 
 from qoslint.analysis.side_effects import ClusterSizes
-from qoslint.config.loader import Config
 from qoslint.config.rule_pages import RuleTrait
 from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError
@@ -20,8 +19,9 @@ from qoslint.fixing.resizing.verification import VerifiedResizes, verify_resizes
 from qoslint.fixing.source_fixes import plan_fixes
 from qoslint.project.check import CheckResult, build_report, run_rules
 from qoslint.project.helm_values import build_field_sources
-from qoslint.project.selection import Selection
-from qoslint.project.state import ProjectState, load_state
+from qoslint.project.load import load_request
+from qoslint.project.request import Request
+from qoslint.project.state import ProjectState
 from qoslint.source.edit.fields import SourceFiles
 from qoslint.source.edit.rewrite import FileRewrite, prepare_rewrite
 from qoslint.source.paths import PathSet
@@ -46,9 +46,7 @@ class FixResult:
     """None unless right-sizing was requested."""
 
 
-def fix(
-    paths: Sequence[str], config: Config, *, resize: bool = False, downsize: bool = False
-) -> FixResult:
+def fix(request: Request, *, resize: bool = False, downsize: bool = False) -> FixResult:
     """Apply all available fixes in memory, without writing files.
 
     `resize` also raises requests and limits to fit measured usage, and `downsize` lowers them.
@@ -56,6 +54,7 @@ def fix(
     Raises:
         UsageError: There is no usage to resize by, or a file changed meanwhile.
     """
+    config = request.config
     if resize and not (config.usage or config.snapshots):
         raise UsageError("--unsafe-fixes needs measured usage; pass --snapshot or --usage")
     if downsize:
@@ -63,7 +62,7 @@ def fix(
         downsizing = [page.code for page in pages if RuleTrait.DOWNSIZING in page.traits]
         extend = (*config.rules.extend, *downsizing)
         config = config._replace(rules=config.rules._replace(extend=extend))
-    draft = _Draft(paths, config)
+    draft = _Draft(replace(request, config=config))
     initial = draft.result
     fixed, skipped = _apply_safe_fixes(draft)
     resized = _resize_containers(draft, downsize=downsize) if resize else None
@@ -79,19 +78,19 @@ def fix(
 class _Draft:
     """The project with the edits so far, and the result of checking it."""
 
-    def __init__(self, paths: Sequence[str], config: Config) -> None:
-        self._selection = Selection(tuple(paths))
-        self._config = config
+    def __init__(self, request: Request) -> None:
+        self._request = request
+        self._config = request.config
         self._originals: dict[str, str] = {}
         self._edited: dict[str, str] = {}
-        self.editable = PathSet.from_paths(paths)
+        self.editable = PathSet.from_paths(request.selection.paths)
         self._check()
 
     def try_edits(self, texts: Mapping[str, str]) -> ProjectState:
         """Load the project with further new texts by file, without keeping them."""
         contents = {rewrite.path: rewrite.after for rewrite in self.prepare_rewrites(texts)}
         tree = WorkTree(self._config.root, contents, self._config.stdin)
-        return load_state(self._selection, self._config, tree)
+        return load_request(replace(self._request, tree=tree))
 
     def apply_edits(self, texts: Mapping[str, str]) -> None:
         """Keep the new texts, and check again."""
@@ -113,7 +112,7 @@ class _Draft:
 
     def _check(self) -> None:
         self.state = self.try_edits({})
-        self.run = run_rules(self.state, self._config.rules)
+        self.run = run_rules(self.state)
         self.result = build_report(self.run, self.state)
 
 

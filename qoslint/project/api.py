@@ -36,12 +36,14 @@ from qoslint.core.findings import Coverage, Notice
 from qoslint.core.text import join_truncated
 from qoslint.k8s.kubelet.thresholds import Signal
 from qoslint.project.check import CheckResult, check_state
-from qoslint.project.fetching import Fetcher, FetchResult
+from qoslint.project.fetching import Fetcher, FetchMode, FetchResult
+from qoslint.project.load import load_request
+from qoslint.project.loader import RevisionLoader
 from qoslint.project.plugin_loader import load_plugins
-from qoslint.project.selection import Selection
-from qoslint.project.state import ProjectState, load_state, prepare_discovery
+from qoslint.project.request import RANKING_NEEDS, Request, Selection
+from qoslint.project.state import ProjectState
 from qoslint.source.locations import locate_refs
-from qoslint.source.worktree import WorkTree
+from qoslint.source.paths import PathSet
 from qoslint.targets.shared_renders import SharedRenders
 
 if TYPE_CHECKING:
@@ -101,7 +103,7 @@ def load(
         config = config._replace(rules=settings)
     else:
         config = load_configured_baseline(config, config.root)
-    return Project(inputs.paths, config, cluster)
+    return Project(Request(config, Selection(inputs.paths, cluster), RANKING_NEEDS))
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -111,41 +113,30 @@ class Project:
     The methods correspond to the commands, and raise QoslintError for an invalid argument.
     """
 
-    paths: Sequence[str]
-    """Relative to `config.root`."""
-    config: Config
-    cluster: str = ""
-    """The cluster or variant to report; "" for all."""
-    is_ranked: bool = True
-    """Whether to load all pods of the selected clusters, which `rank` needs and `check` may not."""
-    is_brief: bool = False
-    """Whether the result of `check` is only printed as the default text; see `Selection`."""
+    request: Request
     loaded: ProjectState | None = None
     """The state, if a comparison has loaded it already."""
 
     @property
-    def selection(self) -> Selection:
-        """The part of the project that the methods report."""
-        return Selection(
-            tuple(self.paths), self.cluster, is_ranked=self.is_ranked, is_brief=self.is_brief
-        )
+    def config(self) -> Config:
+        """The effective configuration. Not part of the stable API."""
+        return self.request.config
 
     @cached_property
     def state(self) -> ProjectState:
         """The rendered documents and evaluated clusters. Not part of the stable API."""
-        state = self.loaded or load_state(self.selection, self.config)
-        state.require_selected_cluster()
-        return state
+        return self.loaded or load_request(self.request)
 
     def fetch(self, *, update: bool = False) -> FetchResult:
         """Download the remote sources into the cache. Call this before the other methods.
 
         `update` resolves all versions again, ignoring the lock file. No lock file is written.
         """
-        tree = WorkTree(self.config.root, stdin=self.config.stdin)
+        loader = RevisionLoader(self.request, PathSet.from_paths(["."]), SharedRenders())
         options = self.config.rendering.fetch._replace(enabled=True)
-        fetcher = Fetcher(tree, self.paths, options, "update" if update else "all")
-        fetcher.run(prepare_discovery(self.selection, self.config, tree, SharedRenders()))
+        mode: FetchMode = "update" if update else "all"
+        fetcher = Fetcher(loader.tree, self.request.selection.paths, options, mode)
+        fetcher.run(loader.scan)
         return fetcher.build_result()
 
     def check(self) -> CheckResult:
@@ -157,13 +148,14 @@ class Project:
         from qoslint.reports.clusters.document import build_clusters_document
 
         clusters = [evaluated.cluster for evaluated in self.state.clusters]
-        return self._build_result(build_clusters_document(clusters, self.state.selected.statuses))
+        return self._build_result(
+            build_clusters_document(clusters, self.state.selected.plan.targets)
+        )
 
     def cluster_names(self) -> list[str]:
         """List the values of `cluster` that together cover the project. This needs few renders."""
-        state = load_state(
-            Selection(() if self.config.directory else tuple(self.paths)), self.config
-        )
+        paths = () if self.config.directory else self.request.selection.paths
+        state = load_request(Request(self.config, Selection(paths)))
         return sorted({*state.cluster_names, state.selector.router.name_variant("")})
 
     def facts(self) -> Result[FactsDocument]:
@@ -179,12 +171,11 @@ class Project:
         cluster: str | None = None,
         selector: str | None = None,
         qos: str | None = None,
-        usage: Paths = (),
     ) -> Result[PodsDocument]:
         """List the QoS class, priority and OOM score of each pod template.
 
         `selector` is a label selector in kubectl's syntax. `qos` is a comma-separated list of QoS
-        classes, `Rejected` and `Unknown`, in any case. `usage` lists measurement files.
+        classes, `Rejected` and `Unknown`, in any case.
         """
         from qoslint.reports.pods.document import QOS_VALUES, PodsDocument, iter_pod_rows
 
@@ -194,7 +185,7 @@ class Project:
         for name in classes:
             _require_known("QoS class", name, QOS_VALUES)
         clusters = self._select_clusters(cluster, namespace)
-        measured = self._load_usage(clusters, usage)
+        measured = self._load_usage()
         rows = iter_pod_rows(clusters, requirements, measured.for_cluster)
         pods = [
             row for row in rows if namespace in (None, row["namespace"]) and row["qos"] in classes
@@ -215,13 +206,12 @@ class Project:
         cluster: str | None = None,
         signal: str = Signal.MEMORY,
         scenario: str = "peak",
-        usage: Paths = (),
         pods: Sequence[str] = (),
     ) -> Result[RankDocument]:
         """Rank the pods of each node profile, or else of a generic node, in eviction order.
 
-        `scenario` is `peak`, `requests`, `usage` or `leak:WORKLOAD`. `usage` lists measurement
-        files. For the workloads in `pods`, the result has the usage that gives each extreme rank.
+        `scenario` is `peak`, `requests`, `usage` or `leak:WORKLOAD`. For the workloads in
+        `pods`, the result has the usage that gives each extreme rank.
         """
         from qoslint.eviction.node_ranking import rank_nodes
         from qoslint.reports.rank.document import build_rank_document
@@ -229,7 +219,7 @@ class Project:
         selected = self._select_clusters(cluster)
         detailed = tuple(workload for name in pods for workload, _ in find_workload(name, selected))
         clusters = [include_context(item) for item in selected]
-        query, notices = _build_query(clusters, signal, scenario, self._load_usage(clusters, usage))
+        query, notices = _build_query(clusters, signal, scenario, self._load_usage(clusters))
         rankings = rank_nodes(self._add_generic_nodes(clusters), query)
         own = {workload for item in selected for workload in item.workloads}
 
@@ -249,7 +239,6 @@ class Project:
         what_if: Sequence[str] = (),
         signal: str = Signal.MEMORY,
         scenario: str = "peak",
-        usage: Paths = (),
     ) -> Result[ExplainDocument]:
         """Derive the QoS class and priority of a workload, such as `shop/web` or `deploy/web`.
 
@@ -269,7 +258,7 @@ class Project:
             matches = self._keep_matches_on_node(matches, workload)
         if scenario != "peak" and not any(len(owner.kubelets) == 1 for _, owner in matches):
             raise UsageError("--scenario requires --node")
-        query, notices = _build_query(clusters, signal, scenario, self._load_usage(clusters, usage))
+        query, notices = _build_query(clusters, signal, scenario, self._load_usage(whole.values()))
         document = build_explain_document(matches, assignments, query)
         # What is assumed about other workloads does not concern this answer.
         general = set(report_assumptions(self.state.clusters))
@@ -307,7 +296,6 @@ class Project:
         *,
         cluster: str | None = None,
         scenario: str | None = None,
-        usage: Paths = (),
         ramps: Sequence[str] = (),
         daemons: str | None = None,
         seconds: int | None = None,
@@ -326,7 +314,7 @@ class Project:
         )
         from qoslint.reports.simulate.document import build_simulation_document
 
-        has_usage = usage or self.config.usage or self.config.snapshots
+        has_usage = self.config.usage or self.config.snapshots
         scenario = scenario or ("usage" if has_usage else "requests")
         _parse_scenario(scenario)
         if scenario == "usage" and not has_usage:
@@ -336,23 +324,24 @@ class Project:
         plan = SimulationPlan(scenario, tuple(map(parse_growth, ramps)), daemons, seconds)
         selected, kubelet = select_node(self._select_clusters(cluster))
         owner = include_context(selected)
-        measured = self._load_usage((owner,), usage)
+        measured = self._load_usage((owner,))
         simulation = run_simulation(owner, kubelet, plan, measured.for_cluster(owner))
         return self._build_result(build_simulation_document(simulation), measured.notices)
 
-    def report(self, *, usage: Paths = ()) -> Result[str]:
-        """Build the self-contained HTML report. `usage` lists measurement files."""
+    def report(self) -> Result[str]:
+        """Build the self-contained HTML report."""
         from qoslint.reports.html.document import build_explorer_document
         from qoslint.reports.html.page import render_html
 
         listed = {workload for item in self.state.clusters for workload in item.workloads}
         clusters = [include_context(item) for item in self.state.clusters]
-        measured = self._load_usage(clusters, usage)
+        measured = self._load_usage(clusters)
         clusters_with_nodes = self._add_generic_nodes(clusters)
         document = build_explorer_document(clusters_with_nodes, measured.for_cluster, listed)
-        title = ", ".join((self.config.root / path).name for path in self.paths[:3])
+        paths = self.request.selection.paths
+        title = ", ".join((self.config.root / path).name for path in paths[:3])
         checked = self.check()
-        page = render_html(document, checked.report, checked.texts, title, shlex.join(self.paths))
+        page = render_html(document, checked.report, checked.texts, title, shlex.join(paths))
         return self._build_result(page, measured.notices)
 
     def _select_clusters(
@@ -386,10 +375,12 @@ class Project:
             return clusters
         return [add_generic_node(cluster) for cluster in clusters]
 
-    def _load_usage(self, clusters: Sequence[EvaluatedCluster], files: Paths = ()) -> LoadedUsage:
+    def _load_usage(self, with_context: Iterable[EvaluatedCluster] = ()) -> LoadedUsage:
+        """Match the usage against all clusters, some of which include their context's pods."""
         from qoslint.usage.readers.loader import load_usage
 
-        return load_usage(list_paths(files or self.config.usage), clusters, self.config.snapshots)
+        by_name = {item.cluster.name: item for item in (*self.state.all_clusters, *with_context)}
+        return load_usage(self.config.usage, list(by_name.values()), self.config.snapshots)
 
     def _locate(self, document: _Document) -> _Document:
         from qoslint.output.documents import (

@@ -2,39 +2,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from itertools import chain
-from types import MappingProxyType
 from typing import NamedTuple
 
-from qoslint.analysis.declared_objects import DeclaredObject, iter_declared_values
-from qoslint.analysis.expectations.unmatched import find_unmatched_expectations
-from qoslint.analysis.misplaced_fields import VALUES_FIELDS
-from qoslint.cluster.admission.node_evaluation import evaluate_node_configurations
 from qoslint.cluster.admission.summary import summarize_pods
-from qoslint.cluster.manifests.objects import truncate_label
 from qoslint.config.file import locate_project_refs
-from qoslint.config.loader import Config
 from qoslint.config.rule_pages import RulePack, RulePage
-from qoslint.config.rules import RuleSettings, load_pages
+from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError, format_suggestion
-from qoslint.core.findings import Notice, NoticeKind, ObjectId, Report
+from qoslint.core.findings import Notice, NoticeKind, Report
+from qoslint.discovery.result import UnreadValue
 from qoslint.engine.deduplication import build_findings, group_violations
+from qoslint.engine.kinds import Filter
 from qoslint.engine.locations import annotate_stdin_findings
-from qoslint.engine.registry import Rule, select_rules
+from qoslint.engine.registry import Rule
 from qoslint.engine.runner import (
-    AffectedObject,
-    ChangeSubjects,
-    CheckSubject,
     Violation,
-    collect_group_subjects,
-    collect_subjects,
-    collect_usage_subjects,
-    filter_runnable,
     run_checks,
 )
+from qoslint.engine.subjects import ChangeInput, CheckInput
 from qoslint.engine.suppression.baseline import (
     BaselineMatch,
     find_stale_entries,
@@ -49,13 +38,14 @@ from qoslint.engine.suppression.filtering import (
     apply_suppressions,
     build_suppressed_findings,
 )
-from qoslint.plugin.workloads import ObjectView
-from qoslint.project.selection import Selection, get_route
-from qoslint.project.state import ProjectState, load_state
+from qoslint.project.request import Selection
+from qoslint.project.selection import get_route
+from qoslint.project.state import ProjectState
 from qoslint.source.document import Document, InvalidDocument
 from qoslint.source.locations import locate_refs
-from qoslint.source.worktree import WorkTree
 from qoslint.usage.sizing import MeasuredRequest, iter_measured_requests
+
+_NO_CHANGE = ChangeInput()
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,42 +70,29 @@ class RuleRun(NamedTuple):
     measured: Sequence[MeasuredRequest] = ()
 
 
-def check(
-    paths: Sequence[str], config: Config, edited: Mapping[str, bytes] = MappingProxyType({})
-) -> CheckResult:
-    """Run the rules on `paths`; `edited` overrides file contents by path."""
-    tree = WorkTree(config.root, edited, config.stdin)
-    return check_state(load_state(Selection(tuple(paths)), config, tree))
-
-
 def check_state(state: ProjectState) -> CheckResult:
     """Run the rules on a project that is already loaded."""
-    return build_report(run_rules(state, state.config.rules), state)
+    return build_report(run_rules(state), state)
 
 
-def run_rules(
-    state: ProjectState, settings: RuleSettings, changes: ChangeSubjects = MappingProxyType({})
-) -> RuleRun:
+def run_rules(state: ProjectState, change: ChangeInput = _NO_CHANGE) -> RuleRun:
     """Run the rules, apply suppressions and the baseline, and keep what is selected."""
-    config, documents = state.config, state.documents
+    config, documents, rules = state.config, state.documents, state.request.rules
     # What belongs to no cluster, such as an unused suppression, depends on all of them.
     checked = state.with_cluster("") if state.selector.has_cluster("") else state
 
-    subjects = {**_collect_subjects(checked), **changes}
-    requests, notices = _load_measured_requests(checked, config)
-    if config.usage or config.snapshots:
-        subjects.update(collect_usage_subjects(requests, changes))
-    selected_rules = select_rules(settings, config.plugins.rule_packs)
-    subjects["check_unread_value"] = ()
-    rules = filter_runnable(selected_rules, subjects)
-    if any(rule.check.name == "check_unread_value" for rule in rules):  # This may render again.
-        subjects["check_unread_value"], failed_probes = _collect_unread_values(checked)
-        notices += failed_probes
+    measured, notices = _load_measured_requests(checked)
+    check_input = _build_check_input(checked, _assign_invalid(state), measured, change, notices)
     scanned = _scan_for_suppressions(checked)
-    needs_lines = partial(_needs_lines, state, scanned.commented_sources)
-    run = run_checks(rules, subjects, partial(locate_refs, documents=documents), needs_lines)
+    run = run_checks(
+        rules,
+        lambda kind: kind.collect(check_input),
+        partial(locate_refs, documents=documents),
+        [item.workload for cluster in checked.clusters for item in cluster.workloads],
+        partial(_needs_lines, state, scanned.commented_sources),
+    )
 
-    config_name = config.file.name if config.file else ""
+    settings, config_name = config.rules, config.file.name if config.file else ""
     filtered = apply_suppressions(
         run.violations,
         tuple(collect_suppressions(scanned, settings.exceptions, config_name)),
@@ -129,8 +106,48 @@ def run_rules(
     )
     failures = run.failures + filtered.failures
     return _keep_selected(
-        RuleRun(rules, scanned, filtered, match, failures, notices, requests), state
+        RuleRun(rules, scanned, filtered, match, failures, tuple(notices), measured), state
     )
+
+
+def _build_check_input(
+    state: ProjectState,
+    invalid: Iterable[tuple[InvalidDocument, Sequence[str]]],
+    measured: Sequence[MeasuredRequest],
+    change: ChangeInput,
+    notices: list[Notice],
+) -> CheckInput:
+    config, selector = state.config, state.selector
+    selected = frozenset(
+        key
+        for key, item in state.documents.items()
+        if selector.has_document(item) and item.source.id not in config.snapshots
+    )
+    return CheckInput(
+        config=config,
+        inventory=state.inventory,
+        router=selector.router,
+        selected=selected,
+        clusters=state.clusters,
+        whole_clusters=[
+            item for item in state.all_clusters if selector.has_cluster(item.cluster.name)
+        ],
+        is_whole_project=state.request.has_all_paths and not state.selection.cluster,
+        values=state.selected.values,
+        invalid=invalid,
+        unread_values=_iter_unread_values(state, notices),
+        measured=measured,
+        change=change,
+    )
+
+
+def _iter_unread_values(state: ProjectState, notices: list[Notice]) -> Iterator[UnreadValue]:
+    """Search for the Helm values without effect, which renders again, if a rule asks for them."""
+    for item in state.loader.scanner.find_unread_values(state.discovery, state.selector.has_target):
+        if not isinstance(item, Notice):
+            yield item
+        elif item not in notices:
+            notices.append(item)
 
 
 def _needs_lines(state: ProjectState, commented: frozenset[str], document: Document) -> bool:
@@ -139,83 +156,12 @@ def _needs_lines(state: ProjectState, commented: frozenset[str], document: Docum
     A comment suppresses by line, a change selects by line, and a baseline counts distinct lines.
     """
     selection, source = state.selection, document.source
-    if not selection.is_brief or state.config.rules.baseline:
+    if state.request.needs.note_lines or state.config.rules.baseline:
         return True
-    if selection.change and selection.change.has_source_of(document):
+    if state.base and (selection.change is None or selection.change.has_source_of(document)):
         return True
     inputs = source.rendered.inputs if source.rendered else ()
     return not commented.isdisjoint((source.id, *inputs))
-
-
-def _collect_subjects(state: ProjectState) -> Mapping[str, Iterable[CheckSubject]]:
-    config, selector = state.config, state.selector
-    selected = {
-        key
-        for key, item in state.documents.items()
-        if selector.has_document(item) and item.source.id not in config.snapshots
-    }
-
-    def is_selected(obj: ObjectId) -> bool:
-        return (obj.source, obj.document) in selected
-
-    whole_clusters = [
-        item for item in state.all_clusters if selector.has_cluster(item.cluster.name)
-    ]
-    nodes = evaluate_node_configurations(state.inventory, config.clusters, whole_clusters, selected)
-    values = iter_declared_values(
-        state.selected.values, config.clusters, (item.cluster for item in whole_clusters)
-    )
-    releases = (obj for kind in VALUES_FIELDS for obj in state.inventory.by_kind.get(kind, ()))
-    declared = [*values, *((DeclaredObject(obj), "") for obj in releases if is_selected(obj.id))]
-    return {
-        **collect_subjects(_assign_invalid(state), state.clusters, nodes, declared),
-        **collect_group_subjects(whole_clusters, is_selected),
-        "check_object": _iter_object_subjects(state, is_selected),
-        "check_unmatched_expectation": _iter_unmatched_expectations(state),
-    }
-
-
-def _iter_object_subjects(
-    state: ProjectState, is_selected: Callable[[ObjectId], bool]
-) -> Iterator[CheckSubject]:
-    """Yield each selected object of any kind, for the clusters in which it is not context."""
-    context = {item.cluster.name: item.cluster.context_paths for item in state.all_clusters}
-    for obj in chain(*state.inventory.by_kind.values()):
-        name = f"{obj.namespace}/{obj.name}" if obj.namespace else obj.name
-        affected = tuple(
-            AffectedObject(truncate_label(f"{obj.kind} {name}"), cluster)
-            for cluster in sorted(state.selector.router.find_names(obj.route))
-            if cluster not in context or not obj.is_under(context[cluster])
-        )
-        if affected and is_selected(obj.id):
-            yield CheckSubject(ObjectView(obj), affected)
-
-
-def _collect_unread_values(state: ProjectState) -> tuple[list[CheckSubject], tuple[Notice, ...]]:
-    """Return the Helm values without effect, and notices about those that were not checked."""
-    discovery, selector = state.discovery, state.selector
-    if discovery.find_unread_values is None:
-        return [], ()
-    subjects, notices = [], []
-    for item in discovery.find_unread_values(discovery, selector.has_target):
-        if isinstance(item, Notice):
-            notices.append(item)
-            continue
-        clusters = sorted(selector.router.find_names(item.target.route))
-        affected = tuple(AffectedObject(f"release {item.release}", name) for name in clusters)
-        subjects.append(CheckSubject(item, affected, item.location))
-    return subjects, tuple(dict.fromkeys(notices))
-
-
-def _iter_unmatched_expectations(state: ProjectState) -> Iterator[CheckSubject]:
-    """Yield nothing for a part of the project, because the pods may be in another part."""
-    document = state.config.file.document if state.config.file else None
-    if document is None or not state.has_all_paths or state.selection.cluster:
-        return
-    config = ObjectId(document.source.id, document.number, ())
-    entries = state.config.clusters[0].expectations
-    for entry in find_unmatched_expectations(entries, config, state.all_clusters):
-        yield CheckSubject(entry, (AffectedObject(document.source.path, ""),))
 
 
 def _scan_for_suppressions(state: ProjectState) -> ScanCoverage:
@@ -235,7 +181,7 @@ def _scan_for_suppressions(state: ProjectState) -> ScanCoverage:
     # So may a target that the change does not affect.
     unchecked = {
         file
-        for item in state.discovery.statuses
+        for item in state.discovery.plan.targets
         if not state.selector.has_target(item)
         for file in item.inputs
     }
@@ -253,28 +199,31 @@ def _assign_invalid(state: ProjectState) -> Iterator[tuple[InvalidDocument, list
     for item in (*state.selected.invalid, *state.broken_context):
         if not item.is_optional:
             route = get_route(item)
-            yield item, [] if router.is_standalone(route) else sorted(router.find_names(route))
+            names = [] if router.is_standalone(route) else sorted(router.find_names(route))
+            selected = list(filter(state.selector.has_cluster, names))
+            if selected or not names:
+                yield item, selected
 
 
-def _load_measured_requests(
-    state: ProjectState, config: Config
-) -> tuple[list[MeasuredRequest], tuple[Notice, ...]]:
+def _load_measured_requests(state: ProjectState) -> tuple[list[MeasuredRequest], list[Notice]]:
+    config = state.config
     if not (config.usage or config.snapshots):
-        return [], ()
+        return [], []
     from qoslint.usage.readers.loader import load_usage
 
-    usage = load_usage(config.usage, state.clusters, config.snapshots)
+    usage = load_usage(config.usage, state.all_clusters, config.snapshots)
     requests = [
         request
         for cluster in state.clusters
         for request in iter_measured_requests(cluster, usage.for_cluster(cluster), config.headroom)
     ]
     is_explained = any(notice.kind is NoticeKind.UNCHECKED for notice in usage.notices)
-    if requests or not config.usage or is_explained:
-        return requests, usage.notices
+    has_matches = any(measurements.usages for measurements in usage.by_cluster.values())
+    if has_matches or not config.usage or is_explained:
+        return requests, list(usage.notices)
     message = "The --usage files match no workload's memory or CPU; -v shows why."
     notice = Notice(message, kind=NoticeKind.UNCHECKED)
-    return requests, (*usage.notices, notice)
+    return requests, [*usage.notices, notice]
 
 
 def _keep_selected(run: RuleRun, state: ProjectState) -> RuleRun:
@@ -293,19 +242,16 @@ def _keep_selected(run: RuleRun, state: ProjectState) -> RuleRun:
 
 def _is_selected(state: ProjectState, violation: Violation) -> bool:
     """Apply the part of the selection that choosing the subjects of the checks could not."""
-    selector, cluster = state.selector, violation.affected.cluster
-    match violation.rule.check.name:
-        case "check_suppression":
+    selector = state.selector
+    match violation.rule.check.kind.filter:
+        case Filter.NOTHING:
+            return True
+        case Filter.CLUSTER:
+            return selector.has_cluster(violation.affected.cluster)
+        case Filter.FILE:
             file = violation.location.file
             is_config = state.config.file is not None and file == state.config.file.name
             return selector.has_cluster("") and (is_config or selector.paths.contains(file))
-        case "check_changes":
-            return True
-        case "check_document" if not cluster:
-            owner = violation.ref.object
-            document = state.documents[owner.source, owner.document]
-            return selector.has_route(get_route(document)) or not selector.has_document(document)
-    return selector.has_cluster(cluster)
 
 
 def build_report(rule_run: RuleRun, state: ProjectState) -> CheckResult:

@@ -6,7 +6,7 @@ loads the targets of prod that have:
 - any object in shop: a LimitRange, an autoscaler, another user of the quota;
 - an object that acts on all namespaces: a PriorityClass, a webhook, an operator's configuration.
 
-If pods are compared across namespaces, as on a node, it loads all of prod. It never loads staging.
+If a rule reads whole clusters (see `engine.kinds`), it loads all of prod. It never loads staging.
 For the charts of a collection, see `project.footprint`.
 """
 
@@ -16,54 +16,42 @@ import logging
 from dataclasses import dataclass
 
 from qoslint.cluster.manifests.kinds import SCOPE_KINDS
-from qoslint.config.loader import Config
 from qoslint.core.progress import stage
-from qoslint.discovery.result import Discovery, TargetStatus
+from qoslint.discovery.plan import TargetStatus
+from qoslint.discovery.result import Discovery
 from qoslint.discovery.variants import split_variant
-from qoslint.engine.registry import select_rules
+from qoslint.engine.kinds import Extent
 from qoslint.project.footprint import Footprint, FootprintReader, collect_context_paths
-from qoslint.project.selection import Selection, Selector
+from qoslint.project.loader import RevisionLoader
+from qoslint.project.request import Request
+from qoslint.project.selection import Selector
 from qoslint.render.summary import TargetSummary
 from qoslint.source.paths import PathSet
 
 _LOGGER = logging.getLogger(__name__)
-_GROUP_CHECKS = ("check_cluster", "check_repository")
-
-
-def can_skip_targets(config: Config) -> bool:
-    """Return whether it is known what the rules read. An optional one may read any object."""
-    if config.rendering.fetch.locked:  # Only a full run can tell that the lock file is stale.
-        return False
-    return not any(
-        rule.check.name in _GROUP_CHECKS
-        and not (rule.page.code.startswith("QOS") and rule.page.preset == "default")
-        for rule in select_rules(config.rules, config.plugins.rule_packs)
-    )
 
 
 @stage("loading the selection and its context")
-def load_needed_targets(discovery: Discovery, selection: Selection, config: Config) -> Discovery:
+def load_needed_targets(revision: RevisionLoader) -> None:
     """Render skipped targets until the selection needs none of the remaining ones.
 
     That takes several steps, because the context is derived from the selected objects that are
     loaded: first the selected targets, then those that share a namespace with their objects.
     """
-    while needed := _find_needed(discovery, selection, config):
-        discovery = discovery.load_targets(needed)
-    for target in discovery.statuses:
-        if target.summary:
-            _LOGGER.debug("skipped %s: it cannot affect the selection", target.name)
-    return discovery
+    while needed := _find_needed(revision.request, revision.discovery):
+        revision.load_targets(needed)
+    for target, _ in revision.discovery.plan.skipped:
+        _LOGGER.debug("skipped %s: it cannot affect the selection", target.name)
 
 
-def _find_needed(discovery: Discovery, selection: Selection, config: Config) -> list[TargetStatus]:
-    skipped = [(target, target.summary) for target in discovery.statuses if target.summary]
+def _find_needed(request: Request, discovery: Discovery) -> list[TargetStatus]:
+    skipped = discovery.plan.skipped
     if not skipped:
         return []
-    selector = Selector(selection, discovery, config)
+    selector = Selector(request, discovery)
     if _needs_all_clusters(selector, discovery):
         return [target for target, _ in skipped]
-    demand = _build_demand(selector, config)
+    demand = _build_demand(selector, request)
     return [
         target
         for target, summary in skipped
@@ -79,13 +67,16 @@ def _needs_all_clusters(selector: Selector, discovery: Discovery) -> bool:
     if selector.has_cluster(""):  # Findings without a cluster depend on all clusters.
         return True
     # An unknown one may have been renamed.
-    return not any(cluster in selector.router.find_names(item.route) for item in discovery.statuses)
+    return not any(
+        cluster in selector.router.find_names(item.route) for item in discovery.plan.targets
+    )
 
 
 @dataclass(frozen=True)
 class _Demand:
     """What the selected documents that are loaded so far need from other targets."""
 
+    request: Request
     reader: FootprintReader
     footprint: Footprint
     variants: frozenset[frozenset[str]]
@@ -99,7 +90,7 @@ class _Demand:
         reader = self.reader
         if not self._can_reach(target, summary):
             return False
-        if self.footprint.is_cluster_wide or reader.relates_pods(summary):
+        if self.footprint.is_cluster_wide or self.request.reads(Extent.CLUSTER, [summary]):
             return True
         other = reader.read_target(target, summary)
         return other.is_cluster_wide or self.footprint.shares_namespace(other)
@@ -123,25 +114,30 @@ class _Demand:
         return router.name_cluster(graph.hub) in clusters and bool(detected & graph.environments)
 
 
-def _build_demand(selector: Selector, config: Config) -> _Demand:
+def _build_demand(selector: Selector, request: Request) -> _Demand:
     reader, selected = selector.reader, selector.restrict_discovery()
     clusters: set[str] = set()
     namespaces: set[str] = set()
     has_only_charts = True
     routes = set()
-    for document in (*selected.documents, *selected.values):
+    for document in selected.documents:
         footprint = reader.read_document(document)
         clusters |= footprint.clusters
         namespaces |= footprint.namespaces
         has_only_charts &= footprint.is_independent_chart
         routes.add(document.source.route)
-    is_cluster_wide = selector.selection.is_ranked or reader.has_related_pods
+    # Values that are not rendered create no pods, but may name a PriorityClass of their cluster.
+    for document in selected.values:
+        clusters |= selector.router.find_names(document.source.route)
+        routes.add(document.source.route)
+    is_cluster_wide = reader.extent >= Extent.CLUSTER
 
     standalone = filter(selector.router.is_standalone, routes)
     variants = frozenset(split_variant(reader.graph.variants.find(route)) for route in standalone)
     return _Demand(
+        request,
         reader,
         Footprint(frozenset(clusters), frozenset(namespaces), is_cluster_wide, has_only_charts),
         variants,
-        collect_context_paths(config),
+        collect_context_paths(request.config),
     )

@@ -50,17 +50,17 @@ class FetchResult:
 
 def discover_with_sources(
     discover: Discover, tree: WorkTree, paths: Sequence[str], options: FetchOptions
-) -> tuple[Discovery, Mounts]:
+) -> tuple[Discovery, tuple[Notice, ...]]:
     """Run `discover` with the cached sources, after fetching if `options` enables that."""
     if options.enabled or options.locked:
         fetcher = Fetcher(tree, paths, options, "all" if options.locked else "missing")
-        return fetcher.run(discover), fetcher.mounts
+        return fetcher.run(discover), tuple(fetcher.notices)
     mounts = Mounts()
     if options.directory:
         store = SourceStore(options.directory, options.mirrors)
         lock = read_lock(tree, skip_invalid=options.skip_invalid_lock) or {}
         mounts = Mounts(cache(lambda source_id: store.find(source_id, lock.get(source_id))))
-    return discover(mounts), mounts
+    return discover(mounts), ()
 
 
 class Fetcher:
@@ -89,7 +89,7 @@ class Fetcher:
         self._stored: dict[str, StoredSource] = {}
         self._statuses: dict[str, SourceStatus] = {}
         self._errors: dict[str, FetchFailure] = {}
-        self._notices: list[Notice] = []
+        self.notices: list[Notice] = []
         self._unrendered: list[UnreadReason] = []
         self._installations: dict[RendererPackage, str] = {}
         """The error message, or "", of each attempt to install a renderer."""
@@ -106,30 +106,28 @@ class Fetcher:
             UsageError: `locked` is set and the lock file is stale.
         """
         discovery, depth = discover(self.mounts), 0
-        while new := sorted(discovery.missing_sources.keys() - self._references.keys()):
+        while new := sorted(discovery.plan.missing_sources.keys() - self._references.keys()):
             depth += 1
             unlocked = [item.title for item in new if item.id not in self._previous]
             self._require_locked(unlocked, "lacks")
             limit = max(MAX_SOURCES - len(self._references), 0)
             if depth > _MAX_ROUNDS:
                 limit = 0
-            self._references |= {source: discovery.missing_sources[source] for source in new}
+            self._references |= {source: discovery.plan.missing_sources[source] for source in new}
             for source in new[limit:]:
                 self._errors[source.id] = FetchFailure(
                     f"the limit of {MAX_SOURCES} sources or {_MAX_ROUNDS} levels is exceeded"
                 )
             self._fetch(new[:limit])
             discovery = discover(self.mounts)
-        self._unrendered = [target.reason for target in discovery.statuses if target.reason]
+        self._unrendered = [target.reason for target in discovery.plan.targets if target.reason]
         if self._is_complete:
             unused = [item.url for item in self._previous.values() if item.id not in self._stored]
             self._require_locked(unused, "has unused entries for")
         if self._installations or "fetched" in self._statuses.values():
             with suppress(OSError):
                 prune_cache(self._cache, self._size_limit, keep_recent=True)
-        return discovery.amend(
-            lambda found: found._replace(assumptions=(*found.assumptions, *self._notices))
-        )
+        return discovery
 
     def build_result(self) -> FetchResult:
         """Describe the sources. The lock keeps old entries unless they are certainly unused."""
@@ -142,7 +140,7 @@ class Fetcher:
             for package, error in self._installations.items()
         ]
         document = FetchDocument(schemaVersion=1, sources=rows, renderers=renderers)
-        notices = list(self._notices)
+        notices = list(self.notices)
         if count := len(self._unrendered) - self._unrendered.count(UnreadReason.FETCH_FAILED):
             targets = format_count(count, "target")
             notices.append(Notice(f"{targets} still cannot be rendered; see `qoslint check -v`."))
@@ -206,7 +204,7 @@ class Fetcher:
             elif result.is_unreachable and (stored := self._find_cached(source.id)):
                 self._stored[source.id], self._statuses[source.id] = stored, "cached"
                 message = f"Using a cached copy of {source.title}: {result.message}."
-                self._notices.append(Notice(message, *self._references[source]))
+                self.notices.append(Notice(message, *self._references[source]))
             else:
                 self._errors[source.id] = result
 

@@ -2,36 +2,31 @@
 
 Standalone charts are all rendered into `default`, yet nothing that one puts there reaches another.
 They do not count as sharing it, so checking one chart of a collection does not render the rest.
-Only a quota makes their pods depend on each other.
+Only a rule that reads whole namespaces makes their pods depend on each other.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import cached_property
-from itertools import chain
 
 from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.cluster.assembly.spec import (
-    EXPECTATION_KEYWORD,
-    PRIORITY_KEYWORD,
     build_kind_filter,
     list_mutator_kinds,
 )
 from qoslint.cluster.manifests.autoscalers import VPA_KIND
-from qoslint.cluster.mutation.generation import GENERATOR_KINDS
 from qoslint.config.loader import Config
-from qoslint.discovery.result import Discovery, TargetStatus
-from qoslint.engine.registry import select_rules
-from qoslint.render.parsing import get_kind
+from qoslint.discovery.plan import TargetStatus
+from qoslint.discovery.result import Discovery
+from qoslint.engine.kinds import Extent
+from qoslint.project.request import Request
 from qoslint.render.summary import ANY, TargetSummary, summarize_document
 from qoslint.render.target import RenderTarget
 from qoslint.source.document import Document, RenderInfo, Route, SkippedDocument
 from qoslint.source.paths import PathSet
 
 _CHART_NAMESPACES = frozenset({"default"})
-_QUOTA_KINDS = frozenset({"ResourceQuota", *(kind for _, kind in GENERATOR_KINDS)})
-_BATCH_KINDS = ("Job", "CronJob")
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,10 +66,11 @@ def collect_context_paths(config: Config) -> PathSet:
 class FootprintReader:
     """The footprints of the documents and targets of one revision."""
 
-    def __init__(self, discovery: Discovery, router: ClusterRouter, config: Config) -> None:
+    def __init__(self, discovery: Discovery, router: ClusterRouter, request: Request) -> None:
         """Collect what acts on a whole cluster under this configuration."""
-        self.graph, self.router = discovery.graph, router
-        self._discovery, self._config = discovery, config
+        self.graph, self.router = discovery.plan.graph, router
+        self._discovery, self._request = discovery, request
+        config = request.config
         self._keywords = build_kind_filter(config.plugins.kinds, config.clusters).keywords
         self._operator_keywords = config.plugins.kinds.lookup_keywords
         mutator_kinds = list_mutator_kinds(config.clusters) - {VPA_KIND}
@@ -91,45 +87,26 @@ class FootprintReader:
         """Return the footprint of a skipped target."""
         return self._build(summary, target.route, target.definition)
 
-    def relates_pods(self, summary: TargetSummary) -> bool:
-        """Return whether a target may make `has_related_pods` true."""
-        if EXPECTATION_KEYWORD in summary.keywords:
-            return True
-        return PRIORITY_KEYWORD in summary.keywords and summary.has_any_kind(_BATCH_KINDS)
+    @cached_property
+    def extent(self) -> Extent:
+        """How much the run reads, given the documents that are loaded."""
+        return self._request.find_extent(self._loaded_contents)
 
     @cached_property
-    def has_related_pods(self) -> bool:
-        """Whether a rule compares pods of different namespaces.
-
-        They share nodes, appear in each other's expectations, or can be preempted by a Job. In a
-        complete cluster, any target that fails makes a missing class uncertain.
-        """
-        config = self._config
-        if config.usage or config.snapshots:
-            return True
-        if any(spec.nodes or spec.expectations or spec.complete for spec in config.clusters):
-            return True
-        return any(
-            self.relates_pods(summarize_document(item, self._keywords))
-            for item in self._discovery.documents
-            if get_kind(item.data).endswith(("Job", "List")) or EXPECTATION_KEYWORD in item.text
-        )
+    def _loaded_contents(self) -> set[TargetSummary]:
+        return {summarize_document(item, self._keywords) for item in self._discovery.documents}
 
     @cached_property
     def _are_charts_independent(self) -> bool:
-        """Whether nothing adds up the pods that standalone charts create in `default`."""
-        config, discovery = self._config, self._discovery
-        has_context = bool(collect_context_paths(config).paths or config.remote_context)
-        if has_context or self._default_namespaces != _CHART_NAMESPACES:
+        """Whether no rule adds up the pods that standalone charts create in `default`."""
+        request = self._request
+        if (
+            collect_context_paths(request.config).paths
+            or self._default_namespaces != _CHART_NAMESPACES
+        ):
             return False
-        for rule in select_rules(config.rules, config.plugins.rule_packs):
-            if rule.check.name == "check_namespace" and not rule.page.code.startswith("QOS"):
-                return False  # A plugin may add up the pods of a namespace.
-        summaries = chain(
-            (target.summary for target in discovery.statuses if target.summary),
-            (summarize_document(item, self._keywords) for item in discovery.documents),
-        )
-        return not any(summary.has_any_kind(_QUOTA_KINDS) for summary in summaries)
+        skipped = (summary for _, summary in self._discovery.plan.skipped)
+        return not request.reads(Extent.NAMESPACE, {*skipped, *self._loaded_contents})
 
     def _is_independent_chart(
         self, summary: TargetSummary, route: Route, target: RenderTarget | RenderInfo | None

@@ -19,17 +19,18 @@ import posixpath
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import chain
 
 from qoslint.cluster.assembly.assignment import ClusterRouter
-from qoslint.config.loader import Config
 from qoslint.core.findings import OBJECT, Notice, NoticeKind
 from qoslint.discovery.path_filter import PathFilter
-from qoslint.discovery.result import Discovery, TargetStatus
+from qoslint.discovery.plan import TargetStatus
+from qoslint.discovery.result import Discovery
 from qoslint.discovery.variants import DEFAULT_VARIANT
 from qoslint.project.footprint import Footprint, FootprintReader
+from qoslint.project.request import Request, Selection
 from qoslint.render.parsing import UnreadReason
 from qoslint.source.document import AnyDocument, Document, InvalidDocument, Route
 from qoslint.source.paths import PathSet
@@ -70,40 +71,28 @@ class Change:
         return any(changed.affects(footprint) for changed in self.footprints)
 
 
-@dataclass(frozen=True)
-class Selection:
-    """What to report. Each field narrows it further."""
-
-    paths: tuple[str, ...] = (".",)
-    """Files and directories, relative to the root."""
-    cluster: str = ""
-    """The name of a cluster or variant; "" for all."""
-    change: Change | None = None
-    is_ranked: bool = field(default=False, compare=False)
-    """Whether the selected pods may be ranked, which needs the other pods of their clusters."""
-    is_brief: bool = field(default=False, compare=False)
-    """Whether the output only counts the notes on chart defaults, so that they need no lines."""
-
-
 class Selector:
     """A selection, applied to the documents and targets of one revision."""
 
-    def __init__(self, selection: Selection, discovery: Discovery, config: Config) -> None:
+    def __init__(self, request: Request, discovery: Discovery) -> None:
         """Store the arguments."""
-        self.selection = selection
-        self.router = ClusterRouter(config.clusters, discovery.graph, discovery.detected_variants)
+        self.selection = selection = request.selection
+        config = request.config
+        self.router = ClusterRouter(
+            config.clusters, discovery.plan.graph, discovery.plan.detected_variants
+        )
         self.paths = PathSet.from_paths(selection.paths)
         self._discovery = discovery
-        self._config = config
+        self._request = request
         self._is_release = config.is_release
         self._affected: dict[Document, bool] = {}
         sources = (item.source for item in discovery.documents)
-        self._filter = PathFilter(self.paths, sources, discovery.kustomization_data)
+        self._filter = PathFilter(self.paths, sources, discovery.plan.layout.kustomizations)
 
     @cached_property
     def reader(self) -> FootprintReader:
         """The footprints of the documents and targets."""
-        return FootprintReader(self._discovery, self.router, self._config)
+        return FootprintReader(self._discovery, self.router, self._request)
 
     def has_cluster(self, name: str) -> bool:
         """Return whether a cluster is selected.
@@ -179,7 +168,7 @@ class Selector:
     @cached_property
     def _routes_by_file(self) -> Mapping[str, set[Route]]:
         routes = defaultdict(set)
-        for target in self._discovery.statuses:
+        for target in self._discovery.plan.targets:
             for file in (*target.files, *target.inputs):
                 routes[file].add(target.route)
         return routes
@@ -193,7 +182,7 @@ class Selector:
         def has_document(document: AnyDocument) -> bool:
             return self.has_document(document) and self.has_route(get_route(document))
 
-        targets = tuple(filter(self.has_target, discovery.statuses))
+        targets = tuple(filter(self.has_target, discovery.plan.targets))
         inputs = {file for target in targets for file in target.inputs}
 
         def has_notice(notice: Notice) -> bool:
@@ -209,7 +198,7 @@ class Selector:
             invalid=tuple(filter(has_document, discovery.invalid)),
             unparsed=tuple(filter(has_document, discovery.unparsed)),
             values=tuple(filter(has_document, discovery.values)),
-            statuses=targets,
+            plan=replace(discovery.plan, targets=targets),
             read=tuple(filter(self._has_file, discovery.read)),
             skipped=_filter_files(discovery.skipped, self._has_file),
             not_understood=not_understood,
@@ -234,7 +223,7 @@ class Selector:
             if item.reason not in _BROKEN or item.is_optional or self._is_under_paths(item):
                 continue
             route = get_route(item)
-            if self._discovery.graph.is_ignored(route):
+            if self._discovery.plan.graph.is_ignored(route):
                 continue
             may_apply = self._may_apply_in(route, clusters)
             is_context = may_apply and _mentions_kind(item, _CONTEXT_KIND, read)
@@ -245,7 +234,7 @@ class Selector:
                 yield replace(item, message=message, reason=UnreadReason.UNSUPPORTED)
 
     def _may_apply_in(self, route: Route, clusters: set[str]) -> bool:
-        graph = self._discovery.graph
+        graph = self._discovery.plan.graph
         # A standalone target without a variant is common to all variants.
         if self.router.is_standalone(route) and not graph.variants.find(route):
             return True

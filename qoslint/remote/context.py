@@ -1,9 +1,12 @@
-"""References to context in another Git repository."""
+"""References to context outside the project: in another Git repository, or on this machine."""
 
 from __future__ import annotations
 
+import os
 import re
 from dataclasses import dataclass
+from pathlib import Path
+from typing import TypeAlias
 
 from qoslint.core.span import FileLine
 from qoslint.remote.references import normalize_repo_url, parse_kustomize_url
@@ -37,6 +40,30 @@ class RemoteContext:
     def name_file(self, file: str) -> str:
         """Return the displayed path of a file. No local file has it, because of the `//`."""
         return f"git://{normalize_repo_url(self.source.url)}@{self.source.ref}/{file}".rstrip("/")
+
+
+@dataclass(frozen=True)
+class OutsideContext:
+    """A file or directory outside the root, which only the command line can name."""
+
+    root: Path
+    """Its own Git work tree, or else its directory."""
+    path: str
+    """Relative to `root`."""
+    project_root: Path
+    reference = FileLine("--context", 1)
+
+    @property
+    def name(self) -> str:
+        """The path that stands for it in `ClusterSpec.context`."""
+        return self.name_file(self.path)
+
+    def name_file(self, file: str) -> str:
+        """Return the displayed path of a file, which is relative to the project's root."""
+        return os.path.relpath(self.root / file, self.project_root)
+
+
+ExternalContext: TypeAlias = RemoteContext | OutsideContext
 
 
 def is_git_url(text: str) -> bool:

@@ -13,6 +13,7 @@ from qoslint.remote.references import RemoteChart
 from qoslint.remote.store import Mounts
 from qoslint.render.records import ArgoCluster, HelmParameter
 from qoslint.render.target import RenderTarget
+from qoslint.source.paths import PathSet
 
 _DEFAULT_KUBERNETES = "1.36"
 
@@ -81,8 +82,8 @@ class RenderOptions(NamedTuple):
     """The targets of the `commands` section."""
     allow_exec: bool = False
     """Whether `commands` may run. The configuration cannot set this."""
-    is_lazy: bool = False
-    """Whether to only summarize the targets that deploy nothing, until they are asked for."""
+    wanted: PathSet = PathSet(frozenset({"."}))
+    """Where the targets to render at once are declared. The others may be only summarized."""
     work_tree: Path | None = None
     """The user's checkout, whose programs must not run even for the copy of another revision."""
     project_directory: str = "."

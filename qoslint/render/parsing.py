@@ -8,7 +8,7 @@ from dataclasses import replace
 from enum import StrEnum
 from typing import NamedTuple
 
-from qoslint.core.fields import get_field, get_str
+from qoslint.core.fields import get_field
 from qoslint.render.secrets import is_encrypted_value, mask_encrypted_data
 from qoslint.source.document import (
     AnyDocument,

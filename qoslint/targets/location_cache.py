@@ -167,7 +167,8 @@ def _translate_query(query: LocationQuery, name: str, result: RenderResult) -> L
             continue
         if (source.id, source.text) == (document.source.id, document.source.text):
             return query
-        for item in (*parsed_file.invalid, *parsed_file.documents):
+        items: list[Document | InvalidDocument] = [*parsed_file.invalid, *parsed_file.documents]
+        for item in items:
             if item.number == document.number:
                 return query._replace(document=item)
     return None

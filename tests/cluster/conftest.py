@@ -17,7 +17,7 @@ from qoslint.cluster.manifests.objects import KubeObject, iter_objects
 from qoslint.cluster.manifests.workloads import Workload, extract_workloads
 from qoslint.core.findings import Notice
 from qoslint.discovery.result import Discovery
-from qoslint.discovery.scanner import discover_documents
+from qoslint.discovery.scanner import Scanner
 from qoslint.render.options import ChartEnvironment, RendererMode, RenderOptions
 from qoslint.source.document import Document, Source, parse_documents
 from qoslint.source.worktree import WorkTree
@@ -51,7 +51,7 @@ class Repository:
     def discover(self, *paths: str) -> Discovery:
         spec = RenderOptions(renderer=self.renderer, charts=self.charts)
         tree = WorkTree(self.root, stdin=self.stdin)
-        return discover_documents(tree, paths or ["."], KIND_FILTER, spec, SharedRenders())
+        return Scanner(tree, paths or ["."], KIND_FILTER, spec, SharedRenders()).discover()
 
     @functools.cached_property
     def discovery(self) -> Discovery:

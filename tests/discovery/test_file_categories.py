@@ -59,7 +59,11 @@ def list_categorized_files(discovery):
         ("mkdocs.yml", "kinds: !!python/name:a.b\nmore: [", NO_KIND),
         ("t.yaml", "kind: Pod\nspec:\n{{ if .x }}\n  a: b\n{{ end }}\n", TEMPLATE),
         ("t.yaml", "kind: Pod\nspec: '{{ .x }}'\n", "read"),
-        ("secret.yaml", f"kind: Secret\ndata: ENC[AES256_GCM,data:x]{SOPS}", "read"),
+        (
+            "secret.yaml",
+            f"kind: Secret\nmetadata: {{}}\ndata: ENC[AES256_GCM,data:x]{SOPS}",
+            "read",
+        ),
         (
             "pod.yaml",
             f"kind: Pod\nspec: ENC[AES256_GCM,data:x]{SOPS}",
@@ -183,7 +187,7 @@ def test_unreferenced_file_in_patch_directory_is_not_read(repository):
 @pytest.mark.usefixtures("unrendered")
 def test_records_kustomization_resources(repository):
     repository.write("a/kustomization.yaml", "resources: [a.yaml, ../b/b.yaml]")
-    assert repository.discover().kustomized == {"a/a.yaml", "b/b.yaml"}
+    assert repository.discover().plan.layout.references.applied == {"a/a.yaml", "b/b.yaml"}
 
 
 @pytest.mark.usefixtures("unrendered")

@@ -162,11 +162,9 @@ def test_deeply_nested_files_are_counted_but_not_read(repository):
 
 SCAN_SCRIPT = """
 import json, sys
-from qoslint.discovery.result import build_discovery
 from qoslint.render.parsing import KindFilter, parse_file_text
 kinds = KindFilter(frozenset({"Pod"}), frozenset({"Pod"}))
-found = build_discovery([("a.yaml", parse_file_text("a.yaml", sys.stdin.read(), kinds))])
-print(json.dumps([*found.read, *found.skipped, *found.not_understood]))
+print(json.dumps([parse_file_text("a.yaml", sys.stdin.read(), kinds).reason or "a.yaml"]))
 """
 LARGE_INPUTS = {
     "line ends": "\n" * 100_000 + "kind: [",

@@ -37,7 +37,7 @@ def base(repository):
 
 
 def find_patched(repository):
-    return {(file, kind, name) for file, kind, name in repository.discover().patched}
+    return {(file, kind, name) for file, kind, name in repository.discover().plan.layout.patched}
 
 
 @pytest.mark.parametrize(

@@ -6,6 +6,7 @@ from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.fixing import draft as fixing
 from qoslint.project.plugin_loader import load_builtin_plugins
+from qoslint.project.request import Request, Selection
 
 pytestmark = pytest.mark.slow
 
@@ -51,7 +52,9 @@ spec:
 def run_fix(repository, files):
     """Return the new texts by file, and the reasons for the skipped fixes."""
     project = find_project([str(repository.write(files).root)])
-    result = fixing.fix(project.paths, load_config(project, load_builtin_plugins()))
+    result = fixing.fix(
+        Request(load_config(project, load_builtin_plugins()), Selection(project.paths))
+    )
     assert sum(item.rule == "QOS701" for item in result.remaining.report.findings) == len(
         result.skipped
     )

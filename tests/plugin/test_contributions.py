@@ -12,8 +12,9 @@ from qoslint.config.plugins import HOOK_FIELDS
 from qoslint.engine.plugin_validation import call_hooks, validate_contribution
 from qoslint.plugin import hooks
 from qoslint.project import builtin_plugin
-from qoslint.project import check as commands
+from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins, load_plugins
+from qoslint.project.request import Request, Selection
 
 
 def test_hooks_match_contribution_fields():
@@ -132,7 +133,11 @@ def test_page_can_reuse_builtin_check(installation, repository):
         }
     )
     project = find_project([str(repository.root)])
-    report = commands.check(project.paths, load_config(project, load_plugins())).report
+    report = (
+        Project(Request(load_config(project, load_plugins()), Selection(project.paths)))
+        .check()
+        .report
+    )
     assert [finding.rule for finding in report.findings] == ["ACME102"]
 
 

@@ -4,8 +4,9 @@ import pytest
 
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
-from qoslint.project import check as commands
+from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_plugins
+from qoslint.project.request import Request, Selection
 from tests.plugin.test_failures import PAGE
 from tests.remote.download.manifests import chart_files
 
@@ -24,6 +25,10 @@ def test_other_charts_of_a_collection_are_loaded(installation, repository):
     repository.write(chart_files(name="web") | chart_files(name="api"))
     repository.write({".qoslint.yaml": "exclude: [site-packages/]"}).commit()
     project = find_project([str(repository.root / "web")])
-    report = commands.check(project.paths, load_config(project, load_plugins())).report
+    report = (
+        Project(Request(load_config(project, load_plugins()), Selection(project.paths)))
+        .check()
+        .report
+    )
     messages = [finding.message for finding in report.findings if finding.rule == "ACME101"]
     assert messages == ["One of 2 workloads."]

@@ -15,8 +15,9 @@ from qoslint.config.rules import RuleSettings, load_pages
 from qoslint.core.package_data import find_data_dir
 from qoslint.engine.plugin_validation import validate_pack
 from qoslint.engine.registry import select_rules
-from qoslint.project import check as commands
+from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins
+from qoslint.project.request import Request, Selection
 
 OLD, NEW = "QOS103", "QOS199"
 POD = "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec: {containers: [{name: a, image: x}]}\n"
@@ -67,6 +68,8 @@ def test_new_rule_examples_are_verified(plugins):
 def test_new_rule_is_run_and_listed(plugins, repository):
     repository.write({"app.yaml": POD})
     project = find_project([str(repository.root)])
-    report = commands.check(project.paths, load_config(project, plugins)).report
+    report = (
+        Project(Request(load_config(project, plugins), Selection(project.paths))).check().report
+    )
     assert [finding.rule for finding in report.findings] == [OLD, NEW]
     assert NEW in {rule.code for rule in report.rules}

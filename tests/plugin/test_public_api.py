@@ -10,7 +10,7 @@ import pytest
 
 import qoslint
 from qoslint import plugin
-from qoslint.engine.signatures import CHECK_SUBJECTS
+from qoslint.engine.kinds import CHECK_KINDS
 
 ROOT = Path(__file__).parents[2]
 EXAMPLE = ROOT / "examples/plugin/acme_qoslint"
@@ -25,7 +25,7 @@ def test_example_imports_only_the_plugin_api():
 def test_every_subject_is_exported_and_documented():
     subjects = dict(re.findall(r"^\| `(check_\w+)` \| `(\w+)`", GUIDE, re.MULTILINE))
     assert len(subjects) == 4
-    assert subjects.items() <= CHECK_SUBJECTS.items()
+    assert subjects.items() <= {(kind.name, kind.subject) for kind in CHECK_KINDS}
     assert set(subjects.values()) <= set(plugin.__all__)
 
 

@@ -4,8 +4,9 @@ import sys
 
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
-from qoslint.project import check as commands
+from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins
+from qoslint.project.request import Request
 
 BUILTIN_PLUGINS = load_builtin_plugins()
 CANARY = "canary-7f3a91c2"
@@ -105,19 +106,19 @@ def make_application(name, path):
 def make_cached_runner(repository, directory):
     """Return a function that runs a command and returns (result, process count)."""
 
-    def run(function=commands.check):
+    def run(function=Project.check):
         inputs = find_project([str(repository.root)])
         config = load_config(inputs, BUILTIN_PLUGINS)
         config = config._replace(rendering=config.rendering._replace(cache=directory))
         STARTED_COMMANDS.clear()
-        result = function(inputs.paths, config)
+        result = function(Project(Request(config)))
         return result, len(STARTED_COMMANDS)
 
     run.directory = directory
     return run
 
 
-def assert_second_run_is_cached(run, function=commands.check):
+def assert_second_run_is_cached(run, function=Project.check):
     first, started = run(function)
     assert started > 0
     second, started = run(function)

@@ -10,7 +10,8 @@ from click.testing import CliRunner
 
 from qoslint.cli.main import cli
 from qoslint.core.schema import validate_json
-from qoslint.project import state
+from qoslint.discovery.scanner import Scanner
+from qoslint.project import loader
 from qoslint.targets.shared_renders import SharedRenders
 from tests.scenarios.suppression_helpers import CONFIG
 
@@ -30,18 +31,17 @@ _CASE_MARK = re.compile(r"\s*# ~ (QOS\d{3} \d+-\d+(, QOS\d{3} \d+-\d+)*)$")
 @pytest.fixture(autouse=True)
 def compare_cold_and_warm_cache(monkeypatch, tmp_path_factory):
     """Repeat each discovery that renders something from the cache, and require the same result."""
-    discover = state.discover_documents
 
-    def discover_twice(tree, paths, kind_filter, options, shared, *args, **kwargs):
-        paths = list(paths)
+    def scan_twice(tree, paths, kind_filter, options, shared, named):
         options = options._replace(cache=options.cache or tmp_path_factory.mktemp("cache"))
-        cold = discover(tree, paths, kind_filter, options, shared, *args, **kwargs)
+        scanner = Scanner(tree, paths, kind_filter, options, shared, named)
+        cold = scanner.discover()
         if shared.entries:
-            warm = discover(tree, paths, kind_filter, options, SharedRenders(), *args, **kwargs)
+            warm = Scanner(tree, paths, kind_filter, options, SharedRenders(), named).discover()
             assert _describe_discovery(warm) == _describe_discovery(cold)
-        return cold
+        return scanner
 
-    monkeypatch.setattr(state, "discover_documents", discover_twice)
+    monkeypatch.setattr(loader, "Scanner", scan_twice)
 
 
 def _describe_discovery(discovery):

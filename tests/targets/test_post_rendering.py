@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from qoslint.core.findings import FieldRef, ObjectId
-from qoslint.discovery.scanner import discover_documents
+from qoslint.discovery.scanner import Scanner
 from qoslint.render.options import DEFAULT_RENDER_OPTIONS
 from qoslint.render.parsing import KindFilter
 from qoslint.source.locations import locate_refs
@@ -89,13 +89,13 @@ def render_pod(tmp_path):
             path = tmp_path / name
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(text, "utf-8")
-        discovery = discover_documents(
+        discovery = Scanner(
             WorkTree(tmp_path),
             ["."],
             KindFilter(frozenset({"Pod"}), frozenset({"Pod"})),
             DEFAULT_RENDER_OPTIONS,
             SharedRenders(),
-        )
+        ).discover()
         (document,) = (
             candidate for candidate in discovery.documents if candidate.data["kind"] == "Pod"
         )

@@ -8,7 +8,6 @@ from pathlib import Path
 
 import pytest
 
-from qoslint.project.api import Project
 from qoslint.targets import render_cache
 from tests.render.cache_helpers import (
     CANARY,
@@ -22,8 +21,8 @@ from tests.render.cache_helpers import (
 pytestmark = pytest.mark.slow
 
 
-def compute_facts(paths, config):
-    return Project(paths, config).facts()
+def compute_facts(project):
+    return project.facts()
 
 
 @pytest.fixture

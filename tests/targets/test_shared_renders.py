@@ -8,8 +8,8 @@ import pytest
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.output.documents import iter_document_refs, resolve_document_refs
-from qoslint.project.selection import Selection
-from qoslint.project.state import load_state
+from qoslint.project.load import load_request
+from qoslint.project.request import Request, Selection
 from qoslint.reports.facts.document import build_facts_document
 from qoslint.source.locations import locate_refs
 from qoslint.targets.shared_renders import SharedRenders
@@ -35,8 +35,8 @@ def collect_facts(root, shared):
     """Return the facts of a revision and the number of processes started."""
     inputs = find_project([str(root)])
     STARTED_COMMANDS.clear()
-    state = load_state(
-        Selection(inputs.paths), load_config(inputs, BUILTIN_PLUGINS), shared_renders=shared
+    state = load_request(
+        Request(load_config(inputs, BUILTIN_PLUGINS), Selection(inputs.paths)), shared
     )
     document = build_facts_document(state.clusters)
     locations = locate_refs(iter_document_refs(document), state.documents)

@@ -25,7 +25,7 @@ from qoslint.core.findings import ObjectId, Problem, RelatedField, Severity
 from qoslint.core.text import join_truncated, join_with_and
 
 
-def check_cluster(evaluated: EvaluatedCluster) -> Iterator[Problem]:
+def check_context(evaluated: EvaluatedCluster) -> Iterator[Problem]:
     """Report each rejected default or, otherwise, defaults that depend on LimitRange order."""
     cluster = evaluated.cluster
     checked = {obj.id: f"{obj.kind} {cluster.qualified_name(obj)}" for obj in cluster.objects}

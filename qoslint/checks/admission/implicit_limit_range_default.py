@@ -12,7 +12,7 @@ from qoslint.cluster.admission.wording import describe_defaults
 from qoslint.core.findings import FieldPart, FieldRef, Problem
 
 
-def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
+def check_context(cluster: EvaluatedCluster) -> Iterator[Problem]:
     """Report each max or min that becomes a default request.
 
     Skip LimitRanges that conflict or reject their defaults: they have no single outcome.

@@ -8,7 +8,7 @@ from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.core.findings import OBJECT, Problem
 
 
-def check_cluster(evaluated: EvaluatedCluster) -> Iterator[Problem]:
+def check_context(evaluated: EvaluatedCluster) -> Iterator[Problem]:
     """Report the scope objects that are members only because of the configured paths."""
     cluster = evaluated.cluster
     for obj in cluster.objects:

@@ -10,7 +10,7 @@ from qoslint.core.findings import Problem
 from qoslint.core.text import format_count, join_truncated
 
 
-def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
+def check_context(cluster: EvaluatedCluster) -> Iterator[Problem]:
     """Report each budget that allows no disruptions and selects evictable pods."""
     for budget in find_blocking_budgets(cluster):
         evictable = [workload for workload in budget.selected if workload.evictable]

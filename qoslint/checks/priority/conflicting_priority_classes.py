@@ -17,7 +17,7 @@ from qoslint.k8s.api.priority import (
 )
 
 
-def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
+def check_context(cluster: EvaluatedCluster) -> Iterator[Problem]:
     """Report each ignored global default and each class with conflicting definitions."""
     yield from _check_global_defaults(cluster)
     for definitions in cluster.cluster.conflicts:

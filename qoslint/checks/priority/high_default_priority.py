@@ -16,7 +16,7 @@ from qoslint.k8s.api.priority import (
 )
 
 
-def check_cluster(cluster: EvaluatedCluster, options: RuleOptions) -> Iterator[Problem]:
+def check_context(cluster: EvaluatedCluster, options: RuleOptions) -> Iterator[Problem]:
     """Report a preempting global default that reaches `threshold` and has no class above it."""
     declared = list_declared_priority_classes(cluster.cluster)
     checked = frozenset(cluster.cluster.objects)

@@ -20,7 +20,7 @@ _PHASES = {"pre-install": -1, "PreSync": -1, "Sync": 0, "post-install": 1, "Post
 _WAVE = re.compile(r"-?[0-9]{1,9}")
 
 
-def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
+def check_context(cluster: EvaluatedCluster) -> Iterator[Problem]:
     """Report each PriorityClass that hooks or sync waves order after a workload using it."""
     users: dict[str, list[EvaluatedWorkload]] = {}
     for evaluated in cluster.workloads:

@@ -26,7 +26,7 @@ _WorkloadIndex: TypeAlias = Mapping[
 ]
 
 
-def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
+def check_context(cluster: EvaluatedCluster) -> Iterator[Problem]:
     """Report maxAllowed below minAllowed, and each workload whose QoS class changes."""
     autoscalers = [
         obj for obj in cluster.cluster.objects if (obj.group, obj.kind) == (VPA_GROUP, VPA_KIND)

@@ -18,7 +18,7 @@ from qoslint.core.findings import OBJECT, Problem, RelatedField
 from qoslint.core.text import format_count, join_truncated, join_with_and
 
 
-def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
+def check_quotas(cluster: EvaluatedCluster) -> Iterator[Problem]:
     """Report an exceeded quota or, otherwise, each scale-up or rollout that it blocks."""
     checked = {*cluster.cluster.objects, *(item.workload.object for item in cluster.workloads)}
     namespaces = _find_quota_namespaces(cluster, checked)

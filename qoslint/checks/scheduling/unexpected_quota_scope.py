@@ -28,7 +28,7 @@ class _ApparentPod(NamedTuple):
     explanation: str
 
 
-def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
+def check_context(cluster: EvaluatedCluster) -> Iterator[Problem]:
     """Report each reason why a pod matches different quotas than it appears to."""
     for evaluation, workloads in cluster.evaluations:
         if any(

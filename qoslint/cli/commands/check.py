@@ -28,10 +28,11 @@ from qoslint.engine.suppression.baseline import build_baseline, prune_baseline, 
 from qoslint.output.formats.registry import load_reporter, render_report
 from qoslint.output.formats.summary import describe_coverage_gaps, format_notice
 from qoslint.output.statistics import count_findings, render_statistics
-from qoslint.project import check as commands
 from qoslint.project.api import Project
 from qoslint.project.check import CheckResult
 from qoslint.project.plugin_loader import load_plugins
+from qoslint.project.request import Needs
+from qoslint.source.worktree import WorkTree
 
 if TYPE_CHECKING:
     from qoslint.project.change.comparison import ChangeCheckResult
@@ -160,7 +161,7 @@ def command(options: CheckOptions) -> int:
 
         write_output(dump_config(options.load_project().config, options.get_override_flags()))
         return 0
-    run = run_check(options)
+    run = run_check(options, options.needs)
     if run is None:
         return 0
     write_reports(run.result, options)
@@ -176,11 +177,8 @@ class CheckRun(NamedTuple):
     change: ChangeCheckResult | None = None
 
 
-def run_check(options: CheckOptions, *, is_full: bool = False) -> CheckRun | None:
+def run_check(options: CheckOptions, needs: Needs) -> CheckRun | None:
     """Check the working tree or a change. Return None if nothing relevant is staged.
-
-    With `is_full`, the run also loads what only other reports need: the workloads that a change
-    does not affect, and those that the selected ones are ranked against.
 
     Raises:
         QoslintError: The options or the configuration are invalid, or there is nothing to check.
@@ -196,12 +194,12 @@ def run_check(options: CheckOptions, *, is_full: bool = False) -> CheckRun | Non
         print_stderr("qoslint: no staged file affects pods")
         return None
     if request.scope is HookScope.EVERYTHING:
-        return _check_working_tree(options, is_full)
-    return _check_change(options, options.since or request.since, request.until, is_full)
+        return _check_working_tree(options, needs)
+    return _check_change(options, options.since or request.since, request.until, needs)
 
 
 def _check_change(
-    options: CheckOptions, since: str | None, until: str | None, is_full: bool
+    options: CheckOptions, since: str | None, until: str | None, needs: Needs
 ) -> CheckRun:
     from qoslint.project.change.comparison import check_since
     from qoslint.project.change.revisions import ComparisonRequest, check_out_revisions
@@ -221,25 +219,26 @@ def _check_change(
         checkouts = check_out_revisions(request, load_plugins())
         base, head = click.get_current_context().with_resource(checkouts)
         options.check_baseline_option(head.own_config or head.config)
-        is_full = is_full or options.require_current_baseline
-        change = check_since(base, head, cluster, is_full=is_full, is_brief=options.is_brief)
-    project = Project(head.paths, head.config, cluster, loaded=change.compared.head)
+        change = check_since(base, head, cluster, needs)
+    project = Project(change.compared.head.request, change.compared.head)
     return CheckRun(change.result, project, change)
 
 
-def _check_working_tree(options: CheckOptions, is_full: bool) -> CheckRun:
-    is_brief = options.is_brief and not is_full
-    project = replace(options.load_project(), is_ranked=is_full, is_brief=is_brief)
-    config = project.config
+def _check_working_tree(options: CheckOptions, needs: Needs) -> CheckRun:
+    request = replace(options.load_project().request, needs=needs)
+    config = request.config
     options.check_baseline_option(config)
-    edited = dict.fromkeys(project.paths, read_stdin()) if options.stdin_filename else {}
+    if options.stdin_filename:
+        edited = dict.fromkeys(request.selection.paths, read_stdin())
+        request = replace(request, tree=WorkTree(config.root, edited))
+    project = Project(request)
     if options.fix:
         from qoslint.cli.fixing import run_fixes  # Most runs do not need its imports.
 
         result = run_fixes(project, options)
     else:
         with show_progress():
-            result = commands.check(project.paths, config, edited) if edited else project.check()
+            result = project.check()
     if options.write_baseline:
         report = _write_baseline(options.write_baseline, result.report, config)
         result = replace(result, report=report)

@@ -85,6 +85,7 @@ def command(
       kubectl get events -A | qoslint explain --evicted -
     """
     rank = bool(options["nodes"])
+    options["usage"] = usage
     if evicted is not None:
         if what_if or rank:
             raise UsageError("--evicted cannot be used with --what-if or --node")
@@ -110,7 +111,6 @@ def command(
                     what_if=what_if,
                     signal=signal,
                     scenario=scenario,
-                    usage=usage,
                     **filters,
                 )
             )

@@ -41,7 +41,6 @@ def command(
     project: Project,
     output: Output,
     qos: tuple[str, ...],
-    usage: tuple[str, ...],
     **filters: str | None,
 ) -> int:
     """List the QoS class, priority and OOM score of each pod.
@@ -54,7 +53,7 @@ def command(
       qoslint pods -n shop --qos BestEffort
       qoslint pods charts/web -f prod.yaml --node m6i.2xlarge
     """
-    document = output.run(lambda: project.pods(qos=",".join(qos), usage=usage, **filters))
+    document = output.run(lambda: project.pods(qos=",".join(qos), **filters))
     if output.format == "csv":
         print_text(render_pods_csv(document))
     elif output.format == "yaml":

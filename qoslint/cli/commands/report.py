@@ -31,7 +31,7 @@ from qoslint.project.api import Project
     help="File to write, or - for standard output. Default: qoslint.html.",
 )
 @verbosity_options
-def command(project: Project, usage: tuple[str, ...], output: str, verbosity: int) -> int:
+def command(project: Project, output: str, verbosity: int) -> int:
     """Write an HTML report of QoS classes and evictions.
 
     The file is interactive and works offline. Findings do not affect the exit status.
@@ -43,7 +43,7 @@ def command(project: Project, usage: tuple[str, ...], output: str, verbosity: in
     """
     if output in ("html", *FORMATS):  # In the other commands, -o selects a format.
         raise UsageError(f"-o takes a file name such as report.html, not the format {output!r}")
-    page = Output("html", Style(verbosity=verbosity)).run(lambda: project.report(usage=usage))
+    page = Output("html", Style(verbosity=verbosity)).run(project.report)
     write_output(page, output)
     if output != "-" and verbosity >= 0:
         print_stderr(f"Wrote {output}")

@@ -53,8 +53,8 @@ def compute_coverage(
         not_understood={reason: len(paths) for reason, paths in discovery.not_understood.items()},
         objects=len(workload_items) + other_kinds.total(),
         workloads=sum(len(item.workloads) for item in workload_items),
-        targets=discovery.target_count,
-        unrendered=Counter(str(entry.reason) for entry in discovery.unrendered),
+        targets=len(discovery.plan.targets),
+        unrendered=Counter(str(entry.reason) for entry in discovery.plan.unrendered),
         unassigned_files=tuple(unassigned),
         pods=dict(sorted(pods.items())),
         admission_unknown=sum(

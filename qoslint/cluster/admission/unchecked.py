@@ -13,7 +13,8 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.core.findings import UncheckedGroup
-from qoslint.discovery.result import TARGET_INPUT_REASONS, Discovery, TargetStatus
+from qoslint.discovery.plan import TargetStatus
+from qoslint.discovery.result import TARGET_INPUT_REASONS, Discovery
 from qoslint.gitops.releases.file_names import HELMFILE
 from qoslint.render.parsing import UnreadReason, format_revision_advice
 from qoslint.source.paths import PathSet
@@ -65,13 +66,13 @@ _FILE_REMEDIES: Mapping[str, str] = {
 def group_unread_inputs(discovery: Discovery) -> Iterator[UncheckedGroup]:
     """Yield the targets that did not render, and then the files that were not understood."""
     by_cause = defaultdict(list)
-    for target in discovery.unrendered:
+    for target in discovery.plan.unrendered:
         by_cause[target.reason, _needs_permission(target)].append(target)
     for targets in by_cause.values():
-        yield _group_targets(targets, can_fetch=bool(discovery.missing_sources))
+        yield _group_targets(targets, can_fetch=bool(discovery.plan.missing_sources))
 
     # The templates and patches of a target that did not render are not a separate cause.
-    roots = (file for target in discovery.unrendered for file in target.files)
+    roots = (file for target in discovery.plan.unrendered for file in target.files)
     directories = [posixpath.dirname(file) or "." for file in roots]
     failed = PathSet.from_paths((*directories, *discovery.raw_inputs) if directories else ())
     unbuilt = discovery.not_understood.get(UnreadReason.KUSTOMIZATION, ())

@@ -132,7 +132,8 @@ class Inventory:
                 tuple(_add_kustomize_tags(extract_workloads(obj, kinds), discovery)),
                 interner,
                 kinds.find(obj.group, obj.kind),
-                renamed=not obj.is_rendered and obj.file in discovery.renamed,
+                renamed=not obj.is_rendered
+                and obj.file in discovery.plan.layout.references.renamed,
             )
             for document in ordered
             for obj in _iter_marked_objects(document, discovery)
@@ -143,11 +144,11 @@ class Inventory:
         for obj in (item.object for item in all_items):
             by_kind.setdefault((obj.group, obj.kind), []).append(obj)
         self.by_kind = {key: tuple(group) for key, group in by_kind.items()}
-        self.kustomize_namespaces = discovery.namespaces
-        self.graph = discovery.graph
-        self.targets = discovery.statuses
-        self.failed_routes = discovery.failed_routes
-        self.detected_variants = discovery.detected_variants
+        self.kustomize_namespaces = discovery.plan.layout.namespaces
+        self.graph = discovery.plan.graph
+        self.targets = discovery.plan.targets
+        self.failed_routes = discovery.plan.failed_routes
+        self.detected_variants = discovery.plan.detected_variants
         self._files = [item.object.file for item in self.items]
 
     def build_item(self, obj: KubeObject) -> InventoryItem:
@@ -187,7 +188,7 @@ def _document_sort_key(document: Document) -> tuple[str, str, int]:
 def _add_kustomize_tags(workloads: Iterable[Workload], discovery: Discovery) -> Iterator[Workload]:
     for workload in workloads:
         obj = workload.object
-        if obj.is_rendered or obj.file not in discovery.kustomized:
+        if obj.is_rendered or obj.file not in discovery.plan.layout.references.applied:
             yield workload
             continue
         tags = (KUSTOMIZED, PATCHED) if _is_patched(obj, discovery) else (KUSTOMIZED,)
@@ -196,7 +197,7 @@ def _add_kustomize_tags(workloads: Iterable[Workload], discovery: Discovery) -> 
 
 def _is_patched(obj: KubeObject, discovery: Discovery) -> bool:
     return any(
-        PatchedObject(obj.file, kind, name) in discovery.patched
+        PatchedObject(obj.file, kind, name) in discovery.plan.layout.patched
         for kind in (obj.kind, "")
         for name in (obj.name, "")
     )
@@ -205,19 +206,19 @@ def _is_patched(obj: KubeObject, discovery: Discovery) -> bool:
 def _iter_marked_objects(document: Document, discovery: Discovery) -> Iterator[KubeObject]:
     """Yield the objects of a document, marking unused ones and exports that GitOps applies."""
     objects: Iterable[KubeObject] = iter_objects(document)
-    if discovery.graph.is_example(document.source.route):
+    if discovery.plan.graph.is_example(document.source.route):
         objects = (replace(obj, is_example=True) for obj in objects)
     rendered = document.source.rendered
     is_default = rendered and rendered.is_standalone_chart and not rendered.variant
-    if is_default and document.source.path in discovery.detected_variants:
+    if is_default and document.source.path in discovery.plan.detected_variants:
         objects = (replace(obj, is_default_of_environments=True) for obj in objects)
     for obj in objects:
         if (
             not obj.is_rendered
             and obj.file != STDIN
-            and discovery.graph.is_unreached(document.source.route)
+            and discovery.plan.graph.is_unreached(document.source.route)
         ):
             yield replace(obj, is_unused=True)
             continue
-        is_deployed = obj.is_exported and discovery.graph.find_clusters(document.source.route)
+        is_deployed = obj.is_exported and discovery.plan.graph.find_clusters(document.source.route)
         yield replace(obj, is_deployed=True) if is_deployed else obj

@@ -15,7 +15,7 @@ from qoslint.cluster.mutation.policies import POLICY_KINDS
 from qoslint.cluster.nodes.kubelet_sources import NODE_KINDS
 from qoslint.cluster.nodes.profile import NodeProfile
 from qoslint.gitops.objects import DEPLOYING_KINDS
-from qoslint.remote.context import RemoteContext
+from qoslint.remote.context import ExternalContext
 from qoslint.render.parsing import KindFilter
 from qoslint.render.summary import GITOPS_KEYWORDS
 
@@ -55,14 +55,14 @@ class ClusterSpec(NamedTuple):
     """The name of the cluster's snapshot file, if it has one."""
     snapshot_objects: tuple[KubeObject, ...] = ()
     """The objects of the live cluster. They are context, unless Git defines them."""
-    remote_context: tuple[RemoteContext, ...] = ()
-    """The entries of `context` that are in other repositories."""
+    external_context: tuple[ExternalContext, ...] = ()
+    """The entries of `context` that are outside the project."""
 
-    def add_remote_context(self, entries: Sequence[RemoteContext]) -> ClusterSpec:
-        """Return the cluster with further context from other repositories."""
+    def add_external_context(self, entries: Sequence[ExternalContext]) -> ClusterSpec:
+        """Return the cluster with further context from outside the project."""
         return self._replace(
             context=(*self.context, *(entry.name for entry in entries)),
-            remote_context=(*self.remote_context, *entries),
+            external_context=(*self.external_context, *entries),
         )
 
     @property

@@ -139,7 +139,7 @@ def _list_unchecked_files(requested: Discovery) -> Iterator[str]:
             yield from item.source.rendered.inputs
     for files in requested.not_understood.values():
         yield from files
-    for target in requested.unrendered:
+    for target in requested.plan.unrendered:
         yield from target.files
 
 

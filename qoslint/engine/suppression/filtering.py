@@ -12,22 +12,19 @@ from qoslint.config.rules import load_pages
 from qoslint.core.errors import format_suggestion
 from qoslint.core.findings import FieldRef, Location, SuppressedFinding
 from qoslint.engine.deduplication import ViolationGroups, build_findings, group_violations
+from qoslint.engine.kinds import SUPPRESSION_CHECK
 from qoslint.engine.locations import find_comment_anchors
 from qoslint.engine.registry import Rule, import_check
 from qoslint.engine.runner import (
-    AffectedObject,
-    CheckSubject,
     RefLocator,
     Violation,
     run_checks,
 )
+from qoslint.engine.subjects import AffectedObject, CheckSubject
 from qoslint.engine.suppression.coverage import ScanCoverage
 from qoslint.engine.suppression.matching import ScopedSuppression, match_suppressions
 from qoslint.source.locations import DocumentIndex
 
-_CHECK_NAME = "check_suppression"
-_UNSUPPRESSIBLE_CHECKS = (_CHECK_NAME, "check_new_suppression")
-"""Checks whose findings cannot be suppressed, or a bad suppression could hide itself."""
 _MAX_HINTS = 200
 
 
@@ -63,11 +60,11 @@ def apply_suppressions(
         items, anchors, suppressions, rules.strict, scanned.documents, today
     )
     suppression_rules = list(filter_suppression_rules(rules.active))
-    subjects = (
+    subjects = [
         CheckSubject(suppression, (AffectedObject(scoped.owner, ""),), scoped.origin)
         for scoped, suppression in _evaluate_suppressions(suppressions, matches.used, rules, today)
-    )
-    run = run_checks(suppression_rules, {_CHECK_NAME: subjects}, locate)
+    ]
+    run = run_checks(suppression_rules, lambda _: subjects, locate)
     return SuppressionResult(
         (*matches.remaining, *run.violations), matches.suppressed, run.failures
     )
@@ -75,7 +72,7 @@ def apply_suppressions(
 
 def filter_suppression_rules(rules: Iterable[Rule]) -> Iterator[Rule]:
     """Yield the rules that check suppressions and thus depend on all other rules."""
-    return (rule for rule in rules if rule.check.name == _CHECK_NAME)
+    return (rule for rule in rules if rule.check.kind is SUPPRESSION_CHECK)
 
 
 def _evaluate_suppressions(
@@ -116,7 +113,7 @@ def _evaluate_suppressions(
             unknown_code_hint=hint,
             strict=bool(code) and code.startswith(rules.strict),
             unsuppressible=bool(matching)
-            and all(import_check(item).name in _UNSUPPRESSIBLE_CHECKS for item in matching),
+            and not any(import_check(item).kind.is_suppressible for item in matching),
             expired=not declared.is_active_on(today),
             used=is_used if is_known else None,
         )

@@ -172,11 +172,11 @@ def _spread_over_objects(findings: Sequence[Finding]) -> list[Finding]:
     return firsts + [finding for group in by_objects.values() for finding in group[1:]]
 
 
-def describe_other_objects(finding: Finding, *, is_brief: bool = True) -> str:
+def describe_other_objects(finding: Finding, *, is_shortened: bool = True) -> str:
     """Name the objects that the message does not, and the clusters: `(also Job a/b; prod)`."""
     named = _find_named_object(finding)
     others = [label for label in finding.objects if label not in (named, finding.location.file)]
-    listed = join_truncated(others, limit=1 if is_brief else len(others))
+    listed = join_truncated(others, limit=1 if is_shortened else len(others))
     clusters = join_first(finding.clusters, ", ")
     if named and others:
         return f"(also {listed}; {clusters})" if clusters else f"(also {listed})"

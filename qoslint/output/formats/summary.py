@@ -56,10 +56,10 @@ def omit_summarized_findings(report: Report, style: Style) -> Report:
     return replace(report, findings=findings)
 
 
-def describe_unchecked(report: Report, *, is_brief: bool = True) -> list[tuple[str, str]]:
+def describe_unchecked(report: Report, *, is_shortened: bool = True) -> list[tuple[str, str]]:
     """Return one sanitized (description, remedy) pair per cause. The remedy may be empty.
 
-    If `is_brief`, the last of at most `MAX_CAVEAT_LINES` pairs counts the remaining causes.
+    If `is_shortened`, the last of at most `MAX_CAVEAT_LINES` pairs counts the remaining causes.
     """
     # With --since, the items that have findings are the ones that the change added.
     reported = {name for finding in report.findings for name in finding.objects}
@@ -69,10 +69,10 @@ def describe_unchecked(report: Report, *, is_brief: bool = True) -> list[tuple[s
     # A cause that errors already describe is the first to give up its line.
     groups = sorted(report.coverage.unchecked, key=lambda group: failed.issuperset(group.names))
     notices = _select_notices(report, NoticeKind.UNCHECKED)
-    has_room = not is_brief or len(groups) + len(notices) == 1
+    has_room = not is_shortened or len(groups) + len(notices) == 1
     gaps = [(_describe_group(group, reported, has_room), group.remedy) for group in groups]
     gaps += [(format_notice(notice), "") for notice in notices]
-    if not is_brief or len(gaps) <= MAX_CAVEAT_LINES:
+    if not is_shortened or len(gaps) <= MAX_CAVEAT_LINES:
         return gaps
     shown = MAX_CAVEAT_LINES - 1
     kinds = [group.kind for group in groups[shown:] for _ in group.names]
@@ -103,7 +103,7 @@ def join_remedy(text: str, remedy: str) -> str:
 
 def format_unchecked_lines(report: Report, style: Style) -> Iterator[str]:
     """Yield the unchecked input for formats without a summary; nothing if all was checked."""
-    for gap in describe_unchecked(report, is_brief=style.verbosity <= 0):
+    for gap in describe_unchecked(report, is_shortened=style.verbosity <= 0):
         yield f"Not checked: {join_remedy(*gap)}"
     if _is_incomplete(report) and not _count_checked_pods(report):
         yield _describe_empty_run(report)
@@ -130,7 +130,7 @@ def _select_notices(report: Report, kind: NoticeKind) -> list[Notice]:
 
 
 def _format_gaps(report: Report, style: Style) -> Iterator[Cell]:
-    gaps = describe_unchecked(report, is_brief=style.verbosity <= 0)
+    gaps = describe_unchecked(report, is_shortened=style.verbosity <= 0)
     label = styled("Not checked: ", "warning")
     for text, remedy in gaps:
         if remedy and (len(gaps) == 1 or style.verbosity > 0):

@@ -159,7 +159,7 @@ def _format_pointer(marker: str, location: Location, text: str, style: Style) ->
 def _format_finding(finding: Finding, lines: LineLookup, style: Style) -> Iterator[Block]:
     role, location = SEVERITY_ROLES[finding.severity], finding.location
     yield _format_title(finding, finding.message)
-    affected = sanitize_text(describe_other_objects(finding, is_brief=style.verbosity <= 0))
+    affected = sanitize_text(describe_other_objects(finding, is_shortened=style.verbosity <= 0))
     yield from _format_pointer("  --> ", location, affected, style)
     # A missing field is underlined at its nearest existing parent.
     remark = "" if location.exact else f" nearest source of {_shorten_field(finding.field)}"

@@ -34,14 +34,14 @@ from qoslint.diff.records import (
     WorkloadChange,
 )
 from qoslint.engine.deduplication import build_findings
+from qoslint.engine.kinds import Input
 from qoslint.engine.registry import Rule, select_rules
-from qoslint.engine.runner import ChangeSubjects
+from qoslint.engine.subjects import ChangeInput
 from qoslint.engine.suppression.filtering import filter_suppression_rules
 from qoslint.project.change.findings import (
     ChangedLineIndex,
     RevisionTexts,
     SpanChangedPredicate,
-    collect_change_subjects,
     filter_changed_findings,
 )
 from qoslint.project.change.gaps import (
@@ -51,18 +51,17 @@ from qoslint.project.change.gaps import (
     promote_new_failures,
     select_coverage_losses,
 )
-from qoslint.project.change.scope import can_select_change, find_change
 from qoslint.project.change.suppression_audit import AuditedChange, report_new_suppressions
 from qoslint.project.change.upgrades import attribute_upgrades
 from qoslint.project.check import CheckResult, RuleRun, build_report, run_rules
-from qoslint.project.selection import Selection
-from qoslint.project.state import ProjectState, discover_project, evaluate_project
+from qoslint.project.load import load_request
+from qoslint.project.request import RANKING_NEEDS, Needs, Request, Selection
+from qoslint.project.state import ProjectState
 from qoslint.reports.diff.document import ComparedRevision, DiffDocument, build_diff_document
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.locations import locate_refs
 from qoslint.source.worktree import WorkTree
-from qoslint.targets.shared_renders import SharedRenders
 
 
 class RevisionInput(NamedTuple):
@@ -127,7 +126,7 @@ class DiffResult:
 
 def diff_revisions(base: RevisionInput, head: RevisionInput) -> DiffResult:
     """Report how each workload's pods differ between two revisions, and why."""
-    compared = _compare_revisions(*_load_revisions(base, head))
+    compared = _compare_revisions(load_request(_build_request(base, head, "", RANKING_NEEDS)))
     document = build_diff_document(
         base.revision, head.revision, compared.comparison, compared.locations
     )
@@ -135,8 +134,15 @@ def diff_revisions(base: RevisionInput, head: RevisionInput) -> DiffResult:
     return DiffResult(document, notices, compared.base.coverage, compared.head.coverage)
 
 
-def _compare_revisions(before: ProjectState, after: ProjectState) -> ComparedRevisions:
+def _build_request(base: RevisionInput, head: RevisionInput, cluster: str, needs: Needs) -> Request:
+    base_request = Request(base.config, Selection(base.paths, cluster), needs, base.tree)
+    return Request(head.config, Selection(head.paths, cluster), needs, head.tree, base_request)
+
+
+def _compare_revisions(after: ProjectState) -> ComparedRevisions:
     """Compare two revisions, and map the differences to source locations."""
+    before = after.base
+    assert before is not None
     states = {RevisionSide.BASE: before, RevisionSide.HEAD: after}
     comparison = compare_clusters(before.clusters, after.clusters)
     comparison = attribute_upgrades(comparison, before, after)
@@ -152,10 +158,8 @@ def _compare_revisions(before: ProjectState, after: ProjectState) -> ComparedRev
 def check_since(
     base: RevisionInput,
     head: RevisionInput,
-    cluster: str = "",
-    *,
-    is_full: bool = False,
-    is_brief: bool = False,
+    cluster: str,
+    needs: Needs,
 ) -> ChangeCheckResult:
     """Report the findings that a change introduces or whose lines it touches.
 
@@ -164,18 +168,14 @@ def check_since(
 
     The rules run once at each revision, and those that compare revisions run with the head. The
     rule selection of `head` applies to both, but each uses its own exceptions.
-
-    Only what the change can affect is evaluated, unless `is_full` asks for the `full_report`.
-    For `is_brief`, see `Selection`.
     """
-    states = _load_revisions(base, head, cluster, is_full=is_full, is_brief=is_brief)
-    compared = _compare_revisions(*states)
+    compared = _compare_revisions(load_request(_build_request(base, head, cluster, needs)))
     head_state = promote_new_failures(compared.base, compared.head)
 
     changes = _build_subjects(compared, base)
-    head_run = run_rules(head_state, head.config.rules, changes)
+    head_run = run_rules(head_state, changes)
     result = build_report(head_run, head_state)
-    full_report = _drop_change_rules(result.report, head_run.rules, changes)
+    full_report = _drop_change_rules(result.report, head_run.rules)
 
     touches = _index_changed_lines(compared).touches
     findings = _select_changed_findings(result.report.findings, compared, base, head, touches)
@@ -209,8 +209,8 @@ def _list_new_gaps(base: ProjectState, head: ProjectState) -> tuple[str, ...]:
     return (*find_new_gaps(base, head), *reassigned)
 
 
-def _drop_change_rules(report: Report, rules: Iterable[Rule], changes: ChangeSubjects) -> Report:
-    codes = {rule.page.code for rule in rules if rule.check.name in changes}
+def _drop_change_rules(report: Report, rules: Iterable[Rule]) -> Report:
+    codes = {rule.page.code for rule in rules if rule.check.kind.requires is Input.CHANGE}
     return replace(
         report,
         findings=tuple(item for item in report.findings if item.rule not in codes),
@@ -269,7 +269,7 @@ def _report_omitted_findings(
         yield Notice(f"{count} hidden (unchanged since {base.revision.label}).")
 
 
-def _build_subjects(compared: ComparedRevisions, base: RevisionInput) -> ChangeSubjects:
+def _build_subjects(compared: ComparedRevisions, base: RevisionInput) -> ChangeInput:
     """Return the input of the rules that compare revisions."""
     comparison, locations = compared.comparison, compared.locations
     changes = tuple(
@@ -285,7 +285,7 @@ def _build_subjects(compared: ComparedRevisions, base: RevisionInput) -> ChangeS
     impacts = group_by_cause(changes, locations)
     all_changes = ChangeSet(base.revision.label, impacts, comparison.nodes, locations, documents)
     losses = select_coverage_losses(compared.base, compared.head)
-    return collect_change_subjects(all_changes, changes, losses)
+    return ChangeInput([all_changes], changes, losses)
 
 
 def _run_rules_at_base(
@@ -305,7 +305,8 @@ def _run_rules_at_base(
         settings = settings._replace(select=tuple(sorted(codes)), extend=(), ignore=())
     exceptions = (base.own_config or base.config).rules.exceptions
     settings = settings._replace(exceptions=exceptions, baseline=None)
-    return run_rules(compared.base, settings)
+    request = replace(compared.base.request, config=compared.base.config._replace(rules=settings))
+    return run_rules(replace(compared.base, request=request))
 
 
 def _find_chart_bumps(change: WorkloadChange, compared: ComparedRevisions) -> Iterator[ChartBump]:
@@ -331,37 +332,6 @@ def _read_chart_metadata(state: ProjectState, file: str) -> Fields:
         return as_mapping(load_yaml(state.read_text(file) or ""))
     except YamlError:
         return {}
-
-
-def _load_revisions(
-    base: RevisionInput,
-    head: RevisionInput,
-    cluster: str = "",
-    *,
-    is_full: bool = True,
-    is_brief: bool = False,
-) -> tuple[ProjectState, ProjectState]:
-    """Load both revisions. Unless `is_full`, select only what the change can affect."""
-    shared = SharedRenders()
-    is_narrowed = not is_full and can_select_change(base.config, head.config)
-    # Without a `Change`, any finding may be on a changed line.
-    is_brief = is_brief and is_narrowed
-    old_selection = Selection(base.paths, cluster, is_ranked=is_full, is_brief=is_brief)
-    new_selection = replace(old_selection, paths=head.paths)
-    old = discover_project(
-        old_selection, base.config, base.tree, shared, is_narrowed_later=is_narrowed
-    )
-    new = discover_project(
-        new_selection, head.config, head.tree, shared, is_narrowed_later=is_narrowed
-    )
-    change = find_change(old, new) if is_narrowed else None
-    before = evaluate_project(old, replace(old_selection, change=change))
-    after = evaluate_project(new, replace(new_selection, change=change), before)
-    after.require_selected_cluster()
-    for pair in pair_clusters(before.all_clusters, after.all_clusters):
-        if pair.before and pair.after and pair.after.cluster.name == cluster:
-            before = before.with_cluster(pair.before.cluster.name)  # It may have been renamed.
-    return before, after
 
 
 def _locate_in_revision(

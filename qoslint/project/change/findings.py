@@ -12,35 +12,10 @@ from typing import NamedTuple, TypeAlias
 
 from qoslint.core.findings import Finding
 from qoslint.core.span import Span, split_lines
-from qoslint.diff.coverage import CoverageLoss
-from qoslint.diff.impact import ChangeSet
-from qoslint.diff.records import WorkloadChange
-from qoslint.engine.runner import AffectedObject, ChangeSubjects, CheckSubject
 from qoslint.source.line_diff import find_changed_lines
 
 SpanChangedPredicate: TypeAlias = Callable[[str, Span], bool]
 """A test of whether a change touches a (file, span) of the head revision."""
-
-
-def collect_change_subjects(
-    changes: ChangeSet, workloads: Iterable[WorkloadChange], losses: Iterable[CoverageLoss]
-) -> ChangeSubjects:
-    """Return the subjects of change rules, omitting removed workloads."""
-    return {
-        "check_change": tuple(
-            CheckSubject(
-                change, (AffectedObject(change.after.label, change.after.cluster, change.after),)
-            )
-            for change in workloads
-            if change.after is not None
-        ),
-        "check_coverage_loss": tuple(
-            CheckSubject(loss, (AffectedObject(loss.before.label, loss.after.cluster, loss.after),))
-            for loss in losses
-        ),
-        "check_changes": (CheckSubject(changes, (AffectedObject("the change", ""),)),),
-        "check_new_suppression": (),  # run later, once the other results are known
-    }
 
 
 def filter_changed_findings(

@@ -32,7 +32,7 @@ def find_new_gaps(base: ProjectState, head: ProjectState) -> tuple[str, ...]:
 def select_coverage_losses(base: ProjectState, head: ProjectState) -> Iterator[CoverageLoss]:
     """Yield the workloads that `head` checks less, if they are selected at either revision."""
     selected = {item for cluster in (*base.clusters, *head.clusters) for item in cluster.workloads}
-    entry_points = {route.file for route in head.discovery.graph.routes}
+    entry_points = {route.file for route in head.discovery.plan.graph.routes}
     for loss in find_coverage_losses(base.all_clusters, head.all_clusters, entry_points):
         if loss.before in selected or loss.after in selected:
             yield loss
@@ -44,8 +44,8 @@ def find_reassigned_entries(base: ProjectState, head: ProjectState) -> Iterator[
     Clusters are detected from all files, so adding one could otherwise separate existing pods from
     their LimitRanges, quotas and configured nodes.
     """
-    graph = head.discovery.graph
-    for route, before in base.discovery.graph.routes.items():
+    graph = head.discovery.plan.graph
+    for route, before in base.discovery.plan.graph.routes.items():
         if route in graph.routes:
             routes = [route]
         elif route.destination or route.variant:
@@ -53,7 +53,7 @@ def find_reassigned_entries(base: ProjectState, head: ProjectState) -> Iterator[
         else:  # Either it was deleted, or another entry point now deploys it.
             routes = [
                 item.route
-                for item in head.discovery.statuses
+                for item in head.discovery.plan.targets
                 if route.file in (*item.files, *item.inputs)
             ]
         if routes and (lost := before.difference(*map(graph.find_clusters, routes))):
@@ -70,9 +70,10 @@ def promote_new_failures(base: ProjectState, head: ProjectState) -> ProjectState
         item._replace(reason=UnreadReason.RENDER_FAILED)
         if item.reason in _TOLERATED and (item.name, item.route) in failed
         else item
-        for item in head.discovery.statuses
+        for item in head.discovery.plan.targets
     )
-    discovery = head.discovery._replace(invalid=tuple(invalid), statuses=statuses)
+    plan = replace(head.discovery.plan, targets=statuses)
+    discovery = head.discovery._replace(invalid=tuple(invalid), plan=plan)
     return replace(head, discovery=discovery)
 
 
@@ -96,8 +97,8 @@ def _iter_failures_by_deletion(base: ProjectState, head: ProjectState) -> Iterat
 
     A missing values file is otherwise only a warning, because a pipeline may generate it.
     """
-    working = {(item.name, item.route): item for item in base.discovery.statuses}
-    for item in base.discovery.unrendered:
+    working = {(item.name, item.route): item for item in base.discovery.plan.targets}
+    for item in base.discovery.plan.unrendered:
         working.pop((item.name, item.route), None)
     for failure in head.discovery.invalid:
         before = working.get(_identify_target(failure))
@@ -121,9 +122,9 @@ def _require(failure: InvalidDocument) -> InvalidDocument:
 
 def _iter_new_missing_values(base: ProjectState, head: ProjectState) -> Iterator[InvalidDocument]:
     """Yield a failure for each Helm value that no pipeline had to supply before the change."""
-    before = {(item.name, item.route): item for item in base.discovery.statuses}
+    before = {(item.name, item.route): item for item in base.discovery.plan.targets}
     supplied = {(item.files, key) for item in before.values() for key in item.missing_values}
-    for target in head.discovery.statuses:
+    for target in head.discovery.plan.targets:
         old = before.get((target.name, target.route))
         for key, failure in target.missing_values.items():
             # A new environment is deployed like the other ones of its chart.
@@ -161,7 +162,7 @@ def _iter_gaps(state: ProjectState) -> Iterator[tuple[Hashable, str]]:
         if rendered := invalid.source.rendered:
             yield (rendered.target, invalid.message), rendered.target
     # The files of a withheld target count as read, so an edit shows only in its content.
-    for target in discovery.statuses:
+    for target in discovery.plan.targets:
         if target.blocked_by:
             yield (target.name, target.content), target.name
     files = {

@@ -24,7 +24,7 @@ from qoslint.config.lookup import (
     CONFIG_FILE_NAME,
     ProjectInputs,
     find_project,
-    parse_remote_context,
+    split_context,
 )
 from qoslint.config.overrides import (
     Options,
@@ -52,7 +52,6 @@ from qoslint.git.revisions import (
 from qoslint.project.api import Paths, list_paths
 from qoslint.project.change.comparison import DiffResult, RevisionInput, diff_revisions
 from qoslint.project.plugin_loader import load_plugins
-from qoslint.remote.context import is_git_url
 from qoslint.remote.lock import read_lock
 from qoslint.reports.diff.document import WORK_TREE, ComparedRevision
 from qoslint.source.paths import iter_parents
@@ -189,8 +188,8 @@ def _replace_notices(revision: RevisionInput, notices: tuple[Notice, ...]) -> Re
 def _open_checkouts(request: ComparisonRequest, stack: ExitStack) -> _Checkouts:
     requested = request.paths or (".",)
     root = _find_repository(requested[0])
-    local_context = tuple(path for path in request.context if not is_git_url(path))
-    paths, context = _make_relative(requested, root), _make_relative(local_context, root)
+    paths = _make_relative(requested, root)
+    context, _ = split_context(request.context, root)
     git = find_git(root)
     copies = RevisionCopies(
         git,
@@ -427,9 +426,8 @@ def _load_revision(
     context = tuple(path for path in checkouts.context if os.path.lexists(tree.root / path))
     try:
         project = _locate_config(checkouts, config_root, existing_paths or [str(tree.root)])
-        project = project._replace(
-            context_paths=context, remote_context=parse_remote_context(request.context)
-        )
+        _, external = split_context(request.context, checkouts.root)
+        project = project._replace(context_paths=context, external_context=external)
         config = configure(project, plugins, request.options, checkouts.root, config_root)
         if request.baseline:
             settings = config.rules._replace(

@@ -15,9 +15,10 @@ from typing import TypeVar
 
 from qoslint.config.loader import Config
 from qoslint.core.progress import stage
+from qoslint.engine.kinds import Extent
 from qoslint.project.footprint import Footprint, collect_context_paths
+from qoslint.project.loader import RevisionLoader
 from qoslint.project.selection import Change, Selector
-from qoslint.project.state import DiscoveredProject
 from qoslint.render.parsing import UnreadReason
 from qoslint.render.summary import ANY
 from qoslint.source.document import Document, Route, SkippedDocument
@@ -27,10 +28,21 @@ from qoslint.source.stream import CRD_KIND
 _Value = TypeVar("_Value")
 
 
-def can_select_change(base: Config, head: Config) -> bool:
-    """Return whether only the objects that differ can alter a result."""
-    if head.clusters[0].expectations:  # Whether an entry matches no pod depends on all clusters.
-        return False
+def narrow_to_change(before: RevisionLoader, after: RevisionLoader) -> None:
+    """Select, at both revisions, only what the change can affect, unless that may be anything."""
+    request = after.request
+    if request.needs.unchanged or request.find_extent() is Extent.PROJECT:
+        return
+    if not has_same_settings(before.request.config, request.config):
+        return
+    change = _find_change(before, after)
+    for revision in (before, after):
+        selection = replace(revision.request.selection, change=change)
+        revision.request = replace(revision.request, selection=selection)
+
+
+def has_same_settings(base: Config, head: Config) -> bool:
+    """Return whether two configurations give the same results for the same objects."""
     return (
         (base.file and base.file.data) == (head.file and head.file.data)
         and (base.clusters, base.rules) == (head.clusters, head.rules)
@@ -38,8 +50,12 @@ def can_select_change(base: Config, head: Config) -> bool:
     )
 
 
+def _build_selector(revision: RevisionLoader) -> Selector:
+    return Selector(revision.request, revision.discovery)
+
+
 @stage("finding the change")
-def find_change(before: DiscoveredProject, after: DiscoveredProject) -> Change:
+def _find_change(before: RevisionLoader, after: RevisionLoader) -> Change:
     """Return what differs between two revisions. This loads the changed targets in both."""
     targets = _load_changed_targets(before, after)
     files = frozenset(_iter_differences(_index_files(before), _index_files(after)))
@@ -48,13 +64,15 @@ def find_change(before: DiscoveredProject, after: DiscoveredProject) -> Change:
     footprints = set(
         _iter_differences(_index_objects(before, change), _index_objects(after, change))
     )
-    if any(revision.build_selector().reader.has_related_pods for revision in (before, after)):
+    if any(
+        _build_selector(revision).reader.extent >= Extent.CLUSTER for revision in (before, after)
+    ):
         footprints = {_widen_to_clusters(footprints, targets, after)}
     return replace(change, footprints=frozenset(footprints))
 
 
 def _load_changed_targets(
-    before: DiscoveredProject, after: DiscoveredProject
+    before: RevisionLoader, after: RevisionLoader
 ) -> frozenset[tuple[str, Route]]:
     """Load the targets that differ at both revisions, and return their names and routes."""
     while True:  # A chart that fails is tried with other values, as another target.
@@ -66,10 +84,10 @@ def _load_changed_targets(
 
 
 def _widen_to_clusters(
-    footprints: Iterable[Footprint], targets: Iterable[tuple[str, Route]], head: DiscoveredProject
+    footprints: Iterable[Footprint], targets: Iterable[tuple[str, Route]], head: RevisionLoader
 ) -> Footprint:
     """Return a footprint that covers all namespaces of the clusters that a change touches."""
-    router = head.build_selector().router
+    router = _build_selector(head).router
     names: set[str] = set()
     for footprint in footprints:
         names |= footprint.clusters
@@ -79,16 +97,18 @@ def _widen_to_clusters(
     return Footprint(frozenset(names), frozenset(), is_cluster_wide=True)
 
 
-def _load_targets(revision: DiscoveredProject, changed: frozenset[tuple[str, Route]]) -> bool:
+def _load_targets(revision: RevisionLoader, changed: frozenset[tuple[str, Route]]) -> bool:
     """Load the changed targets, and those that relate pods. Return whether there were any."""
-    reader = revision.build_selector().reader
-    needed = [
-        target
-        for target in revision.discovery.statuses
-        if target.summary
-        and ((target.name, target.route) in changed or reader.relates_pods(target.summary))
-    ]
-    revision.discovery = revision.discovery.load_targets(needed)
+    request, needed = revision.request, []
+    for target, summary in revision.discovery.plan.skipped:
+        # Only its output can tell whether a rule reads the whole cluster because of this target.
+        may_widen = request.reads(Extent.CLUSTER, [summary]) and not request.reads(
+            Extent.CLUSTER, ()
+        )
+        if may_widen or (target.name, target.route) in changed:
+            needed.append(target)
+    if needed:
+        revision.load_targets(needed)
     return bool(needed)
 
 
@@ -100,10 +120,10 @@ def _iter_differences(
     yield from (after[key] for key in after.keys() - before.keys())
 
 
-def _index_targets(revision: DiscoveredProject) -> dict[Hashable, tuple[str, Route]]:
-    selector = revision.build_selector()
+def _index_targets(revision: RevisionLoader) -> dict[Hashable, tuple[str, Route]]:
+    selector = _build_selector(revision)
     index: dict[Hashable, tuple[str, Route]] = {}
-    for target in revision.discovery.statuses:
+    for target in revision.discovery.plan.targets:
         settings = None
         if definition := target.definition:
             settings = definition.namespace, definition.server_side_apply, definition.caveat
@@ -112,9 +132,9 @@ def _index_targets(revision: DiscoveredProject) -> dict[Hashable, tuple[str, Rou
     return index
 
 
-def _index_files(revision: DiscoveredProject) -> dict[Hashable, str]:
+def _index_files(revision: RevisionLoader) -> dict[Hashable, str]:
     """Index the plain files by content and role. An edit of another file can change the role."""
-    discovery, selector = revision.discovery, revision.build_selector()
+    discovery, selector = revision.discovery, _build_selector(revision)
     index: dict[Hashable, str] = {}
     for documents in (discovery.documents, discovery.invalid, discovery.unparsed):
         for source in (item.source for item in documents if item.source.rendered is None):
@@ -131,10 +151,10 @@ def _index_files(revision: DiscoveredProject) -> dict[Hashable, str]:
     return index
 
 
-def _index_objects(revision: DiscoveredProject, change: Change) -> dict[Hashable, Footprint]:
+def _index_objects(revision: RevisionLoader, change: Change) -> dict[Hashable, Footprint]:
     """Index the footprints of the objects in the changed targets and files by their content."""
-    discovery, selector = revision.discovery, revision.build_selector()
-    context = collect_context_paths(revision.config)
+    discovery, selector = revision.discovery, _build_selector(revision)
+    context = collect_context_paths(revision.request.config)
     documents: Iterator[Document | SkippedDocument] = chain(discovery.documents, discovery.unparsed)
     index: dict[Hashable, Footprint] = {}
     for document in filter(change.has_source_of, documents):
@@ -142,7 +162,7 @@ def _index_objects(revision: DiscoveredProject, change: Change) -> dict[Hashable
         footprint = selector.reader.read_document(document)
         if isinstance(document, SkippedDocument) and document.kind == CRD_KIND:
             footprint = replace(footprint, is_cluster_wide=True)  # Charts test for it.
-        is_shared = selector.router.is_standalone(source.route) or discovery.graph.environments
+        is_shared = selector.router.is_standalone(source.route) or discovery.plan.graph.environments
         if is_shared or context.contains(source.path):
             footprint = replace(footprint, clusters=frozenset([ANY]))
         target = source.rendered.target if source.rendered else ""

@@ -19,8 +19,10 @@ from qoslint.core.findings import FieldRef, Finding, Location
 from qoslint.core.span import FILE_START, FieldPath, Span
 from qoslint.core.text import format_count, join_truncated
 from qoslint.engine.deduplication import build_findings, group_violations
+from qoslint.engine.kinds import NEW_SUPPRESSION_CHECK
 from qoslint.engine.registry import Rule, select_rules
-from qoslint.engine.runner import AffectedObject, CheckSubject, Violation, run_checks
+from qoslint.engine.runner import Violation, run_checks
+from qoslint.engine.subjects import AffectedObject, CheckSubject
 from qoslint.engine.suppression.changes import (
     SelectedRules,
     count_new_baseline_entries,
@@ -33,8 +35,6 @@ from qoslint.project.check import CheckResult, RuleRun
 from qoslint.project.state import ProjectState
 from qoslint.source.document import Document
 from qoslint.source.locations import DocumentIndex, locate_refs
-
-_CHECK_NAME = "check_new_suppression"
 
 
 @dataclass(frozen=True)
@@ -73,7 +73,7 @@ def report_new_suppressions(result: CheckResult, change: AuditedChange) -> Check
     except UsageError:
         base_rules = head_rules  # An invalid selection cannot be compared.
     for rule in (*base_rules.rules, *head_rules.rules):
-        if rule.check.name == _CHECK_NAME:
+        if rule.check.kind is NEW_SUPPRESSION_CHECK:
             subjects = [
                 *_describe_inline_suppressions(change),
                 *_describe_exceptions(change),
@@ -171,7 +171,7 @@ def _add_findings(
 ) -> CheckResult:
     """Run `rule` on `subjects`, and merge its findings and their files into `result`."""
     locate = partial(locate_refs, documents=change.documents)
-    run = run_checks((rule,), {_CHECK_NAME: subjects}, locate)
+    run = run_checks((rule,), lambda _: subjects, locate)
     findings = build_findings(group_violations(run.violations), change.documents)
     texts = dict(result.texts)
     for finding in findings:

@@ -14,7 +14,7 @@ from qoslint.config.file import parse_config_text
 from qoslint.config.loader import Config, load_config
 from qoslint.config.lookup import CONFIG_FILE_NAME, ProjectInputs
 from qoslint.core.errors import ConfigError
-from qoslint.discovery.scanner import discover_documents
+from qoslint.discovery.scanner import Scanner
 from qoslint.k8s.api.features import DEFAULT_VERSION
 from qoslint.project.init.hints import Hint, find_hints, find_requested_injectors
 from qoslint.source.worktree import WorkTree
@@ -32,9 +32,9 @@ def generate_config(defaults: Config, directory: str = ".") -> str:
     """
     tree, kinds = WorkTree(defaults.root), defaults.plugins.kinds
     kind_filter = build_kind_filter(kinds, defaults.clusters)
-    discovery = discover_documents(
+    discovery = Scanner(
         tree, [directory], kind_filter, defaults.rendering, SharedRenders()
-    )
+    ).discover()
     inventory = Inventory(discovery, kinds)
     clusters = [
         cluster

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from typing import Literal, TypedDict
 
 from qoslint.cluster.assembly.cluster import Cluster
-from qoslint.discovery.result import TargetStatus
+from qoslint.discovery.plan import TargetStatus
 
 
 class TargetEntry(TypedDict):

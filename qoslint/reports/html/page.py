@@ -52,7 +52,7 @@ def render_html(
         "arguments": arguments,
         "findings": list(_serialize_findings(report, make_line_lookup(texts.get))),
         "unchecked": [
-            *(join_sentences(*gap) for gap in describe_unchecked(report, is_brief=False)),
+            *(join_sentences(*gap) for gap in describe_unchecked(report, is_shortened=False)),
             *report.failed_checks,
         ],
     }

@@ -46,7 +46,7 @@ def test_file_gets_namespaces_of_including_kustomizations(base):
     base.write("c/kustomization.yaml", "kind: Component\nnamespace: c")
     base.write("d/kustomization.yaml", "namespace: [d]\nresources: [../base]")
     base.write("other/kustomization.yaml", "namespace: other\nresources: [pod.yaml]")
-    assert base.discover().namespaces == {
+    assert base.discover().plan.layout.namespaces == {
         "base/pod.yaml": ("a", "c"),
         "other/pod.yaml": ("other",),
     }
@@ -55,7 +55,7 @@ def test_file_gets_namespaces_of_including_kustomizations(base):
 def test_cyclic_kustomizations_terminate(base):
     base.write("a/kustomization.yaml", "namespace: a\nresources: [../b, ../base]")
     base.write("b/kustomization.yaml", "resources: [../a]\ncomponents: [../a, ../b]")
-    assert base.discover().namespaces == {"base/pod.yaml": ("a",)}
+    assert base.discover().plan.layout.namespaces == {"base/pod.yaml": ("a",)}
 
 
 @pytest.mark.parametrize("declared", [True, False])

@@ -1,6 +1,7 @@
 """Cluster assembly does not crash on arbitrary values in any field."""
 
 import json
+from pathlib import Path
 
 import pytest
 from hypothesis import given, settings
@@ -10,8 +11,10 @@ from qoslint.cluster.assembly.cluster import assemble_clusters
 from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.cluster.assembly.spec import ClusterSpec, build_kind_filter
 from qoslint.cluster.manifests.kinds import build_kind_registry, load_builtin_kinds
-from qoslint.discovery.result import build_discovery
+from qoslint.discovery.layout import read_layout
+from qoslint.discovery.result import RenderBatch, build_discovery
 from qoslint.render.parsing import parse_file_text
+from qoslint.source.worktree import WorkTree
 
 pytestmark = pytest.mark.slow
 
@@ -49,7 +52,9 @@ OBJECTS = st.fixed_dictionaries(
 def test_arbitrary_objects_assemble_into_clusters(objects):
     text = "".join(f"---\n{json.dumps(obj)}\n" for obj in objects)
     discovery = build_discovery(
-        [("a.yaml", parse_file_text("a.yaml", text, build_kind_filter(KINDS, ())))]
+        [("a.yaml", parse_file_text("a.yaml", text, build_kind_filter(KINDS, ())))],
+        RenderBatch(),
+        read_layout(WorkTree(Path()), ()),
     )
     inventory = Inventory(discovery, KINDS)
     for spec in (ClusterSpec(complete=False, declared=False), ClusterSpec(name="all")):

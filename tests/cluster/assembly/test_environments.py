@@ -171,7 +171,7 @@ def test_unreadable_values_are_reported_at_their_file(repository, write_chart):
             f"{OBJECT} is not rendered: the values file is not readable text",
         )
     ]
-    [unrendered] = discovery.unrendered
+    [unrendered] = discovery.plan.unrendered
     assert unrendered.name == "charts/web (prod)"
     assert unrendered.files == ("charts/web/values-prod.yaml",)
 
@@ -181,7 +181,7 @@ def test_library_chart_is_not_rendered(repository, write_chart):
     repository.write(
         "charts/lib/Chart.yaml", "apiVersion: v2\nname: lib\nversion: 1.0.0\ntype: library\n"
     )
-    assert repository.discover().target_count == 0
+    assert not repository.discover().plan.targets
 
 
 # Declared clusters.
@@ -308,4 +308,4 @@ def test_stdin_is_not_rendered_in_chart_repository(repository, write_chart, depl
     write_chart(".", prod=1)
     repository.stdin = deployment("piped").encode()
     discovery = repository.discover("<stdin>")
-    assert (discovery.target_count, discovery.read) == (0, ("<stdin>",))
+    assert (len(discovery.plan.targets), discovery.read) == (0, ("<stdin>",))

@@ -14,9 +14,10 @@ from qoslint.config.file import parse_config_text
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import ProjectInputs
 from qoslint.core import schema
-from qoslint.project import check as commands
+from qoslint.project.api import Project
 from qoslint.project.init.generator import generate_config
 from qoslint.project.plugin_loader import load_builtin_plugins
+from qoslint.project.request import Request
 from qoslint.source.document import load_yaml
 
 HERE = Path(__file__).parent
@@ -245,7 +246,7 @@ def make_config(root, text=""):
 
 
 def collect_findings(root, text=""):
-    report = commands.check((".",), make_config(root, text)).report
+    report = Project(Request(make_config(root, text))).check().report
     assert not report.failed_checks
     return {
         (finding.rule, finding.location.file, finding.location.span) for finding in report.findings

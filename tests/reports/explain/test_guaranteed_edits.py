@@ -11,9 +11,9 @@ import pytest
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.k8s.api.qos import QOSClass
+from qoslint.project.load import load_request
 from qoslint.project.plugin_loader import load_builtin_plugins
-from qoslint.project.selection import Selection
-from qoslint.project.state import load_state
+from qoslint.project.request import Request, Selection
 from qoslint.reports.explain.guaranteed import propose_guaranteed_edits
 
 pytestmark = pytest.mark.slow
@@ -74,8 +74,8 @@ def evaluate_objects(directory, items, version):
     config = f'kubernetes: "{version}"\nclusters: [{{name: c, paths: [.]}}]\n'
     (directory / ".qoslint.yaml").write_text(config, "utf-8")
     discovered = find_project([str(directory)])
-    for cluster in load_state(
-        Selection(discovered.paths), load_config(discovered, load_builtin_plugins())
+    for cluster in load_request(
+        Request(load_config(discovered, load_builtin_plugins()), Selection(discovered.paths))
     ).clusters:
         for evaluated in cluster.workloads:
             yield evaluated, cluster

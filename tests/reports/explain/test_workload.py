@@ -19,6 +19,7 @@ from qoslint.core.style import PLAIN_STYLE, Style
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins
+from qoslint.project.request import Request, Selection
 from qoslint.reports.explain.text.workload import render_explanation
 
 GOLDENS = Path(__file__).parent / "goldens"
@@ -47,7 +48,7 @@ def shop(tmp_path_factory):
 def build_explanation(directory, name, *what_if):
     project = find_project([str(directory)])
     return (
-        Project(project.paths, load_config(project, load_builtin_plugins()))
+        Project(Request(load_config(project, load_builtin_plugins()), Selection(project.paths)))
         .explain(name, what_if=what_if)
         .document
     )
@@ -88,7 +89,11 @@ def test_explanation_matches_golden_file(shop, golden, name, what_if, style):
 @pytest.mark.slow
 def test_numbers_match_facts(shop, name):
     project = find_project([str(shop)])
-    facts = Project(project.paths, load_config(project, load_builtin_plugins())).facts().document
+    facts = (
+        Project(Request(load_config(project, load_builtin_plugins()), Selection(project.paths)))
+        .facts()
+        .document
+    )
     (cluster,) = facts["clusters"]
     (pod,) = (entry for entry in cluster["pods"] if entry["name"] == name)
     document = build_explanation(shop, name)

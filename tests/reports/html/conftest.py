@@ -24,7 +24,7 @@ def open_report(browser, tmp_path):
     page.on("request", lambda request: problems.append(request.url))
 
     def open_page(path, fragment="", usage=(), **options):
-        file.write_text(qoslint.load(path, **options).report(usage=usage).document, "utf-8")
+        file.write_text(qoslint.load(path, usage=usage, **options).report().document, "utf-8")
         page.goto("about:blank")
         page.goto(f"{file.as_uri()}#{fragment}")
         return page

@@ -17,7 +17,7 @@ EXAMPLES = Path(__file__).parents[3] / "examples"
 
 @pytest.fixture
 def explorer(open_report):
-    page = open_report(EXAMPLES / "pressure", usage=EXAMPLES / "pressure/usage.yaml")
+    page = open_report(EXAMPLES / "pressure", usage=[EXAMPLES / "pressure/usage.yaml"])
     page.get_by_role("button", name="Node explorer").press("Enter")
     page.get_by_role("button", name="shop/api").press("Enter")
     return page

@@ -8,8 +8,7 @@ import pytest
 
 from qoslint.cli.action import Job, build_arguments, run_action
 from qoslint.core.errors import UsageError
-from qoslint.project import state
-from qoslint.project.change import comparison
+from qoslint.project.loader import RevisionLoader
 from qoslint.source.document import load_yaml
 
 ACTION = load_yaml((Path(__file__).parents[3] / "action.yml").read_text("utf-8"))
@@ -114,14 +113,13 @@ def test_summary_states_each_change_once(create_job):
 @pytest.mark.parametrize(("since", "loads"), [("none", 1), ("HEAD~1", 2)])
 def test_loads_each_revision_once(create_job, monkeypatch, since, loads):
     calls = []
-    discover = state.discover_project
+    discover = RevisionLoader.discover
 
     def count(*arguments, **keywords):
         calls.append(arguments)
         return discover(*arguments, **keywords)
 
-    monkeypatch.setattr(state, "discover_project", count)
-    monkeypatch.setattr(comparison, "discover_project", count)
+    monkeypatch.setattr(RevisionLoader, "discover", count)
     outputs = run(create_job(since=since, fetch="false", report="true")).outputs
     assert len(calls) == loads
     assert "web" in Path(outputs["report-file"]).read_text("utf-8")

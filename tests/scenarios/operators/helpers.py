@@ -4,8 +4,8 @@ import json
 
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
-from qoslint.project.selection import Selection
-from qoslint.project.state import load_state
+from qoslint.project.load import load_request
+from qoslint.project.request import Request, Selection
 from tests.conftest import BUILTIN_PLUGINS
 
 API_VERSIONS = {
@@ -66,8 +66,8 @@ def evaluate(repository, *manifests):
     """Return the evaluated workloads by name and role."""
     repository.write({"a.yaml": "".join(manifests)})
     project = find_project([str(repository.root)])
-    (cluster,) = load_state(
-        Selection(project.paths), load_config(project, BUILTIN_PLUGINS)
+    (cluster,) = load_request(
+        Request(load_config(project, BUILTIN_PLUGINS), Selection(project.paths))
     ).clusters
     return {evaluated.workload.name: evaluated for evaluated in cluster.workloads}
 

@@ -1,0 +1,163 @@
+"""The table of check kinds: the subject of each, its collector, and what it reads.
+
+A check module defines exactly one of these functions. If the rule's page declares options, the
+function also takes `options: RuleOptions`. A run of a part of the project loads no more than its
+rules read according to this table, whether they are built in or come from a plugin.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from enum import Enum, IntEnum, auto
+
+from qoslint.cluster.assembly.spec import EXPECTATION_KEYWORD, PRIORITY_KEYWORD
+from qoslint.cluster.mutation.generation import GENERATOR_KINDS
+from qoslint.config.loader import Config
+from qoslint.engine import subjects
+from qoslint.engine.subjects import CheckInput, CheckSubject
+from qoslint.render.summary import TargetSummary
+
+_QUOTA_KINDS = frozenset({"ResourceQuota", *(kind for _, kind in GENERATOR_KINDS)})
+
+
+class Extent(IntEnum):
+    """How much of a project is read around an object. Each value includes the previous ones."""
+
+    OBJECT = auto()
+    """The object, and the context that admission applies to it."""
+    NAMESPACE = auto()
+    CLUSTER = auto()
+    PROJECT = auto()
+
+
+class Input(Enum):
+    """Something that only some runs have."""
+
+    USAGE = auto()
+    CHANGE = auto()
+
+
+class Filter(Enum):
+    """What must be selected for a problem to be reported."""
+
+    CLUSTER = auto()
+    FILE = auto()
+    NOTHING = auto()
+
+
+@dataclass(frozen=True, eq=False)
+class CheckKind:
+    """A kind of check function."""
+
+    name: str
+    subject: str
+    """The type of the function's argument."""
+    collect: Callable[[CheckInput], Iterable[CheckSubject]]
+    reads: Extent = Extent.OBJECT
+    condition: Callable[[Config, TargetSummary], bool] = lambda *_: True
+    """Whether the configuration or a target makes it read that much, and not only an object."""
+    requires: Input | None = None
+    filter: Filter = Filter.CLUSTER
+    is_suppressible: bool = True
+
+
+def _has_quota(_: Config, summary: TargetSummary) -> bool:
+    return summary.has_any_kind(_QUOTA_KINDS)
+
+
+def _has_nodes(config: Config, _: TargetSummary) -> bool:
+    return any(spec.nodes for spec in config.clusters)
+
+
+def _has_expect_section(config: Config, _: TargetSummary) -> bool:
+    return any(spec.expectations for spec in config.clusters)
+
+
+def _has_rival_pods(config: Config, summary: TargetSummary) -> bool:
+    """Return whether pods share nodes, appear in expectations, or can be preempted by a Job."""
+    if _has_nodes(config, summary) or _has_expect_section(config, summary):
+        return True
+    if EXPECTATION_KEYWORD in summary.keywords:
+        return True
+    return PRIORITY_KEYWORD in summary.keywords and summary.has_any_kind(("Job", "CronJob"))
+
+
+DOCUMENT_CHECK = CheckKind(
+    "check_document", "InvalidDocument", subjects.collect_documents, filter=Filter.NOTHING
+)
+# The subjects of these two depend on the results of all other rules, so they are collected later.
+# If their findings could be suppressed, a bad suppression could hide itself.
+SUPPRESSION_CHECK = CheckKind(
+    "check_suppression",
+    "EvaluatedSuppression",
+    lambda _: (),
+    filter=Filter.FILE,
+    is_suppressible=False,
+)
+NEW_SUPPRESSION_CHECK = CheckKind(
+    "check_new_suppression",
+    "NewSuppression",
+    lambda _: (),
+    requires=Input.CHANGE,
+    is_suppressible=False,
+)
+
+CHECK_KINDS = (
+    # The plugin API publishes these four.
+    CheckKind("check_pod", "PodView", subjects.collect_pods),
+    CheckKind("check_workload", "WorkloadView", subjects.collect_workloads),
+    CheckKind("check_object", "ObjectView", subjects.collect_objects),
+    CheckKind("check_namespace", "NamespaceView", subjects.collect_namespaces, Extent.NAMESPACE),
+    CheckKind("check_declared", "DeclaredObject", subjects.collect_declared_objects),
+    CheckKind("check_context", "EvaluatedCluster", subjects.collect_clusters),
+    CheckKind(
+        "check_quotas", "EvaluatedCluster", subjects.collect_clusters, Extent.NAMESPACE, _has_quota
+    ),
+    CheckKind(
+        "check_cluster",
+        "EvaluatedCluster",
+        subjects.collect_clusters,
+        Extent.CLUSTER,
+        _has_rival_pods,
+    ),
+    CheckKind(
+        "check_repository", "tuple[EvaluatedCluster, ...]", subjects.collect_project, Extent.PROJECT
+    ),
+    CheckKind("check_node", "NodeConfiguration", subjects.collect_nodes),
+    CheckKind("check_unread_value", "UnreadValue", subjects.collect_unread_values),
+    CheckKind(
+        "check_unmatched_expectation",
+        "UnmatchedExpectation",
+        subjects.collect_unmatched_expectations,
+        Extent.PROJECT,
+        _has_expect_section,
+    ),
+    CheckKind("check_usage", "MeasuredRequest", subjects.collect_usage, requires=Input.USAGE),
+    CheckKind(
+        "check_change",
+        "WorkloadChange",
+        subjects.collect_workload_changes,
+        Extent.CLUSTER,
+        _has_nodes,
+        requires=Input.CHANGE,
+    ),
+    CheckKind(
+        "check_changes",
+        "ChangeSet",
+        subjects.collect_change_set,
+        Extent.CLUSTER,
+        _has_nodes,
+        requires=Input.CHANGE,
+        filter=Filter.NOTHING,
+    ),
+    CheckKind(
+        "check_coverage_loss",
+        "CoverageLoss",
+        subjects.collect_coverage_losses,
+        requires=Input.CHANGE,
+    ),
+    DOCUMENT_CHECK,
+    SUPPRESSION_CHECK,
+    NEW_SUPPRESSION_CHECK,
+)

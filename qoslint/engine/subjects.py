@@ -1,0 +1,272 @@
+"""The subjects of the checks: one collector for each kind in `engine.kinds`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+from itertools import chain
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from qoslint.analysis.declared_objects import (
+    DeclaredObject,
+    build_declared_object,
+    iter_declared_values,
+)
+from qoslint.analysis.expectations.unmatched import find_unmatched_expectations
+from qoslint.analysis.misplaced_fields import VALUES_FIELDS
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, iter_namespaces
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.node_evaluation import evaluate_node_configurations
+from qoslint.cluster.assembly.assignment import ClusterRouter
+from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.cluster.assembly.inventory import Inventory
+from qoslint.cluster.manifests.kinds import WorkloadKind
+from qoslint.cluster.manifests.main_container import find_main_container
+from qoslint.cluster.manifests.objects import KubeObject, truncate_label
+from qoslint.cluster.manifests.workloads import Workload
+from qoslint.config.loader import Config
+from qoslint.core.findings import FieldRef, Location, ObjectId
+from qoslint.discovery.result import UnreadValue
+from qoslint.k8s.admission.scope import ScopeObjectError
+from qoslint.plugin.pods import PodView
+from qoslint.plugin.workloads import NamespaceView, ObjectView, WorkloadView
+from qoslint.source.document import Document, DocumentKey, InvalidDocument
+from qoslint.usage.sizing import MeasuredRequest
+
+if TYPE_CHECKING:
+    from qoslint.diff.coverage import CoverageLoss
+    from qoslint.diff.impact import ChangeSet
+    from qoslint.diff.records import WorkloadChange
+
+
+class AffectedObject(NamedTuple):
+    """The object that a violation is reported for; `evaluated` is set for workloads."""
+
+    label: str
+    cluster: str
+    evaluated: EvaluatedWorkload | None = None
+
+
+class CheckSubject(NamedTuple):
+    """The argument of one check call and the objects that its result applies to."""
+
+    value: Any
+    affected_objects: tuple[AffectedObject, ...]
+    origin: FieldRef | Location | None = None
+    """The location to report problems at, for subjects such as comments that are not objects."""
+    may_be_unused: bool = False
+    """Whether it may never reach a cluster as written, so that no problem is an error."""
+    is_selected: Callable[[ObjectId], bool] | None = None
+    """For a subject with many objects, the test of which ones to report problems for."""
+    build_view: Callable[[Any], object] | None = None
+    """Wraps `value` for the checks. A view holds derived data, so it lives only while they run."""
+
+
+class ChangeInput(NamedTuple):
+    """The differences between two revisions."""
+
+    changes: Sequence[ChangeSet] = ()
+    workloads: Sequence[WorkloadChange] = ()
+    losses: Iterable[CoverageLoss] = ()
+
+
+@dataclass(frozen=True)
+class CheckInput:
+    """What the subjects are collected from."""
+
+    config: Config
+    inventory: Inventory
+    router: ClusterRouter
+    selected: frozenset[DocumentKey]
+    clusters: Sequence[EvaluatedCluster]
+    """The selected clusters, with only their selected objects."""
+    whole_clusters: Sequence[EvaluatedCluster]
+    """The same with all their objects, so that a selection cannot change a total or a ranking."""
+    is_whole_project: bool
+    values: Sequence[Document]
+    """The Helm values that are not rendered."""
+    invalid: Iterable[tuple[InvalidDocument, Sequence[str]]]
+    """Each invalid document, with the names of its clusters if they are known."""
+    unread_values: Iterable[UnreadValue]
+    measured: Sequence[MeasuredRequest]
+    change: ChangeInput
+
+    def is_selected(self, obj: ObjectId) -> bool:
+        """Return whether an object is selected."""
+        return (obj.source, obj.document) in self.selected
+
+
+def collect_pods(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield one subject per distinct pod, covering all workloads that have it."""
+    for cluster in run.clusters:
+        for evaluation, workloads in cluster.evaluations:
+            by_main: dict[int, list[EvaluatedWorkload]] = {}
+            for member in workloads:
+                # Skip templates that an operator completes: their final pod is unknown.
+                if not member.workload.operator_changes:
+                    by_main.setdefault(find_main_container(member.workload), []).append(member)
+            for index, members in by_main.items():
+                view = PodView(evaluation.effective, evaluation.kubelets, None, evaluation, index)
+                yield CheckSubject(view, tuple(map(_build_affected_object, members)))
+
+
+def collect_workloads(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield each workload, even if its pods are rejected or unknown."""
+    for cluster in run.clusters:
+        build_view = partial(WorkloadView, kubelets=cluster.kubelets)
+        for evaluated in cluster.workloads:
+            affected = (_build_affected_object(evaluated),)
+            yield CheckSubject(evaluated, affected, build_view=build_view)
+
+
+def collect_objects(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield each object of any kind, for the clusters in which it is not context."""
+    context = {item.cluster.name: item.cluster.context_paths for item in run.whole_clusters}
+    for obj in chain(*run.inventory.by_kind.values()):
+        affected = tuple(
+            AffectedObject(_label_object(obj), cluster)
+            for cluster in sorted(run.router.find_names(obj.route))
+            if cluster not in context or not obj.is_under(context[cluster])
+        )
+        if affected and run.is_selected(obj.id):
+            yield CheckSubject(ObjectView(obj), affected)
+
+
+def collect_declared_objects(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield the quantities of each workload, scope object, release and set of Helm values."""
+    yield from _collect_cluster_objects(run.clusters)
+    clusters = (item.cluster for item in run.whole_clusters)
+    for declared, cluster in iter_declared_values(run.values, run.config.clusters, clusters):
+        affected = AffectedObject(_label_object(declared.object), cluster)
+        yield CheckSubject(declared, (affected,), may_be_unused=declared.is_unread_values)
+    for kind in VALUES_FIELDS:
+        for obj in run.inventory.by_kind.get(kind, ()):
+            if run.is_selected(obj.id):
+                yield CheckSubject(DeclaredObject(obj), (AffectedObject(_label_object(obj), ""),))
+
+
+def _collect_cluster_objects(clusters: Iterable[EvaluatedCluster]) -> Iterator[CheckSubject]:
+    """Yield one subject per object, covering all of its clusters."""
+    clusters_by_object: dict[KubeObject, list[Cluster]] = {}
+    workloads: dict[KubeObject, list[Workload]] = {}
+    errors: dict[KubeObject, tuple[ScopeObjectError, ...]] = {}
+    kinds: dict[KubeObject, WorkloadKind] = {}
+    for evaluated in clusters:
+        cluster = evaluated.cluster
+        kinds.update(cluster.kinds)
+        for invalid in cluster.find_invalid_objects():
+            if not invalid.unresolved:
+                errors[invalid.object] = invalid.errors
+        for workload in cluster.workloads:
+            workloads.setdefault(workload.object, []).append(workload)
+        for obj in cluster.objects:
+            clusters_by_object.setdefault(obj, []).append(cluster)
+    for obj, owners in clusters_by_object.items():
+        affected = (
+            AffectedObject(truncate_label(f"{obj.kind} {owner.qualified_name(obj)}"), owner.name)
+            for owner in owners
+        )
+        # Every cluster has its own copy of each pod template; one is enough.
+        object_workloads = {item.spec_path: item for item in workloads.get(obj, ())}.values()
+        yield CheckSubject(
+            build_declared_object(obj, object_workloads, errors.get(obj, ()), kinds.get(obj)),
+            tuple(affected),
+        )
+
+
+def collect_namespaces(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield each namespace of each cluster."""
+    for item in run.whole_clusters:
+        for namespace in iter_namespaces(item):
+            affected = AffectedObject(f"Namespace {namespace.name}", item.cluster.name)
+            yield CheckSubject(NamespaceView(namespace), (affected,), is_selected=run.is_selected)
+
+
+def collect_clusters(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield each cluster."""
+    for item in run.whole_clusters:
+        affected = AffectedObject(f"cluster {item.cluster.name}", item.cluster.name)
+        yield CheckSubject(item, (affected,), is_selected=run.is_selected)
+
+
+def collect_project(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield all clusters together."""
+    affected = AffectedObject("the repository", "")
+    yield CheckSubject(tuple(run.whole_clusters), (affected,), is_selected=run.is_selected)
+
+
+def collect_nodes(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield each node profile and kubelet configuration."""
+    for node in evaluate_node_configurations(
+        run.inventory, run.config.clusters, run.whole_clusters, run.selected
+    ):
+        yield CheckSubject(node, (AffectedObject(node.name, node.cluster),))
+
+
+def collect_documents(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield each document that failed to parse or render."""
+    for document, clusters in run.invalid:
+        rendered = document.source.rendered
+        label = rendered.target if rendered else document.source.path
+        yield CheckSubject(
+            document, tuple(AffectedObject(label, name) for name in clusters or [""])
+        )
+
+
+def collect_unread_values(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield each resource setting in Helm values that has no effect."""
+    for value in run.unread_values:
+        clusters = sorted(run.router.find_names(value.target.route))
+        affected = tuple(AffectedObject(f"release {value.release}", name) for name in clusters)
+        yield CheckSubject(value, affected, value.location)
+
+
+def collect_unmatched_expectations(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield each entry of `expect` that selects no pod, if the whole project is selected."""
+    document = run.config.file.document if run.config.file else None
+    if document is None or not run.is_whole_project:
+        return
+    config = ObjectId(document.source.id, document.number, ())
+    entries = run.config.clusters[0].expectations
+    for entry in find_unmatched_expectations(entries, config, run.whole_clusters):
+        yield CheckSubject(entry, (AffectedObject(document.source.path, ""),))
+
+
+def collect_usage(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield each memory or CPU request that has measured usage."""
+    for request in run.measured:
+        yield CheckSubject(request, (_build_affected_object(request.evaluated),))
+
+
+def collect_workload_changes(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield each workload that a change adds or alters, with its measured usage."""
+    measured: dict[EvaluatedWorkload, list[MeasuredRequest]] = {}
+    for request in run.measured:
+        measured.setdefault(request.evaluated, []).append(request)
+    for change in run.change.workloads:
+        if change.after is not None:
+            subject = replace(change, measured=tuple(measured.get(change.after, ())))
+            yield CheckSubject(subject, (_build_affected_object(change.after),))
+
+
+def collect_change_set(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield the whole change."""
+    for changes in run.change.changes:
+        yield CheckSubject(changes, (AffectedObject("the change", ""),))
+
+
+def collect_coverage_losses(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield each workload that a change makes unknown or takes out of its cluster."""
+    for loss in run.change.losses:
+        affected = AffectedObject(loss.before.label, loss.after.cluster, loss.after)
+        yield CheckSubject(loss, (affected,))
+
+
+def _label_object(obj: KubeObject) -> str:
+    name = f"{obj.namespace}/{obj.name}" if obj.namespace else obj.name
+    return truncate_label(f"{obj.kind} {name}")
+
+
+def _build_affected_object(evaluated: EvaluatedWorkload) -> AffectedObject:
+    return AffectedObject(evaluated.label, evaluated.cluster, evaluated)

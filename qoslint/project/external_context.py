@@ -1,0 +1,163 @@
+"""Context from outside the project, such as the LimitRanges that a platform team keeps.
+
+A fetched repository, or a path outside the root, is discovered like a project of its own, so its
+charts and kustomizations are rendered. Its documents then join those of the project, under paths
+that start with `git://` or `../`.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field, replace
+
+from qoslint.config.loader import Config
+from qoslint.core.errors import UsageError
+from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.span import FileLine
+from qoslint.core.text import join_truncated
+from qoslint.discovery.result import Discovery
+from qoslint.discovery.scanner import Scanner
+from qoslint.project.fetching import discover_with_sources
+from qoslint.remote.context import ExternalContext, RemoteContext
+from qoslint.remote.store import Mounts
+from qoslint.render.options import RenderOptions
+from qoslint.render.parsing import KindFilter
+from qoslint.source.document import Document, DocumentKey, InvalidDocument, RenderInfo
+from qoslint.source.locations import FileSourceMap
+from qoslint.source.paths import PathSet, is_under_any
+from qoslint.source.remote import RemoteSource
+from qoslint.source.worktree import WorkTree
+from qoslint.targets.shared_renders import SharedRenders
+
+
+@dataclass
+class ExternalDocuments:
+    """The documents of all external context, and what is unavailable."""
+
+    documents: dict[DocumentKey, Document] = field(default_factory=dict)
+    missing_sources: dict[RemoteSource, FileLine] = field(default_factory=dict)
+    notices: list[Notice] = field(default_factory=list)
+
+    def add_to(self, discovery: Discovery) -> Discovery:
+        """Return the project's discovery with these documents, sources and notices."""
+        missing = {**self.missing_sources, **discovery.plan.missing_sources}
+        return discovery.add_notices(self.notices)._replace(
+            plan=replace(discovery.plan, missing_sources=missing),
+            documents=(*discovery.documents, *self.documents.values()),
+        )
+
+
+def read_external_context(
+    entries: Iterable[ExternalContext], kind_filter: KindFilter, options: RenderOptions
+) -> ExternalDocuments:
+    """Read and render the entries. One that is unavailable gives a notice."""
+    # The project's paths mean nothing there, and --allow-exec does not extend to it.
+    options = RenderOptions(
+        renderer=options.renderer,
+        helm_version=options.helm_version,
+        kubernetes=options.kubernetes,
+        work_tree=options.work_tree,
+        cache=options.cache,
+        fetch=options.fetch,
+        mounts=options.mounts,
+    )
+    result = ExternalDocuments()
+    for context in entries:
+        if problem := _read_entry(context, kind_filter, options, result):
+            message = f"Context {context.name} {problem}."
+            result.notices.append(Notice(message, kind=NoticeKind.UNCHECKED))
+    return result
+
+
+def _read_entry(
+    context: ExternalContext,
+    kind_filter: KindFilter,
+    options: RenderOptions,
+    result: ExternalDocuments,
+) -> str:
+    """Add the documents of one entry to `result`. Return what is wrong with it, or ""."""
+    if not isinstance(context, RemoteContext):
+        tree = WorkTree(context.root)
+    elif mount := options.mounts.open(context.source.id):
+        tree = mount
+    else:
+        result.missing_sources[context.source] = context.reference
+        failure = options.mounts.errors.get(context.source.id)
+        return (
+            f"cannot be fetched: {failure.message}" if failure else "is not fetched. Pass --fetch"
+        )
+    try:
+        scanner = Scanner(tree, [context.path or "."], kind_filter, options, SharedRenders())
+    except UsageError:
+        return "does not exist. Correct its path"
+    found = scanner.discover()
+
+    for document in _rename_documents(found, context):
+        # Two entries can overlap.
+        result.documents.setdefault((document.source.id, document.number), document)
+    for source in found.plan.missing_sources:
+        result.missing_sources.setdefault(source, context.reference)
+    if broken := sorted({item.source.path for item in found.invalid}):
+        return f"is incomplete: cannot read {join_truncated(broken)}"
+    return "" if found.documents else "has no manifests"
+
+
+def _rename_documents(found: Discovery, context: ExternalContext) -> Iterator[Document]:
+    for document in found.documents:
+        source = document.source
+        # The kustomization that builds the path may be in a parent directory.
+        is_inside = is_under_any([context.path], source.path)
+        path = context.name_file(source.path) if is_inside else context.name
+        if not is_under_any([context.name], path):
+            continue  # The context encloses the project, and this file is the project's own.
+        source_id, rendered = context.name_file(source.id), None
+        if source.rendered:
+            source_map = FileSourceMap({source_id: path})
+            rendered = RenderInfo(path, source_map, namespace=source.rendered.namespace)
+        yield replace(document, source=source._replace(id=source_id, path=path, rendered=rendered))
+
+
+def replace_with_trusted_context(
+    discovery: Discovery, config: Config, kind_filter: KindFilter, shared: SharedRenders
+) -> Discovery:
+    """Take the `context` files from the revision of --config-from, unless they are deployed."""
+    origin = config.file.origin if config.file else None
+    if origin is None or origin == config.root:
+        return discovery
+    # A path that Git lacks was generated for this run.
+    paths = [path for path in config.local_context if os.path.lexists(origin / path)]
+    if not paths:
+        return discovery
+    tree = WorkTree(origin)
+
+    def discover(mounts: Mounts) -> Discovery:
+        options = config.rendering._replace(mounts=mounts)
+        return Scanner(tree, paths, kind_filter, options, shared).discover()
+
+    trusted, _ = discover_with_sources(discover, tree, (), config.as_base().rendering.fetch)
+    any_context = PathSet.from_paths(paths)
+    scopes = [
+        (PathSet.from_paths(spec.paths), PathSet.from_paths(spec.context))
+        for spec in config.clusters
+        if spec.declared
+    ]
+
+    def is_context(item: Document | InvalidDocument) -> bool:
+        file = item.source.path
+        return (
+            any_context.contains(file)
+            and not discovery.plan.graph.find_clusters(item.source.route)
+            and all(context.contains(file) for own, context in scopes if own.contains(file))
+        )
+
+    return discovery._replace(
+        documents=(
+            *(item for item in discovery.documents if not is_context(item)),
+            *filter(is_context, trusted.documents),
+        ),
+        invalid=(
+            *(item for item in discovery.invalid if not is_context(item)),
+            *filter(is_context, trusted.invalid),
+        ),
+    )

@@ -170,10 +170,19 @@ def test_template_line_that_misplaces_correct_values(repository, lines, culprit)
     assert_repaired(repository)
 
 
-def test_mistake_in_the_values_is_not_blamed_on_the_template(repository):
-    values = "worker:\n  resources:\n    limits: {memory: 1Gi}\n    request: {cpu: 1}\n"
+@pytest.mark.parametrize("mistake", ["request: {cpu: 1}", "resources: {requests: {cpu: 1}}"])
+def test_mistake_in_the_values_is_not_blamed_on_the_template(repository, mistake):
+    values = f"worker:\n  resources:\n    limits: {{memory: 1Gi}}\n    {mistake}\n"
     repository.write(chart(template=template(OUTPUT), values=values))
-    assert find_problem(repository)[:2] == ("web/values.yaml", "request: {cpu: 1}")
+    assert find_problem(repository)[:2] == ("web/values.yaml", mistake)
+
+
+def test_unset_value_of_a_dependency_is_not_to_be_set_in_its_copy(repository):
+    defaults = {"web/charts/db/values.yaml": "worker: {resources: {}}"}
+    repository.write(wrap(template(OUTPUT), "replicas: 1") | defaults)
+    file, _, advice = find_problem(repository)
+    assert file == "web/values.yaml"
+    assert advice.endswith("The Helm value to set is `db.worker.resources`.")
 
 
 def test_stray_line_of_a_dependency_is_not_to_be_edited(repository):

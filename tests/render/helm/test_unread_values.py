@@ -404,3 +404,10 @@ def test_advice_spares_set_keys_and_third_party_templates(repository, check, fil
     [finding] = check()["findings"]
     assert finding["message"].endswith("because no template reads it.")
     assert finding["help"] == advice
+
+
+def test_a_third_partys_default_for_its_own_dependency_is_not_the_users(repository, check):
+    files = wrapper(nest("db:", nest("cache:", MISPLACED)), "", nest("cache:", SET))
+    repository.write(files | chart("web/charts/db/charts/cache"))
+    [message] = list_messages(check())
+    assert message.endswith("did you mean `db.cache.server.resources`?")

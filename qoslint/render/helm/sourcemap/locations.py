@@ -13,10 +13,7 @@ from typing import NamedTuple
 
 from qoslint.core.findings import FieldPart, Location
 from qoslint.core.span import FILE_START, FieldPath, format_field_path, get_at_path, walk_fields
-from qoslint.render.helm.resource_settings import (
-    RESOURCE_SECTIONS,
-    is_resources_key,
-)
+from qoslint.render.helm.resource_settings import RESOURCE_SECTIONS, is_resources_key
 from qoslint.render.helm.sourcemap.conditions import iter_conditions
 from qoslint.render.helm.sourcemap.key_search import FieldSearch, parse_objects, search_keys
 from qoslint.render.helm.sourcemap.probes import Prober, RenderedRelease, search_releases
@@ -28,8 +25,7 @@ from qoslint.render.records import HelmRenderer
 from qoslint.source.document import Document, LocationQuery
 from qoslint.source.remote import is_mounted
 
-_MAX_CONDITIONS = 10
-"""Each takes a render."""
+_MAX_CONDITIONS = 10  # Each takes a render.
 
 
 class HelmFieldOrigin(NamedTuple):
@@ -98,7 +94,8 @@ def _blame_template(
     assert isinstance(document, Document), "only a valid document has fields"
     line = line_map.locate_field(document.source.name, document, path, FieldPart.KEY)
     texts = line_map.list_output_lines(line)
-    is_literal = bool(texts) and texts[0].lstrip(" -").startswith(f"{path[-1]}:")
+    is_repeated = path[-1:] == path[-2:-1]  # In `resources.resources`, the line has the outer key.
+    is_literal = not is_repeated and "".join(texts[:1]).lstrip(" -").startswith(f"{path[-1]}:")
     # Values such as `resources.requests.cpu` are right, wherever a template writes them.
     is_amount = is_resources_key(key[:-2]) and key[-2] in RESOURCE_SECTIONS
     if not is_literal and (not is_amount or leaf.query.path[-3:-2] == ("resources",)):
@@ -129,16 +126,20 @@ def _blame_conditions(
                 search.read_probe(probe, parse_objects(probe.templates.get(name, "")))
                 if search.key is not None:
                     line = condition.location or _locate_key(prober, search).location
-                    origins[field] = HelmFieldOrigin(
-                        replace(line, cause=condition.cause), search.key
-                    )
+                    line = replace(line, cause=condition.cause)
+                    origins[field] = HelmFieldOrigin(line, search.key)
 
 
 def _locate_key(prober: Prober, field: FieldSearch) -> HelmFieldOrigin:
     if field.key is None or field.sentinel is None:
         return _locate_template(prober.release, field.query)
     substring = str(field.sentinel.original or "")
-    location = locate_values_key(prober.prepared, field.key, field.query.part, substring)
+    prepared, tree = prober.prepared, prober.prepared.tree
+    if not field.value:  # It is set in the parent's values, not in the copy of a dependency.
+        own = dict(iter_own_charts(tree))
+        kept = [item for item in tree.subcharts if (item.name,) in own or is_mounted(item.file)]
+        prepared = prepared._replace(tree=tree._replace(subcharts=tuple(kept)))
+    location = locate_values_key(prepared, field.key, field.query.part, substring)
     is_exact = location.exact and not field.is_guessed
     return HelmFieldOrigin(replace(location, exact=is_exact), field.key)
 
@@ -147,7 +148,7 @@ def _is_in_template(prober: Prober, field: FieldSearch, origin: HelmFieldOrigin)
     """Return whether a template in the repository has the value, as a literal or a default."""
     if field.is_guessed or is_mounted(_locate_template(prober.release, field.query).location.file):
         return False
-    return field.key is None or (not origin.location.exact and field.value is not None)
+    return field.key is None or (not origin.location.exact and field.value not in (None, {}))
 
 
 def _locate_template(release: RenderedRelease, query: LocationQuery) -> HelmFieldOrigin:

@@ -191,7 +191,7 @@ class _Suggester:
         self._tree, self._keys, self._reads = prober.prepared.tree, keys, reads
         self._counts = Counter(key[:end] for key in keys for end in range(len(key)))
         self._own_charts = dict(iter_own_charts(self._tree))
-        self._declared = dict(_iter_declared_settings(self._tree))
+        self._declared = dict(_iter_declared_settings(self._tree, self._own_charts))
 
         self._overridden: set[FieldPath] = set()
         """The settings with an effect that a user of their chart has set, and their parents."""
@@ -244,12 +244,14 @@ class _Suggester:
         return None
 
 
-def _iter_declared_settings(tree: ChartTree) -> Iterator[tuple[FieldPath, object]]:
-    """Yield the defaults that charts have for their own templates, and not for a subchart's."""
-    for prefix, node in iter_scopes(tree):
+def _iter_declared_settings(
+    tree: ChartTree, own_charts: Container[FieldPath]
+) -> Iterator[tuple[FieldPath, object]]:
+    """Yield the charts' defaults, parents last. An own chart is the user of its subcharts."""
+    for prefix, node in reversed([*iter_scopes(tree)]):
         subcharts = {subchart.name for subchart in node.subcharts}
-        for key, value in iter_settings(load_chart_defaults(node) if has_manifests(node) else {}):
-            if key[0] not in subcharts:
+        for key, value in iter_settings(load_chart_defaults(node)):
+            if prefix not in own_charts or (has_manifests(node) and key[0] not in subcharts):
                 yield (*prefix, *key), value
 
 

@@ -129,6 +129,8 @@ class UnreadValue:
     """Whether it is in the values.yaml of a chart whose templates the repository maintains."""
     alternatives: tuple[FieldPath, ...]
     """The keys that are set for the same component, which apply instead."""
+    is_null: bool
+    """Whether it is a null that Helm ignores, so that a dependency's default stays in force."""
 
     @property
     def ref(self) -> FieldRef:

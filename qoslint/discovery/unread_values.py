@@ -185,7 +185,9 @@ class UnreadValueSearch:
             layers = {item.source for item in settings if isinstance(item.source, ValuesLayer)}
             unused = use.unused
             for setting in (*settings, *self._iter_possible_aliases(layers, values_by_file)):
-                if setting.key in unused or not self._may_be_among(setting, values_by_file):
+                # A null that another release overrides or honors is still ignored in this one.
+                is_unused = setting.key in unused or setting.value is None
+                if is_unused or not self._may_be_among(setting, values_by_file):
                     continue
                 if not self._is_forwarded(release, setting.value):
                     yield release, setting
@@ -309,6 +311,7 @@ class UnreadValueSearch:
             location,
             is_own_default=is_default and unread.has_own_templates,
             alternatives=unread.alternatives,
+            is_null=unread.is_null,
         )
 
 

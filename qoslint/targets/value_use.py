@@ -161,6 +161,11 @@ class ValueUseFinder:
         disabled = set(search.list_disabled_keys(tree, merged))
         candidates, inactive = [], []
         for key, setting in settings.items():
+            if setting.value is None:
+                is_active = not is_under_any_key(key, disabled)
+                if is_active and search.list_removed_defaults(tree, merged, key):
+                    candidates.append(key)
+                continue
             if is_under_any_key(key, hidden) or reads.has_setting(key):
                 continue
             if is_under_any_key(key, disabled) or get_at_path(merged, key) != setting.value:
@@ -189,8 +194,8 @@ def _decode_use(data: CachedJson) -> ValueUse:
     return ValueUse(
         [ChartDefaults(file, tuple(prefix)) for file, prefix in defaults],
         [
-            UnreadKey(tuple(key), tuple(name), (*map(tuple, free),), (*map(tuple, taken),), is_own)
-            for key, name, free, taken, is_own in unread
+            UnreadKey(tuple(key), tuple(name), (*map(tuple, free),), (*map(tuple, taken),), *flags)
+            for key, name, free, taken, *flags in unread
         ],
         [tuple(key) for key in inactive],
         [tuple(key) for key in failed],

@@ -8,10 +8,19 @@ from qoslint.core.span import FieldPath, format_field_path
 from qoslint.discovery.result import UnreadValue
 from qoslint.plugin import OBJECT, Problem
 
+_NULL_HELP = (
+    "Set an amount, or move the null to values that are passed to the release, such as a file "
+    "for `-f`. Not every version of Helm applies a null from a parent chart's values.yaml."
+)
+
 
 def check_unread_value(value: UnreadValue) -> Iterator[Problem]:
     """Report the value, with the keys that the chart reads instead."""
     message = f"`{format_field_path(value.key)}` has no effect on {OBJECT}"
+    if value.is_null:
+        message += ": Helm ignores this null and keeps the dependency's default."
+        yield Problem(value.ref, message, help=_NULL_HELP)
+        return
     if value.suggestions:
         yield Problem(value.ref, f"{message}; did you mean {_join_keys(value.suggestions)}?")
         return

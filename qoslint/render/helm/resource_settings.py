@@ -30,6 +30,14 @@ def iter_settings(values: object) -> Iterator[tuple[FieldPath, object]]:
             yield key, value
 
 
+def iter_nulls(values: object) -> Iterator[tuple[FieldPath, None]]:
+    """Yield each amount, `requests` and `limits` that is null, which should remove a default."""
+    for key, value in walk_fields(values):
+        is_section = is_resources_key(key[:-1]) and key[-1] in RESOURCE_SECTIONS
+        if value is None and (is_section or is_amount_key(key)):
+            yield key, value
+
+
 def is_resources_key(key: FieldPath) -> bool:
     """Return whether the last step is a name such as `resources` or `initResources`."""
     return bool(key) and str(key[-1]).lower().endswith("resources")

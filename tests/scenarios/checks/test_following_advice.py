@@ -398,3 +398,30 @@ def test_helm_values_in_the_advice_size_every_container(repository, rule, init):
     report, (pod,) = check_and_describe(repository)
     assert pod.endswith("reloader 0/0 1Gi/0 wiki 0/0 1Gi/0")
     assert not report.findings
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("null", ["{limits: {cpu: null}}", "{limits: null}"])
+def test_null_that_helm_ignores_works_in_the_values_of_the_release(repository, null):
+    values = f"db: {{resources: {null}, unused: {{resources: {null}}}}}"
+    defaults = "{requests: {cpu: 1, memory: 1Gi}, limits: {cpu: 2}}"
+    repository.write(
+        {
+            "Chart.yaml": "{apiVersion: v2, name: a, version: 1.0.0, dependencies: [{name: db}]}",
+            "values.yaml": values,
+            "charts/db/Chart.yaml": "{apiVersion: v2, name: db, version: 1.0.0}",
+            "charts/db/values.yaml": f"resources: {defaults}",
+            "charts/db/templates/app.yaml": app("{{ toJson .Values.resources }} "),
+        }
+    )
+    report, pods = check_and_describe(repository)
+    (finding,) = report.findings
+    assert pods == ["Burstable app 1/2 1Gi/0"]
+    assert (finding.rule, finding.location.file) == ("QOS711", "values.yaml")
+    assert "keeps the dependency's default" in finding.message
+    assert "move the null to values that are passed to the release" in finding.help
+
+    config = "charts: [{path: ., environments: {prod: {values: [release.yaml]}}}]"
+    repository.write({"values.yaml": "{}", "release.yaml": values, ".qoslint.yaml": config})
+    report, pods = check_and_describe(repository)
+    assert (report.findings, pods) == ((), ["Burstable app 1/0 1Gi/0"])

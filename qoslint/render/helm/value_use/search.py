@@ -12,6 +12,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Sequence
+from dataclasses import replace
 from itertools import islice
 from typing import NamedTuple
 
@@ -43,6 +44,7 @@ from qoslint.render.records import RenderedTemplate
 _SWITCHES = {"enabled": False, "enable": False, "create": False, "deploy": False, "disabled": True}
 """The conventional keys that turn a component off, with the value that does so."""
 MAX_CANDIDATES = 1000
+_MAX_NULLS = 20
 _MAX_SUGGESTED_KEYS = 100
 _CHECKSUM = re.compile(r"\b[0-9a-f]{64}\b")
 
@@ -59,6 +61,8 @@ class UnreadKey(NamedTuple):
     """The keys that the user has set for the same component, which apply instead."""
     has_own_templates: bool
     """Whether the repository maintains the templates that could read the key."""
+    is_null: bool = False
+    """Whether it is a null that Helm ignores, so that a dependency's default stays in force."""
 
 
 class SearchResult(NamedTuple):
@@ -112,7 +116,53 @@ def is_under_any_key(key: FieldPath, parents: Container[FieldPath]) -> bool:
 def confirm_unread(
     prober: Prober, keys: Sequence[FieldPath], reads: ValueReads
 ) -> TrialTask[SearchResult]:
+    """Return those of `keys` without effect: nulls that remove nothing, and unread settings."""
+    nulls = [key for key in keys if get_at_path(prober.merged, key) is None]
+    ignored = yield from _find_ignored_nulls(prober, nulls[:_MAX_NULLS])
+    result = yield from _find_unread(prober, [key for key in keys if key not in nulls], reads)
+    return result._replace(unread=[*ignored, *result.unread])
+
+
+def list_removed_defaults(
+    tree: ChartTree, merged: HelmValues, null: FieldPath
+) -> dict[FieldPath, object]:
+    """Return the defaults of a subchart that a null should remove, by their key in the release."""
+    scope, chart = find_scope(tree, null)
+    removed = {}
+    for inner, value in iter_settings(load_chart_defaults(chart) if scope else {}):
+        key = (*scope, *inner)
+        if is_under_any_key(key, [null]) and get_at_path(merged, key) is None:
+            removed[key] = value
+    return removed
+
+
+def _find_ignored_nulls(prober: Prober, nulls: Sequence[FieldPath]) -> TrialTask[list[UnreadKey]]:
+    """Return the nulls whose defaults reach the output, and can be restored without changing it.
+
+    Which nulls reach a subchart varies between the versions of Helm, so only a render can tell.
+    """
+    if not nulls:
+        return []
+    baseline = _Baseline(prober)
+    yield from baseline.exclude_random_lines()
+    ignored = []
+    for null in nulls:
+        removed = list_removed_defaults(prober.prepared.tree, prober.merged, null)
+        changed = sentinels.create_sentinels(prober.merged, removed)
+        restored = [replace(item, value=removed[item.key]) for item in changed]
+        with_changes, with_defaults = yield from prober.render([changed, restored])
+        is_read = not sentinels.find_tokens(with_changes).isdisjoint(item.token for item in changed)
+        if is_read and baseline.matches(with_defaults):
+            ignored.append(UnreadKey(null, null, (), (), has_own_templates=False, is_null=True))
+    return ignored
+
+
+def _find_unread(
+    prober: Prober, keys: Sequence[FieldPath], reads: ValueReads
+) -> TrialTask[SearchResult]:
     """Return those of the set `keys` that can be changed without changing the output."""
+    if not keys:
+        return SearchResult((), ())
     replacements = sentinels.create_sentinels(prober.merged, keys)
     baseline = _Baseline(prober)
     [output] = yield from prober.render([replacements])

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from qoslint.core.span import FieldPath
 from qoslint.render.helm.charts import ChartTree
-from qoslint.render.helm.resource_settings import iter_settings
+from qoslint.render.helm.resource_settings import iter_nulls, iter_settings
 from qoslint.render.helm.sourcemap.references import iter_own_charts
 from qoslint.render.helm.values import HelmValues, build_release_values, merge_layers
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer
@@ -22,7 +22,7 @@ class ChartDefaults(NamedTuple):
 
 
 class Setting(NamedTuple):
-    """An amount or PriorityClass name in one source of values."""
+    """An amount or PriorityClass name in one source of values, or a null that removes amounts."""
 
     key: FieldPath
     """The key in the values of the release."""
@@ -47,7 +47,8 @@ def iter_layer_settings(layer: ValuesLayer, prefix: FieldPath = ()) -> Iterator[
 
 @lru_cache(maxsize=1024)  # The releases of a chart share its defaults.
 def _list_settings(layer: ValuesLayer) -> list[tuple[FieldPath, object]]:
-    return list(iter_settings(merge_layers([layer])))
+    values = merge_layers([layer])
+    return [*iter_settings(values), *iter_nulls(values)]
 
 
 def iter_release_settings(chart: ChartSpec) -> Iterator[Setting]:

@@ -1,59 +1,79 @@
-"""Right-size a copy of a repository with generated usage, and report what changed.
+"""Right-size a copy of a repository with generated snapshots, and report what changed.
 
-Every running container is given more memory and CPU usage than it requests.
+Every running container is given more memory and CPU usage than it requests. If there are several
+clusters or variants, the smallest gets no snapshot, to show whether it changes unannounced.
 """
 
 import argparse
-import json
+import datetime
 import random
+import re
+import resource
 import shutil
 import subprocess
 import sys
 import tempfile
 from collections import Counter
-from collections.abc import Iterator
 from pathlib import Path
 
 import qoslint
-from qoslint.core.span import FieldPath, format_field_path
-from qoslint.project.api import Project
+from qoslint.analysis.side_effects import ClusterSizes
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.pod_names import build_pod_owner
+from qoslint.config.snapshot import build_default_name
+from qoslint.core.span import format_field_path
 from qoslint.render.kustomize.sourcemap.leaves import iter_leaf_values
 from qoslint.usage.sizing import SIZED_RESOURCES, get_amount
+from qoslint.usage.snapshot.collection import format_snapshot
 
-RULES = ["QOS412", "QOS414", "QOS508"]
 UNREQUESTED_USAGE = {"memory": 100 * 2**20, "cpu": 50}
+NOT_PLACED = re.compile(r"found no|rendering again|unsafe|too many|outside|it would also|no longer")
+"""The reasons for which a workload counts as missed. All others are guards."""
 
 
-def generate_usage(project: Project) -> dict[str, object]:
-    rng, usage = random.Random(0), {}
-    for cluster in project.state.clusters:
-        for evaluation, workloads in cluster.evaluations:
-            containers = {}
+def generate_snapshot(cluster: EvaluatedCluster, rng: random.Random) -> str:
+    usage = {}
+    for evaluation, workloads in cluster.evaluations:
+        for owner in map(build_pod_owner, workloads):
             for container in evaluation.effective.pod.containers:
-                amounts = containers[container.name] = {}
-                for resource in SIZED_RESOURCES:
-                    request = get_amount(container.resources.requests, resource)
-                    used = (request or UNREQUESTED_USAGE[resource]) * rng.uniform(1.1, 1.5)
-                    amounts[resource] = resource.format_amount(round(used))
-            for item in workloads:
-                key = f"{item.namespace}/{item.workload.object.kind}/{item.workload.name}"
-                usage[key] = {"containers": containers}
-    return {"usage": usage}
+                entry: dict[str, object] = {"days": 14, "oomKills": 0}
+                for sized in SIZED_RESOURCES:
+                    request = get_amount(container.resources.requests, sized)
+                    used = (request or UNREQUESTED_USAGE[sized]) * rng.uniform(1.1, 1.5)
+                    entry[sized.value] = sized.format_amount(round(used) + 1)
+                usage[f"{owner.namespace}/{owner.kind}/{owner.name}/{container.name}"] = entry
+    return format_snapshot(
+        {
+            "snapshotVersion": 1,
+            "cluster": cluster.cluster.name,
+            "date": str(datetime.date.today()),
+            "kubernetes": str(cluster.cluster.features.version),
+            "usage": usage,
+        }
+    )
 
 
-def find_reported(project: Project) -> set[tuple[str, str]]:
-    findings = project.check().report.findings
-    return {(key.cluster, key.object) for finding in findings for key in finding.occurrences}
+def run_check(root: Path, *options: str) -> tuple[subprocess.CompletedProcess[str], float]:
+    """Return the result and the CPU seconds of a check."""
+    command = [sys.executable, "-m", "qoslint", "check", "--fail-on=never", *options]
+    start = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+    result = subprocess.run(command, cwd=root, capture_output=True, text=True, check=False)
+    if result.returncode:
+        sys.exit(result.stderr)
+    return result, sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - start
 
 
-def find_changed_fields(before: Project, after: Project) -> Iterator[tuple[str, FieldPath]]:
-    """Yield the kind and path of each changed field of a rendered workload."""
-    for clusters in zip(before.state.clusters, after.state.clusters, strict=True):
-        for pair in zip(*(cluster.workloads for cluster in clusters), strict=True):
-            old, new = (dict(iter_leaf_values((), item.workload.object.data)) for item in pair)
-            for path in old | new:
-                if old.get(path) != new.get(path):
-                    yield pair[0].workload.object.kind, path
+def parse_summary(summary: str) -> tuple[set[tuple[str, str]], dict[tuple[str, str], set[str]]]:
+    """Return the cluster and label of each resized workload, and the reasons of the others."""
+    resized, refused = set(), {}
+    for section in summary.split("\n\n"):
+        if table := re.search(r"(?m)^Resized in (.*) \(", section):
+            resized.update((table[1], name) for name in re.findall(r"(?m)^(\S+ \S+) \[", section))
+        elif heading := re.search(r"(?m)^Held back, because (.*):$", section):
+            for name, clusters in re.findall(r"(?m)^  (\S+ \S+?)(?: \[.*)?: .* in (.*)$", section):
+                for cluster in re.split(", | and ", clusters):
+                    refused.setdefault((cluster, name), set()).add(heading[1])
+    return resized, refused
 
 
 def main() -> None:
@@ -64,22 +84,39 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as temporary:
         directory = options.keep or Path(temporary)
         root = shutil.copytree(options.repository, directory / "repository", symlinks=True)
-        usage = directory / "usage.json"
-        usage.write_text(json.dumps(generate_usage(qoslint.load(root))))
-        before, after = (qoslint.load(root, usage=[usage], select=RULES) for _ in range(2))
-        reported = find_reported(before)
-        command = [sys.executable, "-m", "qoslint", "check", "--fix", "--unsafe-fixes"]
-        command += [f"--usage={usage}", f"--select={','.join(RULES)}"]
-        subprocess.run(command, cwd=root, check=True, stdout=subprocess.DEVNULL)
-        print(f"{len(reported - find_reported(after))} of {len(reported)} workloads fixed")
-        others = Counter(
-            f"{kind} {format_field_path(path)}"
-            for kind, path in find_changed_fields(before, after)
-            if "resources" not in path
+        cache = f"{temporary}/cache"
+        before = ClusterSizes(qoslint.load(root, cache_dir=cache).state.clusters)
+        clusters = sorted(
+            (c for c in before.clusters if c.workloads), key=lambda c: len(c.workloads)
         )
+        rng = random.Random(0)
+        for cluster in clusters[1:] or clusters:
+            (root / build_default_name(cluster.cluster.name)).write_text(
+                generate_snapshot(cluster, rng)
+            )
+
+        _, cold = run_check(root, f"--cache-dir={temporary}/check")
+        result, seconds = run_check(root, f"--cache-dir={temporary}/fix", "--fix", "--unsafe-fixes")
+        (directory / "summary.txt").write_text(result.stderr)
+        print(f"CPU time: {seconds:.1f} s, {seconds / cold:.1f} times that of a cold check")
+        resized, refused = parse_summary(result.stderr)
+        missed = {key for key in refused if any(map(NOT_PLACED.search, refused[key]))}
+        print(f"{len(resized - missed)} of {len(resized | missed)} workloads resized")
+        reasons = Counter(reason[:40] for item in refused.values() for reason in item)
+        print(f"Held back: {dict(reasons)}")
+
+        after = ClusterSizes(qoslint.load(root, cache_dir=f"{temporary}/fix").state.clusters)
+        unannounced, others = set(), Counter[str]()
+        for key, evaluated in before.workloads.items():
+            pair = evaluated, after.workloads[key]
+            old, new = (dict(iter_leaf_values((), item.workload.object.data)) for item in pair)
+            for path in old | new:
+                if old.get(path) != new.get(path) and key[:2] not in resized:
+                    unannounced.add(key[:2])
+                if old.get(path) != new.get(path) and "resources" not in str(path).lower():
+                    others[format_field_path(path)] += 1
+        print(f"Changed without being listed: {sorted(unannounced)}")
         print(f"Changed fields outside resources: {dict(others)}")
-        second = subprocess.run([*command, "--dry-run"], cwd=root, check=True, capture_output=True)
-        print(f"Lines in the diff of a second fix: {len(second.stdout.splitlines())}")
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-# Every week, refresh the snapshot, right-size the workloads and open a pull request.
+# Every week, refresh the snapshots, right-size the workloads and open a pull request.
 name: right-sizing
 on:
   schedule:
@@ -21,20 +21,30 @@ jobs:
         with:
           persist-credentials: false
       - run: pipx install git+https://github.com/OWNER/qoslint@v0.1.0
-      - name: Take the snapshot
+      - name: Take the snapshots
+        shell: bash
         env:
+          # One line per cluster: its name in `qoslint clusters` and in the kubeconfig, the URL of
+          # its Prometheus, and a selector if that holds other clusters too.
+          CLUSTERS: |-
+            prod https://prometheus.example cluster="prod"
+            staging https://prometheus.staging.example
           KUBECONFIG_CONTENT: ${{ secrets.KUBECONFIG }}
-          QOSLINT_PROMETHEUS_URL: ${{ vars.PROMETHEUS_URL }}
           QOSLINT_PROMETHEUS_TOKEN: ${{ secrets.PROMETHEUS_TOKEN }}
         run: |
-          printf '%s' "$KUBECONFIG_CONTENT" > "$RUNNER_TEMP/kubeconfig"
-          qoslint snapshot --kubeconfig "$RUNNER_TEMP/kubeconfig"
-          rm "$RUNNER_TEMP/kubeconfig"
+          export KUBECONFIG="$RUNNER_TEMP/kubeconfig"
+          trap 'rm "$KUBECONFIG"' EXIT
+          printf '%s' "$KUBECONFIG_CONTENT" > "$KUBECONFIG"
+          while read -r name url selector; do
+            qoslint snapshot --cluster "$name" --kube-context "$name" \
+              --prometheus "$url" --prometheus-selector "$selector" < /dev/null
+          done <<< "$CLUSTERS"
       - name: Right-size
         shell: bash
         run: |
-          qoslint check --fetch --snapshot qoslint-snapshot.yaml --fix --unsafe-fixes \
-            --fail-on never 2>&1 > /dev/null | sed 's/^/    /' | tee "$RUNNER_TEMP/summary"
+          # Add --downsize to lower amounts too. The indentation makes the summary a code block.
+          qoslint check --fetch --fix --unsafe-fixes --fail-on never 2>&1 > /dev/null |
+            sed 's/^/    /' | tee "$RUNNER_TEMP/summary"
       - name: Open or update the pull request
         env:
           GH_TOKEN: ${{ github.token }}
@@ -46,7 +56,10 @@ jobs:
             commit -m "Right-size workloads"
           gh auth setup-git
           git push --force origin right-sizing
-          body=$(tail -n 300 "$RUNNER_TEMP/summary")
+          body=$(head -c 60000 "$RUNNER_TEMP/summary")
+          if [ "$(wc -c < "$RUNNER_TEMP/summary")" -gt 60000 ]; then
+            body+=$'\n\nThe rest of the summary is in the log of the workflow.'
+          fi
           if [ -n "$(gh pr list --head right-sizing)" ]; then
             gh pr edit right-sizing --body "$body"
           else

@@ -1,1 +1,2 @@
-snapshot: qoslint-snapshot.yaml
+# Marks the project root, where qoslint-snapshot.yaml is found.
+{}

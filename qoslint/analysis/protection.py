@@ -314,9 +314,7 @@ def _find_harm(subject: _Subject, after: EvaluatedWorkload) -> str | None:
     changed = replace_workload(evaluated, after, subject.cluster)
     old, new = ClusterSizes([subject.cluster]), ClusterSizes([changed])
     key = old.keys[evaluated]
-    # Adding or lowering a limit is intended here.
-    reducible = {(key, container) for container in old.get_resources(key)}
-    if effect := find_side_effects(old, new, reducible).get(key):
+    if effect := find_side_effects(old, new, {}).get(key):
         return effect
     population = build_population(subject.cluster, kubelet)
     if population.known and population.fits:

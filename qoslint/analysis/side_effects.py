@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import math
 from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import TypeAlias
@@ -23,7 +22,6 @@ from qoslint.usage.sizing import get_amount, index_resources
 
 WorkloadKey: TypeAlias = tuple[str, str, int]
 """The cluster, label and ordinal of a workload, none of which an edit of resources changes."""
-ContainerKey: TypeAlias = tuple[WorkloadKey, str | None]
 
 
 @dataclass(frozen=True)
@@ -99,9 +97,9 @@ class ClusterSizes:
 
 
 def find_side_effects(
-    before: ClusterSizes, after: ClusterSizes, reducible: Collection[ContainerKey]
+    before: ClusterSizes, after: ClusterSizes, breaches: Mapping[WorkloadKey, str]
 ) -> dict[WorkloadKey, str]:
-    """Return a clause for each workload that is worse off. Only `reducible` may get less."""
+    """Return a clause for each workload that is worse off, or is in `breaches` with one."""
     effects = {}
     for key, old in before.workloads.items():
         new = after.workloads.get(key)
@@ -113,8 +111,8 @@ def find_side_effects(
             effects[key] = f"{judge} would reject {old.label}: {rejection.message}"
         elif old.qos is QOSClass.GUARANTEED and new.qos is not old.qos:
             effects[key] = f"{old.label} would no longer be Guaranteed"
-        elif reduction := _find_reduction(key, before, after, reducible):
-            effects[key] = f"it would also {reduction} of {old.label}"
+        elif key in breaches:
+            effects[key] = breaches[key]
     for key, unschedulable in after.unschedulable.items():
         if key not in before.unschedulable:
             shortage = unschedulable.shortages[0]
@@ -124,22 +122,6 @@ def find_side_effects(
             )
     # Quotas are shared, so they are judged only once nothing else is wrong.
     return effects or _blame_quota_excesses(before, after)
-
-
-def _find_reduction(
-    key: WorkloadKey, before: ClusterSizes, after: ClusterSizes, reducible: Collection[ContainerKey]
-) -> str:
-    new_blocks = after.get_resources(key)
-    for container, block in before.get_resources(key).items():
-        old, new = block.to_nanos(), new_blocks.get(container, Resources()).to_nanos()
-        for section, resource in {**old, **new}:
-            if (section, resource) not in new:
-                return f"remove {section}.{resource}"
-            # A missing limit is infinite.
-            previous = old.get((section, resource), math.inf if section == "limits" else 0)
-            if new[section, resource] < previous and (key, container) not in reducible:
-                return f"lower {section}.{resource}"
-    return ""
 
 
 def _blame_quota_excesses(before: ClusterSizes, after: ClusterSizes) -> dict[WorkloadKey, str]:

@@ -10,11 +10,7 @@ from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr
 from qoslint.core.text import format_count
 from qoslint.fixing.draft import FixResult, fix
-from qoslint.fixing.resizing.text import (
-    describe_request_totals,
-    describe_resizes,
-    describe_skipped_resizes,
-)
+from qoslint.fixing.resizing.text import describe_resizes
 from qoslint.output.formats.findings import format_location
 from qoslint.output.unified_diff import format_unified_diff
 from qoslint.project.api import Project
@@ -36,9 +32,14 @@ def run_fixes(project: Project, options: CheckOptions) -> CheckResult:
             apply_rewrite(tree, rewrite)
     lines = list(_explain_unfixed(result))
     if not options.dry_run:
-        lines += _summarize_fixes(result)
+        lines += (
+            f"fixed {format_location(item.location)}: {item.rule} {item.field}"
+            for item in result.fixed
+        )
     if result.resized:
-        lines += describe_request_totals(result.resized)
+        lines += describe_resizes(result.resized)
+    if not options.dry_run:
+        lines.append(_count_fixes(result))
     for line in lines:
         print_stderr(line)
     return result.initial if options.dry_run else result.remaining
@@ -53,20 +54,16 @@ def _explain_unfixed(result: FixResult) -> Iterator[str]:
     for finding, reason in result.skipped.items():
         yield f"not fixed {format_location(finding.location)}: {finding.rule}: {reason}"
     if result.resized:
-        yield from describe_skipped_resizes(result.resized)
         return
     others = [item for item in result.remaining.report.findings if not item.is_resizable]
     if count := len(others) - len(result.skipped):
         yield f"No automatic fix for {format_count(count, 'finding')}."
 
 
-def _summarize_fixes(result: FixResult) -> Iterator[str]:
-    for finding in result.fixed:
-        yield f"fixed {format_location(finding.location)}: {finding.rule} {finding.field}"
+def _count_fixes(result: FixResult) -> str:
     counts = []
     if result.fixed or not result.resized:
         counts.append(f"{format_count(len(result.fixed), 'finding')} fixed")
     if result.resized:
-        yield from describe_resizes(result.resized)
-        counts.append(f"{format_count(len(result.resized.containers), 'container')} resized")
-    yield f"{' and '.join(counts)} in {format_count(len(result.rewrites), 'file')}."
+        counts.append(f"{format_count(result.resized.container_count, 'container')} resized")
+    return f"{' and '.join(counts)} in {format_count(len(result.rewrites), 'file')}."

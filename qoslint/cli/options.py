@@ -128,7 +128,7 @@ usage_option = click.option(
     metavar="FILE",
     shell_complete=complete_files,
     help="Measured usage: output of `kubectl top pod --containers`, a Prometheus result, "
-    "a kubelet /stats/summary, KRR JSON or a usage file. CLUSTER=FILE applies it to one "
+    "a kubelet /stats/summary, KRR JSON or a usage file. CLUSTER=FILE names its "
     "cluster. Repeatable.",
 )
 signal_option = click.option(
@@ -260,7 +260,8 @@ _LOAD_OPTIONS: dict[str, Callable[[_Callback], _Callback]] = {
         "--snapshot",
         metavar="FILE",
         shell_complete=complete_files,
-        help="Use the policies, nodes and usage in a file that `qoslint snapshot` wrote.",
+        help="Use the policies, nodes and usage in a file that `qoslint snapshot` wrote. "
+        "Default: qoslint-snapshot*.yaml in the project root.",
     ),
     "headroom": click.option(
         "--headroom",

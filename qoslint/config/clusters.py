@@ -2,7 +2,7 @@
 
 A cluster inherits from the top level of the file in three ways:
 
-    kubernetes, nodes, injectors, snapshot    its own value replaces that of the top level
+    kubernetes, nodes, injectors              its own value replaces that of the top level
     featureGates, mutators                    the two mappings are merged, and its own keys win
     context                                   the two lists are concatenated
 
@@ -12,12 +12,12 @@ Functions take the path of an entry, and not its value, so that an error can nam
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
-from qoslint.cluster.assembly.spec import ClusterSpec
+from qoslint.cluster.assembly.spec import ClusterSpec, UnnamedSnapshot
 from qoslint.cluster.mutation.injectors import Injector, load_injectors, parse_injector
 from qoslint.cluster.mutation.mutations import MutatorOverride
 from qoslint.cluster.nodes.presets import Presets
@@ -96,7 +96,8 @@ def parse_clusters(
 ) -> tuple[ClusterEntry, ...]:
     """Parse the clusters of a schema-valid config; raise ConfigError for a bad value.
 
-    Unless every cluster has paths, the last entry holds the defaults for detected clusters.
+    Unless every cluster has paths, the last entry holds the defaults for detected clusters. Before
+    it comes an undeclared entry for each detected cluster that a snapshot names.
     """
     readers = _ListReaders(
         build_node_reader(file.at_origin(), Presets(plugins.node_profiles)),
@@ -104,10 +105,14 @@ def parse_clusters(
         snapshots,
     )
     declared = tuple(_require_unique_clusters(file, _expand_entries(file, readers)))
+    detected = []
+    for name in snapshots.list_named_clusters():
+        spec = _parse_common_fields(file, _TOP_LEVEL, readers, [name])
+        detected.append((_TOP_LEVEL, spec._replace(name=name, paths=(), declared=False)))
     if declared and all(spec.paths for _, spec in declared):
         return declared
-    defaults = _parse_common_fields(file, _TOP_LEVEL, readers)
-    return (*declared, (_TOP_LEVEL, defaults._replace(declared=False)))
+    defaults = _parse_common_fields(file, _TOP_LEVEL, readers, [])
+    return (*declared, *detected, (_TOP_LEVEL, defaults._replace(declared=False)))
 
 
 class _ListReaders(NamedTuple):
@@ -121,11 +126,13 @@ class _ListReaders(NamedTuple):
 def _expand_entries(file: ConfigFile, readers: _ListReaders) -> Iterator[ClusterEntry]:
     for index, entry in enumerate(file.data.get("clusters", ())):
         field: FieldPath = ("clusters", index)
-        common = _parse_common_fields(file, field, readers)
         if "each" in entry:
             for name, directory in _expand_pattern(file, (*field, "each")):
+                common = _parse_common_fields(file, field, readers, [name])
                 yield field, common._replace(name=name, paths=(directory,))
         else:
+            names = [entry["name"], entry.get("destination", "")]
+            common = _parse_common_fields(file, field, readers, names)
             paths = _resolve_paths(file, (*field, "paths")) if "paths" in entry else ()
             yield field, common._replace(name=entry["name"], paths=paths)
 
@@ -143,21 +150,23 @@ def _require_unique_clusters(
         yield field, spec
 
 
-def _parse_common_fields(file: ConfigFile, field: FieldPath, readers: _ListReaders) -> ClusterSpec:
-    """Parse all fields of a cluster except its name and paths."""
+def _parse_common_fields(
+    file: ConfigFile, field: FieldPath, readers: _ListReaders, names: Sequence[str]
+) -> ClusterSpec:
+    """Parse all fields but the name and paths. A snapshot may call the cluster any of `names`."""
     entry = file.get_value(field)
-    snapshot = readers.snapshots.read(_find_inherited_field(file, field, "snapshot"))
+    own_snapshot = readers.snapshots.find_own(field, names)
+    snapshot = own_snapshot or readers.snapshots.find_unnamed()
     version = _parse_version(file, field, snapshot.version if snapshot else DEFAULT_VERSION)
     nodes_path = _find_inherited_field(file, field, "nodes")
     injectors_path = _find_inherited_field(file, field, "injectors")
     mutators = {**file.data.get("mutators", {}), **entry.get("mutators", {})}
-    is_complete_by_default = snapshot.is_complete if snapshot else field != _TOP_LEVEL
     spec = ClusterSpec(
         kubernetes=str(version),
         feature_gates=_parse_feature_gates(file, field, version),
         destination=entry.get("destination", ""),
         autopilot=entry.get("autopilot", False),
-        complete=entry.get("complete", is_complete_by_default),
+        complete=entry.get("complete", field != _TOP_LEVEL),
         namespace=entry.get("namespace", "default"),
         nodes=readers.read_nodes(nodes_path, version) if nodes_path else (),
         injectors=readers.read_injectors(injectors_path) if injectors_path else (),
@@ -166,7 +175,14 @@ def _parse_common_fields(file: ConfigFile, field: FieldPath, readers: _ListReade
     spec = _add_context(spec, file, _TOP_LEVEL)
     if field != _TOP_LEVEL:
         spec = _add_context(spec, file, field)
-    return _add_snapshot(spec, snapshot, version) if snapshot else spec
+    if snapshot is None:
+        return spec
+    live = _add_snapshot(spec, snapshot, version)
+    live = live._replace(complete=entry.get("complete", snapshot.is_complete))
+    if own_snapshot and not ("each" in entry and "snapshot" in entry):
+        return live
+    added = frozenset(node.name for node in live.nodes) - {node.name for node in spec.nodes}
+    return live._replace(unnamed_snapshot=UnnamedSnapshot(added, spec.complete))
 
 
 def _add_context(spec: ClusterSpec, file: ConfigFile, owner: FieldPath) -> ClusterSpec:

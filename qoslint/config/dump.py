@@ -144,6 +144,11 @@ def _dump_clusters(view: _ConfigView) -> Iterator[AnnotatedLine]:
             f"  - name: {format_flow_value(spec.name)}",
             view.describe_origin("", (*field, "name"), (*field, "each")),
         )
+        if not spec.declared:  # It is detected, and differs from the defaults only by its snapshot.
+            yield AnnotatedLine(
+                f"    snapshot: {format_flow_value(spec.snapshot)}", "names this cluster"
+            )
+            continue
         if spec.paths:
             origin = view.describe_origin("", (*field, "paths"), (*field, "each"))
             yield AnnotatedLine(f"    paths: {format_flow_value(spec.paths)}", origin)

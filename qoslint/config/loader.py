@@ -130,11 +130,14 @@ _IMPLICIT_CLUSTER = ClusterSpec(complete=False, declared=False)
 
 
 def load_config(
-    project: ProjectInputs, plugins: PluginRegistry, snapshot: Snapshot | None = None
+    project: ProjectInputs,
+    plugins: PluginRegistry,
+    snapshot: Snapshot | None = None,
+    default_snapshots: Sequence[Snapshot] = (),
 ) -> Config:
     """Validate the project's config file, if any, and fill in the defaults.
 
-    `snapshot` replaces the snapshots that the file names.
+    `snapshot` is that of --snapshot, and `default_snapshots` are the files with default names.
 
     Raises:
         ConfigError: The config is invalid; the message starts with `file:line:`.
@@ -145,7 +148,7 @@ def load_config(
             Config(project.root, None, (_IMPLICIT_CLUSTER,), RuleSettings(), plugins), project
         )
     plugins, notices = _validate_and_add_kinds(file, plugins)
-    snapshots = SnapshotReader(file, snapshot)
+    snapshots = SnapshotReader(file, snapshot, default_snapshots)
     cluster_entries = parse_clusters(file, plugins, snapshots)
     specs = [spec for _, spec in cluster_entries]
     expectations = _parse_expect_section(file)
@@ -193,7 +196,7 @@ def _build_render_options(
         cluster_versions={
             normalize_destination(spec.destination or spec.name): spec.kubernetes
             for spec in clusters
-            if spec.declared and (spec.destination or not spec.paths)
+            if (spec.declared and spec.destination) or not spec.paths
         },
         project_directory=project.directory or ".",
         cluster_paths=tuple(path for spec in clusters for path in spec.required_paths),

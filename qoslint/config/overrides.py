@@ -25,7 +25,7 @@ from qoslint.config.paths import (
 )
 from qoslint.config.plugins import PluginRegistry
 from qoslint.config.rules import RuleSettings, load_pages, resolve_rule
-from qoslint.config.snapshot import Snapshot, read_snapshot
+from qoslint.config.snapshot import Snapshot, read_default_snapshots, read_snapshot
 from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.findings import Notice
 from qoslint.k8s.api.features import KubernetesVersion
@@ -93,7 +93,10 @@ def configure(
     """
     _check_option_types(options)
     snapshot = _read_snapshot_option(options.get("snapshot"), root, origin)
-    config = load_config(inputs._replace(file=_override_file(inputs, options)), plugins, snapshot)
+    defaults, problems = _read_default_snapshots(inputs, options, origin)
+    file = _override_file(inputs, options, has_snapshot=bool(snapshot or defaults))
+    config = load_config(inputs._replace(file=file), plugins, snapshot, defaults)
+    config = config._replace(notices=(*config.notices, *problems))
     rendering = config.rendering._replace(
         renderer=options.get("renderer") or config.rendering.renderer,
         allow_exec=options.get("allow_exec", False),
@@ -144,6 +147,15 @@ def _read_snapshot_option(file: str | None, root: Path, origin: Path | None) -> 
     if not os.path.lexists(file):
         raise UsageError(f"snapshot {file!r} does not exist; create it with `qoslint snapshot`")
     return read_snapshot(Path(file), name)
+
+
+def _read_default_snapshots(
+    inputs: ProjectInputs, options: Options, origin: Path | None
+) -> tuple[list[Snapshot], list[Notice]]:
+    # Nothing says in which cluster the release of --values runs.
+    if options.get("isolated") or has_chart_values(options):
+        return [], []
+    return read_default_snapshots(origin or inputs.root, inputs.directory or ".")
 
 
 def _is_isolated(inputs: ProjectInputs, options: Options) -> bool:
@@ -223,10 +235,12 @@ def find_charts(inputs: ProjectInputs) -> list[str]:
     ]
 
 
-def _override_file(inputs: ProjectInputs, options: Options) -> ConfigFile | None:
+def _override_file(
+    inputs: ProjectInputs, options: Options, *, has_snapshot: bool
+) -> ConfigFile | None:
     """Apply the options that affect how the rest of the config file is parsed."""
     version = options.get("kube_version")
-    if not (version or options.get("snapshot") or has_chart_values(options)):
+    if not (version or has_snapshot or has_chart_values(options)):
         return inputs.file
     file = inputs.file or ConfigFile(inputs.root, "<options>", "", "", {})
     file.validate("config")

@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 import datetime
-from collections.abc import Iterator, Mapping, Sequence
+import posixpath
+import re
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, lru_cache
 from pathlib import Path
 
 from qoslint.cluster.manifests.objects import KubeObject, iter_listed_objects
 from qoslint.config.amounts import parse_field
 from qoslint.config.file import ConfigFile, check_value_limit, parse_config_text, read_input_text
+from qoslint.config.paths import list_files
 from qoslint.core.errors import ConfigError, format_suggestion
 from qoslint.core.fields import as_mapping
-from qoslint.core.findings import Notice
-from qoslint.core.measurements import MeasuredUsage, UsageResource
+from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.measurements import Evidence, MeasuredUsage, UsageResource
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
 from qoslint.core.text import join_truncated, join_with_and
@@ -22,7 +25,12 @@ from qoslint.k8s.api.features import KubernetesVersion
 from qoslint.source.document import Document
 
 MAX_AGE_DAYS = 30
-_USAGE_KEYS = frozenset({"memory", "cpu", "sample", "oomKilled", "oomLimit"})
+AUTOSCALERS = "horizontalpodautoscalers"
+_DEFAULT_NAME = re.compile(r"qoslint-snapshot(?:-(.+))?\.yaml")
+_NUMBER_KEYS = ("days", "oomKills")
+_USAGE_KEYS = frozenset(
+    {"memory", "cpu", "resident", "tmpfs", "sample", "oomKilled", "oomLimit", *_NUMBER_KEYS}
+)
 _ADMISSION_RESOURCES = ("namespaces", "limitranges", "priorityclasses", "runtimeclasses")
 
 
@@ -39,6 +47,12 @@ class Snapshot:
         """The parsed file."""
         assert self.file.document is not None, "an empty file is not valid"
         return self.file.document
+
+    @cached_property
+    def cluster(self) -> str:
+        """The cluster that the file, or else its default name, states; "" if neither does."""
+        default = _DEFAULT_NAME.fullmatch(posixpath.basename(self.file.name))
+        return str(self.file.data.get("cluster") or (default and default[1]) or "")
 
     @cached_property
     def objects(self) -> tuple[KubeObject, ...]:
@@ -67,22 +81,87 @@ class Snapshot:
 
 
 class SnapshotReader:
-    """Reads each snapshot of a configuration once, from the configuration's own revision."""
+    """The choice of each cluster's snapshot. Files come from the configuration's own revision.
 
-    def __init__(self, config: ConfigFile, override: Snapshot | None) -> None:
-        """Use `override`, the snapshot of --snapshot, for all clusters if it is set."""
+    One that is for the cluster is preferred to one that names none. Among either kind, --snapshot
+    overrides the configuration, which overrides the files with default names.
+    """
+
+    def __init__(
+        self, config: ConfigFile, option: Snapshot | None, defaults: Sequence[Snapshot]
+    ) -> None:
+        """Read the top-level `snapshot` key, or raise ConfigError."""
         self._config = config.at_origin()
-        self._override = override
-        self.by_name = {override.file.name: override} if override else {}
+        self._option = option
+        self._read = {item.file.name: item for item in (*defaults, option) if item}
+        self._taken: set[Snapshot] = set()
+        top_level = self._read_field(("snapshot",)) if "snapshot" in config.data else None
+        self._shared = [item for item in (option, top_level, *defaults) if item]
+        self.by_name = {option.file.name: option} if option else {}
+        """The snapshots that were chosen, or asked for."""
+        entries = config.data.get("clusters", ())
+        self._has_one_cluster = len(entries) == 1 and "paths" in entries[0]
+        self._own: dict[FieldPath, Snapshot] = {
+            ("clusters", index): self._read_field(("clusters", index, "snapshot"))
+            for index, entry in enumerate(entries)
+            if "snapshot" in entry
+        }
 
-    def read(self, field: FieldPath | None) -> Snapshot | None:
-        """Return the snapshot that a `snapshot` key names, or raise ConfigError."""
-        if self._override or field is None:
-            return self._override
+    def list_named_clusters(self) -> list[str]:
+        """Return the clusters of the snapshots that `find_own` has not handed out."""
+        taken = {item.cluster for item in self._taken}
+        return sorted({item.cluster for item in self._shared} - taken - {""})
+
+    def find_own(self, entry: FieldPath, names: Collection[str]) -> Snapshot | None:
+        """Return the snapshot that is for a cluster, given its config entry and its names."""
+        own, option = self._own.get(entry), self._option
+        named = [item for item in self._shared if item.cluster and item.cluster in names]
+        if option and (option in named or (self._has_one_cluster and not option.cluster)):
+            return self._use(option)
+        stated = own and own.file.data.get("cluster")
+        if stated and stated not in names:
+            raise self._config.field_error((*entry, "snapshot"), f"is of cluster {stated!r}")
+        return self._use(own or next(iter(named), None))
+
+    def find_unnamed(self) -> Snapshot | None:
+        """Return the snapshot of which nothing says what cluster it describes."""
+        unnamed = (item for item in self._shared if not item.cluster)
+        return self._use(next((item for item in unnamed if item not in self._own.values()), None))
+
+    def _use(self, snapshot: Snapshot | None) -> Snapshot | None:
+        if snapshot:
+            self._taken.add(snapshot)
+            self.by_name[snapshot.file.name] = snapshot
+        return snapshot
+
+    def _read_field(self, field: FieldPath) -> Snapshot:
         name = self._config.resolve_path(field)
-        if name not in self.by_name:
-            self.by_name[name] = read_snapshot(self._config.root / name, name)
-        return self.by_name[name]
+        if name not in self._read:
+            self._read[name] = read_snapshot(self._config.root / name, name)
+        return self._read[name]
+
+
+def build_default_name(cluster: str) -> str:
+    """Return the name of the file that is used without an option, for a cluster or for ""."""
+    suffix = re.sub(r"[^\w.]+", "-", f"-{cluster}") if cluster else ""
+    return f"qoslint-snapshot{suffix}.yaml"
+
+
+def is_default_name(file: str) -> bool:
+    """Return whether a path has the default name of a snapshot."""
+    return _DEFAULT_NAME.fullmatch(posixpath.basename(file)) is not None
+
+
+def read_default_snapshots(root: Path, directory: str) -> tuple[list[Snapshot], list[Notice]]:
+    """Read the files with default names in a directory, newest first, and report invalid ones."""
+    snapshots, notices = [], []
+    for base_name in sorted(filter(is_default_name, list_files(root, directory))):
+        name = posixpath.normpath(posixpath.join(directory, base_name))
+        try:
+            snapshots.append(read_snapshot(root / name, name))
+        except ConfigError as error:
+            notices.append(Notice(f"Ignoring a snapshot: {error}", kind=NoticeKind.UNCHECKED))
+    return sorted(snapshots, key=lambda item: item.date, reverse=True), notices
 
 
 def describe_incomplete(incomplete: Mapping[str, Sequence[str]]) -> str:
@@ -92,7 +171,10 @@ def describe_incomplete(incomplete: Mapping[str, Sequence[str]]) -> str:
         scope = f" outside {join_truncated(namespaces)}" if namespaces else ""
         by_scope.setdefault(scope, []).append(resource)
     clauses = [join_with_and(resources) + scope for scope, resources in sorted(by_scope.items())]
-    return f"Not in the snapshot: {'; '.join(clauses)}."
+    effect = (
+        " Nothing is lowered where autoscalers are unknown." if AUTOSCALERS in incomplete else ""
+    )
+    return f"Not in the snapshot: {'; '.join(clauses)}.{effect}"
 
 
 def read_snapshot(path: Path, name: str) -> Snapshot:
@@ -101,7 +183,13 @@ def read_snapshot(path: Path, name: str) -> Snapshot:
     Raises:
         ConfigError: The file is unreadable or invalid.
     """
-    file = parse_config_text(read_input_text(path, name), path.parent, name, "")
+    return _parse_snapshot(read_input_text(path, name), name)
+
+
+# Both revisions of a change then have the same object, which shows that it did not change.
+@lru_cache(maxsize=64)
+def _parse_snapshot(text: str, name: str) -> Snapshot:
+    file = parse_config_text(text, Path(), name, "")
     if "snapshotVersion" not in as_mapping(file.data):
         raise ConfigError(f"{name}:1: the file was not written by `qoslint snapshot`")
     # jsonschema would take longer for the usage of a large cluster than all rules together.
@@ -126,6 +214,10 @@ def _validate_container(file: ConfigFile, key: str, entry: Json) -> None:
         if name not in _USAGE_KEYS:
             hint = format_suggestion(name, _USAGE_KEYS)
             raise file.field_error((*path, name), f"is an unknown key{hint}")
+    for name in _NUMBER_KEYS:
+        number = entry.get(name, 0)
+        if isinstance(number, bool) or not isinstance(number, int | float) or not 0 <= number < 1e9:
+            raise file.field_error((*path, name), "must be a number that is not negative")
     if "oomKilled" in entry:
         _parse_date(file, (*path, "oomKilled"))
 
@@ -139,7 +231,8 @@ def _parse_container(file: ConfigFile, key: str, entry: Json) -> Iterator[Measur
         amount = oom_limit = None
         if resource in entry:
             amount = parse_field(file, (*path, resource.value), resource)
-        if resource is UsageResource.MEMORY and "oomKilled" in entry:
+        evidence = _parse_evidence(file, path, resource)
+        if resource is UsageResource.MEMORY and evidence.oom_kills:
             oom_limit = 0  # It was killed without having a limit.
             if "oomLimit" in entry:
                 oom_limit = parse_field(file, (*path, "oomLimit"), resource)
@@ -155,7 +248,31 @@ def _parse_container(file: ConfigFile, key: str, entry: Json) -> Iterator[Measur
                 ref=ref,
                 has_history=amount is not None and not is_sample,
                 oom_limit=oom_limit,
+                evidence=evidence,
             )
+
+
+def _parse_evidence(file: ConfigFile, path: FieldPath, resource: UsageResource) -> Evidence:
+    entry = file.get_value(path)
+    kills, resident = entry.get("oomKills"), None
+    if resource is UsageResource.MEMORY and "resident" in entry:
+        resident = parse_field(file, (*path, "resident"), resource)
+    return Evidence(
+        days=entry.get("days"),
+        oom_kills=(kills or 1) if "oomKilled" in entry else kills,
+        resident=resident,
+        has_tmpfs=entry.get("tmpfs") is True,
+        is_autoscaled=_is_autoscaled(file.data, str(path[-1]), resource),
+    )
+
+
+def _is_autoscaled(data: Json, key: str, resource: UsageResource) -> bool | None:
+    workload, _, container = key.rpartition("/")
+    readable = data.get("incomplete", {}).get(AUTOSCALERS)
+    if readable is not None and key.partition("/")[0] not in readable:
+        return None
+    requests = data.get("autoscalers", {}).get(workload, ())
+    return resource in requests or f"{container}/{resource}" in requests
 
 
 def _parse_date(file: ConfigFile, path: FieldPath) -> datetime.date:

@@ -76,7 +76,7 @@ class RelatedField:
     """Whether the problem's advice applies here too, so that it also names this Helm value."""
 
 
-EditValue: TypeAlias = "str | int | float | bool | Mapping[str, EditValue] | None"
+EditValue: TypeAlias = "str | int | float | bool | Mapping[str, EditValue] | list[EditValue] | None"
 """A value that a fix may write: a scalar or a small mapping."""
 
 
@@ -107,6 +107,10 @@ class SuggestedSize:
     resource: str
     request: int
     limit: int
+    refusal: str = ""
+    """The reason of the guard that held back the amounts, or a part of them."""
+    is_change: bool = True
+    """False if a guard kept both amounts as they are."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -23,6 +23,14 @@ class UsageResource(StrEnum):
         """The size of one amount unit, in billionths of a quantity unit."""
         return 10**6 if self is UsageResource.CPU else 10**9
 
+    def round_up(self, amount: int) -> int:
+        """Round memory up to 16Mi, or 128Mi above 1Gi, and CPU to 10m, or 100m above a core."""
+        if self is UsageResource.CPU:
+            step = 10 if amount <= 1000 else 100
+        else:
+            step = 2**24 if amount <= 2**30 else 2**27
+        return max(1, -(-amount // step)) * step
+
     def format_amount(self, amount: int) -> str:
         """Format an amount as `512Mi`, `250m` or a plain number."""
         if self is UsageResource.CPU:
@@ -30,6 +38,20 @@ class UsageResource(StrEnum):
         if self in (UsageResource.INODES, UsageResource.PROCESSES):
             return str(amount)
         return format_bytes(amount)
+
+
+class Evidence(NamedTuple):
+    """What a snapshot knows about a container beyond its peak. None is unknown."""
+
+    days: float | None = None
+    """The length of its history."""
+    oom_kills: int | None = None
+    resident: int | None = None
+    """The peak of the bytes that the kernel cannot reclaim."""
+    has_tmpfs: bool = False
+    """Whether `resident` includes the files in memory-backed volumes."""
+    is_autoscaled: bool | None = None
+    """Whether the utilization target of a live autoscaler depends on the request."""
 
 
 class MeasuredUsage(NamedTuple):
@@ -58,13 +80,21 @@ class MeasuredUsage(NamedTuple):
     """The memory limit at a recent OOM kill; 0 without a limit, and None without a kill."""
     node: str = ""
     """The name of the pod's node, if the measurement is part of a `NodeSample`."""
+    evidence: Evidence = Evidence()
 
     @property
     def range(self) -> MeasuredRange:
         """The measured amounts."""
         peak = self.lo if self.is_upper_bound or self.hi is None else self.hi
         return MeasuredRange(
-            self.lo, self.hi, self.ref, peak, self.has_history, self.recommended, self.oom_limit
+            self.lo,
+            self.hi,
+            self.ref,
+            peak,
+            self.has_history,
+            self.recommended,
+            self.oom_limit,
+            self.evidence,
         )
 
     @property
@@ -88,6 +118,7 @@ class MeasuredRange(NamedTuple):
     """This and the following fields are those of `MeasuredUsage`."""
     recommended: int = 0
     oom_limit: int | None = None
+    evidence: Evidence = Evidence()
 
     def clamp(self, lo: int, hi: int) -> tuple[int, int]:
         """Return the measured minimum and maximum clamped to [lo, hi]."""

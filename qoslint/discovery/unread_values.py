@@ -247,6 +247,7 @@ class UnreadValueSearch:
                 location = replace(located[step], values_key=())
                 if location.exact:
                     field = self._files.find_at(location.file, location.span.start)
+                    field = field and self._files.descend(field, ())
             else:
                 location = step
             origins.append(_Origin(location, field, setting.key))

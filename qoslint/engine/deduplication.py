@@ -122,7 +122,7 @@ def _build_finding(
         related=_collect_related(items, first),
         fixes=fix,
         edits=edits,
-        is_resizable=first.size is not None,
+        is_resizable=first.size is not None and first.size.is_change,
         group_key=first.group_key,
         help=first.help.replace(OBJECT, first.affected.label),
         occurrences=tuple(dict.fromkeys(build_finding_key(item, documents) for item in items)),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
+from functools import cache
 from itertools import chain
 
 from qoslint.analysis.side_effects import ClusterSizes
@@ -11,13 +12,14 @@ from qoslint.config.rule_pages import RuleTrait
 from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError
 from qoslint.core.findings import Finding
-from qoslint.core.measurements import UsageResource
 from qoslint.engine.fixes import apply_fixes
-from qoslint.fixing.resizing.planning import Proposal, ResizePlanner
+from qoslint.fixing.resizing.bounds import SizeBounds
+from qoslint.fixing.resizing.planning import ResizePlanner, list_killed, merge_suggestions
+from qoslint.fixing.resizing.snippets import build_snippets
 from qoslint.fixing.resizing.summary import ResizeSummary, summarize_resizes
-from qoslint.fixing.resizing.verification import VerifiedResizes, verify_resizes
+from qoslint.fixing.resizing.verification import verify_resizes
 from qoslint.fixing.source_fixes import plan_fixes
-from qoslint.project.check import CheckResult, build_report, run_rules
+from qoslint.project.check import CheckResult, build_report, load_measured_requests, run_rules
 from qoslint.project.helm_values import build_field_sources
 from qoslint.project.load import load_request
 from qoslint.project.request import Request
@@ -26,7 +28,8 @@ from qoslint.source.edit.fields import SourceFiles
 from qoslint.source.edit.rewrite import FileRewrite, prepare_rewrite
 from qoslint.source.paths import PathSet
 from qoslint.source.worktree import WorkTree
-from qoslint.usage.sizing import SIZED_RESOURCES
+from qoslint.targets.shared_renders import SharedRenders
+from qoslint.usage.guards import is_generated
 
 _MAX_PASSES = 10
 """One fix can unblock another, or reveal a finding that a rejection hid."""
@@ -56,7 +59,9 @@ def fix(request: Request, *, resize: bool = False, downsize: bool = False) -> Fi
     """
     config = request.config
     if resize and not (config.usage or config.snapshots):
-        raise UsageError("--unsafe-fixes needs measured usage; pass --snapshot or --usage")
+        raise UsageError(
+            "--unsafe-fixes needs measured usage; run `qoslint snapshot`, or pass --usage"
+        )
     if downsize:
         pages = load_pages(config.plugins.rule_packs)
         downsizing = [page.code for page in pages if RuleTrait.DOWNSIZING in page.traits]
@@ -83,14 +88,19 @@ class _Draft:
         self._config = request.config
         self._originals: dict[str, str] = {}
         self._edited: dict[str, str] = {}
+        self._renders = SharedRenders()
+        self._last_trial: tuple[Mapping[str, bytes], ProjectState] | None = None
         self.editable = PathSet.from_paths(request.selection.paths)
         self._check()
 
     def try_edits(self, texts: Mapping[str, str]) -> ProjectState:
         """Load the project with further new texts by file, without keeping them."""
         contents = {rewrite.path: rewrite.after for rewrite in self.prepare_rewrites(texts)}
-        tree = WorkTree(self._config.root, contents, self._config.stdin)
-        return load_request(replace(self._request, tree=tree))
+        if self._last_trial is None or self._last_trial[0] != contents:
+            tree = WorkTree(self._config.root, contents, self._config.stdin)
+            state = load_request(replace(self._request, tree=tree), self._renders)
+            self._last_trial = contents, state
+        return self._last_trial[1]
 
     def apply_edits(self, texts: Mapping[str, str]) -> None:
         """Keep the new texts, and check again."""
@@ -136,25 +146,37 @@ def _apply_safe_fixes(draft: _Draft) -> tuple[tuple[Finding, ...], Mapping[Findi
 
 
 def _resize_containers(draft: _Draft, *, downsize: bool) -> ResizeSummary:
-    """Resize memory and CPU separately, so that a full CPU quota does not block more memory."""
-    before = ClusterSizes(draft.state.clusters)
-    skipped: dict[Proposal, str] = {}
-    for resource in SIZED_RESOURCES:
-        skipped.update(_resize(draft, resource, downsize=downsize).skipped)
-    return summarize_resizes(before, ClusterSizes(draft.state.clusters), skipped)
+    """Plan the edits that the findings suggest, try them, and keep those that work."""
+    before, files = _index_sizes(draft.state), SourceFiles(draft.read_text)
+    requests, _ = load_measured_requests(draft.state.with_cluster(""))
+
+    @cache
+    def explain_uneditable(file: str) -> str:
+        if not draft.editable.contains(file):
+            return f"{file} is outside the paths being checked"
+        return f"{file} is generated" if is_generated(files.read_text(file)) else ""
+
+    proposals = merge_suggestions(chain.from_iterable(draft.run.baseline_match.new), requests)
+    if downsize:
+        proposals += list_killed(requests, proposals)
+    suppressed = merge_suggestions((item for item, _ in draft.run.filtered.suppressed), requests)
+    planner = ResizePlanner(
+        SizeBounds(before, requests, (proposal.measured for proposal in suppressed)),
+        build_field_sources(draft.state, files, lambda file: not explain_uneditable(file)),
+        explain_uneditable,
+    )
+    resizes = planner.plan(proposals, downsize=downsize)
+    texts = verify_resizes(
+        resizes, planner, files, lambda texts: _index_sizes(draft.try_edits(texts))
+    )
+    unplaced = [item for item, refusal in planner.skipped.items() if refusal.needs_snippet]
+    snippets = build_snippets(unplaced, files)
+    if texts:
+        draft.apply_edits(texts)
+    after = _index_sizes(draft.state)
+    return summarize_resizes(before, after, requests, proposals, planner.skipped, snippets)
 
 
-def _resize(draft: _Draft, resource: UsageResource, *, downsize: bool) -> VerifiedResizes:
-    sizes, files = ClusterSizes(draft.state.clusters), SourceFiles(draft.read_text)
-    sources = build_field_sources(draft.state, files, draft.editable)
-    plan = ResizePlanner(resource, sizes, draft.run.measured, sources, draft.editable).plan(
-        chain.from_iterable(draft.run.baseline_match.new),
-        [violation for violation, _ in draft.run.filtered.suppressed],
-        downsize=downsize,
-    )
-    verified = verify_resizes(
-        plan, sizes, files, lambda texts: ClusterSizes(draft.try_edits(texts).clusters)
-    )
-    if verified.texts:
-        draft.apply_edits(verified.texts)
-    return verified
+def _index_sizes(state: ProjectState) -> ClusterSizes:
+    """Include the clusters that --cluster leaves out, because an edit may reach them too."""
+    return ClusterSizes(state.with_cluster("").clusters)

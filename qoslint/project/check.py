@@ -81,7 +81,7 @@ def run_rules(state: ProjectState, change: ChangeInput = _NO_CHANGE) -> RuleRun:
     # What belongs to no cluster, such as an unused suppression, depends on all of them.
     checked = state.with_cluster("") if state.selector.has_cluster("") else state
 
-    measured, notices = _load_measured_requests(checked)
+    measured, notices = load_measured_requests(checked)
     check_input = _build_check_input(checked, _assign_invalid(state), measured, change, notices)
     scanned = _scan_for_suppressions(checked)
     run = run_checks(
@@ -205,7 +205,8 @@ def _assign_invalid(state: ProjectState) -> Iterator[tuple[InvalidDocument, list
                 yield item, selected
 
 
-def _load_measured_requests(state: ProjectState) -> tuple[list[MeasuredRequest], list[Notice]]:
+def load_measured_requests(state: ProjectState) -> tuple[list[MeasuredRequest], list[Notice]]:
+    """Return the selected requests that have a measurement, and the notices about usage."""
     config = state.config
     if not (config.usage or config.snapshots):
         return [], []

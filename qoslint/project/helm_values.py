@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 
 from qoslint.core.findings import FieldRef, Location
 from qoslint.core.span import format_field_path
@@ -29,19 +29,21 @@ def find_helm_values(
     if not queries:
         return {}
     editable = PathSet.from_paths([state.config.directory or "."])
-    sources = build_field_sources(state, SourceFiles(state.read_text), editable)
+    sources = build_field_sources(state, SourceFiles(state.read_text), editable.contains)
     fields = sources.find(queries.values())
     values: dict[FieldRef, HelmValueJson] = {}
     for ref, query in queries.items():
-        field = fields[query]
-        if field and field.path:
-            values[ref] = {"key": format_field_path(field.path), "file": field.file}
+        field = next(iter(fields[query]), None)
+        if field and field.keys:
+            values[ref] = {"key": format_field_path(field.keys), "file": field.file}
         else:
             values[ref] = {"key": format_field_path(locations[ref].values_key), "file": None}
     return values
 
 
-def build_field_sources(state: ProjectState, files: SourceFiles, editable: PathSet) -> FieldSources:
-    """Prepare a search for the source fields of the selected documents."""
+def build_field_sources(
+    state: ProjectState, files: SourceFiles, can_edit: Callable[[str], bool]
+) -> FieldSources:
+    """Prepare a search for the source fields of the loaded documents."""
     vendored = [path for path in state.config.rendering.remotes.values() if path != "."]
-    return FieldSources(state.selected.documents, files, editable, vendored)
+    return FieldSources(state.discovery.documents, files, can_edit, vendored)

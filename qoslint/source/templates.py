@@ -46,6 +46,9 @@ _CONTROL_FLOW = re.compile(
     re.MULTILINE,
 )
 _COMMENT = re.compile(r"\{#[^{\n]*?#\}|\{\{[- ]*+/\*[^{\n]*?\*/[- ]*+\}\}")
+_STATEMENT_LINE = re.compile(
+    r"^(?:[ \t]*+\{\{(?:(?!\}\}|\{\{).){0,999}\}\})+[ \t]*+(?=\r?$)", re.MULTILINE | re.DOTALL
+)
 _BARE_VARIABLE = re.compile(
     rf": (?<!value: )(?<!subPathExpr: )[\"']?[a-z0-9./-]*+(?:\$[A-Z]|{_TOKEN})"
 )
@@ -63,6 +66,15 @@ def mask_expressions(text: str) -> str:
     """Return a text of the same length in which each expression is part of a scalar."""
     text = _COMMENT.sub(lambda match: " " * len(match[0]), text)
     return _EXPRESSION.sub(lambda match: match[0].translate(_MASK), text)
+
+
+def blank_statements(text: str) -> tuple[str, list[int]]:
+    """Replace the lines that have only Go template actions, and return their offsets too.
+
+    Each character becomes a line break, which keeps all offsets and suits any indentation.
+    """
+    offsets = [match.start() for match in _STATEMENT_LINE.finditer(text)]
+    return _STATEMENT_LINE.sub(lambda match: "\n" * len(match[0]), text), offsets
 
 
 def load_template(text: str, max_aliased: int) -> LoadResult:

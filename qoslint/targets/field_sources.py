@@ -6,36 +6,42 @@ Source maps locate fields that exist. A missing one is placed in one of two ways
 - Otherwise it goes next to its nearest relative. If a patch sets `resources.limits.memory`, then
   `resources.requests.memory` is added to that patch.
 
-Both steps repeat if the values are themselves rendered, as in a HelmRelease that Kustomize builds.
+If other targets read that place too, an environment's own values or patch is preferred to it.
+These steps repeat if the values are themselves rendered, as in a HelmRelease that Kustomize builds.
 The result is a proposal: only rendering again shows that it has the intended effect.
 """
 
 from __future__ import annotations
 
 import posixpath
-from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections import Counter, defaultdict, deque
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache, cached_property
 from itertools import chain, islice
+from operator import itemgetter
 
-from qoslint.core.fields import get_field, get_str
+from qoslint.core.fields import as_list, as_mapping, get_field, get_str
 from qoslint.core.findings import Location
 from qoslint.core.span import FieldPath, get_at_path, get_line_span
+from qoslint.render.helm.sourcemap.value_keys import parse_parameter_path
 from qoslint.render.kustomize.chart_releases import iter_chart_releases
 from qoslint.render.kustomize.sourcemap.leaves import iter_leaf_values
-from qoslint.render.parsing import get_resource_id
+from qoslint.render.parsing import get_kind, get_resource_id
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.target import RenderTarget
 from qoslint.source.document import Document, InvalidDocument, LocationQuery, load_yaml_cached
 from qoslint.source.edit.fields import SourceField, SourceFiles
 from qoslint.source.loader import YamlError
 from qoslint.source.locations import locate_queries
-from qoslint.source.paths import PathSet, is_under_any
+from qoslint.source.paths import is_under_any
 from qoslint.source.remote import is_mounted
 from qoslint.targets.location_cache import CachedSourceMap
+from qoslint.targets.patches import iter_patch_fields
 
 _MAX_RELATIVES = 4
+_MAX_NAME_DEPTH = 3
+_VALUES_KEYS = ("values", "valuesObject")
 
 
 class FieldSources:
@@ -45,35 +51,86 @@ class FieldSources:
         self,
         documents: Sequence[Document],
         files: SourceFiles,
-        editable: PathSet,
+        can_edit: Callable[[str], bool],
         vendored: Iterable[str],
     ) -> None:
-        """Where there is a choice, prefer the files under `editable`.
+        """Where there is a choice, prefer the files that `can_edit` accepts.
 
         The defaults of charts under the `vendored` paths are overridden, not edited.
         """
-        self._documents = documents
+        self._documents = {(item.source.id, item.number): item for item in documents}
         self._files = files
-        self._editable = editable
+        self._can_edit = can_edit
         self._vendored = set(vendored)
         self._find_inflated = cache(self._render_inflated)
 
-    def find(self, queries: Iterable[LocationQuery]) -> dict[LocationQuery, SourceField | None]:
-        """Return the source of each scalar field, if there is one. This may render again."""
-        sources: dict[LocationQuery, SourceField | None] = {}
+    def find(self, queries: Iterable[LocationQuery]) -> dict[LocationQuery, list[SourceField]]:
+        """Return the fields that can set each scalar, narrowest first. This may render again."""
+        sources: dict[LocationQuery, list[SourceField]] = {}
         rendered = []
-        for query in queries:
+        for query in dict.fromkeys(queries):
             document = query.document
             if isinstance(document, Document) and document.source.rendered is None:
                 root = self._files.find_document(document.source.path, document.line)
-                sources[query] = self._files.descend(root, query.path)
+                sources[query] = _list_found(self._files.descend(root, query.path))
             else:
                 rendered.append(query)
         in_charts = {query: own for query in rendered if (own := self._translate_to_chart(query))}
-        in_values = dict(self._find_rendered(list(in_charts.values())))
+        in_values = self._find_rendered(list(in_charts.values()))
         sources.update((query, in_values[own]) for query, own in in_charts.items())
         sources.update(self._find_rendered([query for query in rendered if not sources.get(query)]))
+        for query in rendered:
+            sources[query] = [*self._find_override(query, sources[query]), *sources[query]]
         return sources
+
+    def _find_override(self, query: LocationQuery, found: list[SourceField]) -> list[SourceField]:
+        """Return a place that fewer targets read than the one that was found, if there is one."""
+        target = get_document_target(query.document)
+        if target is None:
+            return []
+        if copied := self._find_copied_values(query, target):
+            return [copied]
+        source = query.document.source.id
+        readers = self._file_readers[found[0].file] | {source} if found else {source}
+        is_editable = bool(found) and self._can_edit(found[0].file)
+        is_only = self._kind_counts[source, get_kind(query.data)] == 1
+        narrower = []
+        for field in iter_patch_fields(query, target, self._files, is_only_of_kind=is_only):
+            own = self._file_readers[field.file] | {source}
+            # A component may have fewer readers than a base, but others.
+            if self._can_edit(field.file) and (own < readers if is_editable else own <= readers):
+                narrower.append((len(own), field))
+        return [min(reversed(narrower), key=itemgetter(0))[1]] if narrower else []
+
+    @cached_property
+    def _file_readers(self) -> defaultdict[str, set[str]]:
+        """The ids of the rendered sources that read each file."""
+        readers = defaultdict(set)
+        for source in {item.source.id: item.source for item in self._documents.values()}.values():
+            for file in source.rendered.inputs if source.rendered else ():
+                readers[file].add(source.id)
+        return readers
+
+    @cached_property
+    def _kind_counts(self) -> Counter[tuple[str, str | None]]:
+        return Counter((item.source.id, get_kind(item.data)) for item in self._documents.values())
+
+    def _find_copied_values(self, query: LocationQuery, target: RenderTarget) -> SourceField | None:
+        """Find a release's own values in those of the chart that declares it, as an app of apps.
+
+        They are a mapping under the release's name, which the rendered values contain.
+        """
+        depth = next((n for n, step in enumerate(query.path, 1) if step in _VALUES_KEYS), 0)
+        if not depth or not isinstance(target.spec, ChartSpec):
+            return None
+        values = as_mapping(_parse_if_text(get_at_path(query.data, query.path[:depth])))
+        for layer in reversed(self._list_layers(target.spec)):
+            own = _get_nested(layer.text, layer.path) if layer.document is None else None
+            for path, mapping in _iter_named_mappings(own, get_resource_id(query.data).name):
+                if mapping and all(values.get(key) == value for key, value in mapping.items()):
+                    field = enter_layer(self._files, layer, (*path, *query.path[depth:]))
+                    return field if isinstance(field, SourceField) else None
+        return None
 
     def _translate_to_chart(self, query: LocationQuery) -> LocationQuery | None:
         """Return the field as a chart in `helmCharts` renders it, unless a patch changes it."""
@@ -109,33 +166,40 @@ class FieldSources:
 
     def _find_rendered(
         self, queries: list[LocationQuery]
-    ) -> Iterator[tuple[LocationQuery, SourceField | None]]:
-        forwarded, missing = {}, []
+    ) -> dict[LocationQuery, list[SourceField]]:
+        steps: dict[LocationQuery, Sequence[SourceField | LocationQuery | None]] = {}
+        missing = []
         for query, location in locate_queries(queries).items():
             if location.values_key:
-                step = self._find_value(query, location)
-                if isinstance(step, LocationQuery):
-                    forwarded[query] = step
-                else:
-                    yield query, step
+                steps[query] = self._find_value(query, location)
             elif _get_nested(query.data, query.path) is None:
                 missing.append(query)
             else:
-                yield query, self._find_existing(query, location)
-        outer = self.find(forwarded.values()) if forwarded else {}
-        for query, step in forwarded.items():
-            yield query, outer[step]
-        yield from self._place_missing(missing)
+                steps[query] = [self._find_existing(query, location)]
+        steps.update((query, [field]) for query, field in self._place_missing(missing))
+        forwarded = [step for step in chain(*steps.values()) if isinstance(step, LocationQuery)]
+        outer = self.find(forwarded) if forwarded else {}
+        sources: dict[LocationQuery, list[SourceField]] = {query: [] for query in steps}
+        for query, own in steps.items():
+            for step in own:
+                sources[query] += (
+                    outer[step] if isinstance(step, LocationQuery) else _list_found(step)
+                )
+        return sources
 
     def _find_existing(self, query: LocationQuery, location: Location) -> SourceField | None:
         """Return the field at a location, if the rendered value is written there literally."""
         value = _get_nested(query.data, query.path)
-        if value is None or not location.exact:
+        if value is None or not self._is_in_repository(location):
             return None
         field = self._files.find_at(location.file, location.span.start)
         if field and str(self._files.get_value(field)) == str(value):
-            return field
+            return self._files.descend(field, ())
         return self._files.find_literal(location, str(value))
+
+    def _is_in_repository(self, location: Location) -> bool:
+        is_foreign = location.remote_file or is_under_any(self._vendored, location.file)
+        return location.exact and not is_foreign
 
     def _place_missing(
         self, queries: list[LocationQuery]
@@ -152,7 +216,9 @@ class FieldSources:
         self, query: LocationQuery, depth: int, relative: LocationQuery, location: Location
     ) -> SourceField | None:
         """Go from a relative's source up to the common ancestor at `depth`, and down again."""
-        found = self._find_existing(relative, location)
+        if not self._is_in_repository(location):
+            return None
+        found = self._files.find_at(location.file, location.span.start)
         if found is None or found.path is None:
             return None
         way_down = relative.path[depth:]
@@ -163,19 +229,36 @@ class FieldSources:
 
     def _find_value(
         self, query: LocationQuery, location: Location
-    ) -> SourceField | LocationQuery | None:
-        """Return where to set a Helm value, or the rendered field that holds the values."""
+    ) -> list[SourceField | LocationQuery | None]:
+        """Return where to set a Helm value, or the rendered fields that hold the values."""
         target, key = get_document_target(query.document), location.values_key
         if target is None or not isinstance(chart := target.spec, ChartSpec):
-            return self._find_existing(query, location)
-        is_default = location.remote_file or _is_chart_file(chart, location.file)
-        if not is_default and (existing := self._find_existing(query, location)):
-            return existing
-        if not is_default and (inherited := self._find_in_parent_chart(chart, location)):
-            return inherited
-        if layer := self._choose_layer(chart, key):
-            return enter_layer(self._files, layer, key)
-        return self._find_in_declaration(target, key)
+            return [self._find_existing(query, location)]
+        if any(parse_parameter_path(item.name) == key for item in chart.parameters):
+            return [self._find_parameter(target, key)]  # It overrides all values.
+        current = None
+        if not (location.remote_file or _is_chart_file(chart, location.file)):
+            current = self._find_existing(query, location)
+            current = current or self._find_in_parent_chart(chart, location)
+        depths = [_count_steps(_get_nested(item.text, item.path), key) for item in chart.layers]
+        if current and len(key) not in depths:
+            return [current]  # The key is one of the parent chart, and means nothing in this one.
+        layer = self._choose_layer(chart, key)
+        places = [layer and enter_layer(self._files, layer, key), current]
+        if layer is None or self._rank_layer(layer) > (False, 1):
+            return [*self._find_in_declaration(target, key), *places]
+        return places
+
+    def _find_parameter(self, target: RenderTarget, key: FieldPath) -> LocationQuery | None:
+        """Return the value of the last Helm parameter of an Application that sets a key."""
+        application = self._documents.get(target.declared_by) if target.declared_by else None
+        if application is None:
+            return None
+        path = (*_find_source_path(application.data, target), "helm", "parameters")
+        for index, item in reversed(list(enumerate(as_list(get_at_path(application.data, path))))):
+            if parse_parameter_path(get_str(item, "name")) == key:
+                return LocationQuery(application, (*path, index, "value"))
+        return None
 
     def _find_in_parent_chart(self, chart: ChartSpec, location: Location) -> SourceField | None:
         """Handle a key of the chart that rendered the release, as in an app of apps."""
@@ -192,11 +275,14 @@ class FieldSources:
             depth = _count_steps(_get_nested(layer.text, layer.path), key)
             # Helm replaces a list as a whole, so an item can be changed only where the list is.
             if not any(isinstance(step, int) for step in key[depth:]):
-                is_editable = layer.document is not None or self._editable.contains(layer.file)
-                candidates.append(((not is_editable, self._readers[layer], -depth), layer))
+                candidates.append(((*self._rank_layer(layer), -depth), layer))
             if depth == len(key):
                 break  # It overrides the remaining layers.
         return min(candidates, key=lambda candidate: candidate[0])[1] if candidates else None
+
+    def _rank_layer(self, layer: ValuesLayer) -> tuple[bool, int]:
+        is_editable = layer.document is not None or self._can_edit(layer.file)
+        return not is_editable, self._readers[layer]
 
     def _list_layers(self, chart: ChartSpec) -> list[ValuesLayer]:
         """Return the sources of values in the repository, in increasing precedence."""
@@ -211,23 +297,32 @@ class FieldSources:
     def _readers(self) -> Counter[ValuesLayer]:
         """The number of releases that use each layer."""
         charts = {}
-        for target in map(get_document_target, self._documents):
+        for target in map(get_document_target, self._documents.values()):
             if target and isinstance(target.spec, ChartSpec):
                 charts[target.id] = target.spec
         return Counter(layer for chart in charts.values() for layer in self._list_layers(chart))
 
-    def _find_in_declaration(self, target: RenderTarget, key: FieldPath) -> SourceField | None:
-        """Start the inline values of a release that has none."""
+    def _find_in_declaration(
+        self, target: RenderTarget, key: FieldPath
+    ) -> list[SourceField | LocationQuery | None]:
+        """Return the key in the inline values of a release, which it may not have yet."""
         root = self._files.find_document(*(target.declaration or (target.file, target.line)))
         data = self._files.get_value(root)
         kind = get_str(data, "kind")
+        path: FieldPath
+        if any(isinstance(step, int) for step in key):
+            return []  # A new list would replace the existing one.
         if kind == "HelmRelease":
-            return self._files.descend(root, ("spec", "values", *key))
-        if kind == "Application":
-            has_list = get_field(data, "spec", "sources")
-            source = ("sources", max(0, target.source_number - 1)) if has_list else ("source",)
-            return self._files.descend(root, ("spec", *source, "helm", "valuesObject", *key))
-        return None
+            path = ("spec", "values", *key)
+        elif kind == "Application":
+            helm = (*_find_source_path(data, target), "helm")
+            has_text = get_at_path(data, (*helm, "values"))  # valuesObject would hide it.
+            path = (*helm, "values" if has_text else "valuesObject", *key)
+        else:
+            return []
+        # If an overlay builds the release, that may have a patch for it.
+        built = self._documents.get(target.declared_by) if target.declared_by else None
+        return [LocationQuery(built, path) if built else None, self._files.descend(root, path)]
 
 
 def enter_layer(
@@ -257,6 +352,32 @@ def get_document_target(document: Document | InvalidDocument) -> RenderTarget | 
     if rendered and isinstance(rendered.source_map, CachedSourceMap):
         return rendered.source_map.find_target(document)
     return None
+
+
+def _find_source_path(application: object, target: RenderTarget) -> FieldPath:
+    if get_field(application, "spec", "sources"):
+        return "spec", "sources", max(0, target.source_number - 1)
+    return "spec", "source"
+
+
+def _list_found(field: SourceField | None) -> list[SourceField]:
+    return [field] if field else []
+
+
+def _iter_named_mappings(
+    values: object, name: str
+) -> Iterator[tuple[FieldPath, Mapping[str, object]]]:
+    """Yield the mappings at and directly below each entry that has `name` as its key or name."""
+    pending: deque[tuple[FieldPath, object]] = deque([((), values)])
+    while pending:
+        path, value = pending.popleft()
+        children = dict(enumerate(value)) if isinstance(value, list) else as_mapping(value)
+        if path[-1:] == (name,) or get_str(value, "name") == name:
+            for step, child in children.items():
+                yield (*path, step), as_mapping(child)
+            yield path, as_mapping(value)
+        elif len(path) < _MAX_NAME_DEPTH:
+            pending += [((*path, step), child) for step, child in children.items()]
 
 
 def _is_chart_file(chart: ChartSpec, file: str) -> bool:

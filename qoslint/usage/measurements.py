@@ -13,7 +13,7 @@ The original measurements are kept too, for the cases in which it is known which
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 from types import MappingProxyType
 from typing import NamedTuple
@@ -22,7 +22,7 @@ from qoslint.cluster.admission.pod_names import POD_KIND, PodOwner, PodOwnerInde
 from qoslint.cluster.nodes.profile import NodeProfile
 from qoslint.core.errors import format_suggestion_sentence
 from qoslint.core.findings import FieldRef
-from qoslint.core.measurements import MeasuredRange, MeasuredUsage, UsageResource
+from qoslint.core.measurements import Evidence, MeasuredRange, MeasuredUsage, UsageResource
 from qoslint.core.text import join_truncated, join_with_and
 from qoslint.k8s.api.quantity import Quantity
 
@@ -226,6 +226,7 @@ def _sum_containers(owner: PodOwner, containers: Mapping[str, MeasuredRange]) ->
         has_history=all(measured.has_history for measured in running),
         recommended=sum(measured.recommended for measured in running),
         oom_limit=_find_oom_limit(containers.values()),
+        evidence=_merge_evidence(running, sum),
     )
 
 
@@ -251,6 +252,25 @@ def _merge_ranges(intervals: list[MeasuredRange]) -> MeasuredRange:
         has_history=any(interval.has_history for interval in intervals),
         recommended=max(interval.recommended for interval in intervals),
         oom_limit=_find_oom_limit(intervals),
+        evidence=_merge_evidence(intervals, max),
+    )
+
+
+def _merge_evidence(
+    intervals: Sequence[MeasuredRange], combine: Callable[[list[int]], int]
+) -> Evidence:
+    """Keep what is known of all the ranges. `combine` merges their resident memory."""
+    items = [interval.evidence for interval in intervals] or [Evidence()]
+    days = [item.days for item in items if item.days is not None]
+    kills = [item.oom_kills for item in items if item.oom_kills is not None]
+    residents = [item.resident for item in items if item.resident is not None]
+    autoscaled = [item.is_autoscaled for item in items if item.is_autoscaled is not None]
+    return Evidence(
+        days=min(days) if len(days) == len(items) else None,
+        oom_kills=sum(kills) if len(kills) == len(items) or any(kills) else None,
+        resident=combine(residents) if len(residents) == len(items) else None,
+        has_tmpfs=all(item.has_tmpfs for item in items),
+        is_autoscaled=max(autoscaled, default=None),
     )
 
 

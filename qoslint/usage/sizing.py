@@ -3,16 +3,17 @@
     request = usage + headroom
     limit   = max(usage, limit at the last OOM kill) + 2 * headroom
 
-With the default headroom of 15%, a container that peaks at 400Mi gets a request of 460Mi and a
-limit of 520Mi. If its request equals its limit, both become 520Mi, so that a Guaranteed pod stays
+With the default headroom of 15%, a container that peaks at 400Mi gets a request of 464Mi and a
+limit of 528Mi. If its request equals its limit, both become 528Mi, so that a Guaranteed pod stays
 Guaranteed. A missing limit is not added, because that could cause the first OOM kill.
 
-A recommendation of another tool already includes headroom, and is used as it is.
+A recommendation of another tool already includes headroom, and is only rounded. `guards` then
+decides how much of a size is safe.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
@@ -26,14 +27,13 @@ from qoslint.core.span import FieldPath
 from qoslint.core.text import join_with_and
 from qoslint.k8s.api.pod import MEMORY, Pod, ResourceList, Resources
 from qoslint.k8s.api.pod_resources import compute_eviction_requests, pod_requests
+from qoslint.usage.guards import OOM_RISK_PERCENT, Amounts, Guards
 from qoslint.usage.measurements import ClusterMeasurements
 
 SIZED_RESOURCES = (UsageResource.MEMORY, UsageResource.CPU)
 MEBIBYTE = 2**20
 _MIN_LIMIT_HEADROOM = 12
 """Keeps the usage below 90% of the new limit, where QOS508 would report it again."""
-_STEPS = {UsageResource.MEMORY: MEBIBYTE, UsageResource.CPU: 5}
-_MINIMUMS = {UsageResource.MEMORY: 16 * MEBIBYTE, UsageResource.CPU: 10}
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -60,9 +60,20 @@ class MeasuredRequest:
     """Whether peak memory is above both this request and the pod's total request."""
 
     @property
+    def guards(self) -> Guards:
+        """The guards for a change of the amounts."""
+        current = Amounts(self.request, self.limit)
+        return Guards(self.evaluated, self.container, self.resource, current, self.usage)
+
+    @property
     def subject(self) -> str:
         """The start of a message, with `OBJECT` for the workload's name."""
         return f"Container {self.container!r} of {OBJECT}" if self.container else OBJECT
+
+    @property
+    def is_near_limit(self) -> bool:
+        """Whether the peak, including page cache, is above 90% of the limit."""
+        return self.usage.peak * 100 > self.limit * OOM_RISK_PERCENT > 0
 
     @property
     def is_killed_at_limit(self) -> bool:
@@ -81,30 +92,44 @@ class MeasuredRequest:
         return self.resource.format_amount(amount) if amount else "none"
 
     def fit_request(self) -> SuggestedSize:
-        """Set the request by the formula. The limit changes only if it must follow."""
-        if self.limit and self.limit == self.request:
-            return self.fit_limit()
-        request = self._add_headroom(self.usage.peak, self.headroom)
-        limit = self._compute_limit() if 0 < self.limit <= request else self.limit
-        return SuggestedSize(self.container, self.resource, request, limit)
+        """Set the request, as far as the guards allow. The limit changes only if it must follow."""
+        return self._apply_guards(self._compute_from_request)
 
     def fit_limit(self) -> SuggestedSize:
-        """Set the limit by the formula. The request changes only if it equals the limit."""
-        limit = self._compute_limit()
-        request = limit if self.limit == self.request else self.request
-        return SuggestedSize(self.container, self.resource, request, limit)
+        """Set the limit, as far as the guards allow. The request follows if it equals the limit."""
+        return self._apply_guards(self._compute_from_limit)
 
-    def _compute_limit(self) -> int:
-        needed = max(self.usage.peak, self.usage.oom_limit or 0)
+    def compute_limit(self, peak: int) -> int:
+        """Return the limit for a peak by the formula, without the guards."""
+        needed = max(peak, self.usage.oom_limit or 0)
         return self._add_headroom(needed, max(2 * self.headroom, _MIN_LIMIT_HEADROOM))
+
+    def _apply_guards(self, formula: Callable[[int], Amounts]) -> SuggestedSize:
+        amounts, refusal = self.guards.apply(formula)
+        is_change = amounts != (self.request, self.limit)
+        return SuggestedSize(self.container, self.resource, *amounts, refusal, is_change)
+
+    def _compute_from_request(self, peak: int) -> Amounts:
+        if self.limit and self.limit == self.request:
+            return self._compute_from_limit(peak)
+        request = self._add_headroom(peak, self.headroom)
+        return Amounts(
+            request, self.compute_limit(peak) if 0 < self.limit <= request else self.limit
+        )
+
+    def _compute_from_limit(self, peak: int) -> Amounts:
+        limit = self.compute_limit(peak)
+        return Amounts(limit if self.limit == self.request else self.request, limit)
 
     def _add_headroom(self, amount: int, percent: int) -> int:
         padded = -(-amount * (100 + percent) // 100)
-        needed = max(padded, self.usage.recommended, _MINIMUMS[self.resource])
-        return round_up(needed, _STEPS[self.resource])
+        return self.resource.round_up(max(padded, self.usage.recommended))
 
     def describe_size(self, size: SuggestedSize) -> str:
-        """Return advice such as "Set the memory request to 460Mi and limit to 520Mi"."""
+        """Return advice such as "Set the memory request to 464Mi and limit to 528Mi"."""
+        resource = format_resource_name(self.resource)
+        if not size.is_change:
+            return f"No safe {resource} amount to suggest: {size.refusal}."
         changes = []
         if size.request != self.request:
             changes.append(f"request to {self.format_amount(size.request)}")
@@ -113,8 +138,8 @@ class MeasuredRequest:
         if len(changes) > 1 and size.request == size.limit:
             changes[0] = "request"
         total = "" if self.container else "total "
-        resource = format_resource_name(self.resource)
-        return f"Set the {total}{resource} {join_with_and(changes)}."
+        refusal = f"; {size.refusal}" if size.refusal else ""
+        return f"Set the {total}{resource} {join_with_and(changes)}{refusal}."
 
     def report_oversized(self, min_utilization: int, min_saving: int) -> Iterator[Problem]:
         """Report a request of which less than `min_utilization` percent is used.
@@ -125,15 +150,18 @@ class MeasuredRequest:
         is_bounded = usage.hi is not None or usage.recommended
         if self.is_init or not is_bounded or usage.oom_limit is not None:
             return
-        highest, size = max(usage.hi or 0, usage.recommended), self.fit_request()
+        highest = max(usage.hi or 0, usage.recommended)
+        fitting = self._compute_from_request(usage.peak).request
         is_underused = highest * 100 < self.request * min_utilization
-        if is_underused and self.request - size.request >= max(1, min_saving):
+        if is_underused and self.request - fitting >= max(1, min_saving):
+            size = self.fit_request()
+            advice = f"A request of {self.format_amount(fitting)} would fit, but {size.refusal}."
             yield Problem(
                 self.ref("requests"),
                 f"{self.subject} requests {self.format_amount(self.request)} of "
                 f"{format_resource_name(self.resource)} but needs only "
                 f"{self.format_amount(max(1, highest))}.",
-                help=self.describe_size(size),
+                help=self.describe_size(size) if size.is_change else advice,
                 size=size,
             )
 

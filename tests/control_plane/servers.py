@@ -135,17 +135,26 @@ class History(NamedTuple):
     cores: float
     age: int = 0
     """Seconds since the last sample."""
+    gauges: tuple[tuple[str, dict[str, str], list[float]], ...] = ()
+    """Further series as (name, more labels, values). They end with the usage."""
 
 
 def _format_open_metrics(histories):
-    now = int(time.time())
-    for metric in ("container_memory_working_set_bytes", "container_cpu_usage_seconds_total"):
-        for history in histories:
-            labels = ",".join(f'{key}="{value}"' for key, value in history.labels.items())
-            start = now - history.age - 120 * len(history.mebibytes)
-            for index, mebibytes in enumerate(history.mebibytes):
-                value = mebibytes * 2**20 if "memory" in metric else history.cores * 120 * index
-                yield f"{metric}{{{labels}}} {value} {start + 120 * index}\n"
+    now, by_metric = int(time.time()), {}
+    for history in histories:
+        counter = [history.cores * 120 * index for index in range(len(history.mebibytes))]
+        for metric, labels, values in (
+            ("container_memory_working_set_bytes", {}, [n * 2**20 for n in history.mebibytes]),
+            ("container_cpu_usage_seconds_total", {}, counter),
+            *history.gauges,
+        ):
+            start = now - history.age - 120 * len(values)
+            by_metric.setdefault(metric, []).append(({**history.labels, **labels}, start, values))
+    for metric, series in by_metric.items():
+        for labels, start, values in series:
+            text = ",".join(f'{key}="{value}"' for key, value in labels.items())
+            for index, value in enumerate(values):
+                yield f"{metric}{{{text}}} {value} {start + 120 * index}\n"
     yield "# EOF\n"
 
 
@@ -155,7 +164,8 @@ def run_prometheus(home, histories):
     with (home / "history").open("w") as stream:
         stream.writelines(_format_open_metrics(histories))
     load = "promtool tsdb create-blocks-from openmetrics --quiet history data"
-    subprocess.run(load.split(), cwd=home, check=True)
+    # Each block costs a pass over the file.
+    subprocess.run([*load.split(), "--max-block-duration=500h"], cwd=home, check=True)
     (home / "prometheus.yml").write_text("{}")
     address = f"127.0.0.1:{_find_free_ports('web')['web']}"
     command = (

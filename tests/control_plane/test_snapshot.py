@@ -30,6 +30,13 @@ GUIDE = Path(__file__).parents[2] / "docs/guides/right-sizing.md"
 FILE = "qoslint-snapshot.yaml"
 CANARY = "canary-5e3c7"
 GUARANTEED = "{requests: {cpu: 500m, memory: 512Mi}, limits: {cpu: 500m, memory: 512Mi}}"
+SCALED = {
+    "scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "scaled"},
+    "maxReplicas": 5,
+}
+DAY = 720  # samples
+OOM = {"reason": "OOMKilled"}
+LAST_REASON = "kube_pod_container_status_last_terminated_reason"
 CHART = {
     "web/Chart.yaml": "apiVersion: v2\nname: web\nversion: 1.0.0\n",
     "web/values.yaml": "server:\n  resources: {limits: {memory: 256Mi}}\n",
@@ -60,6 +67,8 @@ def cluster(server):
         load_yaml(deployment("overlay", namespace="jobs")),
         live_pod("plain"),
         live_pod("broken"),
+        *(live_pod(name) for name in ("killed", "young", "database", "scaled")),
+        build_object("HorizontalPodAutoscaler", "scaled", "shop", "autoscaling/v1", spec=SCALED),
         live_pod("remote", killed_at="256Mi"),
         build_object("ResourceQuota", "total", "default", spec={"hard": {"pods": "10"}}),
     ):
@@ -89,7 +98,29 @@ def prometheus(tmp_path_factory):
         labels = {"cluster": "prod", "namespace": "shop", "pod": pod, "container": "app", **labels}
         return History(labels, [peak / 2] * 30 + [peak] + [peak / 2] * 30, cores, days * 86400)
 
+    def watched(pod, samples, peak, days=0, restarts=(0,), limit=1024, gauges=()):
+        """Return a steady container that kube-state-metrics knows too."""
+        labels = {"cluster": "prod", "namespace": "shop", "pod": pod, "container": "app"}
+        counter = [restarts[0]] * (samples - len(restarts)) + list(restarts)
+        states = (
+            ("kube_pod_container_status_restarts_total", {}, counter),
+            ("kube_pod_container_resource_limits", {"resource": "memory"}, [limit << 20] * samples),
+        )
+        return History(labels, [peak] * samples, 0.1, days * 86400, (*states, *gauges))
+
+    kills = [(LAST_REASON, OOM, [1] * 20)]
+    cache = [("container_memory_total_active_file_bytes", {}, [800 << 20] * DAY)]
+    mapped = [
+        ("container_memory_rss", {}, [50 << 20] * 180),
+        ("container_memory_mapped_file", {}, [30 << 20] * 180),
+    ]
     histories = [
+        watched("killed-7f9b8c5d44-b7qzt", DAY, 200, 8, [0] + [1] * 10 + [2] * 10, 512, kills),
+        watched("killed-6d4cf56db6-x2k9l", 8 * DAY, 200),
+        watched("young-6d4cf56db6-x2k9l", 180, 100, gauges=mapped),
+        watched("database-6d4cf56db6-x2k9l", DAY, 992, gauges=cache),
+        watched("scaled-7f9b8c5d44-b7qzt", 4 * DAY, 100, days=4),
+        watched("scaled-6d4cf56db6-x2k9l", 5 * DAY, 100),
         history("plain-6d4cf56db6-x2k9l", 300, 0.2),
         history("plain-7f9b8c5d44-b7qzt", 510, 0.1, days=5),  # replaced
         history("plain-5c8d7b6f99-m4wvn", 900, 0.9, days=20),  # before the window
@@ -143,8 +174,11 @@ def test_documented_role_reads_everything_but_no_secrets(cluster, take_snapshot,
     assert [(node["name"], node["count"]) for node in data["nodes"]] == [("general", 2)]
     names = [obj["metadata"]["name"] for obj in data["objects"] if obj["kind"] != "Namespace"]
     assert names == ["bounds", "total", "high", "gvisor", "agent"]
-    kill = {"oomKilled": days_ago(1), "oomLimit": "256Mi"}
-    assert data["usage"] == {
+    kill = {"oomKills": 1, "oomKilled": days_ago(1), "oomLimit": "256Mi"}
+    # These have about two hours of history, and no other metrics.
+    usage = {key: entry for key, entry in data["usage"].items() if entry.pop("days") < 0.2}
+    assert "No OOM history for 2 of 7 containers" in result.stderr
+    assert usage == {
         "jobs/Deployment/overlay/app": {"memory": "200Mi", "cpu": "40m"},
         "shop/Deployment/plain/app": {"memory": "512Mi", "cpu": "200m"},
         "shop/Deployment/remote/app": {"memory": "100Mi", "cpu": "20m", **kill},
@@ -170,7 +204,7 @@ def test_fixed_pods_are_accepted(cluster, take_snapshot, chart_url, repository, 
     assert set(list_rules(qoslint(*check))) == {"QOS103", "QOS412", "QOS414", "QOS508", "QOS509"}
     fixed = qoslint("check", "--fix", "--unsafe-fixes")
     assert "3 containers resized in 3 files" in fixed.stderr
-    assert "CPU +75m, memory +461Mi" in fixed.stderr
+    assert "CPU +80m, memory +480Mi" in fixed.stderr
     assert list_rules(qoslint(*check)) == []
     assert qoslint("check", "--fix", "--unsafe-fixes", "--dry-run").stdout == ""
 
@@ -188,7 +222,33 @@ def test_fixed_pods_are_accepted(cluster, take_snapshot, chart_url, repository, 
         pod = cluster.send("POST", pod, "?dryRun=All")
         requests = pod["spec"]["containers"][0]["resources"]["requests"]
         admitted.append((pod["status"]["qosClass"], requests["memory"]))
-    assert admitted == [("Guaranteed", "666Mi"), ("Burstable", "230Mi"), ("Burstable", "333Mi")]
+    assert admitted == [("Guaranteed", "672Mi"), ("Burstable", "240Mi"), ("Burstable", "336Mi")]
+
+
+def test_evidence_decides_what_is_resized(take_snapshot, repository, qoslint):
+    resources = "{requests: {cpu: 1, memory: 1Gi}, limits: {memory: 1Gi}}"
+    names = ("killed", "young", "database", "scaled")
+    repository.write({"overlays/prod/all.yaml": "".join(deployment(n, resources) for n in names)})
+    assert "Next: qoslint check\n" in take_snapshot("--cluster=prod").stderr
+    data = load_yaml((repository.root / "qoslint-snapshot-prod.yaml").read_text())
+    assert (data["cluster"], data["autoscalers"]) == ("prod", {"shop/Deployment/scaled": ["cpu"]})
+    killed, young, database, scaled = (data["usage"][f"shop/Deployment/{n}/app"] for n in names)
+    assert (killed["oomKills"], killed["oomLimit"], killed["days"]) == (2, "512Mi", 9)
+    assert killed["oomKilled"] in (days_ago(8), days_ago(9))
+    assert (young["days"], young["resident"]) == (pytest.approx(0.25, abs=0.011), "80Mi")
+    assert (database["resident"], database["oomKills"]) == ("192Mi", 0)
+    assert (scaled["days"], scaled["oomKills"]) == (8, 0)
+
+    output = qoslint("check", "--fix", "--unsafe-fixes", "--downsize").stderr
+    resized = re.findall(r"(?m)^Deployment shop/(\w+) \[app] +(\w+) +\S+ +(\S+)", output)
+    assert resized == [("killed", "cpu", "120m/-"), ("scaled", "memory", "144Mi/144Mi")]
+    for reason, container in (
+        ("it was OOM-killed", "killed [app]: memory"),
+        ("page cache, which the kernel reclaims", "database [app]: memory"),
+        ("depends on the request", "scaled [app]: cpu"),
+    ):
+        assert f"{reason}:\n  Deployment shop/{container} in prod" in output
+    assert re.search(r"7 days of history:\n.*\n.*young \[app]: cpu and memory", output)
 
 
 def test_namespace_only_user_leaves_the_rest_unknown(cluster, take_snapshot, repository, qoslint):
@@ -218,6 +278,7 @@ def test_failure_is_one_line_and_keeps_the_file(cluster, take_snapshot, tmp_path
         (["--kubeconfig", unreachable], "was refused"),
         (["--kube-context=other"], "context"),
         (['--prometheus-selector=cluster="other"'], "Prometheus has no values"),
+        (["--prometheus-selector="], """2 clusters; pass --prometheus-selector 'cluster="prod"'"""),
         (["--prometheus-selector=cluster="], "HTTP 400"),
         (["--prometheus=", "--prometheus-selector="], "the metrics API has no usage"),
     ):

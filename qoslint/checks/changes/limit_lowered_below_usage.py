@@ -22,12 +22,15 @@ def check_change(change: WorkloadChange) -> Iterator[Problem]:
         previous = get_amount(block.limits, measured.resource) if block else 0
         is_lowered = not previous or measured.limit < previous
         if is_lowered and (evidence := _describe_evidence(measured)):
+            needed = measured.compute_limit(measured.usage.peak)
+            if previous:
+                needed = min(needed, previous)
             yield Problem(
                 measured.ref("limits"),
                 f"{measured.subject} would be OOM-killed: its memory limit changes from "
                 f"{measured.format_amount(previous)} to {measured.format_amount(measured.limit)}, "
                 f"but {evidence}.",
-                help=measured.describe_size(measured.fit_limit()),
+                help=f"Set the memory limit to {measured.format_amount(needed)} or more.",
             )
 
 

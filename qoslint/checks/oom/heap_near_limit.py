@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.analysis.heaps import HeapLimit, find_heap_limit
+from qoslint.cluster.manifests.heaps import HeapLimit, find_heap_limit
 from qoslint.plugin import (
     MEMORY,
     OBJECT,

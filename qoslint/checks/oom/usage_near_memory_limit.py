@@ -4,10 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.plugin import MEMORY, Problem
+from qoslint.plugin import MEMORY, Problem, Severity
 from qoslint.usage.sizing import MeasuredRequest
-
-_MAX_PERCENT = 90
 
 
 def check_usage(measured: MeasuredRequest) -> Iterator[Problem]:
@@ -15,12 +13,16 @@ def check_usage(measured: MeasuredRequest) -> Iterator[Problem]:
     if measured.resource != MEMORY or not measured.limit:
         return
     peak, limit = measured.usage.peak, measured.limit
-    if peak * 100 > limit * _MAX_PERCENT and not measured.is_killed_at_limit:
+    if measured.is_near_limit and not measured.is_killed_at_limit:
+        is_cache = not measured.guards.risks_oom_kill
+        resident = measured.format_amount(measured.guards.need)
+        effect = f"but only {resident} is resident" if is_cache else "and risks an OOM kill"
         size = measured.fit_limit()
         yield Problem(
             measured.ref("limits"),
             f"{measured.subject} used {measured.format_amount(peak)}, {peak * 100 // limit}% of "
-            f"its {measured.format_amount(limit)} memory limit, and risks an OOM kill.",
+            f"its {measured.format_amount(limit)} memory limit, {effect}.",
+            severity=Severity.NOTE if is_cache else None,
             help=measured.describe_size(size),
             size=size,
         )

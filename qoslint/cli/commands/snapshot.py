@@ -13,7 +13,8 @@ from qoslint.cli.options import complete_files
 from qoslint.cli.output import write_output
 from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr
-from qoslint.config.snapshot import Snapshot, read_snapshot
+from qoslint.config.lookup import find_project
+from qoslint.config.snapshot import Snapshot, build_default_name, read_snapshot
 from qoslint.core.errors import ConfigError, UsageError
 from qoslint.core.schema import Json
 from qoslint.core.text import format_count, join_with_and
@@ -23,10 +24,16 @@ from qoslint.core.text import format_count, join_with_and
 @click.option(
     "-o",
     "--output",
-    default="qoslint-snapshot.yaml",
     metavar="FILE",
     shell_complete=complete_files,
-    help="File to write or refresh; - is standard output. Default: qoslint-snapshot.yaml.",
+    help="File to write or refresh; - is standard output. Default: qoslint-snapshot.yaml, or "
+    "qoslint-snapshot-NAME.yaml with --cluster, in the project root.",
+)
+@click.option(
+    "--cluster",
+    default="",
+    metavar="NAME",
+    help="Record which cluster or variant of `qoslint clusters` this is.",
 )
 @click.option("--kube-context", metavar="NAME", help="kubeconfig context to use.")
 @click.option("--kubeconfig", metavar="FILE", help="kubeconfig file to use.")
@@ -75,7 +82,8 @@ from qoslint.core.text import format_count, join_with_and
     help="Time limit for each request. Default: 120.",
 )
 def command(
-    output: str,
+    output: str | None,
+    cluster: str,
     kube_context: str | None,
     kubeconfig: str | None,
     namespaces: tuple[str, ...],
@@ -88,12 +96,12 @@ def command(
     """Record a cluster's policies, nodes and usage in a file.
 
     The cluster is only read, through kubectl. The file has no secrets and is meant to be committed.
-    Other commands use it with --snapshot FILE, or the configuration key `snapshot`.
+    Under its default name, other commands use it without an option.
 
     \b
     Examples:
       qoslint snapshot --prometheus http://localhost:9090
-      qoslint snapshot --kube-context prod -n shop -o snapshots/prod.yaml
+      qoslint snapshot --cluster prod --kube-context prod -n shop
     """
     # `qoslint --help` imports every command, and does not need an HTTP client.
     from qoslint.usage.snapshot.collection import collect_snapshot, format_snapshot
@@ -104,17 +112,30 @@ def command(
         raise UsageError("--prometheus-header and --prometheus-selector require --prometheus")
     prometheus = Prometheus(url, _build_headers(headers), selector, timeout) if url else None
     kubectl = Kubectl(timeout, kube_context, kubeconfig)
+    default = _find_default_output(cluster)
+    output = output or default
     previous = _read_previous(output)
+    recorded = previous.file.data.get("cluster", "") if previous else ""
+    if cluster and recorded not in ("", cluster):
+        raise UsageError(f"{output} is of cluster {recorded!r}; choose another file with -o")
     with show_progress():
-        collected = collect_snapshot(kubectl, prometheus, window, namespaces, previous)
+        collected = collect_snapshot(
+            kubectl, prometheus, window, namespaces, previous, cluster or recorded
+        )
     write_output(format_snapshot(collected.data), output)
     for note in collected.notes:
         print_stderr(f"qoslint: {note}")
     if output != "-":
         print_stderr(f"Wrote {output}: {_describe_contents(collected.data)}.")
         if previous is None:
-            print_stderr(f"Next: qoslint check --snapshot {output}")
+            option = "" if output == default else f" --snapshot {output}"
+            print_stderr(f"Next: qoslint check{option}")
     return 0
+
+
+def _find_default_output(cluster: str) -> str:
+    project = find_project([])
+    return os.path.relpath(project.root / (project.directory or ".") / build_default_name(cluster))
 
 
 def _build_headers(arguments: Sequence[str]) -> dict[str, str]:
@@ -147,6 +168,6 @@ def _describe_contents(data: Json) -> str:
         "object": len(data["objects"]),
         "node pool": len(data["nodes"]),
         "measured container": sum("memory" in entry for entry in entries),
-        "OOM kill": sum("oomKilled" in entry for entry in entries),
+        "OOM kill": sum(entry.get("oomKills", 0) for entry in entries),
     }
     return join_with_and(format_count(count, noun) for noun, count in counts.items())

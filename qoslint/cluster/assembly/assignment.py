@@ -212,7 +212,7 @@ def _collect_detected(
 ) -> Iterator[tuple[ClusterSpec, ClusterMembers]]:
     """Yield the clusters of the graph, and the variants. The last spec holds their defaults."""
     graph = inventory.graph
-    by_name = {spec.name: spec for spec in specs if spec.declared}
+    by_name = {spec.name: spec for spec in specs[:-1]}
     context = PathSet.from_paths(path for spec in specs for path in spec.context)
     by_cluster: dict[str, list[InventoryItem]] = defaultdict(list)
     unassigned = []

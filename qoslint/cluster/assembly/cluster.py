@@ -78,6 +78,10 @@ class Cluster:
     nodes: tuple[NodeProfile, ...]
     snapshot: str
     """The name of the snapshot file, or empty."""
+    is_snapshot_unnamed: bool
+    """Whether nothing says that the snapshot is of this cluster."""
+    is_one_of_several: bool
+    """Whether the project states several clusters. An unnamed snapshot then supplies only usage."""
     git_keys: frozenset[InventoryKey]
     """With a snapshot, the objects that do not come from it."""
     webhooks: Webhooks
@@ -333,10 +337,14 @@ def assemble_clusters(
     named = inventory.graph.drop_entry_directories(context_paths).paths - {"."}
     clusters = []
     base_keys = {cluster.name: cluster.git_keys for cluster in base}
-    for spec, assigned in assign_members(specs, inventory, context_paths):
+    groups = list(assign_members(specs, inventory, context_paths))
+    has_several = sum(spec.declared or members.variant is None for spec, members in groups) > 1
+    for configured, assigned in groups:
+        spec = configured.drop_unnamed_snapshot() if has_several else configured
         members = add_snapshot(assigned, spec, inventory, base_keys.get(assigned.name, ()))
         finder = _ObjectFinder(inventory, members, PathSet.from_paths((*spec.context, *named)))
-        clusters.append(_build_cluster(spec, members, finder, loader, base_context))
+        cluster = _build_cluster(spec, members, finder, loader, base_context)
+        clusters.append(replace(cluster, is_one_of_several=has_several))
     return tuple(clusters)
 
 
@@ -418,6 +426,8 @@ def _build_cluster(
         undeployed=_find_undeployed(spec, members, inventory),
         nodes=spec.nodes,
         snapshot=spec.snapshot,
+        is_snapshot_unnamed=spec.unnamed_snapshot is not None,
+        is_one_of_several=False,
         git_keys=members.git_keys,
         webhooks=policies.webhooks,
         notices=(*members.notices, *policies.notices),

@@ -23,6 +23,15 @@ PRIORITY_KEYWORD = "priorityClassName"
 EXPECTATION_KEYWORD = "qoslint.dev/expect-"
 
 
+class UnnamedSnapshot(NamedTuple):
+    """What to take back if a snapshot that names no cluster may be of another one."""
+
+    nodes: frozenset[str]
+    """The names of the node profiles that come from it."""
+    complete: bool
+    """`ClusterSpec.complete` without it."""
+
+
 class ClusterSpec(NamedTuple):
     """The definition of a cluster, before objects are assigned to it.
 
@@ -30,9 +39,9 @@ class ClusterSpec(NamedTuple):
     admission but are not checked. `charts` are the directories, inside or outside `paths`, of
     charts that have an environment named after the cluster; only that environment belongs to it.
 
-    A declared spec without `paths` configures a detected cluster. An undeclared spec holds the
-    defaults of all other detected clusters, and comes last. `complete` is False if the real cluster
-    may have more objects than the repository.
+    A declared spec without `paths` configures a detected cluster. An undeclared one only gives
+    it a snapshot. The last spec, if undeclared, holds the defaults of all other detected clusters.
+    `complete` is False if the real cluster may have more objects than the repository.
     """
 
     name: str = "default"
@@ -55,8 +64,17 @@ class ClusterSpec(NamedTuple):
     """The name of the cluster's snapshot file, if it has one."""
     snapshot_objects: tuple[KubeObject, ...] = ()
     """The objects of the live cluster. They are context, unless Git defines them."""
+    unnamed_snapshot: UnnamedSnapshot | None = None
+    """Set if nothing says that the snapshot is of this cluster."""
     external_context: tuple[ExternalContext, ...] = ()
     """The entries of `context` that are outside the project."""
+
+    def drop_unnamed_snapshot(self) -> ClusterSpec:
+        """Return the cluster without the policies and nodes that may be another cluster's."""
+        if (unnamed := self.unnamed_snapshot) is None:
+            return self
+        nodes = tuple(node for node in self.nodes if node.name not in unnamed.nodes)
+        return self._replace(nodes=nodes, complete=unnamed.complete, snapshot_objects=())
 
     def add_external_context(self, entries: Sequence[ExternalContext]) -> ClusterSpec:
         """Return the cluster with further context from outside the project."""

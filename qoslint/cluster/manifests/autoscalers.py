@@ -182,13 +182,16 @@ def parse_horizontal_autoscaler(obj: KubeObject) -> HorizontalAutoscaler:
         max_replicas=_parse_replicas(spec.get(fields.max_key, fields.default_max)),
         max_path=("spec", fields.max_key),
         utilization=tuple(
-            _parse_triggers(spec) if obj.kind == "ScaledObject" else _parse_metrics(spec)
+            _parse_triggers(spec) if obj.kind == "ScaledObject" else parse_metrics(spec)
         ),
     )
 
 
-def _parse_metrics(spec: Fields) -> Iterator[UtilizationTarget]:
-    """Follow `pkg/controller/podautoscaler/horizontal.go computeStatusForResourceMetricGeneric`."""
+def parse_metrics(spec: Fields) -> Iterator[UtilizationTarget]:
+    """Yield the utilization targets in the spec of a HorizontalPodAutoscaler.
+
+    Follows `pkg/controller/podautoscaler/horizontal.go computeStatusForResourceMetricGeneric`.
+    """
     if not spec.get("metrics"):  # This is autoscaling/v1, or the default metric of v2.
         yield UtilizationTarget(CPU, path=("spec", "targetCPUUtilizationPercentage"))
     for index, metric in enumerate(map(as_mapping, as_list(spec.get("metrics")))):

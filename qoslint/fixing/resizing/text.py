@@ -1,56 +1,113 @@
-"""The lines that `check --fix --unsafe-fixes` prints about requests and limits."""
+"""The summary that `check --fix --unsafe-fixes` prints, which is also a pull request's text."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from itertools import groupby
+from operator import attrgetter
 
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.core.measurements import UsageResource
-from qoslint.fixing.resizing.summary import ResizedContainer, ResizeSummary
-from qoslint.usage.sizing import MEBIBYTE, SIZED_RESOURCES, get_amount
+from qoslint.core.style import PLAIN_STYLE
+from qoslint.core.text import join_with_and
+from qoslint.fixing.resizing.planning import Proposal
+from qoslint.fixing.resizing.snippets import Snippet
+from qoslint.fixing.resizing.summary import ResizedAmounts, ResizeSummary
+from qoslint.output.console import Table, render
+from qoslint.usage.sizing import MEBIBYTE, round_up
+
+_COLUMNS = ("CONTAINER", "", "BEFORE", "AFTER", "PEAK", "KILLS", "DAYS")
+_MAX_NAME_WIDTH = 30
+_UNKNOWN = "?"
+_GIBIBYTE = 2**30
 
 
 def describe_resizes(summary: ResizeSummary) -> Iterator[str]:
-    """Yield each container with its old and new amounts."""
-    for item in summary.containers:
-        cluster = _format_cluster(item.cluster, summary)
-        yield f"resized {_format_container(item.workload, item.container)}{cluster}"
-        for resource in SIZED_RESOURCES:
-            if changes := ", ".join(_describe_changes(item, resource)):
-                yield f"  {resource} {changes}"
-
-
-def describe_skipped_resizes(summary: ResizeSummary) -> Iterator[str]:
-    """Yield each container that keeps its amounts, with the reason."""
-    entries = set()
-    for proposal, reason in summary.skipped.items():
-        measured = proposal.measured
-        name = _format_container(measured.evaluated.label, measured.container)
-        heading = f"not resized {name} in {proposal.file}"
-        entries.add((heading, f"  {measured.resource}: {reason}"))
-    for lines in sorted(entries):
-        yield from lines
-
-
-def describe_request_totals(summary: ResizeSummary) -> Iterator[str]:
-    """Yield the total change in requested CPU and memory for each cluster."""
+    """Yield a table for each cluster, and then the refusals by reason."""
     for cluster, totals in summary.totals.items():
-        cpu, memory = totals[UsageResource.CPU], round(totals[UsageResource.MEMORY] / MEBIBYTE)
-        where = _format_cluster(cluster, summary)
-        yield f"Total requests of all replicas{where}: CPU {cpu:+}m, memory {memory:+}Mi."
+        changes = [item for item in summary.changes if item.evaluated.cluster == cluster]
+        yield f"Resized in {cluster} (request/limit):"
+        yield from render([_build_table(changes)], PLAIN_STYLE).splitlines()
+        if any(item.is_shared for item in changes):
+            yield "* Changes only because it shares the edited line with another container."
+        cpu, memory = totals[UsageResource.CPU], totals[UsageResource.MEMORY]
+        yield f"Requests of all replicas: CPU {_format_cores(cpu)}, memory {_format_bytes(memory)}."
+        yield ""
+    by_reason: dict[str, list[Proposal]] = {}
+    for proposal, reason in summary.refusals.items():
+        by_reason.setdefault(reason, []).append(proposal)
+    for reason, proposals in sorted(by_reason.items()):
+        yield f"Held back, because {reason}:"
+        yield from _list_containers(proposals)
+        yield ""
+    by_snippet: dict[Snippet, str] = {}
+    for proposal, snippet in summary.snippets.items():
+        by_snippet[snippet] = _format_container(
+            proposal.measured.evaluated, proposal.measured.container
+        )
+    for snippet, container in sorted(by_snippet.items()):
+        yield f"To resize {container}, add this to {snippet.place}:"
+        yield from (f"  {line}" for line in snippet.lines)
+        yield ""
 
 
-def _describe_changes(item: ResizedContainer, resource: UsageResource) -> Iterator[str]:
-    for noun, old, new in (
-        ("request", item.before.requests, item.after.requests),
-        ("limit", item.before.limits, item.after.limits),
-    ):
-        if get_amount(old, resource) != get_amount(new, resource):
-            yield f"{noun} {old.get(resource, 'none')} -> {new.get(resource, 'none')}"
+def _build_table(changes: Sequence[ResizedAmounts]) -> Table:
+    """Name each container once, and on a line of its own if the name would widen the table."""
+    rows: list[list[str]] = []
+    headings = {}
+    for (evaluated, container), own in groupby(changes, attrgetter("evaluated", "container")):
+        name = _format_container(evaluated, container)
+        if len(name) > _MAX_NAME_WIDTH:
+            headings[len(rows)], name = name, ""
+        for item in own:
+            rows.append([name, *_build_cells(item)])
+            name = ""
+    return Table(_COLUMNS, rows, headings=headings)
 
 
-def _format_container(workload: str, container: str | None) -> str:
-    return f"{workload} [{container}]" if container else workload
+def _build_cells(item: ResizedAmounts) -> list[str]:
+    resource, usage = item.resource, item.usage
+    kills, days = (usage.evidence.oom_kills, usage.evidence.days) if usage else (None, None)
+    return [
+        f"{resource}*" if item.is_shared else resource.value,
+        "/".join(_format_amount(amount, resource) for amount in item.before),
+        "/".join(_format_amount(amount, resource) for amount in item.after),
+        _format_amount(usage.peak, resource) if usage and usage.peak else _UNKNOWN,
+        _UNKNOWN if kills is None else f"{kills:g}",
+        _UNKNOWN if days is None else f"{days:g}",
+    ]
 
 
-def _format_cluster(cluster: str, summary: ResizeSummary) -> str:
-    return f" in {cluster}" if len(summary.totals) > 1 else ""
+def _list_containers(proposals: Sequence[Proposal]) -> Iterator[str]:
+    """Yield one line for each container, with its resources and clusters."""
+    by_container: dict[str, tuple[set[str], set[str]]] = {}
+    for proposal in proposals:
+        measured = proposal.measured
+        name = _format_container(measured.evaluated, measured.container)
+        resources, clusters = by_container.setdefault(name, (set(), set()))
+        resources.add(measured.resource)
+        clusters.add(measured.evaluated.cluster)
+    for name, (resources, clusters) in sorted(by_container.items()):
+        yield f"  {name}: {join_with_and(sorted(resources))} in {join_with_and(sorted(clusters))}"
+
+
+def _format_container(evaluated: EvaluatedWorkload, container: str | None) -> str:
+    return f"{evaluated.label} [{container}]" if container else evaluated.label
+
+
+def _format_amount(amount: int, resource: UsageResource) -> str:
+    if resource is UsageResource.MEMORY:
+        amount = round_up(amount, MEBIBYTE)
+    return resource.format_amount(amount) if amount else "-"
+
+
+def _format_cores(millicores: int) -> str:
+    return f"{millicores:+}m" if abs(millicores) < 1000 else f"{millicores / 1000:+.1f} cores"
+
+
+def _format_bytes(count: int) -> str:
+    return (
+        f"{round(count / MEBIBYTE):+}Mi"
+        if abs(count) < _GIBIBYTE
+        else f"{count / _GIBIBYTE:+.1f}Gi"
+    )

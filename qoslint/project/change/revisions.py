@@ -34,6 +34,7 @@ from qoslint.config.overrides import (
 )
 from qoslint.config.paths import find_git_root, format_relative_path, is_regular_file, make_absolute
 from qoslint.config.plugins import PluginRegistry
+from qoslint.config.snapshot import is_default_name
 from qoslint.core.errors import ConfigError, QoslintError, UsageError
 from qoslint.core.fields import as_mapping
 from qoslint.core.findings import Baseline, Notice
@@ -227,6 +228,7 @@ def _extract_config_inputs(checkouts: _Checkouts) -> None:
             paths.append(posixpath.join(directory, "Chart.yaml"))
     for tree in checkouts.copies.trees:
         tree.extract(dict.fromkeys(paths))
+        tree.extract(filter(is_default_name, tree.files))
     if _may_name_other_paths(checkouts):
         for tree in checkouts.copies.trees:
             tree.extract_all()

@@ -18,15 +18,20 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cache, cached_property
+from typing import NamedTuple, TypeAlias
 
-from qoslint.core.findings import Location
+from qoslint.core.fields import as_list
+from qoslint.core.findings import EditValue, Location
 from qoslint.core.span import FieldPath, LineIndex, Position, Span, get_at_path
 from qoslint.source.document import Document, Source, load_yaml
 from qoslint.source.edit.changes import (
     ChangeTree,
     NewValue,
+    UnsafeEditError,
+    ValueChange,
     build_change_tree,
     build_new_value,
+    is_json_equal,
 )
 from qoslint.source.edit.replacements import apply_splices
 from qoslint.source.edit.splices import Splice, format_block, plan_splices
@@ -34,7 +39,19 @@ from qoslint.source.loader import YamlError
 from qoslint.source.locations import parse_root
 from qoslint.source.nodes import YamlNode, get_effective_entries
 from qoslint.source.stream import split_documents
-from qoslint.source.templates import mask_expressions
+from qoslint.source.templates import blank_statements, mask_expressions
+
+_DASH = re.compile(r"-[ \t]+")
+
+
+class NewItem(NamedTuple):
+    """A step of a path that appends a mapping to a list. Equal steps share one item."""
+
+    entries: tuple[tuple[str, str], ...]
+    """The keys and values that identify the item, such as its name."""
+
+
+SourcePath: TypeAlias = tuple[str | int | NewItem, ...]
 
 
 @dataclass(frozen=True)
@@ -44,15 +61,22 @@ class SourceField:
     file: str
     start: int
     end: int
-    path: FieldPath | None
+    path: SourcePath | None
     """None if the text is itself the value, as in a template that cannot be parsed."""
+
+    @property
+    def keys(self) -> FieldPath | None:
+        """The path, unless there is none or it leads into a new list item."""
+        steps = tuple(step for step in self.path or () if not isinstance(step, NewItem))
+        return steps if steps == self.path else None
 
 
 class _Fragment:
     """A document of a file, or the lines of a literal block with their indentation."""
 
-    def __init__(self, text: str) -> None:
+    def __init__(self, text: str, statements: Sequence[int] = ()) -> None:
         self.text = text
+        self.statements = statements
         self.data = load_yaml(text)
         self.root = parse_root(Document(Source("", "", text), 0, 1, self.data), None)
 
@@ -66,6 +90,84 @@ class _Fragment:
             paths[id(node)] = path
             pending += [((*path, step), child) for step, _, child in _iter_children(node)]
         return paths
+
+    def follow(self, steps: SourcePath) -> tuple[YamlNode, FieldPath, SourcePath]:
+        """Return the last existing node, the path where it is written, and the other steps."""
+        node = self.root
+        path: FieldPath = ()
+        for depth, step in enumerate(steps):
+            if isinstance(step, NewItem) or not (child := _find_child(node, step)):
+                return node, path, steps[depth:]
+            node = child.resolve_alias()
+            path = self.paths.get(id(node), (*path, step))
+        return node, path, ()
+
+    def plan_splices(self, values: Mapping[SourcePath, str]) -> Sequence[Splice]:
+        """Return the splices that set the values, or raise UnsafeEditError."""
+        changes, text = self._build_changes(values), self.text
+        if self.data is None:  # an empty values file
+            mapping = build_new_value(changes)
+            assert isinstance(mapping, Mapping)
+            lines = "".join(f"{line}\n" for line in format_block(mapping, 0, 2))
+            separator = "\n" if text and not text.endswith("\n") else ""
+            splices: Sequence[Splice] = [Splice(len(text), len(text), separator + lines)]
+        else:
+            index = LineIndex(text)
+            splices = plan_splices(text, index, self.root, self.data, changes, self.statements)
+        try:
+            edited = load_yaml(apply_splices(text, splices))
+        except YamlError as error:
+            raise UnsafeEditError from error
+        for path, value in _iter_differences((), self.data, edited):
+            if not is_json_equal(self._find_intended(changes, path), value):
+                raise UnsafeEditError
+        return splices
+
+    def _build_changes(self, values: Mapping[SourcePath, str]) -> ChangeTree:
+        edits: list[tuple[FieldPath, NewValue]] = []
+        lists: dict[FieldPath, dict[NewItem, list[tuple[FieldPath, NewValue]]]] = {}
+        for steps, value in values.items():
+            own, path = edits, list[str | int]()
+            for step in steps:
+                if isinstance(step, NewItem):
+                    identity = [((key,), NewValue(text)) for key, text in step.entries]
+                    own, path = lists.setdefault(tuple(path), {}).setdefault(step, [*identity]), []
+                else:
+                    path.append(step)
+            own.append((tuple(path), NewValue(value)))
+        for parent, by_item in lists.items():
+            items: list[EditValue] = [
+                build_new_value(build_change_tree(own)) for own in by_item.values()
+            ]
+            if length := len(as_list(get_at_path(self.data, parent))):
+                edits += [((*parent, n), NewValue(item)) for n, item in enumerate(items, length)]
+            else:
+                edits.append((parent, NewValue(items)))
+        return build_change_tree(edits)
+
+    def _find_intended(self, changes: ChangeTree, path: FieldPath) -> EditValue:
+        """Return the new value for a path, which may reach the edited field through an alias."""
+        _, written, remaining = self.follow(path)
+        change: ValueChange = changes
+        for step in (*written, *path[len(path) - len(remaining) :]):
+            if isinstance(change, NewValue) or step not in change:
+                raise UnsafeEditError
+            change = change[step]
+        return build_new_value(change)
+
+
+def _iter_differences(
+    path: FieldPath, old: object, new: object
+) -> Iterator[tuple[FieldPath, object]]:
+    """Yield the path and new value of each field that was changed, added or removed."""
+    if isinstance(old, list) and isinstance(new, list):
+        old, new = dict(enumerate(old)), dict(enumerate(new))
+    if not (isinstance(old, dict) and isinstance(new, dict)):
+        if not is_json_equal(old, new):
+            yield path, new
+        return
+    for step in old | new:
+        yield from _iter_differences((*path, step), old.get(step), new.get(step))
 
 
 def _iter_children(node: YamlNode) -> Iterator[tuple[str | int, int, YamlNode]]:
@@ -96,9 +198,18 @@ class SourceFiles:
         text, _, start = chunks[max(0, index - 1)]
         return SourceField(file, start, start + len(text), ())
 
+    def list_documents(self, file: str) -> list[SourceField]:
+        """Return the root of each document of a file."""
+        return [self.find_document(file, chunk.line) for chunk in self._split(file)]
+
     def find_at(self, file: str, position: Position) -> SourceField | None:
-        """Return the innermost field at a position, or None if the text is not YAML."""
+        """Return the innermost field at a position, or None if the text is not YAML.
+
+        If that is an alias, `descend` leads to its anchor.
+        """
         offset = self._index_lines(file).index(position)
+        if dash := _DASH.match(self.read_text(file), offset):  # The position is that of a line.
+            offset = dash.end()
         return self._find_offset(self.find_document(file, position.line), offset)
 
     def find_literal(self, location: Location, text: str) -> SourceField | None:
@@ -108,37 +219,41 @@ class SourceFiles:
         matches = list(pattern.finditer(self.read_text(location.file), start, end))
         return SourceField(location.file, *matches[0].span(), None) if len(matches) == 1 else None
 
-    def descend(self, parent: SourceField, steps: FieldPath) -> SourceField | None:
+    def descend(self, parent: SourceField, steps: SourcePath) -> SourceField | None:
         """Return a field below `parent`, or None if it neither exists nor can be added."""
         fragment = self._parse(parent.file, parent.start, parent.end)
         if fragment is None or parent.path is None:
             return None
-        node, remaining = fragment.root, (*parent.path, *steps)
-        path: FieldPath = ()
-        while remaining and (child := _find_child(node, remaining[0])):
-            node = child.resolve_alias()
-            path = fragment.paths.get(id(node), (*path, remaining[0]))
-            remaining = remaining[1:]
+        node, path, remaining = fragment.follow((*parent.path, *steps))
         if remaining:
             if block := self._enter_block(parent, node):
                 return self.descend(block, remaining)
-            is_mapping = isinstance(get_at_path(fragment.data, path), dict | None)
-            if not is_mapping or any(isinstance(step, int) for step in remaining):
+            collection = list if isinstance(remaining[0], NewItem) else dict
+            can_hold = isinstance(get_at_path(fragment.data, path), collection | None)
+            if not can_hold or any(isinstance(step, int) for step in remaining):
                 return None
         return replace(parent, path=(*path, *remaining))
 
+    def enter_block(self, field: SourceField) -> SourceField | None:
+        """Return the root of the YAML in a literal block scalar, or None for any other field."""
+        fragment = self._parse(field.file, field.start, field.end)
+        if fragment is None or field.path is None:
+            return None
+        node, _, remaining = fragment.follow(field.path)
+        return None if remaining else self._enter_block(field, node)
+
     def get_value(self, field: SourceField) -> object:
         """Return the value of a field, or None if it does not exist."""
-        fragment = self._parse(field.file, field.start, field.end)
-        return get_at_path(fragment.data, field.path or ()) if fragment else None
+        fragment, keys = self._parse(field.file, field.start, field.end), field.keys
+        return get_at_path(fragment.data, keys) if fragment and keys is not None else None
 
     def locate(self, field: SourceField) -> Span:
         """Return the span of an existing field's key and value."""
         start, end = field.start, field.end
         fragment = self._parse(field.file, start, end)
-        if fragment and field.path:
+        if fragment and field.keys:
             node = fragment.root
-            for step in field.path:
+            for step in field.keys:
                 entry = get_effective_entries(node).get(step) if isinstance(step, str) else None
                 node = (_find_child(node, step) or node).resolve_alias()
             value = entry.value if entry else node
@@ -147,36 +262,25 @@ class SourceFiles:
         return Span(lines.position(start), lines.position(end))
 
     def set_values(self, values: Mapping[SourceField, str]) -> dict[str, str]:
-        """Return the new text of each file. The caller must verify the effect.
+        """Return the new text of each file, after parsing it to see that nothing else changed.
 
         Raises:
             UnsafeEditError: A field cannot be edited, for example because it has a tag.
         """
         splices: dict[str, list[Splice]] = {field.file: [] for field in values}
-        edits: dict[SourceField, list[tuple[FieldPath, NewValue]]] = {}
+        by_root: dict[SourceField, dict[SourcePath, str]] = {}
         for field, value in values.items():
             if field.path is None:
                 splices[field.file].append(Splice(field.start, field.end, value))
             else:
-                edits.setdefault(replace(field, path=()), []).append((field.path, NewValue(value)))
+                by_root.setdefault(replace(field, path=()), {})[field.path] = value
         # A literal block goes first, in case its parent gets a new key at the same offset.
-        for root in sorted(edits, key=lambda root: -root.start):
-            for start, end, text in self._plan_splices(root, build_change_tree(edits[root])):
+        for root in sorted(by_root, key=lambda root: -root.start):
+            fragment = self._parse(root.file, root.start, root.end)
+            assert fragment is not None, "fields are found only in valid YAML"
+            for start, end, text in fragment.plan_splices(by_root[root]):
                 splices[root.file].append(Splice(root.start + start, root.start + end, text))
         return {file: apply_splices(self.read_text(file), splices[file]) for file in splices}
-
-    def _plan_splices(self, root: SourceField, changes: ChangeTree) -> Sequence[Splice]:
-        fragment = self._parse(root.file, root.start, root.end)
-        assert fragment is not None, "fields are found only in valid YAML"
-        text = fragment.text
-        if fragment.data is not None:
-            return plan_splices(text, LineIndex(text), fragment.root, fragment.data, changes)
-        mapping = build_new_value(changes)  # for an empty values file
-        assert isinstance(mapping, Mapping)
-        lines = "".join(f"{line}\n" for line in format_block(mapping, 0, 2))
-        if text and not text.endswith("\n"):
-            lines = f"\n{lines}"
-        return [Splice(len(text), len(text), lines)]
 
     def _find_offset(self, root: SourceField, offset: int) -> SourceField | None:
         fragment = self._parse(root.file, root.start, root.end)
@@ -187,10 +291,9 @@ class SourceFiles:
             node = child
         if (block := self._enter_block(root, node)) and offset >= block.start:
             return self._find_offset(block, offset)
-        return self.descend(root, fragment.paths[id(node)])
+        return replace(root, path=fragment.paths[id(node)])
 
     def _enter_block(self, parent: SourceField, node: YamlNode) -> SourceField | None:
-        """Return the root of the YAML in a literal block scalar, or None for another node."""
         text = self.read_text(parent.file)
         start, end = parent.start + node.start, parent.start + node.end
         header_end = text.find("\n", start, end)
@@ -202,8 +305,9 @@ class SourceFiles:
         text = self.read_text(file)[start:end]
         with suppress(YamlError):
             return _Fragment(text)
+        template, statements = blank_statements(text)
         with suppress(YamlError):
-            return _Fragment(mask_expressions(text))  # a template without control flow
+            return _Fragment(mask_expressions(template), statements)
         return None
 
 

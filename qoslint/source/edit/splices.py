@@ -17,7 +17,7 @@ from __future__ import annotations
 import json
 import math
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from qoslint.core.findings import EditValue
@@ -118,7 +118,9 @@ def format_scalar(value: EditValue, quote: str = "") -> str:
         UnsafeEditError: The value is not finite, or has characters invisible in a diff.
     """
     if not isinstance(value, str):
-        if isinstance(value, Mapping) or (isinstance(value, float) and not math.isfinite(value)):
+        if isinstance(value, Mapping | list) or (
+            isinstance(value, float) and not math.isfinite(value)
+        ):
             raise UnsafeEditError
         return json.dumps(value)
     if not value.isprintable():
@@ -134,6 +136,8 @@ def format_flow(value: EditValue, quote: str = "") -> str:
     """Format a value on one line, using `quote` for strings and keys."""
     if isinstance(value, Mapping):
         return "{" + ", ".join(_format_flow_entries(value, quote)) + "}"
+    if isinstance(value, list):
+        return "[" + ", ".join(format_flow(item, quote) for item in value) + "]"
     return format_scalar(value, quote)
 
 
@@ -150,8 +154,21 @@ def format_block(mapping: Mapping[str, EditValue], indent: int, step: int) -> It
         if isinstance(value, Mapping) and value:
             yield f"{name}:"
             yield from format_block(value, indent + step, step)
+        elif isinstance(value, list) and value:
+            yield f"{name}:"
+            yield from _format_items(value, indent + step, step)
         else:
             yield f"{name}: {format_flow(value)}"
+
+
+def _format_items(items: Sequence[EditValue], indent: int, step: int) -> Iterator[str]:
+    """Yield the lines of a block list of mappings, whose dashes are indented by `indent`."""
+    for item in items:
+        if not isinstance(item, Mapping):
+            raise UnsafeEditError
+        first, *rest = format_block(item, indent + 2, step)
+        yield f"{' ' * indent}- {first.lstrip()}"
+        yield from rest
 
 
 def _is_safe_unquoted(text: str) -> bool:
@@ -164,6 +181,8 @@ def _is_safe_unquoted(text: str) -> bool:
 
 _TO_LINE_END = re.compile(r"[ \t]*(?:(?<![^ \t\n\r])#[^\n\r]*)?(?=[\n\r]|\Z)")
 _COLON = re.compile(r"[ \t]*:")
+_KEEPING_BLOCK = re.compile(r"[|>][1-9]?\+")
+_BLANK_LINES = re.compile(r"[ \t]*(?:\r?\n[ \t]*(?=\r?\n))*")
 _DEFAULT_INDENT = 2
 _MAX_INDENT = 8
 
@@ -183,16 +202,24 @@ class _EditedField(NamedTuple):
 
 
 def plan_splices(
-    text: str, lines: LineIndex, root: YamlNode, data: object, changes: ChangeTree
+    text: str,
+    lines: LineIndex,
+    root: YamlNode,
+    data: object,
+    changes: ChangeTree,
+    statements: Sequence[int] = (),
 ) -> tuple[Splice, ...]:
     """Return sorted, disjoint splices for `changes` to a document.
 
-    `root` and `data` are the nodes and the value of that document in `text`.
+    `root` and `data` are the nodes and the value of that document in `text`. `statements` are the
+    sorted offsets of the template statements that were blanked out of it. An index just past the
+    end of a list appends an item.
 
     Raises:
         UnsafeEditError: A change does not fit the data, or the text cannot be edited safely.
     """
-    planned = _SplicePlanner(text, lines).edit_children(_EditedField(None, root, data), changes)
+    planner = _SplicePlanner(text, lines, statements)
+    planned = planner.edit_children(_EditedField(None, root, data), changes)
     # Changes through an alias and through its anchor produce the same splice.
     unique = dict.fromkeys(planned)
     merged: list[Splice] = []
@@ -235,7 +262,8 @@ def _find_renames(data: Mapping[str, object], changes: ChangeTree) -> dict[str, 
 
 
 class _SplicePlanner:
-    def __init__(self, text: str, lines: LineIndex) -> None:
+    def __init__(self, text: str, lines: LineIndex, statements: Sequence[int]) -> None:
+        self._statements = statements
         self._text = text
         self._lines = lines
         self._is_json = text.lstrip().startswith(("{", "["))
@@ -289,13 +317,42 @@ class _SplicePlanner:
         elif missing:
             if in_flow or column is None:
                 raise UnsafeEditError
-            yield self._append_lines(node.end, format_block(missing, column, indent_step))
+            lines = format_block(missing, column, indent_step)
+            yield self._append_lines(self._find_place_for_keys(field, node), lines)
+
+    def _find_place_for_keys(self, field: _EditedField, node: YamlNode) -> int:
+        """Return the offset after which a block mapping can get more keys."""
+        start = field.entry.end if field.entry else node.start
+        statement = next((offset for offset in self._statements if offset > start), None)
+        if statement is None or self._text[node.end : statement].strip():
+            return self._find_end(node)
+        # A statement may make what follows conditional, or continue the key before it.
+        for *_, value in reversed(node.entries):
+            text = self._text[value.start : value.end]
+            is_scalar = text and not (value.entries or value.items or text[0] in "|>")
+            if is_scalar and value.end < statement:
+                return value.end
+        if field.entry is None:
+            raise UnsafeEditError
+        return self._find_colon_end(field.entry)
+
+    def _find_end(self, node: YamlNode) -> int:
+        """Return the end of a block collection, with the blank lines that a final `|+` keeps."""
+        last = node
+        while last.entries or last.items:
+            last = last.entries[-1].value if last.entries else last.items[-1]
+        blank = _BLANK_LINES.match(self._text, node.end)
+        return blank.end() if blank and _KEEPING_BLOCK.match(self._text, last.start) else node.end
 
     def _edit_list(
         self, field: _EditedField, node: YamlNode, data: list[object], changes: ChangeTree
     ) -> Iterator[Splice]:
         in_flow = field.in_flow or self._is_flow(node)
+        added: list[EditValue] = []
         for index, change in changes.items():
+            if index == len(data) + len(added):
+                added.append(build_new_value(change))
+                continue
             if not isinstance(index, int) or not 0 <= index < min(len(data), len(node.items)):
                 raise UnsafeEditError
             item = _EditedField(
@@ -308,6 +365,17 @@ class _SplicePlanner:
                 yield from self._replace_value(item, change.value)
             else:
                 yield from self.edit_children(item, change)
+        if added:
+            yield self._append_items(node, added, field.indent_step)
+
+    def _append_items(self, node: YamlNode, items: list[EditValue], indent_step: int) -> Splice:
+        if not node.items:
+            raise UnsafeEditError
+        if self._is_flow(node):
+            end, quote = node.items[-1].end, self._get_default_quote()
+            return Splice(end, end, "".join(f", {format_flow(item, quote)}" for item in items))
+        column = self._get_column(self._text.rfind("-", 0, node.items[0].start))
+        return self._append_lines(self._find_end(node), _format_items(items, column, indent_step))
 
     def _replace_value(self, field: _EditedField, value: EditValue) -> Iterator[Splice]:
         data, node = field.data, field.node

@@ -16,6 +16,7 @@ from qoslint.core.measurements import MeasuredUsage
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
 from qoslint.core.text import format_count, join_truncated
+from qoslint.usage.attribution import ProjectWorkloads, report_unused_snapshots
 from qoslint.usage.measurements import (
     NO_MEASUREMENTS,
     ClusterMeasurements,
@@ -123,78 +124,94 @@ class LoadedUsage(NamedTuple):
 
 
 def load_usage(
-    files: Iterable[str], clusters: Sequence[EvaluatedCluster], snapshots: Mapping[str, Snapshot]
+    files: Iterable[str],
+    clusters: Sequence[EvaluatedCluster],
+    snapshots: Mapping[str, Snapshot],
 ) -> LoadedUsage:
-    """Read usage files and match them to workloads; raise ConfigError for a bad file.
+    """Read usage files and match them to the workloads of all clusters of the project.
 
-    `CLUSTER=FILE` applies a file to one cluster only. Each cluster also gets its snapshot's usage.
+    `CLUSTER=FILE` applies a file to one cluster only, and each cluster also gets its snapshot's
+    usage. Usage that names no cluster applies only if one workload matches.
+
+    Raises:
+        ConfigError: A file is unreadable or invalid.
     """
     names = {evaluated.cluster.name for evaluated in clusters}
     targets: dict[str, set[str]] = {}
+    unnamed = set()
     for argument in files:
         prefix, _, rest = argument.partition("=")
-        name, selected = (rest, {prefix}) if rest and prefix in names else (argument, names)
-        targets.setdefault(name, set()).update(selected)
+        if rest and prefix in names:
+            targets.setdefault(rest, set()).add(prefix)
+        else:
+            targets[argument] = set(names)
+            unnamed.add(argument)
     if not targets and not snapshots:
         return LoadedUsage({}, ())
-    usage_files = {name: read_usage(Path(name), name) for name in targets}
     owners = {cluster: list(map(build_pod_owner, cluster.workloads)) for cluster in clusters}
-    all_owners = {owner for group in owners.values() for owner in group}
+    workloads = ProjectWorkloads(clusters)
+    notices = list(report_unused_snapshots(snapshots.values(), clusters))
+
+    usage_files = {name: read_usage(Path(name), name) for name in targets}
+    for name in sorted(unnamed):
+        kept, ambiguous = workloads.drop_ambiguous(usage_files[name].usages)
+        usage_files[name] = usage_files[name]._replace(usages=kept)
+        if ambiguous:
+            message = f"{ambiguous}; name its cluster with --usage NAME={name}."
+            notices.append(Notice(message, name, kind=NoticeKind.UNCHECKED))
+    snapshot_usages = {}
+    for name, snapshot in snapshots.items():
+        users = [item.cluster for item in clusters if item.cluster.snapshot == name]
+        snapshot_usages[name], caveats = workloads.restrict_snapshot(snapshot, users)
+        notices += caveats
+
     unused = [entry for file in usage_files.values() for entry in file.unused]
     by_cluster: dict[str, ClusterMeasurements] = {}
     for cluster in clusters:
-        usages: list[MeasuredUsage] = []
-        nodes: list[NodeSample] = []
-        for file in usage_files.values():
-            if cluster.cluster.name in targets[file.name]:
-                usages += file.usages
-                nodes += file.nodes
-        if snapshot := snapshots.get(cluster.cluster.snapshot):
-            usages += _select_from_snapshot(snapshot, owners[cluster]).usages
-        joined = match_measurements(usages, owners[cluster], all_owners, nodes)
+        own_files = [usage_files[name] for name in targets if cluster.cluster.name in targets[name]]
+        usages = [usage for file in own_files for usage in file.usages]
+        usages += _select_owned(snapshot_usages.get(cluster.cluster.snapshot, ()), owners[cluster])
+        nodes = [node for file in own_files for node in file.nodes]
+        joined = match_measurements(usages, owners[cluster], workloads.owners, nodes)
         by_cluster[cluster.cluster.name] = joined
         unused += joined.notices
         for kubelet in cluster.kubelets:
             unused += find_usage_above_capacity(joined, kubelet.node)
-    notices = [
+    notices += [
         usage_files[entry.ref.object.source].build_notice(entry)
         for entry in dict.fromkeys(unused)
         if entry.ref.object.source in usage_files
     ]
     for file in usage_files.values():
-        users = [cluster for cluster in clusters if cluster.cluster.name in targets[file.name]]
-        notices += _suggest_namespace(file.name, file.usages, users, by_cluster, all_owners)
+        readers = [cluster for cluster in clusters if cluster.cluster.name in targets[file.name]]
+        notices += _suggest_namespace(file.name, file.usages, readers, by_cluster, workloads.owners)
     for name, snapshot in snapshots.items():
-        users = [cluster for cluster in clusters if cluster.cluster.snapshot == name]
-        measured = {owner for user in users for owner, _ in by_cluster[user.cluster.name].pods}
-        unmeasured = {owner for user in users for owner in owners[user]} - measured
-        notices += _report_unmeasured(snapshot, unmeasured, has_matches=bool(measured))
-        notices += _suggest_namespace(
-            snapshot.file.name, snapshot.usages, users, by_cluster, all_owners
-        )
+        readers = [cluster for cluster in clusters if cluster.cluster.snapshot == name]
+        measured = {owner for item in readers for owner, _ in by_cluster[item.cluster.name].pods}
+        unmeasured = {owner for item in readers for owner in owners[item]} - measured
+        is_explained = bool(measured) or len(snapshot_usages[name]) < len(snapshot.usages)
+        notices += _report_unmeasured(snapshot, unmeasured, is_explained=is_explained)
+        notices += _suggest_namespace(name, snapshot.usages, readers, by_cluster, workloads.owners)
     return LoadedUsage(by_cluster, tuple(notices))
 
 
-def _select_from_snapshot(snapshot: Snapshot, owners: Iterable[PodOwner]) -> UsageFile:
+def _select_owned(
+    usages: Iterable[MeasuredUsage], owners: Iterable[PodOwner]
+) -> list[MeasuredUsage]:
     """Keep the usage of `owners`. A cluster runs much that a repository lacks."""
     index = PodOwnerIndex(owners)
-    usages = tuple(
-        usage
-        for usage in snapshot.usages
-        if index.find_by_workload(usage.namespace, usage.kind, usage.name)
-    )
-    return UsageFile(snapshot.file.name, usages, (), snapshot.file.find_line)
+    return [item for item in usages if index.find_by_workload(item.namespace, item.kind, item.name)]
 
 
 def _report_unmeasured(
-    snapshot: Snapshot, owners: Collection[PodOwner], *, has_matches: bool
+    snapshot: Snapshot, owners: Collection[PodOwner], *, is_explained: bool
 ) -> Iterator[Notice]:
-    """Report workloads without usage: prominently if none has any."""
+    """Report workloads without usage: prominently if none has any, and nothing says why."""
     if not owners:
         return
     labels = join_truncated(sorted(owner.label for owner in owners))
     message = f"No usage for {format_count(len(owners), 'workload')}: {labels}."
-    kind = NoticeKind.ASSUMPTION if has_matches else NoticeKind.INFO
+    kind = NoticeKind.ASSUMPTION if is_explained else NoticeKind.INFO
     yield Notice(message, snapshot.file.name, kind=kind)
 
 

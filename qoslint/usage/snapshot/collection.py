@@ -8,9 +8,10 @@ from collections.abc import Generator, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 
+from qoslint.cluster.manifests.autoscalers import parse_metrics
 from qoslint.config.amounts import parse_amount
 from qoslint.config.annotated_yaml import format_flow_value
-from qoslint.config.snapshot import Snapshot, describe_incomplete
+from qoslint.config.snapshot import AUTOSCALERS, Snapshot, describe_incomplete
 from qoslint.core.errors import SnapshotError, UsageError
 from qoslint.core.measurements import UsageResource
 from qoslint.core.progress import stage
@@ -20,7 +21,12 @@ from qoslint.k8s.api.features import KubernetesVersion
 from qoslint.usage.snapshot.kubectl import Kubectl, RequestError
 from qoslint.usage.snapshot.objects import build_pool_profiles, reduce_object
 from qoslint.usage.snapshot.prometheus import Prometheus
-from qoslint.usage.snapshot.usage import ContainerUsage, WorkloadUsage
+from qoslint.usage.snapshot.queries import (
+    has_termination_reasons,
+    measure_namespace,
+    require_one_cluster,
+)
+from qoslint.usage.snapshot.usage import ContainerUsage, UsageEntries, WorkloadUsage
 
 _HEADER = "# Written by `qoslint snapshot`. Run it again instead of editing this file."
 _WINDOW = re.compile(r"([1-9][0-9]{0,3})([mhdw])")
@@ -54,6 +60,9 @@ _CONTROLLERS = (
     ApiResource("batch/v1", "cronjobs", "CronJob"),
 )
 """Workloads that may have no pods at the moment. All others are found through their pods."""
+_AUTOSCALERS = ApiResource(
+    "autoscaling/v2", AUTOSCALERS, "HorizontalPodAutoscaler", tolerated=("Forbidden", "NotFound")
+)
 _NODES = ApiResource("v1", "nodes", "Node", is_namespaced=False)
 _PODS = ApiResource("v1", "pods", "Pod")
 _METRICS = ApiResource(
@@ -62,6 +71,13 @@ _METRICS = ApiResource(
     "PodMetrics",
     tolerated=("Forbidden", "NotFound", "ServiceUnavailable"),
 )
+_EVIDENCE = {
+    "oomKills": "No OOM history for {}, so their memory is not lowered; it needs "
+    "kube_pod_container_status_restarts_total and _last_terminated_reason of kube-state-metrics.",
+    "resident": "No resident memory for {}, so page cache can raise their limits; it needs "
+    "container_memory_total_active_file_bytes, or container_memory_rss and _mapped_file.",
+}
+"""The optional keys of a usage entry, each with the protection that depends on it."""
 
 
 @dataclass(frozen=True)
@@ -78,8 +94,11 @@ def collect_snapshot(
     window: str,
     namespaces: Sequence[str] = (),
     previous: Snapshot | None = None,
+    cluster: str = "",
 ) -> CollectedSnapshot:
     """Read a cluster, or only some `namespaces`. `window` is a duration such as `14d`.
+
+    `cluster` is the name to record, and `previous` the snapshot that this one replaces.
 
     Raises:
         SnapshotError: A server fails, or expected usage is missing altogether.
@@ -91,8 +110,9 @@ def collect_snapshot(
     reader = _ClusterReader(kubectl, sorted(set(namespaces)))
     nodes = build_pool_profiles(reader.list_objects(_NODES))
     objects = _read_objects(reader)
+    autoscalers = _read_autoscalers(reader)
     _read_workloads(reader, usage)
-    if not (nodes or objects or usage.namespaces):
+    if not (nodes or objects or usage.pods):
         raise SnapshotError("found nothing to read; check your permissions, or pass --namespace")
     if prometheus:
         _read_history(prometheus, window, usage)
@@ -104,17 +124,23 @@ def collect_snapshot(
             "the metrics API has no usage to replace that of the existing snapshot; pass "
             "--prometheus, or delete the file"
         )
+    entries = usage.build_entries(previous_entries)
     data = {
         "snapshotVersion": 1,
+        "cluster": cluster,
         "date": now.date().isoformat(),
         "kubernetes": version,
         "window": window,
         "incomplete": dict(sorted(reader.incomplete.items())),
         "nodes": nodes,
         "objects": objects,
-        "usage": usage.build_entries(previous_entries),
+        "autoscalers": autoscalers,
+        "usage": entries,
     }
-    return CollectedSnapshot(data, tuple(_describe_gaps(reader, usage, prometheus)))
+    notes = [*_describe_gaps(reader, usage, prometheus)]
+    if prometheus:
+        notes += _describe_missing_evidence(entries)
+    return CollectedSnapshot(data, tuple(notes))
 
 
 def format_snapshot(data: dict[str, Json]) -> str:
@@ -201,6 +227,18 @@ def _read_objects(reader: _ClusterReader) -> list[Json]:
     return objects
 
 
+def _read_autoscalers(reader: _ClusterReader) -> dict[str, list[str]]:
+    """Return the requests that utilization targets depend on. KEDA creates such autoscalers too."""
+    by_workload: dict[str, set[str]] = {}
+    for live in reader.list_objects(_AUTOSCALERS):
+        workload = live["spec"]["scaleTargetRef"]
+        key = f"{live['metadata']['namespace']}/{workload['kind']}/{workload['name']}"
+        requests = by_workload.setdefault(key, set())
+        for target in parse_metrics(live["spec"]):
+            requests.add(f"{target.container}/{target.resource}".removeprefix("/"))
+    return {key: sorted(by_workload[key]) for key in sorted(by_workload)}
+
+
 def _read_workloads(reader: _ClusterReader, usage: WorkloadUsage) -> None:
     for resource in _CONTROLLERS:
         group = resource.api_version.partition("/")[0]
@@ -212,11 +250,14 @@ def _read_workloads(reader: _ClusterReader, usage: WorkloadUsage) -> None:
 
 
 def _read_history(prometheus: Prometheus, window: str, usage: WorkloadUsage) -> None:
-    # One query for a whole cluster would exceed the server's limit on samples.
-    namespaces = usage.namespaces
+    namespaces = usage.pods
+    with stage("querying Prometheus"):
+        require_one_cluster(prometheus, namespaces, window)
+        has_reasons = has_termination_reasons(prometheus, window)
     for number, namespace in enumerate(namespaces, 1):
         with stage(f"querying Prometheus, namespace {number} of {len(namespaces)}"):
-            usage.add_measurements(namespace, prometheus.measure(namespace, window))
+            results = measure_namespace(prometheus, namespace, window, has_reasons=has_reasons)
+            usage.add_measurements(namespace, *results)
     if not usage.has_measurements:
         raise SnapshotError(
             "Prometheus has no values of container_memory_working_set_bytes for the workloads of "
@@ -247,7 +288,17 @@ def _describe_gaps(
         yield "The metrics API gave no usage; pass --prometheus URL."
         return
     if prometheus is None:
-        yield "Usage is one sample from the metrics API. For peaks, pass --prometheus URL."
+        yield (
+            "Usage is one sample from the metrics API, so nothing is lowered, and page cache "
+            "counts as need. For peaks and history, pass --prometheus URL."
+        )
     if unmeasured := usage.list_unmeasured():
         count = format_count(len(unmeasured), "workload")
         yield f"No usable measurements for {count}: {join_truncated(unmeasured)}."
+
+
+def _describe_missing_evidence(entries: UsageEntries) -> Iterator[str]:
+    measured = [entry for entry in entries.values() if "memory" in entry]
+    for key, message in _EVIDENCE.items():
+        if missing := sum(key not in entry for entry in measured):
+            yield message.format(f"{missing} of {format_count(len(measured), 'container')}")

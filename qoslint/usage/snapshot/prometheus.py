@@ -1,10 +1,11 @@
-"""Queries for the cAdvisor metrics in Prometheus, or in a server with the same HTTP API."""
+"""A client of Prometheus, or of a server with the same HTTP API."""
 
 from __future__ import annotations
 
 import math
 import os
-from collections.abc import Iterator, Mapping
+import re
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 import requests
@@ -12,16 +13,9 @@ import requests
 from qoslint.core.errors import SnapshotError
 from qoslint.core.fields import get_str
 from qoslint.core.text import truncate
-from qoslint.usage.snapshot.usage import ContainerUsage
 
 # The sandbox is named POD or has no name, like the cgroup of the whole pod.
-_CONTAINERS = 'namespace="{namespace}",container!="",container!="POD"'
-_MEMORY = "max_over_time(container_memory_working_set_bytes{{{labels}}}[{window}])"
-_CPU = (
-    "quantile_over_time(0.95, rate(container_cpu_usage_seconds_total{{{labels}}}[5m])[{window}:5m])"
-)
-_MINUTES = "15 * count_over_time(container_memory_working_set_bytes{{{labels}}}[{window}:15m])"
-_MIN_HISTORY_MINUTES = 60
+_CONTAINERS = 'container!="",container!="POD"'
 _MAX_MESSAGE_LENGTH = 200
 
 
@@ -36,29 +30,29 @@ class Prometheus:
     timeout: int
     """Seconds per request."""
 
-    def measure(self, namespace: str, window: str) -> Iterator[tuple[str, str, ContainerUsage]]:
-        """Yield (pod, container, usage) for all that ran in the window, using three queries.
+    def is_selecting(self, label: str) -> bool:
+        """Return whether the selector has a matcher for a label."""
+        return re.search(rf"\b{label}\s*[=!]", self.selector) is not None
+
+    def query(
+        self, expression: str, namespace: str, window: str
+    ) -> list[tuple[Mapping[str, str], float]]:
+        """Return the labels and value of each series of a pod, unless it is negative or not finite.
+
+        In `expression`, LABELS stands for the containers of `namespace`, or of all namespaces
+        for "", and WINDOW for the duration.
 
         Raises:
-            SnapshotError: A query fails.
+            SnapshotError: The query fails.
         """
-        labels = f"{_CONTAINERS.format(namespace=namespace)},{self.selector.strip('{} ')}"
-        memory, cores, minutes = (
-            self._query(query.format(labels=labels.rstrip(","), window=window))
-            for query in (_MEMORY, _CPU, _MINUTES)
+        matchers = (
+            namespace and f'namespace="{namespace}"',
+            _CONTAINERS,
+            self.selector.strip("{} "),
         )
-        for key, peak in memory.items():
-            usage = ContainerUsage(
-                memory=math.ceil(peak),
-                cpu=round(cores[key] * 1000) if key in cores else None,
-                has_history=minutes.get(key, 0) >= _MIN_HISTORY_MINUTES,
-            )
-            yield *key, usage
-
-    def _query(self, expression: str) -> dict[tuple[str, str], float]:
-        """Return the finite values by pod and container. Each restart is a separate series."""
-        response = self._send(f"max by (pod, container) ({expression})")
-        values = {}
+        query = expression.replace("WINDOW", window)
+        response = self._send(query.replace("LABELS", ",".join(filter(None, matchers))))
+        values = []
         try:
             body = response.json()
             # Thanos and VictoriaMetrics answer even if a part of their storage is down.
@@ -68,7 +62,7 @@ class Prometheus:
             for series in body["data"]["result"]:
                 labels, value = series["metric"], float(series["value"][1])
                 if 0 <= value < math.inf and "pod" in labels:
-                    values[labels["pod"], labels["container"]] = value
+                    values.append((labels, value))
         except (ValueError, LookupError, TypeError, AttributeError) as error:
             raise SnapshotError("--prometheus did not return a Prometheus query result") from error
         return values

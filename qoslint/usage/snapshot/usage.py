@@ -10,9 +10,9 @@ Amounts are rounded up, and the previous amount stays while it is only a little 
 from __future__ import annotations
 
 import datetime
-from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass
-from typing import TypeAlias
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import NamedTuple, TypeAlias
 
 from qoslint.cluster.admission.pod_names import POD_KIND, PodOwner, PodOwnerIndex
 from qoslint.cluster.manifests.owners import iter_controllers
@@ -20,6 +20,7 @@ from qoslint.config.amounts import parse_amount
 from qoslint.core.fields import get_field, get_str
 from qoslint.core.measurements import UsageResource
 from qoslint.core.schema import Json
+from qoslint.usage.guards import MIN_HISTORY_DAYS
 from qoslint.usage.sizing import MEBIBYTE, round_up
 
 UsageEntries: TypeAlias = dict[str, dict[str, Json]]
@@ -29,24 +30,48 @@ _MEMORY_BITS = 6
 """Significant bits, so that rounding adds at most 3%."""
 _TOLERANCES = {UsageResource.MEMORY: 0.05, UsageResource.CPU: 0.2}
 """The fraction by which usage must fall before the amount is lowered."""
+_MIN_HISTORY_SECONDS = 3600
+_DAY = 86400
+_MIN_WATCHED_SHARE = 0.9
+
+
+class History(NamedTuple):
+    """The period in which one container of one pod has metrics. All fields are seconds."""
+
+    start: float = 0
+    end: float = 0
+    measured: float = 0
+    """How much of the period has usage."""
+    watched: float = 0
+    """How much of that would have shown an OOM kill."""
 
 
 @dataclass(frozen=True, slots=True)
 class ContainerUsage:
-    """The usage of one container of one pod, in bytes and millicores."""
+    """The usage of one container of one pod, in bytes and millicores. None is unknown."""
 
     memory: int
     cpu: int | None
-    has_history: bool = False
+    history: History | None = None
+    """None for a sample of the metrics API."""
+    resident: int | None = None
+    has_tmpfs: bool = False
+    """Whether `resident` includes the files in memory-backed volumes."""
+
+    @property
+    def is_long_lived(self) -> bool:
+        """Whether it covers more than the start of the container."""
+        return self.history is not None and self.history.measured >= _MIN_HISTORY_SECONDS
 
 
 @dataclass(frozen=True, order=True, slots=True)
 class OomKill:
-    """An OOM kill. That with the highest limit says most about a container's need."""
+    """The OOM kills of one container of a pod. Those with the highest limit show its need."""
 
     limit: int
     """Bytes; 0 if the container had no memory limit."""
     date: str
+    count: int = 1
 
 
 class WorkloadUsage:
@@ -58,12 +83,16 @@ class WorkloadUsage:
         self._owners: dict[str, set[PodOwner]] = {}
         self._owners_by_pod: dict[tuple[str, str], PodOwner] = {}
         self._measurements: dict[str, list[ContainerUsage]] = {}
-        self._kills: dict[str, OomKill] = {}
+        self._kills: dict[str, dict[str, OomKill]] = {}
+        """By entry and pod."""
 
     @property
-    def namespaces(self) -> list[str]:
-        """The namespaces that have workloads."""
-        return sorted(self._owners)
+    def pods(self) -> dict[str, set[str]]:
+        """The names of the live pods, for each namespace that has workloads."""
+        pods: dict[str, set[str]] = {namespace: set() for namespace in sorted(self._owners)}
+        for namespace, name in self._owners_by_pod:
+            pods[namespace].add(name)
+        return pods
 
     @property
     def has_measurements(self) -> bool:
@@ -89,18 +118,27 @@ class WorkloadUsage:
         owner = self.add_controller(namespace, group, kind, workload)
         self._owners_by_pod[namespace, name] = owner
         for container, kill in _find_oom_kills(pod):
-            self._add_kill(_format_key(owner, container), kill)
+            self._add_kill(_format_key(owner, container), name, kill)
 
     def add_measurements(
-        self, namespace: str, measurements: Iterable[tuple[str, str, ContainerUsage]]
+        self,
+        namespace: str,
+        usages: Iterable[tuple[str, str, ContainerUsage]],
+        kills: Iterable[tuple[str, str, OomKill]] = (),
     ) -> None:
-        """Record (pod, container, usage). Pods of deleted or ambiguous workloads are ignored."""
+        """Record results by pod and container, except those of deleted or ambiguous workloads."""
         index = PodOwnerIndex(self._owners.get(namespace, ()))
-        for pod, container, usage in measurements:
+
+        def find_owners(pod: str) -> list[PodOwner]:
             known = self._owners_by_pod.get((namespace, pod))
-            owners = [known] if known else index.find_by_pod(namespace, pod)
-            if len(owners) == 1:
+            return [known] if known else index.find_by_pod(namespace, pod)
+
+        for pod, container, usage in usages:
+            if len(owners := find_owners(pod)) == 1:
                 self._measurements.setdefault(_format_key(owners[0], container), []).append(usage)
+        for pod, container, kill in kills:
+            if len(owners := find_owners(pod)) == 1:
+                self._add_kill(_format_key(owners[0], container), pod, kill)
 
     def list_unmeasured(self) -> list[str]:
         """Return `namespace/Kind/name` of each workload that has pods but no measurement."""
@@ -109,25 +147,30 @@ class WorkloadUsage:
 
     def build_entries(self, previous: UsageEntries) -> UsageEntries:
         """Return the sorted entries, changing as little of the `previous` ones as possible."""
-        # A pod's status is gone once the pod is replaced, which raising its limit does.
-        for key, entry in previous.items():
-            if "oomKilled" in entry:
-                limit = parse_amount(entry.get("oomLimit"), UsageResource.MEMORY)
-                self._add_kill(key, OomKill(limit, entry["oomKilled"]))
         entries = {
             key: _summarize(usages, previous.get(key, {}))
             for key, usages in self._measurements.items()
         }
-        for key, kill in self._kills.items():
-            entry = entries.setdefault(key, {})
+        for key, by_pod in self._kills.items():
+            entries.setdefault(key, {})["oomKills"] = sum(kill.count for kill in by_pod.values())
+        # A pod's status is gone once the pod is replaced, which raising its limit does.
+        for key, entry in previous.items():
+            if "oomKilled" in entry:
+                limit = parse_amount(entry.get("oomLimit"), UsageResource.MEMORY)
+                self._add_kill(key, "", OomKill(limit, entry["oomKilled"]))
+        for key, by_pod in self._kills.items():
+            entry, kill = entries.setdefault(key, {}), max(by_pod.values())
+            entry["oomKills"] = entry.get("oomKills") or 1
             entry["oomKilled"] = kill.date
             if kill.limit:
                 entry["oomLimit"] = UsageResource.MEMORY.format_amount(kill.limit)
         return dict(sorted(entries.items()))
 
-    def _add_kill(self, key: str, kill: OomKill) -> None:
+    def _add_kill(self, key: str, pod: str, kill: OomKill) -> None:
         if kill.date >= self._window_start:
-            self._kills[key] = max(kill, self._kills.get(key, kill))
+            by_pod = self._kills.setdefault(key, {})
+            other = by_pod.get(pod, kill)  # A pod's status and its metrics show the same kill.
+            by_pod[pod] = replace(max(kill, other), count=max(kill.count, other.count))
 
 
 def _format_key(owner: PodOwner, *container: str) -> str:
@@ -152,20 +195,43 @@ def _get_memory_limit(parent: Json) -> int:
 
 
 def _summarize(usages: list[ContainerUsage], previous: Mapping[str, Json]) -> dict[str, Json]:
-    """Combine the pods of a workload."""
+    """Combine the pods of a workload. What was not measured is left out."""
     peak = max(usage.memory for usage in usages)
-    entry: dict[str, Json] = {"memory": _format_stable(peak, UsageResource.MEMORY, previous)}
+    entry: dict[str, Json] = {
+        "memory": _format_stable(peak, UsageResource.MEMORY, previous.get("memory"))
+    }
     # The CPU percentile of a pod that lived for minutes is that of its start.
-    long_lived = [usage for usage in usages if usage.has_history]
+    long_lived = [usage for usage in usages if usage.is_long_lived]
     if millicores := [usage.cpu for usage in long_lived or usages if usage.cpu is not None]:
-        entry["cpu"] = _format_stable(max(millicores), UsageResource.CPU, previous)
+        entry["cpu"] = _format_stable(max(millicores), UsageResource.CPU, previous.get("cpu"))
+    if any(usage.resident is not None for usage in usages):
+        resident = max(item.memory if item.resident is None else item.resident for item in usages)
+        entry["resident"] = _format_stable(resident, UsageResource.MEMORY, previous.get("resident"))
+        if all(usage.has_tmpfs for usage in usages):
+            entry["tmpfs"] = True
+    if histories := [usage.history for usage in usages if usage.history is not None]:
+        days = _count_days([(item.start, item.end, item.measured) for item in histories])
+        watched = _count_days([(item.start, item.end, item.watched) for item in histories])
+        entry["days"] = int(days) if days.is_integer() else days
+        if watched and watched >= min(MIN_HISTORY_DAYS, days * _MIN_WATCHED_SHARE):
+            entry["oomKills"] = 0
     if not long_lived:
         entry["sample"] = True
     return entry
 
 
-def _format_stable(amount: int, resource: UsageResource, previous: Mapping[str, Json]) -> str:
-    old = parse_amount(previous.get(resource), resource)
+def _count_days(periods: Sequence[tuple[float, float, float]]) -> float:
+    """Return how long any of the pods had metrics, given each one's start, end and seconds."""
+    total = covered_until = 0.0
+    for start, end, seconds in sorted(periods):
+        if seconds and end > covered_until:
+            total += seconds * (end - max(start, covered_until)) / (end - start)
+            covered_until = end
+    return round(total / _DAY, 1 if total >= _DAY else 2)
+
+
+def _format_stable(amount: int, resource: UsageResource, previous: object) -> str:
+    old = parse_amount(previous, resource)
     if old and old * (1 - _TOLERANCES[resource]) <= amount <= old:
         return resource.format_amount(old)
     if resource is UsageResource.MEMORY:

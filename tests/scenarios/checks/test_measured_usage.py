@@ -39,12 +39,12 @@ def check(history):
     ("peak", "expected"),
     [
         (100, []),
-        (200, [("note", "Set the memory request to 230Mi.")]),
-        (400, [("warning", "Set the memory request to 460Mi.")]),
+        (200, [("note", "Set the memory request to 240Mi.")]),
+        (400, [("warning", "Set the memory request to 464Mi.")]),
         (
             480,
             [
-                ("warning", "Set the memory request to 552Mi and limit to 624Mi."),
+                ("warning", "Set the memory request to 560Mi and limit to 624Mi."),
                 ("warning", "Set the memory limit to 624Mi."),
             ],
         ),
@@ -90,12 +90,16 @@ def test_krr_recommendation_is_not_a_peak(check):
     }
     report = check(json.dumps({"scans": [scan], "strategy": {"name": "simple"}}))
     (finding,) = report["findings"]
-    assert (finding["rule"], finding["help"]) == ("QOS510", "Set the memory request to 110Mi.")
+    assert (finding["rule"], finding["help"]) == ("QOS510", "Set the memory request to 112Mi.")
 
 
 def test_oversized_request_gets_a_suggestion(check):
     (finding,) = check(TOP.format(90), "--extend=QOS413")["findings"]
-    assert (finding["at"]["line"], finding["help"]) == (15, "Set the memory request to 22Mi.")
+    assert (finding["at"]["line"], finding["help"]) == (
+        15,
+        "A request of 32Mi would fit, but lowering needs the history that "
+        "`qoslint snapshot --prometheus` records.",
+    )
 
 
 def test_file_can_be_limited_to_one_cluster(check, repository):

@@ -171,6 +171,7 @@ def test_insertions_at_same_offset_keep_nesting_order(apply_edits):
     ("before", "path", "value", "after"),
     [
         ("a: 1", ("b",), 2, "a: 1\nb: 2"),
+        ("a: |+\n  x\n\n", ("b",), 2, "a: |+\n  x\n\nb: 2\n"),
         ("a:\r\n  b: 1\r\nc: 2\r\n", ("a", "d"), 3, "a:\r\n  b: 1\r\n  d: 3\r\nc: 2\r\n"),
         ("a: 1\r", ("b",), 2, "a: 1\rb: 2\r"),
         ("a:\n    b:\n        c: 1\n", ("a", "d", "e"), 1,
@@ -225,7 +226,7 @@ def test_preserves_style(apply_edits, before, path, value, after):
         ("a: {\n b: 1 # c\n}\n", ("a", "c"), 2),
         ("a: {b}\n", ("a", "b"), 2),
         ("? a\n: b\n", ("c",), 2),
-        ("a: 1\na: 2\nb: |+\n  x\n\n", ("c",), 2),
+        ("a: 1\na: 2\nb: |\n  x", ("c",), 2),
         # JSON with comments, which some parsers reject.
         ('{"a": 1} # c\n', ("a",), 2),
         ('{"a": 1, # c\n "b": 2}\n', ("a",), 2),

@@ -65,3 +65,14 @@ def snapshot(usage=None, **sections):
     }
     header = {"snapshotVersion": 1, "date": days_ago(0), "kubernetes": "1.34"}
     return json.dumps({**header, "usage": entries, **sections}, indent=1)
+
+
+HISTORY = {"days": 14, "oomKills": 0}
+PEAK = {"memory": "400Mi", **HISTORY}
+KILL = {"oomKilled": days_ago(1), "oomLimit": "1000Mi"}
+
+
+def memory(request=None, limit=None):
+    amounts = {"requests": request, "limits": limit}
+    blocks = [f"{key}: {{memory: {value}Mi}}" for key, value in amounts.items() if value]
+    return f"{{{', '.join(blocks)}}}"

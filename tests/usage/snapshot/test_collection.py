@@ -173,7 +173,7 @@ def test_credentials_are_sent_but_not_printed(
 )
 def test_unreachable_prometheus(gateway, url, message):
     with pytest.raises(SnapshotError, match=message):
-        list(Prometheus(url or gateway.url, {}, "", 0.05).measure("shop", "1d"))
+        Prometheus(url or gateway.url, {}, "", 0.05).query("up", "shop", "1d")
 
 
 def test_kubectl_that_hangs_is_stopped(repository, monkeypatch):

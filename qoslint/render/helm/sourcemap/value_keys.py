@@ -81,12 +81,12 @@ def _search_sources(
 def _search_parameter(parameter: HelmParameter, key: FieldPath) -> Iterator[_KeyMatch]:
     if parameter.location is None:
         return
-    parameter_path = _parse_parameter_path(parameter.name)
+    parameter_path = parse_parameter_path(parameter.name)
     if key[: len(parameter_path)] == parameter_path:
         yield _KeyMatch(len(key), parameter.location)
 
 
-def _parse_parameter_path(name: str) -> FieldPath:
+def parse_parameter_path(name: str) -> FieldPath:
     """Convert a `--set` name to a field path, or to `("",)` if it is invalid."""
     values: strvals.MutableValues = {}
     try:

@@ -1,67 +1,49 @@
 """`check --fix --unsafe-fixes`: the amounts, the files that get them, and the refusals."""
 
 import json
+import re
 import textwrap
 
 import pytest
 
 from qoslint.source.document import load_yaml
 from tests.remote.download.manifests import application, chart_spec, flux_source, release
-from tests.usage.snapshot.manifests import build_object, days_ago, deployment, limit_range, snapshot
-
-PEAK = {"memory": "400Mi"}
-KILL = {"oomKilled": days_ago(1), "oomLimit": "1000Mi"}
-
-
-def memory(request=None, limit=None):
-    amounts = {"requests": request, "limits": limit}
-    blocks = [f"{key}: {{memory: {value}Mi}}" for key, value in amounts.items() if value]
-    return f"{{{', '.join(blocks)}}}"
-
-
-@pytest.fixture
-def resize(repository, qoslint):
-    """Fix twice. Return the files that the first run changed, and its messages."""
-
-    def run(files, usage, *options):
-        repository.write({**files, "snapshot.yaml": snapshot(usage)})
-        command = ("check", "--snapshot=snapshot.yaml", "--fix", "--unsafe-fixes", *options)
-        result = qoslint(*command)
-        assert result.returncode == 0, result.stdout + result.stderr
-        texts = {name: (repository.root / name).read_text() for name in files}
-        changed = {name: text for name, text in texts.items() if text != files[name]}
-        if changed:
-            assert qoslint(*command, "--dry-run").stdout == ""
-        return changed, result.stderr
-
-    return run
+from tests.usage.snapshot.manifests import (
+    HISTORY,
+    KILL,
+    PEAK,
+    build_object,
+    deployment,
+    limit_range,
+    memory,
+)
 
 
 @pytest.mark.parametrize(
     ("before", "usage", "options", "after"),
     [
-        (memory(100, 900), PEAK, [], memory(460, 900)),
-        (memory(100, 450), PEAK, [], memory(460, 520)),
-        (memory(400, 420), PEAK, [], memory(400, 520)),
-        (memory(420, 420), PEAK, [], memory(520, 520)),
-        (memory(None, 420), PEAK, [], memory(None, 520)),
-        (memory(100), {**PEAK, "sample": True}, [], memory(460)),
+        (memory(100, 900), PEAK, [], memory(464, 900)),
+        (memory(100, 450), PEAK, [], memory(464, 528)),
+        (memory(400, 420), PEAK, [], memory(400, 528)),
+        (memory(420, 420), PEAK, [], memory(528, 528)),
+        (memory(None, 420), PEAK, [], memory(None, 528)),
+        (memory(100), {**PEAK, "sample": True}, [], memory(464)),
         (memory(100, 420), PEAK, ["--headroom=0"], memory(400, 448)),
-        (memory(500, 1000), {**PEAK, **KILL}, [], memory(500, 1300)),
-        (memory(500, 1000), KILL, [], memory(500, 1300)),
-        (memory(2000, 3000), PEAK, ["--downsize"], memory(460, 3000)),
-        (memory(2000, 2000), PEAK, ["--downsize"], memory(520, 520)),
+        (memory(500, 1000), {**PEAK, **KILL}, [], memory(500, 1408)),
+        (memory(500, 1000), KILL, [], memory(500, 1408)),
+        (memory(2000, 3000), PEAK, ["--downsize"], memory(464, 3000)),
+        (memory(2000, 2000), PEAK, ["--downsize"], memory(528, 528)),
         (
-            "{limits: {cpu: 2, memory: 1Gi}}",
-            {"cpu": "100m"},
+            "{limits: {cpu: 2}}",
+            {"cpu": "100m", **HISTORY},
             ["--downsize"],
-            "{limits: {cpu: 130m, memory: 1Gi}}",
+            "{limits: {cpu: 2}, requests: {cpu: 130m}}",
         ),
         (
             "{requests: &same {memory: '420Mi'}, limits: *same} # why",
             PEAK,
             [],
-            "{requests: &same {memory: '520Mi'}, limits: *same} # why",
+            "{requests: &same {memory: '528Mi'}, limits: *same} # why",
         ),
     ],
 )
@@ -74,8 +56,8 @@ def test_formula(resize, before, usage, options, after):
     ("usage", "option", "message"),
     [
         (PEAK, "--extend=QOS413", "lowering needs --downsize"),
-        ({**PEAK, "sample": True}, "--downsize", "one sample is not enough"),
-        ({**PEAK, **KILL}, "--downsize", "0 containers resized"),
+        ({**PEAK, "sample": True}, "--downsize", "lowering needs 7 days"),
+        ({**PEAK, **KILL}, "--downsize", "it was OOM-killed"),
         ({"memory": "3Gi"}, "--ignore=QOS412", "0 containers resized"),
     ],
 )
@@ -90,9 +72,9 @@ def test_request_is_kept(resize, usage, option, message):
 def test_best_effort_pod_gets_requests(resize):
     text = deployment(replicas=3)
     changed, output = resize({"web.yaml": text}, {"shop/web": {**PEAK, "cpu": "100m"}})
-    added = "resources:\n  requests:\n    memory: 460Mi\n    cpu: 115m\n"
+    added = "resources:\n  requests:\n    memory: 464Mi\n    cpu: 120m\n"
     assert changed == {"web.yaml": text + textwrap.indent(added, " " * 10)}
-    assert "CPU +345m, memory +1380Mi" in output
+    assert "CPU +360m, memory +1.4Gi" in output
 
 
 @pytest.mark.parametrize(
@@ -105,7 +87,37 @@ def test_best_effort_pod_gets_requests(resize):
     ],
 )
 def test_only_the_amount_changes(resize, name, text):
-    assert resize({name: text}, {"shop/web": PEAK})[0] == {name: text.replace("100Mi", "460Mi")}
+    assert resize({name: text}, {"shop/web": PEAK})[0] == {name: text.replace("100Mi", "464Mi")}
+
+
+def test_blank_line_of_a_kept_block_stays_in_it(resize):
+    text = (
+        deployment()
+        + "          args:\n            - |+\n              a\n\n      os: {name: linux}\n"
+    )
+    changed, _ = resize({"web.yaml": text}, {"shop/web": PEAK})
+    (container,) = load_yaml(changed["web.yaml"])["spec"]["template"]["spec"]["containers"]
+    assert container["args"] == ["a\n\n"]
+
+
+def test_edit_that_would_change_another_value_is_refused(resize):
+    # The line break before a new key would become a part of the last argument.
+    text = deployment() + "          args:\n            - |\n              a"
+    changed, output = resize({"web.yaml": text}, {"shop/web": PEAK})
+    assert not changed
+    assert "add this to web.yaml:" in output
+
+
+@pytest.mark.parametrize(
+    ("usage", "amounts"),
+    [
+        ({"memory": "880Mi", "cpu": "860m"}, "memory: 1Gi, cpu: 990m"),
+        ({"memory": "900Mi", "cpu": "880m"}, "memory: 1152Mi, cpu: 1100m"),
+    ],
+)
+def test_large_amounts_have_larger_steps(resize, usage, amounts):
+    files = {"web.yaml": deployment("web", "{requests: {memory: 1Mi, cpu: 1m}}")}
+    assert amounts in resize(files, {"shop/web": usage})[0]["web.yaml"]
 
 
 def test_template_parameter_is_not_replaced(resize):
@@ -117,7 +129,7 @@ def test_template_parameter_is_not_replaced(resize):
     assert "a template parameter sets the amount" in output
 
 
-def test_krr_recommendation_is_written_as_it_is(resize):
+def test_krr_recommendation_is_written_without_headroom(resize):
     scan = {
         "object": {"namespace": "shop", "kind": "Deployment", "name": "web", "container": "app"},
         "recommended": {"requests": {"memory": {"value": 700 * 2**20}, "cpu": {"value": 0.25}}},
@@ -127,13 +139,13 @@ def test_krr_recommendation_is_written_as_it_is(resize):
         "krr.json": json.dumps({"scans": [scan], "strategy": {"name": "simple"}}),
     }
     changed, _ = resize(files, {}, "--usage=krr.json")
-    assert "{requests: {memory: 700Mi, cpu: 250m}, limits: {memory: 700Mi}}" in changed["web.yaml"]
+    assert "{requests: {memory: 704Mi, cpu: 250m}, limits: {memory: 704Mi}}" in changed["web.yaml"]
 
 
 def test_default_request_does_not_follow_a_new_limit(resize):
     defaults = limit_range(default={"memory": "420Mi"}, defaultRequest={"memory": "410Mi"})
     files = {"web.yaml": deployment(), "limits.json": json.dumps(defaults)}
-    assert "\n  memory limit 420Mi -> 520Mi\n" in resize(files, {"shop/web": PEAK})[1]
+    assert "410Mi/420Mi  410Mi/528Mi" in resize(files, {"shop/web": PEAK})[1]
 
 
 def quota(amount):
@@ -144,7 +156,7 @@ def quota(amount):
     ("name", "obstacle", "reason"),
     [
         ("a.json", limit_range(max={"memory": "1Gi"}), "LimitRange shop/bounds would reject"),
-        ("a.json", quota("2500Mi"), "ResourceQuota shop/total would need 2760Mi requests.memory"),
+        ("a.json", quota("2500Mi"), "ResourceQuota shop/total would need 2768Mi requests.memory"),
         ("a.json", quota("3Gi"), "to roll out or scale Deployment shop/big"),
         (
             ".qoslint.yaml",
@@ -179,7 +191,7 @@ def test_other_container_of_a_refused_pod_is_resized(resize):
         "top.txt": "shop web-6d4cf56db6-x2k9l log 0m 400Mi",
     }
     changed, _ = resize(files, {"shop/web": {"memory": "2Gi"}}, "--usage=top.txt")
-    assert changed == {"web.yaml": files["web.yaml"].replace("10Mi", "460Mi")}
+    assert changed == {"web.yaml": files["web.yaml"].replace("10Mi", "464Mi")}
 
 
 def overlays(base, prod_patch=None):
@@ -197,6 +209,10 @@ def overlays(base, prod_patch=None):
     return files
 
 
+def read_snippet(output, place):
+    return textwrap.dedent(output.partition(f"{place}:\n")[2].partition("\n\n")[0]) + "\n"
+
+
 PROD = "overlays/prod/kustomization.yaml"
 
 
@@ -204,11 +220,11 @@ PROD = "overlays/prod/kustomization.yaml"
 class TestKustomize:
     @pytest.mark.parametrize("base", [100, 700, 2000])
     def test_shared_line_gets_the_largest_need(self, resize, base):
-        usage = {"dev/web": {"memory": "200Mi"}, "prod/web": PEAK}
+        usage = {"dev/web": {**PEAK, "memory": "200Mi"}, "prod/web": PEAK}
         changed, _ = resize(overlays(memory(base)), usage, "--downsize")
-        assert changed == {"base/web.yaml": deployment("web", memory(460))}
+        assert changed == {"base/web.yaml": deployment("web", memory(464))}
 
-    @pytest.mark.parametrize("paths", [[], ["base", "overlays/dev"]])
+    @pytest.mark.parametrize("paths", [[], ["base", "overlays/dev"], ["--cluster=dev"]])
     def test_unmeasured_sharer_keeps_the_line(self, resize, repository, paths):
         repository.write({".qoslint.yaml": "{}"})
         changed, output = resize(overlays(memory(2000)), {"dev/web": PEAK}, "--downsize", *paths)
@@ -226,13 +242,65 @@ class TestKustomize:
     def test_missing_key_joins_the_patch(self, resize):
         files = overlays(None, deployment("web", "{requests: {cpu: 1}}"))
         changed, _ = resize(files, {"prod/web": PEAK})
-        assert changed == {PROD: files[PROD].replace("cpu: 1", "cpu: 1, memory: 460Mi")}
+        assert changed == {PROD: files[PROD].replace("cpu: 1", "cpu: 1, memory: 464Mi")}
 
     def test_json_patch(self, resize):
         path = "/spec/template/spec/containers/0/resources/requests/memory"
         files = overlays(memory(100), f"- {{op: replace, path: {path}, value: 200Mi}}\n")
         changed, _ = resize(files, {"prod/web": PEAK})
-        assert changed == {PROD: files[PROD].replace("200Mi", "460Mi")}
+        assert changed == {PROD: files[PROD].replace("200Mi", "464Mi")}
+
+    @pytest.mark.parametrize(
+        ("patch", "added"),
+        [
+            (
+                "kind: Deployment\napiVersion: apps/v1\nmetadata: {name: web}\n"
+                "spec:\n  replicas: 6\n",
+                "  template:\n    spec:\n      containers:\n        - name: app\n"
+                "          resources:\n            requests:\n              memory: 464Mi\n",
+            ),
+            (
+                "- {op: replace, path: /spec/replicas, value: 6}\n",
+                "- op: add\n  path: /spec/template/spec/containers/0/resources/requests/memory\n"
+                "  value: 464Mi\n",
+            ),
+        ],
+    )
+    def test_own_patch_is_preferred_to_the_base(self, resize, patch, added):
+        files = overlays(memory(100), patch)
+        changed, output = resize(files, {"prod/web": PEAK})
+        assert changed == {PROD: files[PROD] + textwrap.indent(added, " " * 6)}
+        assert "dev" not in output
+
+    def test_patch_of_a_component_that_others_use_is_not_own(self, resize):
+        files = overlays(memory(100))
+        files["overlays/qa/kustomization.yaml"] = "namespace: qa\nresources: [../../base]\n"
+        files["extra/kustomization.yaml"] = (
+            "kind: Component\npatches: [{path: patch.yaml, target: {kind: Deployment}}]\n"
+        )
+        files["extra/patch.yaml"] = "- {op: replace, path: /spec/replicas, value: 6}\n"
+        files["api/api.yaml"] = deployment("api", memory(100))
+        files["api/kustomization.yaml"] = "resources: [api.yaml]\ncomponents: [../extra]\n"
+        files[PROD] += "components: [../../extra]\n"
+        assert list(resize(files, {"prod/web": PEAK})[0]) == ["base/web.yaml"]
+
+    @pytest.mark.parametrize("options", [[], ["--cluster=prod"]])
+    def test_other_users_of_a_shared_line_are_named(self, resize, options):
+        _, output = resize(overlays(memory(100)), {"prod/web": PEAK}, *options)
+        assert re.search(
+            r"Resized in dev.*\n.*\nDeployment dev/web \[app] +memory\* +100Mi", output
+        )
+
+    def test_printed_patch_works(self, resize, repository):
+        files = overlays(None)
+        files["base/web.yaml"] = (
+            "# Code generated by a tool. DO NOT EDIT.\n" + files["base/web.yaml"]
+        )
+        files[PROD] += "namePrefix: x-\n"
+        changed, output = resize(files, {"prod/x-web": PEAK})
+        assert not changed
+        repository.write({PROD: files[PROD] + read_snippet(output, PROD)})
+        assert resize({}, {"prod/x-web": PEAK})[1] == "0 containers resized in 0 files.\n"
 
     def test_base_outside_the_path_is_not_edited(self, resize, repository):
         repository.write({".qoslint.yaml": "{}"})
@@ -251,7 +319,7 @@ def chart(resources="{{ toJson .Values.app.resources }}", values="app:\n  resour
 
 URL = "https://git.example/repo"
 REMOTES = {".qoslint.yaml": f"remotes: {{'{URL}': .}}\n"}
-ADDED = "app:\n  resources:\n    requests:\n      memory: 460Mi\n"
+ADDED = "app:\n  resources:\n    requests:\n      memory: 464Mi\n"
 
 
 @pytest.mark.slow
@@ -264,7 +332,60 @@ class TestHelm:
         files, name = chart(memory(100)), "web/templates/app.yaml"
         files[name] += "{{- if .Values.paused }}\n  paused: true\n{{- end }}\n"
         changed, _ = resize(files, {"shop/web": PEAK})
-        assert changed == {name: files[name].replace("100Mi", "460Mi")}
+        assert changed == {name: files[name].replace("100Mi", "464Mi")}
+
+    @pytest.mark.parametrize(
+        "rest",
+        [
+            "",
+            "          env:\n            {{- toJson list | nindent 12 }}\n",
+            "          {{- if .Values.app }}\n          tty: true\n          {{- end }}\n",
+        ],
+    )
+    def test_key_is_added_to_a_template(self, resize, rest):
+        files, name = chart(None), "web/templates/app.yaml"
+        added = textwrap.indent("resources:\n  requests:\n    memory: 464Mi\n", " " * 10)
+        changed, _ = resize({**files, name: files[name] + rest}, {"shop/web": PEAK})
+        assert changed == {name: files[name] + added + rest}
+
+    def test_argo_parameter(self, resize):
+        parameter = "    - {name: app.resources.requests.memory, value: 100Mi}"
+        app = application(URL, "HEAD", "path: web", "helm:", "  parameters:", parameter)
+        changed, _ = resize({**REMOTES, **chart(), "a.yaml": app}, {"shop/a": PEAK})
+        assert changed == {"a.yaml": app.replace("100Mi", "464Mi")}
+
+    def test_own_values_are_preferred_to_shared_ones(self, resize):
+        files = {**REMOTES, **chart(), "web/common.yaml": ADDED.replace("464", "100")}
+        for name in "ab":
+            helm = ("path: web", "helm:", f"  valueFiles: [common.yaml, {name}.yaml]")
+            files[f"{name}.yaml"] = application(URL, "HEAD", *helm, name=name)
+            files[f"web/{name}.yaml"] = f"tier: {name}\n"
+        assert resize(files, {"shop/a": PEAK})[0] == {"web/a.yaml": f"tier: a\n{ADDED}"}
+
+    def test_values_that_an_app_of_apps_passes_on(self, resize):
+        helm = ("path: web", "helm:", "  values: |", "    {{- toYaml .values | nindent 8 }}")
+        app = application(URL, "HEAD", *helm, name="{{ .name }}")
+        values = (
+            "apps:\n  - name: b\n    values: {tier: x}\n  - name: a\n    values:\n      tier: x\n"
+        )
+        files = {
+            **REMOTES,
+            **chart(),
+            "apps/Chart.yaml": "apiVersion: v2\nname: apps\nversion: 1.0.0\n",
+            "apps/templates/apps.yaml": f"{{{{ range .Values.apps }}}}\n---\n{app}{{{{ end }}}}\n",
+            "apps/values.yaml": values,
+        }
+        changed, _ = resize(files, {"shop/a": PEAK})
+        assert changed == {"apps/values.yaml": values + textwrap.indent(ADDED, " " * 6)}
+
+    def test_printed_post_renderer_works(self, resize, repository):
+        files = {**REMOTES, **chart("{{ dict | toJson }}")}
+        files["source.yaml"] = flux_source("GitRepository", URL)
+        files["a.yaml"] = release(*chart_spec("*", "GitRepository"), name="a")
+        snippet = read_snippet(resize(files, {"shop/a": PEAK})[1], "in a.yaml")
+        assert snippet.startswith("postRenderers:")
+        repository.write({"a.yaml": files["a.yaml"] + textwrap.indent(snippet, "  ")})
+        assert "Held back" not in resize({}, {"shop/a": PEAK})[1]
 
     def test_chart_without_a_setting(self, resize):
         changed, output = resize(chart("{{ dict | toJson }}"), {"shop/web": PEAK})
@@ -276,7 +397,7 @@ class TestHelm:
         preset = custom + "{{ else }} " + memory(100, 900) + " {{ end }}"
         changed, output = resize(chart(preset), {"shop/web": PEAK})
         assert list(changed) == ["web/values.yaml"]
-        assert "\n  memory request 100Mi -> 460Mi\n" in output
+        assert "100Mi/900Mi  464Mi/900Mi" in output
 
     @pytest.mark.parametrize("field", ["values: |", "valuesObject:"])
     def test_default_of_a_shared_chart_is_overridden(self, resize, field):

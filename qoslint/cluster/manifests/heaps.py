@@ -48,13 +48,14 @@ def find_heap_limit(container: Fields) -> HeapLimit | None:
     It is unknown which variable a start script uses. Within one string the last flag wins, and
     absolute sizes take precedence over percentages.
     """
-    limits = list(_iter_heap_limits(container))
+    limits = list(iter_heap_limits(container))
     sizes = [limit for limit in limits if limit.bytes]
     smallest = min(sizes, key=lambda limit: limit.bytes, default=None)
     return smallest or min(limits, key=lambda limit: limit.millionths, default=None)
 
 
-def _iter_heap_limits(container: Fields) -> Iterator[HeapLimit]:
+def iter_heap_limits(container: Fields) -> Iterator[HeapLimit]:
+    """Yield every heap limit that a container declares."""
     for field in ("command", "args"):
         for index, argument in enumerate(as_list(container.get(field))):
             yield from _parse_flags((field, index), as_str(argument))

@@ -2,7 +2,7 @@
 
 import pytest
 
-from qoslint.analysis.heaps import find_heap_limit
+from qoslint.cluster.manifests.heaps import find_heap_limit
 
 LIMIT = 1024**3
 

@@ -1,0 +1,138 @@
+"""The YAML for a user to add where qoslint cannot make an edit itself."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
+from typing import NamedTuple
+
+from qoslint.core.fields import as_mapping, get_str
+from qoslint.core.findings import Location
+from qoslint.core.schema import Json
+from qoslint.core.span import FieldPath, format_field_path, get_at_path
+from qoslint.fixing.resizing.planning import Proposal
+from qoslint.render.parsing import get_resource_id
+from qoslint.render.records import Overlay
+from qoslint.render.target import RenderTarget
+from qoslint.source.document import LocationQuery
+from qoslint.source.edit.changes import UnsafeEditError
+from qoslint.source.edit.fields import SourceFiles
+from qoslint.source.edit.splices import format_block, format_flow
+from qoslint.source.locations import locate_queries
+from qoslint.source.paths import join_path
+from qoslint.source.remote import is_mounted
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
+from qoslint.targets.field_sources import get_document_target
+from qoslint.targets.patches import format_pointer, strip_affixes
+from qoslint.usage.guards import is_generated
+
+
+class Snippet(NamedTuple):
+    """Lines of YAML, and a phrase that says where they go."""
+
+    place: str
+    lines: tuple[str, ...]
+
+
+def build_snippets(proposals: Iterable[Proposal], files: SourceFiles) -> dict[Proposal, Snippet]:
+    """Return a snippet for each proposal. Those of one container share theirs."""
+    groups: dict[object, list[Proposal]] = {}
+    for proposal in proposals:
+        key = proposal.measured.evaluated, proposal.measured.container
+        groups.setdefault(key, []).append(proposal)
+    locations = locate_queries(
+        query for group in groups.values() for item in group for query in item.list_amounts()
+    )
+    snippets = {}
+    for group in groups.values():
+        texts = {}
+        for proposal in group:
+            for query, amount in proposal.list_amounts().items():
+                texts[query] = proposal.measured.resource.format_amount(amount)
+        with suppress(UnsafeEditError):  # A name with control characters cannot be printed.
+            snippets.update(dict.fromkeys(group, _build_snippet(texts, locations, files)))
+    return snippets
+
+
+def _build_snippet(
+    texts: Mapping[LocationQuery, str],
+    locations: Mapping[LocationQuery, Location],
+    files: SourceFiles,
+) -> Snippet:
+    first = next(iter(texts))
+    block_query, location = first._replace(path=first.path[:-2]), locations[first]
+    # The whole block, because a chart may drop its defaults once any amount is set.
+    block: Json = copy.deepcopy(as_mapping(get_at_path(first.data, block_query.path)))
+    for query, text in texts.items():
+        section, resource = map(str, query.path[-2:])
+        block[section] = {**as_mapping(block.get(section)), resource: text}
+
+    if target := get_document_target(first.document):
+        if isinstance(target.spec, Overlay):
+            return _build_overlay_patch(block_query, block, target, files)
+        file = (target.declaration or (target.file,))[0]
+        if all(locations[query].values_key for query in texts):
+            values: dict[FieldPath, Json] = {
+                locations[query].values_key: text for query, text in texts.items()
+            }
+            if location.values_key[-2:] == first.path[-2:]:
+                values = {location.values_key[:-2]: block}
+            place = f"the Helm values of {target.name} in {file}"
+            return Snippet(place, tuple(_format_values(values)))
+        if target.deployer == "HelmRelease":
+            patch = _format_patch(block_query, block, get_resource_id(first.data).name)
+            lines = ("postRenderers:", "  - kustomize:", *(f"      {line}" for line in patch))
+            return Snippet(f"`spec` of {target.name} in {file}", lines)
+
+    place = f"{location.file}:{location.span.start.line}"
+    if location.remote_file:
+        place = f"a copy of {location.remote_file}, because its chart has no such value"
+    elif is_generated(files.read_text(location.file)):
+        place = f"the input of the tool that generates {location.file}"
+    return Snippet(place, tuple(format_block({str(block_query.path[-1]): block}, 0, 2)))
+
+
+def _build_overlay_patch(
+    query: LocationQuery, block: Json, target: RenderTarget, files: SourceFiles
+) -> Snippet:
+    name = get_resource_id(query.data).name
+    for base_name in KUSTOMIZATION_FILE_NAMES:
+        file = join_path(target.directory, base_name)
+        if files.read_text(file) and not (is_mounted(file) or is_generated(files.read_text(file))):
+            name = strip_affixes(name, files.get_value(files.find_document(file)))
+            return Snippet(file, _format_patch(query, block, name))
+    field = "spec.source.kustomize" if target.deployer == "Application" else "spec"
+    place = f"`{field}` of {target.name} in {(target.declaration or (target.file,))[0]}"
+    return Snippet(place, _format_patch(query, block, name))
+
+
+def _format_patch(query: LocationQuery, block: Json, name: str) -> tuple[str, ...]:
+    """Format a JSON patch, which unlike a strategic merge patch works for every kind."""
+    path, value = query.path, block
+    while get_at_path(query.data, path[:-1]) is None:
+        path, value = path[:-1], {path[-1]: value}
+    target = {"kind": get_str(query.data, "kind"), "name": name}
+    return (
+        "patches:",
+        f"  - target: {format_flow(target)}",
+        "    patch: |-",
+        "      - op: add",
+        f"        path: {format_pointer(path)}",
+        *format_block({"value": value}, 8, 2),
+    )
+
+
+def _format_values(values: Mapping[FieldPath, Json]) -> Iterator[str]:
+    """Nest the keys. Those in a list item are shown below a comment that names the item."""
+    by_item: dict[FieldPath, Json] = {}
+    for key, value in values.items():
+        depth = max((n for n, step in enumerate(key, 1) if isinstance(step, int)), default=0)
+        mapping = by_item.setdefault(key[:depth], {})
+        for step in key[depth:-1]:
+            mapping = mapping.setdefault(step, {})
+        mapping.update({key[-1]: value} if key[depth:] else as_mapping(value))
+    for item, mapping in by_item.items():
+        if item:
+            yield f"# in {format_field_path(item)}"
+        yield from format_block(mapping, 0, 2)

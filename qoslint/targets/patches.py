@@ -1,0 +1,108 @@
+"""The Kustomize patches that an environment already has for an object, as places for a new field.
+
+To set `containers[1].resources.requests.memory`, a strategic merge patch gets the container by its
+name, and a JSON patch gets an `add` operation (api/filters/patchstrategicmerge, patchjson6902).
+"""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Iterator
+
+from qoslint.core.fields import as_list, as_mapping, get_field, get_str
+from qoslint.core.span import FieldPath, get_at_path
+from qoslint.render.parsing import get_resource_id
+from qoslint.render.records import Overlay
+from qoslint.render.target import RenderTarget
+from qoslint.source.document import LocationQuery
+from qoslint.source.edit.fields import NewItem, SourceField, SourceFiles
+from qoslint.source.paths import join_path
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
+
+_PATCH_LISTS = ("patchesStrategicMerge", "patches", "patchesJson6902")
+"""In the order in which Kustomize applies them."""
+_MERGED_API_VERSIONS = ("v1", "apps/v1", "batch/v1")
+"""For other kinds Kustomize knows no merge keys, so a patch would replace the whole list."""
+
+
+def iter_patch_fields(
+    query: LocationQuery, target: RenderTarget, files: SourceFiles, *, is_only_of_kind: bool
+) -> Iterator[SourceField]:
+    """Yield the field in each patch that is for this object alone. Later ones take precedence.
+
+    `is_only_of_kind` says that the build has no other object of the same kind.
+    """
+    rendered = query.document.source.rendered
+    if rendered is None or not isinstance(target.spec, Overlay):
+        return
+    kustomizations = [
+        files.find_document(file)
+        for file in rendered.inputs
+        if posixpath.basename(file) in KUSTOMIZATION_FILE_NAMES
+    ]
+    identity = get_resource_id(query.data)
+    names = {identity.name}
+    for _ in kustomizations:  # Their order is not known, and each may rename the object.
+        names |= {strip_affixes(name, files.get_value(k)) for name in names for k in kustomizations}
+    lists = [files.descend(root, (key,)) for root in kustomizations for key in _PATCH_LISTS]
+    if origin := target.spec.addition_origins.get("patches"):
+        declaration = files.find_document(*(target.declaration or (target.file, target.line)))
+        lists.append(files.descend(declaration, origin.root))
+    for entries in filter(None, lists):
+        for selector, patch in _iter_patches(entries, files):
+            data = files.get_value(patch)
+            kind = get_str(selector or data, "kind")
+            name = get_str(selector or get_field(data, "metadata"), "name")
+            is_own = kind == identity.kind and (name in names if name else is_only_of_kind)
+            if is_own and (field := _find_in_patch(query, patch, files)):
+                yield field
+
+
+def strip_affixes(name: str, kustomization: object) -> str:
+    """Return the name that an object has for the patches of a kustomization."""
+    prefix, suffix = get_str(kustomization, "namePrefix"), get_str(kustomization, "nameSuffix")
+    return name.removeprefix(prefix).removesuffix(suffix)
+
+
+def format_pointer(path: FieldPath) -> str:
+    """Format a path as a JSON pointer (RFC 6901)."""
+    return "".join("/" + str(step).replace("~", "~0").replace("/", "~1") for step in path)
+
+
+def _iter_patches(entries: SourceField, files: SourceFiles) -> Iterator[tuple[object, SourceField]]:
+    """Yield the `target` and the root of each patch in a list of a kustomization."""
+    for index, entry in enumerate(as_list(files.get_value(entries))):
+        selector = get_field(entry, "target")
+        is_text = isinstance(entry, str)
+        text = files.descend(entries, (index,) if is_text else (index, "patch"))
+        if block := text and files.enter_block(text):
+            yield selector, block
+        elif path := entry if isinstance(entry, str) else get_str(entry, "path"):
+            for root in files.list_documents(join_path(posixpath.dirname(entries.file), path)):
+                yield selector, root
+
+
+def _find_in_patch(
+    query: LocationQuery, patch: SourceField, files: SourceFiles
+) -> SourceField | None:
+    built, path, data = query.data, query.path, files.get_value(patch)
+    parents = [get_at_path(built, path[:depth]) for depth in range(len(path))]
+    if any(isinstance(parent, str) for parent in parents):
+        return None  # A patch cannot reach into a string of YAML.
+    if isinstance(data, list):
+        depth = sum(parent is not None for parent in parents)  # `add` needs an existing parent.
+        operation = NewItem((("op", "add"), ("path", format_pointer(path[:depth]))))
+        return files.descend(patch, (operation, "value", *path[depth:]))
+    steps: list[str | int | NewItem] = []
+    for depth, step in enumerate(path):
+        if isinstance(step, str):
+            steps.append(step)
+            data = as_mapping(data).get(step)
+            continue
+        name = get_str(get_at_path(built, path[: depth + 1]), "name")
+        if not name or get_str(built, "apiVersion") not in _MERGED_API_VERSIONS:
+            return None
+        items = {get_str(item, "name"): index for index, item in enumerate(as_list(data))}
+        steps.append(items.get(name, NewItem((("name", name),))))
+        data = as_list(data)[items[name]] if name in items else None
+    return files.descend(patch, tuple(steps))

@@ -1,0 +1,89 @@
+"""The rule that usage describes one cluster, and the notices for usage that does not say which.
+
+If the overlays dev and prod both have Deployment shop/web, a snapshot without a cluster could be of
+either. Its measurement of shop/web is then not used, but that of a workload only in prod is.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.pod_names import PodOwner, PodOwnerIndex, build_pod_owner
+from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.config.snapshot import Snapshot
+from qoslint.core.findings import Notice
+from qoslint.core.measurements import MeasuredUsage
+from qoslint.core.text import format_remainder, join_truncated
+from qoslint.usage.measurements import find_owners
+
+_MAX_LISTED_CLUSTERS = 20
+_REMEDY = "add `cluster: NAME` to the file, or take it with `qoslint snapshot --cluster NAME`"
+
+
+class ProjectWorkloads:
+    """The workloads of all clusters, whether selected or not."""
+
+    def __init__(self, project: Sequence[EvaluatedCluster]) -> None:
+        """Index the workloads."""
+        self._clusters: defaultdict[PodOwner, list[str]] = defaultdict(list)
+        for cluster in project:
+            for evaluated in cluster.workloads:
+                self._clusters[build_pod_owner(evaluated)].append(cluster.cluster.name)
+        self._index = PodOwnerIndex(self._clusters)
+        self.owners = self._index.all
+
+    def drop_ambiguous(
+        self, usages: Iterable[MeasuredUsage]
+    ) -> tuple[tuple[MeasuredUsage, ...], str]:
+        """Return the usages that only one workload can have, and a clause about any others."""
+        kept, labels, clusters = [], set(), set()
+        for usage in usages:
+            owners = find_owners(self._index, usage)
+            homes = [name for owner in owners for name in self._clusters[owner]]
+            # Different workloads of one cluster need another remedy; see `match_measurements`.
+            names = {(owner.group, owner.label) for owner in owners}
+            if len(set(homes)) > 1 or len(homes) > len(names):
+                labels.add(owners[0].label)
+                clusters.update(homes)
+            else:
+                kept.append(usage)
+        clause = labels and (
+            f"Ignored the usage of {min(labels)}{format_remainder(len(labels))}, which matches "
+            f"several workloads, in {join_truncated(sorted(clusters))}"
+        )
+        return tuple(kept), clause or ""
+
+    def restrict_snapshot(
+        self, snapshot: Snapshot, users: Sequence[Cluster]
+    ) -> tuple[tuple[MeasuredUsage, ...], list[Notice]]:
+        """Return the usage that applies to the clusters that have a snapshot, and any notice."""
+        unnamed = [cluster for cluster in users if cluster.is_snapshot_unnamed]
+        if not unnamed:
+            return snapshot.usages, []
+        kept, problem = self.drop_ambiguous(snapshot.usages)
+        if unnamed[0].is_one_of_several and (snapshot.objects or "nodes" in snapshot.file.data):
+            names = join_truncated(cluster.name for cluster in unnamed)
+            alone = f"Ignored the policies and nodes, which may not be those of {names}"
+            problem = f"{problem}, and the policies and nodes" if problem else alone
+        return kept, [Notice(f"{problem}; {_REMEDY}.", snapshot.file.name)] if problem else []
+
+
+def report_unused_snapshots(
+    snapshots: Iterable[Snapshot], project: Sequence[EvaluatedCluster]
+) -> Iterator[Notice]:
+    """Yield a notice for each snapshot that no cluster has."""
+    used = {item.cluster.snapshot for item in project}
+    names = sorted(item.cluster.name for item in project)
+    for snapshot in snapshots:
+        if snapshot.file.name in used:
+            continue
+        if snapshot.cluster and snapshot.cluster not in names:
+            known = join_truncated(names, limit=_MAX_LISTED_CLUSTERS)
+            problem = f"it is of the unknown cluster {snapshot.cluster!r}; the project has {known}"
+        elif snapshot.cluster:
+            problem = f"cluster {snapshot.cluster} has another one"
+        else:
+            problem = f"each cluster has its own; {_REMEDY}"
+        yield Notice(f"Ignored this snapshot, because {problem}.", snapshot.file.name)

@@ -1,0 +1,214 @@
+"""The guards that keep a suggested request or limit from causing an incident.
+
+Raising needs evidence of need, and lowering needs evidence of safety. Missing data is neither.
+The guards judge the admitted pod, and each gives a reason. For a container that requests 1Gi, is
+limited to 2Gi and peaks at 1.9Gi:
+
+    the formula                                  request 2304Mi, limit 2560Mi
+    with an autoscaler that targets the request  request 1Gi,    limit 2560Mi
+    if only 600Mi is resident, and no OOM kill   request 1Gi,    limit 2Gi
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.manifests.heaps import HeapLimit, iter_heap_limits
+from qoslint.cluster.manifests.objects import iter_authored_containers
+from qoslint.core.fields import Fields, as_list, get_str
+from qoslint.core.measurements import MeasuredRange, UsageResource
+from qoslint.k8s.api.qos import QOSClass
+
+MIN_HISTORY_DAYS = 7
+"""A shorter history misses the weekly peak."""
+OOM_RISK_PERCENT = 90
+_LOW_RESIDENT_PERCENT = 75
+_MIN_HEAP_SAVING_PERCENT = 25
+"""Smaller steps towards a heap would follow the noise of the peak forever."""
+
+OOM_KILLED = "it was OOM-killed"
+_AUTOSCALED = "an autoscaler's utilization target depends on the request"
+_CACHE = "the rest of the usage is page cache, which the kernel reclaims"
+_HEADER = re.compile(r"(?:[ \t]*+(?:#.*+|---.*+)?\r?\n){0,50}")
+_GENERATED = re.compile(
+    r"do not (?:edit|modify)|@generated|auto-?generated|automatically generated"
+    r"|(?:code|file|manifest) (?:is |was )?generated|#\s*generated (?:by|from|with)",
+    re.IGNORECASE,
+)
+
+
+def is_generated(text: str) -> bool:
+    """Return whether the leading comments of a file say that a tool would undo an edit."""
+    header = _HEADER.match(text)
+    return bool(header and _GENERATED.search(header[0]))
+
+
+def is_autoscaled(
+    evaluated: EvaluatedWorkload, container: str | None, resource: UsageResource
+) -> bool:
+    """Return whether the utilization target of an autoscaler in Git depends on a request."""
+    effective = evaluated.effective
+    for scaler in evaluated.scalers:
+        for target in scaler.utilization:
+            if effective is None or target.resource != resource:
+                continue
+            for block in target.list_counted_blocks(effective.pod, effective.features):
+                if container in (None, block.container and block.container.name):
+                    return True
+    return False
+
+
+class Amounts(NamedTuple):
+    """A request and limit in bytes or millicores; 0 means none."""
+
+    request: int
+    limit: int
+
+
+@dataclass(frozen=True, slots=True)
+class Guards:
+    """The guards for one resource of a container, or of a whole pod if `container` is None."""
+
+    evaluated: EvaluatedWorkload
+    container: str | None
+    resource: UsageResource
+    current: Amounts
+    usage: MeasuredRange
+
+    def apply(self, formula: Callable[[int], Amounts]) -> tuple[Amounts, str]:
+        """Return the safe amounts, and the reason if they differ from those of the formula.
+
+        `formula` gives the amounts for a peak.
+        """
+        amounts, reason = formula(self.usage.peak), ""
+        for guard in (
+            lambda wanted: self._ignore_cache(wanted, formula),
+            self._keep_autoscaled_request,
+            self._keep_cpu_limit,
+            self._require_evidence,
+            self._fit_heap,
+        ):
+            allowed, objection = guard(amounts)
+            if allowed != amounts:
+                amounts, reason = allowed, objection
+            if self._would_end_guarantee(amounts):
+                return self.current, f"{reason}, and the pod must stay Guaranteed"
+        return amounts, reason
+
+    @property
+    def need(self) -> int:
+        """The peak, or only its resident part if that is low and the container was never killed."""
+        peak, evidence = self.usage.peak, self.usage.evidence
+        if evidence.resident is None or evidence.oom_kills != 0:
+            return peak
+        resident = evidence.resident + (0 if evidence.has_tmpfs else self._sum_memory_volumes())
+        return resident if resident * 100 < peak * _LOW_RESIDENT_PERCENT else peak
+
+    @property
+    def risks_oom_kill(self) -> bool:
+        """Whether the memory limit is too low for the need, or has already caused a kill."""
+        limit, usage = self.current.limit, self.usage
+        if self.resource is not UsageResource.MEMORY or not limit:
+            return False
+        is_near = self.need * 100 > limit * OOM_RISK_PERCENT
+        return is_near or limit <= (usage.oom_limit or 0) or limit < usage.recommended
+
+    def _ignore_cache(
+        self, wanted: Amounts, formula: Callable[[int], Amounts]
+    ) -> tuple[Amounts, str]:
+        """Page cache grows to any limit, so following it would raise the limit at every refresh."""
+        current, need = self.current, self.need
+        raises_request = wanted.request > current.request
+        if need == self.usage.peak or not (raises_request or wanted.limit > current.limit):
+            return wanted, ""
+        if not (self.risks_oom_kill or (raises_request and need > current.request)):
+            return current, _CACHE
+        return Amounts(*map(max, formula(need), current)), _CACHE
+
+    def _keep_autoscaled_request(self, wanted: Amounts) -> tuple[Amounts, str]:
+        current = self.current
+        is_in_git = is_autoscaled(self.evaluated, self.container, self.resource)
+        # Without a request the autoscaler does not work, so adding one moves no threshold.
+        if not (is_in_git or self.usage.evidence.is_autoscaled) or not current.request:
+            return wanted, ""
+        limit = max(wanted.limit, current.limit) if self.risks_oom_kill else current.limit
+        return Amounts(current.request, limit), _AUTOSCALED
+
+    def _keep_cpu_limit(self, wanted: Amounts) -> tuple[Amounts, str]:
+        """A percentile of five-minute averages shows neither bursts nor the start."""
+        if self.resource is not UsageResource.CPU:
+            return wanted, ""
+        limit = max(wanted.limit, self.current.limit)
+        return Amounts(wanted.request, limit), "a CPU limit is never lowered"
+
+    def _require_evidence(self, wanted: Amounts) -> tuple[Amounts, str]:
+        evidence, is_memory = self.usage.evidence, self.resource is UsageResource.MEMORY
+        if is_memory and self.usage.oom_limit is not None:
+            reason = OOM_KILLED
+        elif evidence.days is None or self.usage.hi is None:
+            reason = "lowering needs the history that `qoslint snapshot --prometheus` records"
+        elif evidence.days < MIN_HISTORY_DAYS or not self.usage.has_history:
+            reason = f"lowering needs {MIN_HISTORY_DAYS} days of history"
+        elif is_memory and evidence.oom_kills is None:
+            reason = "lowering memory needs the OOM history from kube-state-metrics"
+        elif evidence.is_autoscaled is None:
+            reason = "lowering needs a snapshot that could list HorizontalPodAutoscalers"
+        else:
+            return wanted, ""
+        return Amounts(*map(max, wanted, self.current)), reason
+
+    def _fit_heap(self, wanted: Amounts) -> tuple[Amounts, str]:
+        """A heap may grow to its maximum, on top of other memory that is at most the peak."""
+        current, reason = self.current, ""
+        if self.resource is not UsageResource.MEMORY or wanted.request >= current.request:
+            return wanted, reason
+        least, moves_limit = wanted.request, wanted.limit < current.limit
+        for container in self._iter_containers():
+            for heap in iter_heap_limits(container):
+                if (needed := self._measure_heap(heap, moves_limit=moves_limit)) > least:
+                    least, reason = needed, f"its declared heap must fit ({heap.setting})"
+        least = self.resource.round_up(least)
+        if reason and least * 100 > current.request * (100 - _MIN_HEAP_SAVING_PERCENT):
+            return current, reason
+        return Amounts(least, least if moves_limit else wanted.limit), reason
+
+    def _measure_heap(self, heap: HeapLimit, *, moves_limit: bool) -> int:
+        """Return the bytes that hold a full heap and the peak."""
+        peak, limit = self.usage.peak, self.current.limit
+        if heap.bytes:
+            return heap.bytes + peak
+        if not limit:
+            return self.current.request  # It is a share of the node's memory.
+        if not moves_limit:
+            return heap.resolve_bytes(limit) + peak
+        outside = limit - heap.resolve_bytes(limit)
+        # Only a soft limit, such as GOMEMLIMIT, can be the whole memory limit.
+        return peak * limit // outside if outside > 0 else 0
+
+    def _would_end_guarantee(self, wanted: Amounts) -> bool:
+        effective, (request, limit) = self.evaluated.effective, self.current
+        is_separated = request == limit and wanted.request != wanted.limit
+        return bool(
+            is_separated and effective and QOSClass.GUARANTEED in effective.possible_classes
+        )
+
+    def _sum_memory_volumes(self) -> int:
+        """Return the bytes that the container's memory-backed volumes can hold."""
+        mounted: set[str] = set()
+        for container in self._iter_containers():
+            mounted.update(get_str(item, "name") for item in as_list(container.get("volumeMounts")))
+        total = 0
+        for volume in self.evaluated.effective.pod.volumes if self.evaluated.effective else ():
+            if volume.medium == "Memory" and volume.name in mounted:
+                size = volume.size_limit.value() if volume.size_limit else 0
+                total += size if size > 0 else self.usage.peak
+        return total
+
+    def _iter_containers(self) -> Iterator[Fields]:
+        for _, container in iter_authored_containers(self.evaluated.workload.pod_spec):
+            if self.container in (None, container.get("name")):
+                yield container

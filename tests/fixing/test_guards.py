@@ -1,0 +1,178 @@
+"""Each guard holds back an edit that is made once its cause is removed."""
+
+import json
+from typing import NamedTuple
+
+import pytest
+
+from qoslint.source.document import load_yaml
+from tests.usage.snapshot.manifests import HISTORY, KILL, PEAK, build_object, deployment, memory
+
+CPU = {"cpu": "100m", **HISTORY}
+CACHE = {"memory": "980Mi", "resident": "300Mi", **HISTORY}
+TMPFS = (
+    "          volumeMounts: [{name: tmp, mountPath: /tmp}]\n"
+    "      volumes: [{name: tmp, emptyDir: {medium: Memory, sizeLimit: %s}}]\n"
+)
+
+
+def env(value, name="JAVA_TOOL_OPTIONS"):
+    return f"          env: [{{name: {name}, value: '{value}'}}]\n"
+
+
+def autoscaler(resource, container=None, **target):
+    source = {"name": resource, "target": target or {"averageUtilization": 70}}
+    metric = {"type": "Resource", "resource": source}
+    if container:
+        metric = {
+            "type": "ContainerResource",
+            "containerResource": {**source, "container": container},
+        }
+    spec = {"scaleTargetRef": {"kind": "Deployment", "name": "web"}, "metrics": [metric]}
+    obj = build_object("HorizontalPodAutoscaler", "web", "shop", "autoscaling/v2", spec=spec)
+    return f"---\n{json.dumps(obj)}\n"
+
+
+class Case(NamedTuple):
+    resources: str
+    usage: dict
+    suffix: str = ""
+    sections: dict = {}  # noqa: RUF012
+
+
+@pytest.fixture
+def fix(resize):
+    """Return the new `resources`, or None if they are unchanged, and the output."""
+
+    def run(case):
+        files = {"web.yaml": deployment("web", case.resources) + case.suffix}
+        changed, output = resize(files, {"shop/web": case.usage}, "--downsize", **case.sections)
+        text = changed.get("web.yaml", "")
+        return text.partition("resources: ")[2].partition("\n")[0] or None, output
+
+    return run
+
+
+LARGE = Case(memory(2000, 2000), PEAK)
+FULL = Case(memory(1000, 1000), CACHE)
+BUSY = Case("{requests: {cpu: 50m}}", CPU)
+GUARANTEED = "{requests: {cpu: 2, memory: 420Mi}, limits: {cpu: 2, memory: 420Mi}}"
+LIVE = {"autoscalers": {"shop/Deployment/web": ["cpu"]}}
+
+
+@pytest.mark.parametrize(
+    ("case", "cause", "reason"),
+    [
+        (LARGE, {"usage": {**PEAK, "days": 6.9}}, "7 days of history"),
+        (LARGE, {"usage": {"memory": "400Mi"}}, "needs the history"),
+        (LARGE, {"usage": {"memory": "400Mi", "days": 14}}, "OOM history"),
+        (LARGE, {"usage": {**PEAK, **KILL}}, "it was OOM-killed"),
+        (LARGE, {"usage": {**PEAK, "oomKills": 2}}, "it was OOM-killed"),
+        (LARGE, {"suffix": env("-Xmx1500m")}, "heap must fit (-Xmx1500m)"),
+        (LARGE, {"suffix": env("-XX:MaxRAMPercentage=80")}, "heap must fit"),
+        (LARGE, {"suffix": env("1500MiB", "GOMEMLIMIT")}, "heap must fit"),
+        (Case(memory(2000, 4000), PEAK), {"suffix": env("-Xmx3g")}, "heap must fit"),
+        (LARGE, {"suffix": autoscaler("memory")}, "utilization target"),
+        (LARGE, {"sections": {"incomplete": {"horizontalpodautoscalers": []}}}, "could list"),
+        (BUSY, {"suffix": autoscaler("cpu")}, "utilization target"),
+        (BUSY, {"suffix": autoscaler("cpu", "app")}, "utilization target"),
+        (BUSY, {"sections": LIVE}, "utilization target"),
+        (Case("{limits: {cpu: 2}}", CPU), {"resources": GUARANTEED}, "must stay Guaranteed"),
+        (Case(GUARANTEED, PEAK), {"suffix": autoscaler("memory")}, "must stay Guaranteed"),
+        (Case(FULL.resources, {**CACHE, "resident": "950Mi"}), {"usage": CACHE}, "page cache"),
+    ],
+)
+def test_guard_holds_back_the_edit(fix, case, cause, reason):
+    resources, output = fix(case._replace(**cause))
+    assert resources is None
+    assert reason in output
+    assert fix(case)[0] is not None
+
+
+@pytest.mark.parametrize(
+    ("case", "expected"),
+    [
+        (
+            Case("{requests: {cpu: 2}, limits: {cpu: 2}}", CPU),
+            "{requests: {cpu: 130m}, limits: {cpu: 2}}",
+        ),
+        (Case("{requests: {cpu: 2}}", {"cpu": "100m", "days": 7}), "{requests: {cpu: 120m}}"),
+        (LARGE._replace(suffix=env("-Xmx512m")), memory(912, 912)),
+        (LARGE._replace(suffix=env("-XX:MaxRAMPercentage=50")), memory(800, 800)),
+        # An OOM risk raises the limit alone.
+        (Case(memory(100, 420), PEAK, autoscaler("memory")), memory(100, 528)),
+        (Case(memory(420, 420), PEAK, autoscaler("memory")), memory(420, 528)),
+        (
+            Case(memory(None, 420), PEAK, autoscaler("memory")),
+            "{limits: {memory: 528Mi}, requests: {memory: 420Mi}}",
+        ),
+        # These targets do not depend on the request.
+        (BUSY._replace(suffix=autoscaler("memory")), "{requests: {cpu: 120m}}"),
+        (BUSY._replace(suffix=autoscaler("cpu", "other")), "{requests: {cpu: 120m}}"),
+        (BUSY._replace(suffix=autoscaler("cpu", averageValue="1")), "{requests: {cpu: 120m}}"),
+        # Only the resident part is raised for, unless the rest may not be cache.
+        (Case(memory(100, 1000), CACHE), memory(352, 1000)),
+        (FULL._replace(suffix=TMPFS % "100Mi"), None),
+        (FULL._replace(suffix=TMPFS % "600Mi"), memory(1280, 1280)),
+        (FULL._replace(suffix=TMPFS % "null"), memory(1280, 1280)),
+        (Case(FULL.resources, {**CACHE, "tmpfs": True}, TMPFS % "null"), None),
+        (FULL._replace(usage={"memory": "980Mi", "resident": "300Mi"}), memory(1280, 1280)),
+        (FULL._replace(usage={**CACHE, "oomKills": 1}), memory(1280, 1280)),
+    ],
+)
+def test_guard_allows_the_safe_part(fix, case, expected):
+    assert fix(case)[0] == expected
+
+
+def test_missing_request_of_an_autoscaled_container_is_added(resize):
+    changed, _ = resize(
+        {"web.yaml": deployment(), "hpa.yaml": autoscaler("cpu")}, {"shop/web": CPU}
+    )
+    assert "cpu: 120m" in changed["web.yaml"]
+
+
+def test_page_cache_gives_a_note(fix, qoslint):
+    fix(FULL)
+    (finding,) = json.loads(qoslint("check", "--snapshot=snapshot.yaml", "-o", "json").stdout)[
+        "findings"
+    ]
+    assert (finding["rule"], finding["severity"]) == ("QOS508", "note")
+    assert "only 300Mi is resident" in finding["message"]
+
+
+@pytest.mark.parametrize(
+    ("header", "is_edited"),
+    [
+        ("---\n# This manifest was generated by flux. DO NOT EDIT.\n", False),
+        ("# Licensed to you.\n\n# @generated\n", False),
+        ("# Serves the generated site.\n", True),
+    ],
+)
+def test_generated_file_is_not_edited(resize, header, is_edited):
+    changed, output = resize({"web.yaml": header + deployment()}, {"shop/web": PEAK})
+    assert bool(changed) == is_edited
+    assert ("web.yaml is generated" in output) != is_edited
+
+
+def test_krr_lowers_nothing(resize):
+    scan = {
+        "object": {"namespace": "shop", "kind": "Deployment", "name": "web", "container": "app"},
+        "recommended": {"requests": {"memory": {"value": 2**27}, "cpu": {"value": 0.1}}},
+    }
+    files = {
+        "web.yaml": deployment("web", "{requests: {cpu: 2, memory: 2Gi}}"),
+        "krr.json": json.dumps({"scans": [scan], "strategy": {"name": "simple"}}),
+    }
+    changed, output = resize(files, {}, "--usage=krr.json", "--downsize")
+    assert not changed
+    assert "needs the history" in output
+
+
+def test_shared_line_does_not_move_the_threshold_of_another_container(resize):
+    sidecar = "        - {name: log, image: log, resources: *same}\n"
+    text = deployment("web", "&same {requests: {cpu: 50m}}") + sidecar
+    changed, output = resize({"web.yaml": text + autoscaler("cpu", "log")}, {"shop/web": CPU})
+    assert not changed
+    assert "move the cpu threshold of the autoscaler" in output
+    changed, _ = resize({"web.yaml": text}, {"shop/web": CPU})
+    assert "120m" in str(load_yaml(changed["web.yaml"]))

@@ -10,7 +10,7 @@ The minimum of 9Gi fits. But `web` can have only 3 pods, because 10Gi - 3Gi leav
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import chain
 from typing import NamedTuple
@@ -30,7 +30,6 @@ from qoslint.cluster.manifests.autoscalers import (
     VPA_KIND,
     HorizontalAutoscaler,
     ScaleTarget,
-    index_horizontal_autoscalers,
     parse_vertical_autoscaler,
 )
 from qoslint.cluster.manifests.kinds import GapExtent
@@ -184,9 +183,6 @@ def compute_quota_loads(cluster: EvaluatedCluster) -> Iterator[QuotaLoad]:
     if not with_quotas:
         return
     counted = set(_select_running(cluster.workloads, cluster))
-    scaling = index_horizontal_autoscalers(
-        cluster.cluster.scalers, cluster.cluster.default_namespace
-    )
     resized = frozenset(iter_vpa_targets(cluster))
     loads: dict[tuple[str, KubeObject], tuple[NamespaceScope, QuotaGroup, list[QuotaShare]]] = {}
     for evaluation, workloads, groups in with_quotas:
@@ -194,11 +190,10 @@ def compute_quota_loads(cluster: EvaluatedCluster) -> Iterator[QuotaLoad]:
         pod = remove_assumed_containers(evaluation.effective.pod, evaluation.effective.gaps)
         usage = compute_quota_usage(pod, evaluation.features)
         for evaluated in workloads:
-            name = _get_workload_key(evaluated)
-            if evaluated not in counted or name in resized:
+            if evaluated not in counted or _get_workload_key(evaluated) in resized:
                 continue
             pods = count_pods(evaluated, evaluation.effective.pod, cluster)
-            share = _build_share(evaluated, usage, pods, scaling.get(name, ()))
+            share = _build_share(evaluated, usage, pods)
             for group in groups:
                 key = evaluated.namespace, scope.quotas[group.indexes[0]]
                 _, _, shares = loads.setdefault(key, (scope, group, []))
@@ -227,15 +222,11 @@ def _split_group(
 def count_running_pods(namespace: EvaluatedNamespace) -> Iterator[tuple[EffectivePod, int]]:
     """Yield the pod of each workload that a quota would count, with its minimum number."""
     cluster = namespace.cluster
-    scaling = index_horizontal_autoscalers(
-        cluster.cluster.scalers, cluster.cluster.default_namespace
-    )
     for evaluated in _select_running(namespace.workloads, cluster):
         effective = evaluated.effective
         if effective is not None and effective.admitted is not False:
             replicas = count_pods(evaluated, effective.pod, cluster)
-            scalers = scaling.get(_get_workload_key(evaluated), ())
-            yield effective, _build_share(evaluated, NO_RESOURCES, replicas, scalers).pods
+            yield effective, _build_share(evaluated, NO_RESOURCES, replicas).pods
 
 
 def _select_running(
@@ -282,22 +273,13 @@ def _has_known_minimum(evaluated: EvaluatedWorkload) -> bool:
     return extents == {GapExtent.SIDECARS} or not (has_defaults or GapExtent.RESOURCES in extents)
 
 
-def _build_share(
-    evaluated: EvaluatedWorkload,
-    usage: ResourceList,
-    replicas: int,
-    workload_scalers: Sequence[HorizontalAutoscaler],
-) -> QuotaShare:
+def _build_share(evaluated: EvaluatedWorkload, usage: ResourceList, replicas: int) -> QuotaShare:
     if replicas > MAX_INT32:
         replicas = 0  # the API server rejects this count
-    if not workload_scalers or not replicas:  # zero replicas disable autoscaling
+    if not evaluated.scalers or not replicas:  # zero replicas disable autoscaling
         return QuotaShare(evaluated, usage, replicas)
-    return QuotaShare(
-        evaluated,
-        usage,
-        min(scaler.min_replicas for scaler in workload_scalers),
-        tuple(workload_scalers),
-    )
+    minimum = min(scaler.min_replicas for scaler in evaluated.scalers)
+    return QuotaShare(evaluated, usage, minimum, evaluated.scalers)
 
 
 def _is_active_job(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -> bool:

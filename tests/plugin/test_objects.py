@@ -49,7 +49,7 @@ def test_guide_rule_requires_a_budget(installation, repository, file, budget, is
     assert list_messages(repository.root / "envs/prod") == [message] * is_reported
 
 
-@pytest.mark.parametrize("kind", ["PodDisruptionBudget"])
+@pytest.mark.parametrize("kind", ["PodDisruptionBudget", "Service", "ConfigMap"])
 def test_check_object_sees_each_selected_object(installation, repository, kind):
     installation.add_rule_pack({"ACME101-a.md": PAGE, "a.py": LIST_OBJECTS})
     manifest = f"apiVersion: v1\nkind: {kind}\nmetadata: {{name: a, namespace: shop}}\n"

@@ -1,7 +1,11 @@
 """Which containers and workloads need requests, and how urgently."""
 
+import re
+from pathlib import Path
+
 import pytest
 
+from qoslint.core.errors import ConfigError
 from tests.scenarios.checks.test_following_advice import (
     AUTOSCALER,
     EQUAL,
@@ -137,3 +141,47 @@ def test_null_is_explained_where_it_changes_the_class(repository):
     manifest = app("{requests: {cpu: null}, limits: {cpu: 1, memory: 1Gi}}")
     (finding,) = repository.write({"a.yaml": manifest}).check().findings
     assert finding.message.endswith("sets requests.cpu null (stored as 0).")
+
+
+@pytest.mark.slow
+def test_releases_of_one_name_keep_their_files(run_text):
+    files = {".qoslint.yaml": "remotes: {'https://git.example/ops.git': .}"}
+    for cluster in ("prod", "staging"):
+        source = f"{{repoURL: 'https://git.example/ops.git', path: charts/{cluster}}}"
+        spec = f"{{destination: {{name: {cluster}, namespace: shop}}, source: {source}}}"
+        files |= {
+            f"clusters/{cluster}/a.yaml": beside("Application", spec, "argoproj.io/v1alpha1"),
+            f"charts/{cluster}/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+            f"charts/{cluster}/templates/app.yaml": app("{{ toJson .Values.resources }} "),
+            f"charts/{cluster}/values.yaml": "resources: {}",
+        }
+    text = run_text("check", files)
+    for cluster in ("prod", "staging"):
+        assert f"charts/{cluster}/values.yaml:1:1 Application shop/a: resources ({cluster})" in text
+
+
+@pytest.mark.slow
+def test_each_setting_for_other_linters_reports_a_violation(check):
+    guide = (Path(__file__).parents[3] / "docs/guides/other-linters.md").read_text()
+    settings = re.findall(r"\| `(QOS811: .*?)`", guide)
+    assert settings
+    manifest = app("{requests: {ephemeral-storage: 0, cpu: 0, memory: 0}, limits: {}}")
+    manifest += "---" + app("{requests: {ephemeral-storage: 1}, limits: {ephemeral-storage: 2}}")
+    for setting in settings:
+        config = f"rules: {{select: [QOS811], options: {{{setting}}}}}"
+        assert "warning QOS811" in check({"a.yaml": manifest, ".qoslint.yaml": config}), setting
+
+
+@pytest.mark.parametrize(
+    ("value", "error"),
+    [
+        ("[cpu]", "must be a mapping from resources to ranges"),
+        ("{memroy: any}", "did you mean 'memory'"),
+        ("{cpu: 2}", "that of cpu is 2"),
+        ("{cpu: 4..1}", "that of cpu is '4..1'"),
+        ("{memory: ..1GB}", "that of memory is '..1GB'"),
+    ],
+)
+def test_invalid_range_is_an_error_at_its_line(check, value, error):
+    with pytest.raises(ConfigError, match=f"^.qoslint.yaml:2: .*{error}"):
+        check({".qoslint.yaml": f"rules:\n  options: {{QOS811: {{requests: {value}}}}}"})

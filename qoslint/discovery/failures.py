@@ -58,6 +58,11 @@ _PATCH_FIELDS = (
 )
 
 
+def is_broken_file(message: str) -> bool:
+    """Return whether a render error is one that no Helm values or script would avoid."""
+    return _BROKEN_FILE.search(message) is not None
+
+
 def find_failed_inputs(results: Iterable[RenderResult], checkout: Checkout) -> FailedInputs:
     """Collect the inputs of the kustomizations and charts that did not render."""
     readers = defaultdict(list)
@@ -132,7 +137,7 @@ class _FailurePolicy:
             return False
         if isinstance(target.spec, Overlay) and self.checkout.find_inputs(target.spec).errors:
             return False
-        return not _BROKEN_FILE.search(failure.message)
+        return not is_broken_file(failure.message)
 
     def is_requested(self, target: RenderTarget) -> bool:
         """Return whether the target is deployed, or it or one of its files is a PATH."""

@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import json
-import posixpath
-import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -16,9 +13,9 @@ from qoslint.core.span import FieldPath, FileLine
 from qoslint.core.text import format_count, join_truncated
 from qoslint.discovery.graph import DeploymentGraph
 from qoslint.discovery.layout import RepositoryLayout
+from qoslint.discovery.other_tools import ToolFile
 from qoslint.discovery.plan import Plan, TargetStatus
 from qoslint.gitops.objects import DEPLOYING_KINDS, is_deploying_object
-from qoslint.gitops.releases.file_names import HELMFILE
 from qoslint.render.parsing import ParsedFile, UnreadReason, get_kind
 from qoslint.render.target import RenderResult, UnresolvedTarget
 from qoslint.source.document import (
@@ -28,73 +25,6 @@ from qoslint.source.document import (
 )
 from qoslint.source.remote import RemoteSource, strip_mounts
 from qoslint.source.worktree import SkipReason
-
-_KLUCTL = re.compile(r"(?:^|/)\.kluctl\.ya?ml$")
-_TANKA = re.compile(r"(?:^|/)environments/(?:.+/)?main\.jsonnet$")
-_JSONNET = re.compile(r".*\.jsonnet")
-
-_TOOL_KEYWORDS = ("helmfile", ".kluctl", ".jsonnet")
-"""A cheap prefilter: every matching path contains one of these."""
-
-# Directories that package managers fill.
-_VENDORED = re.compile(r"(?:^|/)(?:vendor|node_modules)/")
-
-_TOOL_COMMANDS = {
-    "helmfile": "",  # It needs no configuration.
-    "kluctl": "kluctl render --print-all --offline-kubernetes --project-dir {directory}",
-    "Tanka": "tk eval {directory}",
-    "Jsonnet": "jsonnet -J {directory}/vendor {file}",
-}
-
-
-def report_unsupported_tools(files: Iterable[str]) -> Iterator[Notice]:
-    """Yield a notice for each tool, such as helmfile, that qoslint detects but cannot run."""
-    for tool, by_directory in _group_tool_files(files).items():
-        if not by_directory:
-            continue
-        directories = join_truncated((name or "." for name in by_directory), len(by_directory))
-        file = next(iter(by_directory.values()))
-        yield Notice(
-            f"qoslint does not run {tool} (in {directories}). {_format_tool_remedy(tool, file)}.",
-            file,
-            kind=NoticeKind.UNCHECKED,
-        )
-
-
-def _group_tool_files(files: Iterable[str]) -> dict[str, dict[str, str]]:
-    """Return, for each tool, its first file in each directory."""
-    by_tool: dict[str, dict[str, str]] = {tool: {} for tool in _TOOL_COMMANDS}
-    for file in sorted(files):
-        tool = _detect_tool(file)
-        if tool is not None and not _VENDORED.search(file):
-            by_tool[tool].setdefault(posixpath.dirname(file), file)
-    # The other Jsonnet files of a Tanka environment belong to it.
-    for directory in by_tool["Tanka"]:
-        by_tool["Jsonnet"].pop(directory, None)
-    return by_tool
-
-
-def _format_tool_remedy(tool: str, file: str) -> str:
-    command = _TOOL_COMMANDS[tool]
-    if not command:
-        return "Pass --allow-exec"
-    directory = posixpath.dirname(file) or "."
-    run = [word.format(file=file, directory=directory) for word in command.split()]
-    setting = json.dumps([{"run": run, "file": file}])
-    return f"Pass --allow-exec and configure `commands: {setting}`"
-
-
-def _detect_tool(file: str) -> str | None:
-    if not any(word in file for word in _TOOL_KEYWORDS):
-        return None
-    if HELMFILE.search(file):
-        return "helmfile"
-    if _KLUCTL.search(file):
-        return "kluctl"
-    if _TANKA.search(file):
-        return "Tanka"
-    return "Jsonnet" if _JSONNET.fullmatch(file) else None
-
 
 _FilesByReason: TypeAlias = Mapping[str, tuple[str, ...]]
 
@@ -178,7 +108,8 @@ class Discovery(NamedTuple):
     assumptions: tuple[Notice, ...] = ()
     values: tuple[Document, ...] = ()
     """The locally declared values of remote charts."""
-    resolved_helmfiles: frozenset[str] = frozenset()
+    tools: Mapping[str, ToolFile] = MappingProxyType({})
+    """The files of tools that qoslint does not run, selected or not."""
     raw_inputs: frozenset[str] = frozenset()
     """The files that failed targets would have read."""
     has_targets: bool = False
@@ -201,19 +132,17 @@ class Discovery(NamedTuple):
             *self.assumptions,
             *(replace(item, kind=NoticeKind.COVERAGE) for item in _iter_coverage_notices(self)),
             *(() if self.has_targets else _iter_gitops_notices(self.documents)),
-            *report_unsupported_tools({*self.tool_files} - self.plan.command_inputs),
         )
 
     @property
     def tool_files(self) -> tuple[str, ...]:
-        """The unchecked files that only another tool, such as Jsonnet, can render."""
+        """The libraries and command inputs that are unchecked, but not listed on their own."""
         command_inputs = self.plan.command_inputs
-        handled = {*self.skipped.get(SkipReason.EXCLUDED, ()), *self.resolved_helmfiles, *self.read}
+        handled = {*self.skipped.get(SkipReason.EXCLUDED, ()), *self.read}
         return tuple(
             file
             for file in self._paths
-            if file not in handled
-            and (_detect_tool(file) or file.endswith(".libsonnet") or file in command_inputs)
+            if file not in handled and (file.endswith(".libsonnet") or file in command_inputs)
         )
 
     @property
@@ -269,7 +198,6 @@ def build_discovery(
         kustomizations=tuple(sorted(directory or "." for directory in kustomizations)),
         assumptions=(*batch.notices, *_iter_encryption_notices(batch.results)),
         values=batch.values,
-        resolved_helmfiles=batch.resolved_helmfiles,
         raw_inputs=frozenset(batch.raw_inputs),
         has_targets=bool(batch.results or batch.unresolved),
     )

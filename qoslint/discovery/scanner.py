@@ -31,6 +31,7 @@ from qoslint.discovery.layout import (
     iter_ancestor_files,
     read_layout,
 )
+from qoslint.discovery.other_tools import ToolFile, find_tool_files
 from qoslint.discovery.plan import TargetStatus
 from qoslint.discovery.result import (
     Discovery,
@@ -61,7 +62,7 @@ from qoslint.source.encoding import NotTextError, decode_text, read_text
 from qoslint.source.exclusion import build_exclude_filter
 from qoslint.source.loader import AliasBudget
 from qoslint.source.paths import PathSet
-from qoslint.source.templates import TEMPLATE_SUFFIXES, has_bare_variable
+from qoslint.source.templates import TEMPLATE_SUFFIXES, has_bare_variable, is_ytt_template
 from qoslint.source.worktree import (
     KUSTOMIZATION_FILE_NAMES,
     MANIFEST_SUFFIXES,
@@ -103,6 +104,7 @@ _POD_SETTING = re.compile(r"""containers|\b(?:cpu|memory)["']?:""")
 _HELM_RESOURCES = re.compile(r"^ {0,4}resources:\s++(?:requests|limits):", re.MULTILINE)
 """Matches the resources in Helm values. Those of Docker Compose are indented further."""
 
+_NEVER_FOR_A_TOOL = frozenset({*_NEVER_PARSED, SkipReason.EXCLUDED, SkipReason.GIT})
 _UNUSED_IF_UNREACHED = (UnreadReason.INVALID, UnreadReason.KUSTOMIZATION, UnreadReason.PATCH)
 
 
@@ -316,6 +318,11 @@ def _combine_files_and_renders(
     if not batch.graph.evidence and not layout.release_files:
         files |= dict(_iter_values_without_chart(files, tree, batch))
 
+    values = (*batch.values, *read_skipped_values(tree, files, batch))
+    tools = _find_other_tools(tree, entries, files, batch)
+    for file in tools:
+        files[file] = files[file]._replace(invalid=(), reason=UnreadReason.OTHER_TOOL)
+
     walked = {posixpath.dirname(item.path) for item in entries}
     charts = _find_unrendered_directories(layout.charts, (CHART_FILE,), rendered)
     kustomizations = _find_unrendered_directories(
@@ -328,8 +335,22 @@ def _combine_files_and_renders(
         charts=charts & walked,
         kustomizations=kustomizations & walked,
     )
-    values = (*batch.values, *read_skipped_values(tree, files, batch))
-    return discovery._replace(values=values)
+    return discovery._replace(values=values, tools=tools)
+
+
+def _find_other_tools(
+    tree: WorkTree, entries: Iterable[_Entry], files: Mapping[str, ParsedFile], batch: RenderBatch
+) -> Mapping[str, ToolFile]:
+    """Search the files that no target reads, or would have read."""
+    handled = {STDIN, *batch.resolved_helmfiles, *batch.raw_inputs}
+    for result in batch.results:
+        handled.update(result.inputs)
+    candidates = {
+        item.path: files[item.path]
+        for item in entries
+        if item.path not in handled and files[item.path].reason not in _NEVER_FOR_A_TOOL
+    }
+    return find_tool_files(tree, candidates, (result.target for result in batch.results))
 
 
 def _iter_unused_files(
@@ -447,6 +468,9 @@ def _parse_template(
     source: Source, as_yaml: ParsedFile, kind_filter: KindFilter, alias_budget: AliasBudget
 ) -> ParsedFile | None:
     """Parse a file again with placeholders, or return None if the result `as_yaml` stands."""
+    if is_ytt_template(source.text):  # It is valid YAML, but its comments are code.
+        template = parse_source(source, kind_filter, alias_budget)
+        return None if as_yaml.invalid else template._replace(invalid=())
     is_yaml = source.path.lower().endswith(MANIFEST_SUFFIXES)
     reasons = {item.reason for item in as_yaml.invalid}
     has_expressions = reasons == {SkipReason.TEMPLATE}

@@ -14,10 +14,11 @@ from __future__ import annotations
 import posixpath
 import re
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property, lru_cache
 from itertools import pairwise
 
+from qoslint.render.kustomize.references import Kustomizations, index_includers, walk_paths
 from qoslint.source.document import Route
 
 ENVIRONMENT_WORD = re.compile(
@@ -64,6 +65,24 @@ class VariantIndex:
             self._variants[route.file] = self._find_in_path(self.to_project_path(route.file))
         variant = route.variant or self._variants[route.file]
         return "" if variant == DEFAULT_VARIANT else variant
+
+    def iter_environment_bases(self, kustomizations: Kustomizations) -> Iterator[str]:
+        """Yield the overlays named after an environment that only other variants build on.
+
+        overlays/staging is one if overlays/dev includes it, but not if clusters/staging does.
+        """
+
+        def list_words(directory: str) -> frozenset[str]:
+            return split_variant(self.find(Route(posixpath.join(directory, "kustomization.yaml"))))
+
+        includers = index_includers(kustomizations)
+        for directory in includers:
+            name = posixpath.basename(directory)
+            if ENVIRONMENT_WORD.search(name) and split_variant(name).isdisjoint(SHARED_NAMES):
+                others = walk_paths(includers[directory], includers.get)
+                words = list_words(directory)
+                if words and words not in map(list_words, others):
+                    yield directory
 
     def to_project_path(self, file: str) -> str:
         """Return the path of a file relative to the project's directory."""

@@ -81,10 +81,11 @@ _TOO_DEEP = f"GitOps objects nested more than {_MAX_ROUNDS} levels deep are not 
 
 
 def _iter_root_overlays(
-    kustomizations: Kustomizations, files: Container[str], tree: WorkTree
+    kustomizations: Kustomizations, files: Container[str], tree: WorkTree, variants: VariantIndex
 ) -> Iterator[RenderTarget]:
-    """Yield a target for each standalone kustomization that no other includes."""
-    for directory in find_root_kustomizations(kustomizations, tree.resolve):
+    """Yield a target for each kustomization that no other includes, or that is an environment."""
+    roots = find_root_kustomizations(kustomizations, tree.resolve)
+    for directory in dict.fromkeys((*roots, *variants.iter_environment_bases(kustomizations))):
         name = next(
             name
             for name in sorted(KUSTOMIZATION_FILE_NAMES)
@@ -147,7 +148,9 @@ class WorkList:
         charts, self._unresolved = _split_resolutions(
             iter_root_charts(layout.charts, options, checkout.read_text)
         )
-        overlays = [*_iter_root_overlays(layout.kustomizations, layout.kustomization_files, tree)]
+        overlays = [
+            *_iter_root_overlays(layout.kustomizations, layout.kustomization_files, tree, variants)
+        ]
         installable = {chart.directory: layout.charts[chart.directory] for chart in charts}
         self._standalone = StandaloneCharts(installable, checkout, options)
 

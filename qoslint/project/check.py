@@ -38,6 +38,7 @@ from qoslint.engine.suppression.filtering import (
     apply_suppressions,
     build_suppressed_findings,
 )
+from qoslint.project.guessed_values import lower_guessed_rejections
 from qoslint.project.request import Selection
 from qoslint.project.selection import get_route
 from qoslint.project.state import ProjectState
@@ -94,7 +95,7 @@ def run_rules(state: ProjectState, change: ChangeInput = _NO_CHANGE) -> RuleRun:
 
     settings, config_name = config.rules, config.file.name if config.file else ""
     filtered = apply_suppressions(
-        run.violations,
+        tuple(lower_guessed_rejections(run.violations, state)),
         tuple(collect_suppressions(scanned, settings.exceptions, config_name)),
         scanned,
         RuleContext(rules, config.plugins.rule_packs, settings.strict),

@@ -184,14 +184,22 @@ class Selector:
 
         targets = tuple(filter(self.has_target, discovery.plan.targets))
         inputs = {file for target in targets for file in target.inputs}
+        declaring_files = {file for target in targets for file in target.files}
 
         def has_notice(notice: Notice) -> bool:
+            if notice.kind is NoticeKind.UNCHECKED and notice.file in declaring_files:
+                return True
             if not notice.file or notice.file in inputs or self._has_file(notice.file):
                 return True
             # A summary names only one of its files, so a change is found in its subjects.
             return bool(self.selection.change and notice.subjects)
 
-        not_understood = _filter_files(discovery.not_understood, self._has_file)
+        # A file that sets the values of a selected chart is a gap in it, wherever the file is.
+        routes = {target.route for target in targets}
+        tool_files = {file for file, gap in discovery.tools.items() if gap.guessed & routes}
+        not_understood = _filter_files(
+            discovery.not_understood, lambda file: file in tool_files or self._has_file(file)
+        )
         directories = {posixpath.dirname(file) or "." for file in chain(*not_understood.values())}
         return discovery._replace(
             documents=tuple(filter(has_document, discovery.documents)),

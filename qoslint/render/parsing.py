@@ -48,6 +48,7 @@ class UnreadReason(StrEnum):
     UNREACHED = "not reached by Argo CD or Flux"
     TEST_INPUT = "test input"
     UNREFERENCED = "not listed in a kustomization"
+    OTHER_TOOL = "for a tool that qoslint does not run"
     INVALID = "does not parse"
     RENDER_FAILED = "because rendering failed"
     STANDALONE = "because they do not render on their own"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import shlex
 from collections.abc import Callable, Iterable, Sequence
 from functools import cache, lru_cache
 
@@ -10,6 +11,12 @@ from qoslint.source.paths import PathSet
 
 _MAX_WILDCARDS = 3
 """Each wildcard multiplies the worst-case matching time, and patterns may be untrusted."""
+
+
+def format_exclude_option(path: str) -> str:
+    """Return the `--exclude` option for a literal path, quoted for a shell."""
+    pattern = re.sub(r"[][*?\\]|^[!#]", r"\\\g<0>", path)
+    return f"--exclude {shlex.quote(pattern)}"
 
 
 def rebase_pattern(pattern: str, directory: str) -> str:

@@ -1,4 +1,4 @@
-"""Manifest templates that a script completes with envsubst, sed, Jinja, ERB or Go templates.
+"""Manifest templates that a script completes with envsubst, sed, Jinja, ERB, Go templates or ytt.
 
 A template is rarely valid YAML: `{{ app }}` starts a flow mapping. The characters of each
 expression are therefore moved to a private Unicode range for parsing, which keeps all positions,
@@ -36,13 +36,14 @@ _TOKEN = "|".join(
 # An expression cannot contain its own opening, so that matching takes linear time.
 _EXPRESSION = re.compile(
     r"\$?\{\{(?:(?!\{\{).){1,999}?\}\}|\$\{[^{}\n]++\}|<%=(?:(?!<%).){1,999}?%>"
-    r"|\$[A-Za-z_]\w*|\{[A-Z]\w*\}|" + _TOKEN
+    r"|\$[A-Za-z_]\w*|\{[A-Z]\w*\}|(?<=[:-] )#@ [^\r\n]+|" + _TOKEN
 )
 _CONTROL_FLOW = re.compile(
     r"\{%|<%(?!=)|%\{[~ ]*+(?:if|for|else|end)"
     r"|\{\{[- ]*+(?:[#^]|(?:if|else|end|range|with|define|block)\b)"
     r"|^[ \t]*+\{\{[^:\n]*\}\}[ \t\r]*$"  # A whole line can add any fields.
-    r"|^(?:kind|apiVersion):[ \"']*+(?:\{\{|\$|<%)",
+    r"|^[ \t-]*+#@ ?(?:if|for|def|overlay)\b|#@ template\.replace"
+    r"|^(?:kind|apiVersion):[ \"']*+(?:\{\{|\$|<%|#@)",
     re.MULTILINE,
 )
 _COMMENT = re.compile(r"\{#[^{\n]*?#\}|\{\{[- ]*+/\*[^{\n]*?\*/[- ]*+\}\}")
@@ -52,6 +53,7 @@ _STATEMENT_LINE = re.compile(
 _BARE_VARIABLE = re.compile(
     rf": (?<!value: )(?<!subPathExpr: )[\"']?[a-z0-9./-]*+(?:\$[A-Z]|{_TOKEN})"
 )
+_YTT = re.compile(r"^#@(?: ?load\(|overlay/| (?:if|for|def) )|^ *+[\w-]++: #@ ", re.MULTILINE)
 _PRIVATE_RANGE = 0xF000
 _MASK = {code: _PRIVATE_RANGE + code for code in range(128)}
 _UNMASK = {masked: code for code, masked in _MASK.items()}
@@ -60,6 +62,11 @@ _UNMASK = {masked: code for code, masked in _MASK.items()}
 def has_bare_variable(text: str) -> bool:
     """Return whether YAML has a field like `memory: $SIZE`, other than one that pods expand."""
     return _BARE_VARIABLE.search(text) is not None
+
+
+def is_ytt_template(text: str) -> bool:
+    """Return whether YAML has the `#@` comments that ytt evaluates."""
+    return "#@" in text and _YTT.search(text) is not None
 
 
 def mask_expressions(text: str) -> str:
@@ -95,7 +102,10 @@ def _restore_expressions(value: object) -> object:
     if isinstance(value, list):
         return [_restore_expressions(item) for item in value]
     if isinstance(value, str):
-        return _EXPRESSION.sub(_format_placeholder, value.translate(_UNMASK))
+        text = value.translate(_UNMASK)
+        if text != value and text.startswith("#@ "):  # An expression of ytt is the whole value.
+            text = f"${{{''.join(text.removeprefix('#@').split())}}}"
+        return _EXPRESSION.sub(_format_placeholder, text)
     return value
 
 

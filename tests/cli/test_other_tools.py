@@ -428,7 +428,7 @@ def test_oci_chart_of_a_templated_helmfile_is_a_remote_source(pods, check):
     _, output = check({**CHART, "helmfile.yaml.gotmpl": text}, "--allow-exec")
     assert len(pods({}, "--allow-exec")) == 1
     assert "2 targets (remote source)" in output
-    assert "Run `qoslint fetch" in output
+    assert "Run `qoslint fetch --allow-exec`" in output
     config = {".qoslint.yaml": "remotes: {'oci://registry.example/charts': charts}"}
     assert len(pods(config, "--allow-exec")) == 3
 
@@ -468,3 +468,15 @@ def test_requirements_file_of_a_v2_chart_names_a_remote_source(check):
     files = {"charts/web/requirements.yaml": dependency, "charts/web/values.yaml": VALUES % "1Gi"}
     status, output = check(CHART | files)
     assert (status, "QOS902" in output, "QOS901" in output) == (0, True, False), output
+
+
+@pytest.mark.slow
+def test_unknown_field_is_a_gap_of_the_selected_chart(check, repository):
+    text = RELEASE % "values: [{app: {memory: 1Gi}}]"
+    files = {
+        **CHART,
+        "charts/web/values.yaml": "{}",
+        "helmfile.yaml": text.replace("values", "new"),
+    }
+    repository.write(files).commit()
+    assert "field new is not supported" in check({}, "charts/web")[1]

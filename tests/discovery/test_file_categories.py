@@ -317,15 +317,11 @@ def test_unsupported_tools_produce_notices(repository, deployment):
     repository.write("apps/helmfile.yaml", "releases: [{name: '{{ .a }}', chart: ./web}]")
     repository.write("tanka/environments/prod/main.jsonnet", "{}")
     repository.write("tanka/environments/prod/lib.jsonnet", "{}")
-    notices = [
-        (entry.file, entry.message.split(" (")[0]) for entry in repository.discover().notices
-    ]
-    assert notices == [
-        ("apps/helmfile.yaml", "qoslint does not run helmfile"),
-        ("tanka/environments/prod/main.jsonnet", "qoslint does not run Tanka"),
-    ]
-    (notice,) = repository.discover("tanka").notices
-    assert notice.file == "tanka/environments/prod/main.jsonnet"
+    assert {file: gap.tool for file, gap in repository.discover().tools.items()} == {
+        "apps/helmfile.yaml": "helmfile",
+        "tanka/environments/prod/main.jsonnet": "Tanka",
+        "tanka/environments/prod/lib.jsonnet": "Jsonnet",
+    }
     assert repository.discover().invalid == ()
 
 

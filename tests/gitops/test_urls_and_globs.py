@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from qoslint.discovery.result import report_unsupported_tools
 from qoslint.gitops.globs import (
     compile_doublestar_glob,
     compile_go_glob,
@@ -144,29 +143,6 @@ def test_globs_do_not_backtrack_catastrophically(compile_glob):
                 compile_glob(oversized)
         else:
             assert not compile_glob(oversized)(path)
-
-
-def test_unsupported_tools_are_detected_by_file_name():
-    notices = report_unsupported_tools(
-        [
-            "helmfile.yaml",
-            "x/helmfile.d/10-a.yaml.gotmpl",
-            "k/.kluctl.yaml",
-            "environments/prod/main.jsonnet",
-            "environments/prod/spec.json",
-            "lib/a.jsonnet",
-            "lib/b.jsonnet",
-            "vendor/github.com/a/a.jsonnet",
-            "deployment.yaml",
-            "my-helmfile.yaml",
-        ]
-    )
-    assert [(notice.file, notice.message.partition(". Pass")[0]) for notice in notices] == [
-        ("helmfile.yaml", "qoslint does not run helmfile (in . and x/helmfile.d)"),
-        ("k/.kluctl.yaml", "qoslint does not run kluctl (in k)"),
-        ("environments/prod/main.jsonnet", "qoslint does not run Tanka (in environments/prod)"),
-        ("lib/a.jsonnet", "qoslint does not run Jsonnet (in lib)"),
-    ]
 
 
 @pytest.mark.parametrize(("suffix", "root"), [("", ""), ("-other", None)])

@@ -6,17 +6,18 @@ Each remedy is written for the first item of its group, and can be followed as p
 from __future__ import annotations
 
 import posixpath
-import re
 import shlex
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.core.findings import UncheckedGroup
+from qoslint.core.text import join_with_and
 from qoslint.discovery.plan import TargetStatus
 from qoslint.discovery.result import TARGET_INPUT_REASONS, Discovery
-from qoslint.gitops.releases.file_names import HELMFILE
+from qoslint.gitops.releases.file_names import EXEC_FETCH_COMMAND, HELMFILE
 from qoslint.render.parsing import UnreadReason, format_revision_advice
+from qoslint.source.exclusion import format_exclude_option
 from qoslint.source.paths import PathSet
 from qoslint.source.worktree import SkipReason
 
@@ -77,17 +78,28 @@ def group_unread_inputs(discovery: Discovery) -> Iterator[UncheckedGroup]:
     failed = PathSet.from_paths((*directories, *discovery.raw_inputs) if directories else ())
     unbuilt = discovery.not_understood.get(UnreadReason.KUSTOMIZATION, ())
     components = PathSet.from_paths(filter(None, map(posixpath.dirname, unbuilt)))
-    has_helmfile = any(map(HELMFILE.search, discovery.tool_files))
-    for cause, files in discovery.not_understood.items():
+    causes = dict(discovery.not_understood)
+    tool_files = causes.pop(UnreadReason.OTHER_TOOL, ())
+    yield from _group_tool_files(set(tool_files), discovery)
+    has_helmfile = any(map(HELMFILE.search, tool_files))
+    for cause, files in causes.items():
         if cause in TARGET_INPUT_REASONS:
             files = tuple(file for file in files if not failed.contains(file))
         if cause == UnreadReason.PATCH:
             files = tuple(file for file in files if not components.contains(file))
-        # The notice about a helmfile covers its charts.
+        # The line about a helmfile covers its charts.
         if files and not (cause == UnreadReason.CHART_TEMPLATE and has_helmfile):
             advice = _FILE_REMEDIES.get(cause, "Fix it").format(file=shlex.quote(files[0]))
             remedy = _offer_exclusion(advice, _find_path_to_exclude(cause, files[0]))
             yield UncheckedGroup("file", cause, files, remedy)
+
+
+def _group_tool_files(files: set[str], discovery: Discovery) -> Iterator[UncheckedGroup]:
+    gaps = {file: gap for file, gap in discovery.tools.items() if file in files}
+    if gaps:
+        tools = join_with_and(list(dict.fromkeys(gap.tool for gap in gaps.values())))
+        cause = f"qoslint does not run {tools.replace(' and ', ' or ')}"
+        yield UncheckedGroup("file", cause, tuple(gaps), next(iter(gaps.values())).remedy)
 
 
 def _find_path_to_exclude(cause: str, file: str) -> str:
@@ -111,6 +123,8 @@ def _group_targets(targets: Sequence[TargetStatus], *, can_fetch: bool) -> Unche
     cause, remedy, rule = _TARGET_CAUSES.get(first.reason, (str(first.reason), _SHOW_CAUSE, ""))
     if first.reason is UnreadReason.REMOTE and not can_fetch:
         remedy = "Run `qoslint check -v --select QOS902` to see how to supply it."
+    elif any(EXEC_FETCH_COMMAND in target.failure for target in targets):
+        remedy = f"Run {EXEC_FETCH_COMMAND}."
     file = shlex.quote(first.blocked_by or first.files[-1])
     remedy = remedy.format(file=file, revision_advice=format_revision_advice(first.failure))
     is_routine = first.reason is UnreadReason.REMOTE and can_fetch
@@ -164,5 +178,4 @@ def group_unknown_pods(
 
 
 def _offer_exclusion(advice: str, path: str) -> str:
-    pattern = re.sub(r"[][*?\\]|^[!#]", r"\\\g<0>", path)
-    return f"{advice}, or pass `--exclude {shlex.quote(pattern)}`."
+    return f"{advice}, or pass `{format_exclude_option(path)}`."

@@ -310,6 +310,19 @@ Bucket:
   - suspend
   - timeout
 
+ArtifactGenerator:
+  # Applied, or reported as a target that is not checked
+  - sources: [alias, kind, name, namespace]
+  - pathPattern
+  - artifacts:
+      - name
+      - pathPattern
+      - copy: [from, to, exclude, strategy]
+      - revision # No effect
+      - originRevision # No effect
+  # No effect
+  - commonMetadata
+
 ResourceSet:
   # Applied
   - inputs

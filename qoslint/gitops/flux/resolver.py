@@ -121,7 +121,7 @@ def resolve_flux_targets(
 
 def _check_fields(objects: Sequence[GitOpsObject]) -> Iterator[Notice]:
     for obj in objects:
-        if obj.group.endswith((".toolkit.fluxcd.io", OPERATOR_GROUP)):
+        if obj.group.endswith((".fluxcd.io", OPERATOR_GROUP)):
             yield from report_unknown_fields(obj, obj.kind, obj.data.get("spec"), "spec")
 
 

@@ -31,7 +31,7 @@ from qoslint.core.text import join_truncated
 from qoslint.gitops.flux.references import reject_object
 from qoslint.gitops.known_fields import report_unknown_fields
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
-from qoslint.gitops.releases.file_names import HELMFILE
+from qoslint.gitops.releases.file_names import EXEC_FETCH_COMMAND, HELMFILE
 from qoslint.gitops.releases.helmfile_build import (
     DEFAULT_ENVIRONMENT,
     BuiltHelmfile,
@@ -213,7 +213,9 @@ class HelmfileResolver:
                 continue
             entry = _build_evaluated_entry(release, built.file, text)
             embedded = as_list(get_at_path(built.embedded, ("releases", index, "values")))
-            yield from self._resolve_entry([entry], built.settings, embedded, variant)
+            yield from map(
+                _add_exec_option, self._resolve_entry([entry], built.settings, embedded, variant)
+            )
 
     def _read_parts(self, file: str, *, is_base: bool = False) -> list[GitOpsObject] | None:
         """Return the documents, each after its `bases`, or None if only helmfile can read them."""
@@ -389,6 +391,13 @@ class HelmfileResolver:
                         part, get_str(item, "name"), value, field, index, "value"
                     )
                     yield parameter._replace(force_string=field == "setString", literal=bool(file))
+
+
+def _add_exec_option(item: TargetResolution) -> TargetResolution:
+    """Correct the advice for a remote chart, which a fetch only sees if it may run helmfile too."""
+    if not isinstance(item, UnresolvedTarget):
+        return item
+    return item._replace(message=item.message.replace("`qoslint fetch`", EXEC_FETCH_COMMAND))
 
 
 def _check_fields(part: GitOpsObject) -> Iterator[Notice]:

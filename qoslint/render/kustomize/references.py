@@ -143,6 +143,16 @@ def find_root_kustomizations(
     return tuple(roots)
 
 
+def index_includers(kustomizations: Kustomizations) -> Mapping[str, list[str]]:
+    """Return, for each kustomization that others include as a resource, their directories."""
+    includers = defaultdict(list)
+    for directory in kustomizations:
+        for path in _iter_includes(directory, kustomizations, ("resources", "bases")):
+            if path in kustomizations:
+                includers[path].append(directory)
+    return dict(includers)
+
+
 def walk_includes(paths: Iterable[str], kustomizations: Kustomizations) -> Iterator[str]:
     """Yield `paths` and every file and directory that they include, once each."""
     return walk_paths(paths, lambda path: _iter_includes(path, kustomizations, _INCLUDE_FIELDS))

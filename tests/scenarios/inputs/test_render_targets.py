@@ -291,3 +291,23 @@ def test_failure_with_default_values_suggests_environments(run_check):
     [finding] = run_check({**files, ".qoslint.yaml": config}).findings
     assert "values-prod.yaml" in finding.message
     assert "environments" not in finding.message
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("inner", "outer", "clusters"),
+    [
+        ("overlays/staging", "overlays/dev", ["dev", "staging"]),
+        ("overlays/prod", "overlays/prod-eu", ["prod", "prod-eu"]),
+        ("overlays/prod", "clusters/production", ["production"]),
+        ("overlays/prod-base", "overlays/prod-eu", ["prod-eu"]),
+        ("overlays/istio", "overlays/dev", ["dev"]),
+    ],
+)
+def test_environment_that_another_builds_on_is_checked(run_check, inner, outer, clusters):
+    files = {
+        f"{inner}/kustomization.yaml": "resources: [web.yaml]",
+        f"{inner}/web.yaml": make_deployment("web"),
+        f"{outer}/kustomization.yaml": f"resources: [../../{inner}]",
+    }
+    assert [pod.cluster for pod in run_check(files).pods] == clusters

@@ -1,0 +1,134 @@
+# The tools that qoslint does not run, and how to tell that one of their files is a gap.
+# The first entry whose `files` match, and that finds a gap, names the tool.
+#
+#   files      Matches the path.
+#   project    The file counts only if the repository has a file that matches this.
+#   keywords   The file counts only if it contains one of these, which is checked first for speed.
+#   comments   The starts of comment lines, which are ignored.
+#   workloads  The file defines workloads if all patterns in one of these lists match its text.
+#   release    The file installs Helm charts if this matches. That is a gap unless all of these hold:
+#     overrides  does not match;
+#     chart      captures only charts in the repository;
+#     values     captures only lists of files that a chart was rendered with.
+#   remedy     For `workloads`, one of: `advice`; a `command` to configure, with its other settings;
+#              or a command line to `pipe`. {file}, {directory} and {project} are replaced.
+#
+# Patterns are Python regular expressions in multiline mode, and must take linear time.
+
+- name: helmfile
+  files: '(?:^|/)(?:helmfile|helmfile\.d/[^/]+)\.ya?ml(?:\.gotmpl)?$'
+  workloads: [[]]
+  remedy: {advice: Pass --allow-exec.}
+
+# Providers hashicorp/helm 2 and 3, hashicorp/kubernetes 2, and gavinbunney/kubectl 1
+- name: Terraform
+  files: '\.(?:tf|tofu)(?:\.json)?$'
+  keywords: [helm_, kubernetes_, kubectl_, kustomization_, k8s_manifest, eks-blueprints]
+  comments: ['#', //]
+  workloads:
+    - - >-
+        (?:^\s?resource\s+"?|^\s{0,9}")kubernetes_(?:deployment|stateful_set|daemon_?set|job|cron_job|pod|replication_controller|limit_range|resource_quota|priority_class)(?:_v1)?["\s]
+    - - 'resource\s+"?(?:kubernetes|kubectl|k8s)_manifest\b'
+      - '\bkind"?\s*[:=]\s*"?(?:Deployment|StatefulSet|DaemonSet|Job|CronJob|Pod|LimitRange|ResourceQuota|PriorityClass|Application|ApplicationSet|HelmRelease)\b|\bcontainers"?\s*[:=]|\bdata\.(?:http|helm_template)\b'
+    - ['data\s+"kustomization_overlay"']
+    - ['source\s*=\s*"[^"\n]{0,99}eks-blueprints-addon']
+  release:
+    pattern: 'resource\s+"?helm_release\b|^\s{0,9}"helm_release"\s*:|data\s+"helm_template"'
+    overrides: '^[ \t]*+(?:dynamic\s+)?"?(?:set(?:_sensitive|_list|_string|_wo)?|postrender|repository)"?\s*+[{=:]'
+    chart: '\bchart"?\s*+[=:]\s*+(.+)'
+    values: '\bvalues"?\s*+[=:]\s*+(\[[^]]{0,999}|.+)'
+  remedy: &from-cluster {pipe: 'kubectl get deploy,sts,ds,cronjob -A -o yaml'}
+
+# Schemas v1 to v4
+- name: Skaffold
+  files: '(?:^|/)[^/]*skaffold[^/]*\.ya?ml$'
+  keywords: [skaffold/]
+  comments: ['#']
+  workloads:
+    - ['\b(?:remoteManifests|kpt|transform|kubernetesCluster):']
+    - ['^requires:', '\bgit:']
+    - ['\b(?:rawYaml|manifests|paths):[^:]{0,999}https?://']
+  release:
+    pattern: '\b(?:chartPath|remoteChart)\b'
+    overrides: '\b(?:setValues|setValueTemplates|setFiles|overrides|remoteChart)\b|--set|--values|--post-renderer|/valuesFiles|/chartPath'
+    chart: '\bchartPath:\s*+([^,}\n]+)'
+    values: '\bvaluesFiles:\s*+(\[[^]]{0,999}|(?>(?:-[^:\n]++$\s*+)+))'
+  remedy: {pipe: 'skaffold render --digest-source=none -f {file}'}
+
+# Tilt 0.35, and the extensions helm_resource, helm_remote, deployment and cert_manager
+- name: Tilt
+  files: '(?:^|/)(?:Tiltfile[^/]*|[^/]*\.(?:[tT]iltfile|tilt))$'
+  comments: ['#']
+  workloads:
+    - ['\b(?:helm_remote|deployment_create|deployment_yaml|job_create|k8s_custom_deploy|deploy_cert_manager)\(']
+    - ['\bk8s_yaml\(', '\b(?:encode_yaml|encode_yaml_stream)\(|\bcontainers:']
+    - ['\bk8s_yaml\(\s*+(?:local\(|["'']https?:)']
+    - ['\bhelm (?:upgrade|install|template)\b|\bkubectl apply[^\n]{0,99}https?://']
+  release:
+    pattern: '\bhelm(?:_resource)?\('
+    overrides: '\b(?:set|flags)\s*+='
+    chart: '\bhelm(?:_resource\([^,]{0,99},|\()\s*+(?:\w+\s*=)?([^,)]{1,999})'
+    values: '\bvalues\s*+=\s*+(\[[^]]{0,999}|[^,)\n]+)'
+  remedy: *from-cluster
+
+# Pulumi Kubernetes 4, in TypeScript, Python, Go, C#, Java and YAML
+- name: Pulumi
+  files: '\.(?:[cm]?[jt]s|py|go|[cf]s|java)$|(?:^|/)(?:Pulumi|Main)\.ya?ml$'
+  project: '(?:^|/)Pulumi\.ya?ml$'
+  keywords: [pulumi/kubernetes, pulumi_kubernetes, pulumi-kubernetes, Pulumi.Kubernetes, pulumi.kubernetes, 'type: kubernetes:']
+  comments: ['#', //]
+  workloads:
+    - ['(?:Deployment|StatefulSet|DaemonSet|Job|Pod|LimitRange|ResourceQuota|PriorityClass|Release|Chart)(?:\(|[ \t\r]*$)']
+    - ['\b(?:New)?Config(?:File|Group)\b', 'transform|https?://']
+  remedy: *from-cluster
+
+# cdk8s 2
+- name: cdk8s
+  files: '\.(?:[cm]?[jt]s|py|go|java)$|(?:^|/)cdk8s\.ya?ml$'
+  project: '(?:^|/)cdk8s\.ya?ml$'
+  keywords: [cdk8s, 'language:', 'app:']
+  workloads:
+    - ['\A(?:.*\n){0,20}?(?:language|app):']
+    - ['cdk8s', '(?:Deployment|StatefulSet|DaemonSet|Job|Pod|Helm)(?:\(|\.Builder)']
+  remedy:
+    command: {run: [cdk8s, synth, --stdout], directory: '{project}', inputs: ['{project}']}
+
+# Timoni 0.25: a module, and a bundle
+- name: Timoni
+  files: '(?:^|/)timoni\.cue$'
+  workloads: [[]]
+  remedy:
+    command: {run: [timoni, build, app, './{directory}'], inputs: ['{directory}']}
+- name: Timoni
+  files: '\.cue$'
+  keywords: [instances]
+  workloads: [['^bundle:', '\binstances:']]
+  remedy: {pipe: 'timoni bundle build -f {file}'}
+
+# ytt 0.52: templates, overlays and data values
+- name: ytt
+  files: '\.ya?ml$'
+  keywords: ['#@']
+  workloads:
+    - - '^#@(?: ?load\(|data/values|overlay/| (?:if|for|def) )|^ *+[\w-]++: #@ '
+      - '\b(?:containers|initContainers|requests|limits):|^ *+resources: #@|kind"?: *"?(?:Deployment|StatefulSet|DaemonSet|Job|CronJob|Pod)\b'
+  remedy:
+    command: {run: [ytt, -f, '{directory}'], inputs: ['{directory}']}
+
+- name: kluctl
+  files: '(?:^|/)\.kluctl\.ya?ml$'
+  workloads: [[]]
+  remedy:
+    command: {run: [kluctl, render, --print-all, --offline-kubernetes, --project-dir, '{directory}']}
+
+- name: Tanka
+  files: '(?:^|/)environments/(?:.+/)?main\.jsonnet$'
+  workloads: [[]]
+  remedy:
+    command: {run: [tk, eval, '{directory}'], inputs: ['{directory}']}
+
+- name: Jsonnet
+  files: '\.jsonnet$'
+  workloads: [[]]
+  remedy:
+    command: {run: [jsonnet, -J, '{directory}/vendor', '{file}']}

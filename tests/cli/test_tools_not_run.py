@@ -1,0 +1,196 @@
+"""Terraform, Skaffold, Tilt and other tools that qoslint only recognizes."""
+
+import json
+import re
+import shlex
+
+import pytest
+
+from qoslint.discovery.other_tools import find_tool_files
+from qoslint.render.parsing import ParsedFile
+from qoslint.render.records import ChartSpec, ValuesLayer
+from qoslint.render.target import RenderTarget
+from qoslint.source.worktree import WorkTree
+from tests.cli.test_other_tools import CHART, POD, VALUES
+
+HELM_RELEASE = 'resource "helm_release" "web" {\n  chart = "${path.module}/%s"\n  %s\n}\n'
+TERRAFORM = HELM_RELEASE % ("../charts/web", "%s")
+SET = 'set {\n name = "app.memory"\n value = "1Gi"\n }'
+SKAFFOLD = "apiVersion: skaffold/v4beta11\nkind: Config\nmanifests:\n  %s\n"
+SKAFFOLD_HELM = SKAFFOLD % "helm:\n    releases:\n    - chartPath: charts/web\n      %s"
+YTT = '#@ load("@ytt:data", "data")\n---\n'
+PULUMI = {"infra/Pulumi.yaml": "name: a\nruntime: nodejs"}
+IMPORT = 'import * as k8s from "@pulumi/kubernetes";\n'
+
+
+@pytest.fixture
+def find(repository):
+    """Search files, given that charts/web is rendered with its defaults and with prod.yaml."""
+
+    def run(files):
+        repository.write(files)
+        spec = ChartSpec("charts/web", "web", "default", "1.36")
+        default = RenderTarget("web", "charts/web/Chart.yaml", spec)
+        layers = (ValuesLayer("env/prod.yaml", ""),)
+        prod = default._replace(spec=spec._replace(layers=layers), variant="prod")
+        parsed = dict.fromkeys(files, ParsedFile())
+        return find_tool_files(WorkTree(repository.root), parsed, [default, prod])
+
+    return run
+
+
+@pytest.mark.parametrize(
+    ("tool", "files"),
+    [
+        ("Terraform", {"infra/main.tf": TERRAFORM % SET}),
+        ("Terraform", {"infra/main.tf": TERRAFORM % 'set = [{name = "a", value = "b"}]'}),
+        ("Terraform", {"infra/main.tf": TERRAFORM % "values = [yamlencode(local.values)]"}),
+        ("Terraform", {"infra/a.tf": TERRAFORM % 'values = [file("../env/prod.yaml"), var.more]'}),
+        ("Terraform", {"a.tf": 'resource "helm_release" "a" {\n chart = "oci://r.example/a"\n}'}),
+        ("Terraform", {"a.tofu": 'resource "kubernetes_deployment_v1" "web" {}'}),
+        ("Terraform", {"a.tf.json": '{"resource": {\n  "kubernetes_cron_job": {}}}'}),
+        ("Terraform", {"a.tf": 'resource "kubernetes_manifest" "a" { kind = "Job" }'}),
+        ("Skaffold", {"skaffold.yaml": SKAFFOLD_HELM % "setValues: {a: b}"}),
+        ("Skaffold", {"skaffold.yaml": SKAFFOLD_HELM % "valuesFiles: [a.yaml, env/prod.yaml]"}),
+        ("Skaffold", {"skaffold.yaml": SKAFFOLD % "rawYaml:\n  - https://a.example/a.yaml"}),
+        ("Tilt", {"Tiltfile": "k8s_yaml(helm('charts/web', set=['a=b']))"}),
+        ("Tilt", {"Tiltfile": "helm_resource('db', 'vendor/db')"}),
+        ("Tilt", {"Tiltfile": "k8s_yaml(local('./render'))"}),
+        ("Pulumi", {**PULUMI, "infra/index.ts": IMPORT + "new k8s.apps.v1.Deployment('a', {})"}),
+        ("Pulumi", {"Pulumi.yaml": "resources:\n  a:\n    type: kubernetes:apps/v1:Deployment\n"}),
+        ("cdk8s", {"cdk8s.yaml": "language: python\napp: python main.py"}),
+        ("Timoni", {"web/timoni.cue": "package main"}),
+        ("Timoni", {"bundle.cue": "bundle: {\n instances: {}\n}"}),
+        ("ytt", {"config/web.yaml": YTT + POD % ("web", "#@ data.values.memory")}),
+        ("helmfile", {"x/helmfile.d/10-a.yaml.gotmpl": ""}),
+        ("kluctl", {"k/.kluctl.yaml": ""}),
+        ("Tanka", {"environments/prod/main.jsonnet": ""}),
+        ("Jsonnet", {"lib/a.jsonnet": ""}),
+    ],
+)
+def test_file_is_a_gap(find, tool, files):
+    assert {file: gap.tool for file, gap in find(files).items()} == {[*files][-1]: tool}
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"infra/main.tf": TERRAFORM % ""},
+        {"infra/main.tf": TERRAFORM % 'values = [file("${path.module}/../env/prod.yaml")]'},
+        {"a.tf": 'resource "kubernetes_namespace" "a" {}\n# resource "kubernetes_pod" "a" {}'},
+        {"a.tf": 'resource "kubectl_manifest" "a" { yaml_body = file("web.yaml") }'},
+        {".terraform/modules/a/main.tf": TERRAFORM % SET},
+        {"skaffold.yaml": SKAFFOLD % "rawYaml: [k8s/*.yaml]\n  kustomize: {paths: [base]}"},
+        {"skaffold.yaml": SKAFFOLD_HELM % "valuesFiles:\n      - env/prod.yaml\n    - name: a"},
+        {"Tiltfile": "k8s_yaml(['web.yaml', kustomize('base'), helm('./charts/web')])"},
+        {"Tiltfile": "k8s_yaml(helm('charts/web', name='web', values=['env/prod.yaml']))"},
+        {**PULUMI, "infra/index.ts": IMPORT + "new k8s.core.v1.Namespace('a')"},
+        {"index.ts": IMPORT + "new k8s.apps.v1.Deployment('a', {})"},
+        {"values.yaml": "#@schema\n## @param resources\nlimits: {cpu: 1}"},
+        {"vendor/a/a.jsonnet": "", "my-helmfile.yaml": ""},
+    ],
+)
+def test_file_is_no_gap(find, files):
+    assert find(files) == {}
+
+
+@pytest.mark.parametrize(
+    ("text", "variants"),
+    [
+        (TERRAFORM % SET, {"", "prod"}),
+        (HELM_RELEASE % ("../charts/${each.key}", SET), {"", "prod"}),
+        (HELM_RELEASE % ("x", 'repository = "../charts"\n name = "web"'), {"", "prod"}),
+        (HELM_RELEASE % ("x", 'values = [file("../env/${var.stage}.yaml")]'), {"prod"}),
+        (HELM_RELEASE % ("../charts/web-api", SET), set()),
+        (HELM_RELEASE % ("${var.directory}/${var.chart}", 'name = "web"'), set()),
+    ],
+)
+def test_only_named_targets_are_guessed(find, text, variants):
+    gap = find({"infra/main.tf": text})["infra/main.tf"]
+    assert {route.variant for route in gap.guessed} == variants
+
+
+@pytest.fixture
+def check(repository, qoslint):
+    """Return the exit status, the severity of each QOS201, and the unchecked groups."""
+
+    def run(files, *options):
+        repository.write(files)
+        result = qoslint("check", "--format=json", *options)
+        report = json.loads(result.stdout)
+        severities = [item["severity"] for item in report["findings"] if item["rule"] == "QOS201"]
+        return result.returncode, severities, report["coverage"]["unchecked"]
+
+    return run
+
+
+VALID = {**CHART, "charts/web/values.yaml": VALUES % "1Gi"}
+REJECTED = {**CHART, "charts/web/values.yaml": VALUES % "2Gi"}
+TOOL = {"infra/main.tf": TERRAFORM % SET}
+
+
+def test_all_tools_share_one_line(check):
+    files = {"a.tf": TERRAFORM % SET, "Tiltfile": "helm_remote('db')"}
+    status, _, [group] = check(files, "--require-complete")
+    assert (status, group["names"]) == (1, ["a.tf", "Tiltfile"])
+    assert group["cause"] == "qoslint does not run Terraform or Tilt"
+
+
+@pytest.mark.parametrize(
+    ("file", "content"), [("a.tf", b"\0\xff"), ("skaffold.yaml", SKAFFOLD.encode() + b"- [")]
+)
+def test_unreadable_file_is_listed(check, repository, file, content):
+    (repository.root / file).write_bytes(content)
+    status, _, [group] = check({"web.yaml": POD % ("web", "1Gi")})
+    assert (status, group["names"]) == (0, [file])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("path", [".", "charts/web"])
+def test_rejection_under_guessed_values_is_a_warning(check, repository, path):
+    repository.write(REJECTED | TOOL).commit()
+    status, severities, [group] = check({}, path)
+    assert (status, severities, group["names"]) == (0, ["warning"], ["infra/main.tf"])
+
+
+@pytest.mark.slow
+def test_remedy_checks_the_real_values(check):
+    _, _, [group] = check(VALID | TOOL)
+    setting, option = re.findall("`(.*?)`", group["remedy"])
+    config = setting.replace("set: {}", "set: {app.memory: 2Gi}")
+    assert check({".qoslint.yaml": config})[:2] == (1, ["error"])
+    assert check({}, *shlex.split(option)) == (1, ["error"], [])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "base", [VALID, {**VALID, "infra/main.tf": HELM_RELEASE % ("other", SET)}, {"README.md": ""}]
+)
+def test_change_cannot_lower_a_severity(check, repository, base):
+    repository.write(base).commit()
+    assert check(REJECTED | TOOL, "--since", "HEAD")[:2] == (1, ["error"])
+
+
+@pytest.mark.slow
+def test_change_to_a_chart_that_was_already_guessed(check, repository):
+    repository.write(VALID | TOOL).commit()
+    assert check(REJECTED, "--since", "HEAD")[:2] == (0, ["warning"])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("template", "status"), [('{{ fail "set a size" }}', 0), ("{{ if }}", 1)])
+def test_chart_may_refuse_guessed_values(check, template, status):
+    assert check({**CHART, **TOOL, "charts/web/templates/pod.yaml": template})[0] == status
+
+
+def test_ytt_expressions_are_placeholders(repository):
+    files = {
+        "size.yaml": YTT + POD.partition("resources:")[0] % "size" + "resources: #@ data.values.a",
+        "literal.yaml": YTT + POD % ("#@ data.values.name", "2Gi"),
+        "overlay.yaml": YTT + "#@overlay/match by=overlay.all\n" + POD % ("partial", "2Gi"),
+    }
+    report = repository.write(files).check()
+    assert [(item.rule, item.location.file) for item in report.findings] == [
+        ("QOS201", "literal.yaml")
+    ]
+    assert report.coverage.pods == {"rejected": 1, "unknown": 1}

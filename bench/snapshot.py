@@ -1,6 +1,6 @@
 """Measure `qoslint snapshot` against a real API server and Prometheus, and its cost to `check`.
 
-Needs kubectl, prometheus and promtool on PATH. Times are CPU seconds, the least of five runs.
+Needs kubectl, prometheus and promtool on PATH. Times are CPU seconds, the least of several runs.
 """
 
 import argparse
@@ -21,9 +21,14 @@ from qoslint.source.document import load_yaml
 from tests.control_plane.servers import APIServer, History, run_control_plane, run_prometheus
 from tests.usage.snapshot.manifests import build_object, live_pod
 
+GAUGES = (
+    ("container_memory_total_active_file_bytes", {}, [2**20] * 40),
+    ("kube_pod_container_status_restarts_total", {}, [0] * 40),
+)
+
 
 def populate(server: APIServer, files: dict[str, str]) -> Iterator[History]:
-    """Create the objects and a pod for each Deployment, and yield usage that fits them."""
+    """Create the objects and a pod and autoscaler for each Deployment, and yield usage that fits them."""
     texts = [text for content in files.values() for text in content.split("---\n") if text.strip()]
     for number in range(NAMESPACES):
         server.create(build_object("Namespace", f"team-{number}", None))
@@ -35,9 +40,18 @@ def populate(server: APIServer, files: dict[str, str]) -> Iterator[History]:
             pod = live_pod(obj["metadata"]["name"], namespace)
             pod["spec"] = obj["spec"]["template"]["spec"]
             server.create(pod)
+            name = obj["metadata"]["name"]
+            target = {"apiVersion": "apps/v1", "kind": "Deployment", "name": name}
+            spec = {"scaleTargetRef": target, "maxReplicas": 5}
+            server.create(
+                build_object(
+                    "HorizontalPodAutoscaler", name, namespace, "autoscaling/v1", spec=spec
+                )
+            )
             labels = {"namespace": namespace, "pod": pod["metadata"]["name"]}
             for container in pod["spec"]["containers"]:
-                yield History({**labels, "container": container["name"]}, [25] * 40, 0.008)
+                own = {**labels, "container": container["name"]}
+                yield History(own, [25] * 40, 0.008, gauges=GAUGES)
 
 
 def run_qoslint(directory: Path, *arguments: str) -> struct_rusage:
@@ -61,6 +75,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("control_plane", help="directory with etcd and kube-apiserver")
     parser.add_argument("--workloads", type=int, default=5000)
+    parser.add_argument("--runs", type=int, default=5)
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as temporary:
         home, files = Path(temporary), generate_plain_files(options.workloads)
@@ -75,10 +90,13 @@ def main() -> None:
             metrics = requests.get(f"{url}/metrics").text
             queries = sum_counter(metrics, "prometheus_http_requests_total.*/api/v1/query")
             print(f"{count_lists(server) - lists} list requests, {queries} Prometheus queries")
-        print(f"File: {file.stat().st_size / 1e6:.2f} MB; memory: {usage.ru_maxrss >> 10} MiB")
+        print(
+            f"File: {file.stat().st_size / 1e6:.2f} MB; memory: {usage.ru_maxrss >> 10} MiB",
+            flush=True,
+        )
         check = ("check", "--fail-on=never", "--no-cache")
         plain, measured = [], []
-        for _ in range(5):
+        for _ in range(options.runs):
             plain.append(run_qoslint(root, *check).ru_utime)
             measured.append(run_qoslint(root, *check, f"--snapshot={file}").ru_utime)
         print(f"check: {min(plain):.2f} s, with the snapshot {min(measured):.2f} s")

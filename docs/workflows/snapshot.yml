@@ -43,7 +43,8 @@ jobs:
         shell: bash
         run: |
           # Add --downsize to lower amounts too. The indentation makes the summary a code block.
-          qoslint check --fetch --fix --unsafe-fixes --fail-on never 2>&1 > /dev/null |
+          exec 3>&1 # The remaining findings go only to the log.
+          qoslint check --fetch --fix --unsafe-fixes --fail-on never 2>&1 >&3 |
             sed 's/^/    /' | tee "$RUNNER_TEMP/summary"
       - name: Open or update the pull request
         env:

@@ -8,6 +8,7 @@ from qoslint.cli.check_options import CheckOptions
 from qoslint.cli.output import write_output
 from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr
+from qoslint.core.findings import NoticeKind
 from qoslint.core.text import format_count
 from qoslint.fixing.draft import FixResult, fix
 from qoslint.fixing.resizing.text import describe_resizes
@@ -31,6 +32,11 @@ def run_fixes(project: Project, options: CheckOptions) -> CheckResult:
         else:
             apply_rewrite(tree, rewrite)
     lines = list(_explain_unfixed(result))
+    if options.dry_run and result.resized:  # No report follows that would say why nothing changes.
+        sources = {*project.config.snapshots, *project.config.usage}
+        for notice in result.initial.report.notices:
+            if notice.file in sources and notice.kind is not NoticeKind.ASSUMPTION:
+                lines.append(f"{notice.file}: {notice.message}")
     if not options.dry_run:
         lines += (
             f"fixed {format_location(item.location)}: {item.rule} {item.field}"

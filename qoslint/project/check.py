@@ -68,7 +68,6 @@ class RuleRun(NamedTuple):
     failed_checks: tuple[str, ...]
     """One message for each check that raised an exception."""
     notices: tuple[Notice, ...] = ()
-    measured: Sequence[MeasuredRequest] = ()
 
 
 def check_state(state: ProjectState) -> CheckResult:
@@ -106,9 +105,7 @@ def run_rules(state: ProjectState, change: ChangeInput = _NO_CHANGE) -> RuleRun:
         groups, settings.baseline, settings.strict, documents, state.cluster_names
     )
     failures = run.failures + filtered.failures
-    return _keep_selected(
-        RuleRun(rules, scanned, filtered, match, failures, tuple(notices), measured), state
-    )
+    return _keep_selected(RuleRun(rules, scanned, filtered, match, failures, tuple(notices)), state)
 
 
 def _build_check_input(

@@ -65,6 +65,13 @@ def test_ambiguous_usage_is_not_used(check, selection, files, options, remedy):
     assert remedy in notices
 
 
+def test_dry_run_says_why_nothing_changes(project, qoslint):
+    project.write({DEFAULT: snapshot(FULL)})
+    result = qoslint("check", "--fix", "--unsafe-fixes", "--dry-run")
+    assert result.stdout == ""
+    assert "qoslint snapshot --cluster NAME" in result.stderr
+
+
 def test_unnamed_usage_applies_to_its_only_match(check):
     files = {DEFAULT: snapshot(FULL), "envs/dev/web.yaml": deployment("api", memory(1000, 1000))}
     assert check(files)[0] == {("QOS508", "prod")}

@@ -28,7 +28,7 @@ GAUGES = (
 
 
 def populate(server: APIServer, files: dict[str, str]) -> Iterator[History]:
-    """Create the objects and a pod and autoscaler for each Deployment, and yield usage that fits them."""
+    """Create the objects, with a pod and autoscaler per Deployment, and yield fitting usage."""
     texts = [text for content in files.values() for text in content.split("---\n") if text.strip()]
     for number in range(NAMESPACES):
         server.create(build_object("Namespace", f"team-{number}", None))

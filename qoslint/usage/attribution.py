@@ -7,10 +7,10 @@ either. Its measurement of shop/web is then not used, but that of a workload onl
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.cluster.admission.pod_names import PodOwner, PodOwnerIndex, build_pod_owner
+from qoslint.cluster.admission.pod_names import PodOwner, PodOwnerIndex
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.config.snapshot import Snapshot
 from qoslint.core.findings import Notice
@@ -25,12 +25,12 @@ _REMEDY = "add `cluster: NAME` to the file, or take it with `qoslint snapshot --
 class ProjectWorkloads:
     """The workloads of all clusters, whether selected or not."""
 
-    def __init__(self, project: Sequence[EvaluatedCluster]) -> None:
+    def __init__(self, owners: Mapping[EvaluatedCluster, Sequence[PodOwner]]) -> None:
         """Index the workloads."""
         self._clusters: defaultdict[PodOwner, list[str]] = defaultdict(list)
-        for cluster in project:
-            for evaluated in cluster.workloads:
-                self._clusters[build_pod_owner(evaluated)].append(cluster.cluster.name)
+        for cluster, own in owners.items():
+            for owner in own:
+                self._clusters[owner].append(cluster.cluster.name)
         self._index = PodOwnerIndex(self._clusters)
         self.owners = self._index.all
 

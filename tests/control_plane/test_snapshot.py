@@ -118,6 +118,7 @@ def prometheus(tmp_path_factory):
         watched("killed-7f9b8c5d44-b7qzt", DAY, 200, 8, [0] + [1] * 10 + [2] * 10, 512, kills),
         watched("killed-6d4cf56db6-x2k9l", 8 * DAY, 200),
         watched("young-6d4cf56db6-x2k9l", 180, 100, gauges=mapped),
+        watched("young-6d4cf56db6-b7qzt", 20, 60, restarts=(0, 1)),  # for an unknown reason
         watched("database-6d4cf56db6-x2k9l", DAY, 992, gauges=cache),
         watched("scaled-7f9b8c5d44-b7qzt", 4 * DAY, 100, days=4),
         watched("scaled-6d4cf56db6-x2k9l", 5 * DAY, 100),
@@ -177,7 +178,7 @@ def test_documented_role_reads_everything_but_no_secrets(cluster, take_snapshot,
     kill = {"oomKills": 1, "oomKilled": days_ago(1), "oomLimit": "256Mi"}
     # These have about two hours of history, and no other metrics.
     usage = {key: entry for key, entry in data["usage"].items() if entry.pop("days") < 0.2}
-    assert "No OOM history for 2 of 7 containers" in result.stderr
+    assert "No OOM history for 3 of 7 containers" in result.stderr
     assert usage == {
         "jobs/Deployment/overlay/app": {"memory": "200Mi", "cpu": "40m"},
         "shop/Deployment/plain/app": {"memory": "512Mi", "cpu": "200m"},
@@ -236,6 +237,7 @@ def test_evidence_decides_what_is_resized(take_snapshot, repository, qoslint):
     assert (killed["oomKills"], killed["oomLimit"], killed["days"]) == (2, "512Mi", 9)
     assert killed["oomKilled"] in (days_ago(8), days_ago(9))
     assert (young["days"], young["resident"]) == (pytest.approx(0.25, abs=0.011), "80Mi")
+    assert "oomKills" not in young
     assert (database["resident"], database["oomKills"]) == ("192Mi", 0)
     assert (scaled["days"], scaled["oomKills"]) == (8, 0)
 

@@ -124,7 +124,7 @@ class LoadedUsage(NamedTuple):
 
 
 def load_usage(
-    files: Iterable[str],
+    files: Sequence[str],
     clusters: Sequence[EvaluatedCluster],
     snapshots: Mapping[str, Snapshot],
 ) -> LoadedUsage:
@@ -136,29 +136,12 @@ def load_usage(
     Raises:
         ConfigError: A file is unreadable or invalid.
     """
-    names = {evaluated.cluster.name for evaluated in clusters}
-    targets: dict[str, set[str]] = {}
-    unnamed = set()
-    for argument in files:
-        prefix, _, rest = argument.partition("=")
-        if rest and prefix in names:
-            targets.setdefault(rest, set()).add(prefix)
-        else:
-            targets[argument] = set(names)
-            unnamed.add(argument)
-    if not targets and not snapshots:
+    if not files and not snapshots:
         return LoadedUsage({}, ())
     owners = {cluster: list(map(build_pod_owner, cluster.workloads)) for cluster in clusters}
-    workloads = ProjectWorkloads(clusters)
-    notices = list(report_unused_snapshots(snapshots.values(), clusters))
-
-    usage_files = {name: read_usage(Path(name), name) for name in targets}
-    for name in sorted(unnamed):
-        kept, ambiguous = workloads.drop_ambiguous(usage_files[name].usages)
-        usage_files[name] = usage_files[name]._replace(usages=kept)
-        if ambiguous:
-            message = f"{ambiguous}; name its cluster with --usage NAME={name}."
-            notices.append(Notice(message, name, kind=NoticeKind.UNCHECKED))
+    workloads = ProjectWorkloads(owners)
+    usage_files, targets, notices = _read_arguments(files, clusters, workloads)
+    notices += report_unused_snapshots(snapshots.values(), clusters)
     snapshot_usages = {}
     for name, snapshot in snapshots.items():
         users = [item.cluster for item in clusters if item.cluster.snapshot == name]
@@ -193,6 +176,29 @@ def load_usage(
         notices += _report_unmeasured(snapshot, unmeasured, is_explained=is_explained)
         notices += _suggest_namespace(name, snapshot.usages, readers, by_cluster, workloads.owners)
     return LoadedUsage(by_cluster, tuple(notices))
+
+
+def _read_arguments(
+    arguments: Iterable[str], clusters: Sequence[EvaluatedCluster], workloads: ProjectWorkloads
+) -> tuple[dict[str, UsageFile], dict[str, set[str]], list[Notice]]:
+    """Return the files of --usage and their clusters by name, with notices about ambiguity."""
+    names = {evaluated.cluster.name for evaluated in clusters}
+    files: dict[str, UsageFile] = {}
+    targets: dict[str, set[str]] = {}
+    notices = []
+    for argument in dict.fromkeys(arguments):
+        cluster, _, name = argument.partition("=")
+        if name and cluster in names:
+            files[name] = files.get(name) or read_usage(Path(name), name)
+            targets.setdefault(name, set()).add(cluster)
+            continue
+        file = read_usage(Path(argument), argument)
+        kept, ambiguous = workloads.drop_ambiguous(file.usages)
+        files[argument], targets[argument] = file._replace(usages=kept), set(names)
+        if ambiguous:
+            message = f"{ambiguous}; name its cluster with --usage NAME={argument}."
+            notices.append(Notice(message, argument, kind=NoticeKind.UNCHECKED))
+    return files, targets, notices
 
 
 def _select_owned(

@@ -6,7 +6,7 @@ import datetime
 import re
 from collections.abc import Generator, Iterator, Sequence
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, partial
 
 from qoslint.cluster.manifests.autoscalers import parse_metrics
 from qoslint.config.amounts import parse_amount
@@ -21,11 +21,7 @@ from qoslint.k8s.api.features import KubernetesVersion
 from qoslint.usage.snapshot.kubectl import Kubectl, RequestError
 from qoslint.usage.snapshot.objects import build_pool_profiles, reduce_object
 from qoslint.usage.snapshot.prometheus import Prometheus
-from qoslint.usage.snapshot.queries import (
-    has_termination_reasons,
-    measure_namespace,
-    require_one_cluster,
-)
+from qoslint.usage.snapshot.queries import read_kills, read_usages, require_one_cluster
 from qoslint.usage.snapshot.usage import ContainerUsage, UsageEntries, WorkloadUsage
 
 _HEADER = "# Written by `qoslint snapshot`. Run it again instead of editing this file."
@@ -253,11 +249,10 @@ def _read_history(prometheus: Prometheus, window: str, usage: WorkloadUsage) -> 
     namespaces = usage.pods
     with stage("querying Prometheus"):
         require_one_cluster(prometheus, namespaces, window)
-        has_reasons = has_termination_reasons(prometheus, window)
     for number, namespace in enumerate(namespaces, 1):
         with stage(f"querying Prometheus, namespace {number} of {len(namespaces)}"):
-            results = measure_namespace(prometheus, namespace, window, has_reasons=has_reasons)
-            usage.add_measurements(namespace, *results)
+            query = partial(prometheus.query_containers, namespace=namespace, window=window)
+            usage.add_measurements(namespace, read_usages(query), read_kills(query))
     if not usage.has_measurements:
         raise SnapshotError(
             "Prometheus has no values of container_memory_working_set_bytes for the workloads of "

@@ -34,19 +34,25 @@ class Prometheus:
         """Return whether the selector has a matcher for a label."""
         return re.search(rf"\b{label}\s*[=!]", self.selector) is not None
 
+    def query_containers(
+        self, expression: str, namespace: str, window: str
+    ) -> dict[tuple[str, str], float]:
+        """Return the highest value by pod and container. Each restart is a separate series."""
+        result = self.query(f"max by (pod, container) ({expression})", namespace, window)
+        return {(labels["pod"], labels.get("container", "")): value for labels, value in result}
+
     def query(
         self, expression: str, namespace: str, window: str
     ) -> list[tuple[Mapping[str, str], float]]:
         """Return the labels and value of each series of a pod, unless it is negative or not finite.
 
-        In `expression`, LABELS stands for the containers of `namespace`, or of all namespaces
-        for "", and WINDOW for the duration.
+        In `expression`, LABELS stands for the containers of `namespace`, and WINDOW for `window`.
 
         Raises:
             SnapshotError: The query fails.
         """
         matchers = (
-            namespace and f'namespace="{namespace}"',
+            f'namespace="{namespace}"',
             _CONTAINERS,
             self.selector.strip("{} "),
         )

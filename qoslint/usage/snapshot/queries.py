@@ -8,7 +8,7 @@ from __future__ import annotations
 import datetime
 import math
 from collections import Counter
-from collections.abc import Container, Iterator, Mapping
+from collections.abc import Callable, Container, Iterator, Mapping
 from typing import TypeAlias
 
 from qoslint.core.errors import SnapshotError
@@ -16,8 +16,8 @@ from qoslint.core.text import join_truncated
 from qoslint.usage.snapshot.prometheus import Prometheus
 from qoslint.usage.snapshot.usage import ContainerUsage, History, OomKill
 
-_Values: TypeAlias = Mapping[tuple[str, str], float]
-"""The result of a query, by pod and container."""
+_Query: TypeAlias = Callable[[str], Mapping[tuple[str, str], float]]
+"""`Prometheus.query_containers`, for one namespace and window."""
 
 # `prometheus.query` replaces LABELS with label matchers, and WINDOW with a duration.
 _STEP = 15 * 60
@@ -34,7 +34,11 @@ _LIMIT = '{__name__=~"kube_pod_(init_)?container_resource_limits",resource="memo
 _MEMORY = f"max_over_time({_WORKING_SET}[WINDOW])"
 _CPU = "quantile_over_time(0.95, rate(container_cpu_usage_seconds_total{LABELS}[5m])[WINDOW:5m])"
 _TIMES = f"({_BY_CONTAINER} ({_WORKING_SET}) * 0 + time())[WINDOW:15m]"
-_WATCHED = f"count_over_time(({_BY_CONTAINER} ({_RESTARTS} or {_LIMIT}))[WINDOW:15m])"
+_WATCHED = f"count_over_time(({_BY_CONTAINER} ({_RESTARTS}))[WINDOW:15m])"
+_UNEXPLAINED = (
+    f"max_over_time({_RESTARTS}[WINDOW]) > 0 "
+    f"unless on (pod, container) count_over_time({_LAST_REASON}[WINDOW])"
+)
 
 _RSS = "max_over_time(container_memory_rss{LABELS}[WINDOW])"
 _MAPPED = "max_over_time(container_memory_mapped_file{LABELS}[WINDOW])"
@@ -95,83 +99,51 @@ def require_one_cluster(
     raise SnapshotError(f"Prometheus has the metrics of {len(selectors)} clusters; {remedy}")
 
 
-def has_termination_reasons(prometheus: Prometheus, window: str) -> bool:
-    """Return whether the store keeps the metric that shows OOM kills, for any pod."""
-    query = f"topk(1, count_over_time({_LAST_REASON}[WINDOW]))"
-    return bool(prometheus.query(query, "", window))
-
-
-def measure_namespace(
-    prometheus: Prometheus, namespace: str, window: str, *, has_reasons: bool
-) -> tuple[list[tuple[str, str, ContainerUsage]], list[tuple[str, str, OomKill]]]:
-    """Return (pod, container, usage) and (pod, container, kill) for all that ran in the window.
-
-    `has_reasons` is the result of `has_termination_reasons`.
-
-    Raises:
-        SnapshotError: A query fails.
-    """
-    queries = _NamespaceQueries(prometheus, namespace, window)
-    return list(queries.iter_usages(has_reasons=has_reasons)), list(queries.iter_kills())
-
-
-class _NamespaceQueries:
-    def __init__(self, prometheus: Prometheus, namespace: str, window: str) -> None:
-        self._prometheus = prometheus
-        self._namespace = namespace
-        self._window = window
-
-    def iter_usages(self, *, has_reasons: bool) -> Iterator[tuple[str, str, ContainerUsage]]:
-        peaks, cores = self._query(_MEMORY), self._query(_CPU)
-        histories = self._read_histories(has_reasons=has_reasons)
-        rss, mapped, unreclaimable = map(self._query, (_RSS, _MAPPED, _UNRECLAIMABLE))
-        for key, peak in peaks.items():
-            resident = None
-            if key in unreclaimable:
-                resident = max(unreclaimable[key], rss.get(key, 0))
-            elif key in rss and key in mapped:
-                resident = rss[key] + mapped[key]  # Shared memory counts as a mapped file.
-            usage = ContainerUsage(
-                memory=math.ceil(peak),
-                cpu=round(cores[key] * 1000) if key in cores else None,
-                history=histories.get(key, History()),
-                resident=None if resident is None else math.ceil(min(resident, peak)),
-                has_tmpfs=key in unreclaimable,
-            )
-            yield *key, usage
-
-    def iter_kills(self) -> Iterator[tuple[str, str, OomKill]]:
-        killed = self._query(_KILLED)
-        if not killed:
-            return
-        limits, times, counts = map(self._query, (_KILL_LIMIT, _KILL_TIME, _KILL_COUNT))
-        now = datetime.datetime.now(datetime.UTC).timestamp()
-        for key in killed:
-            date = datetime.datetime.fromtimestamp(min(times.get(key, now), now), datetime.UTC)
-            limit, count = round(limits.get(key, 0)), round(counts.get(key, 1))
-            yield *key, OomKill(limit, date.date().isoformat(), count)
-
-    def _read_histories(self, *, has_reasons: bool) -> dict[tuple[str, str], History]:
-        firsts, lasts, steps = (
-            self._query(f"{function}_over_time({_TIMES})") for function in ("min", "max", "count")
+def read_usages(query: _Query) -> Iterator[tuple[str, str, ContainerUsage]]:
+    """Yield (pod, container, usage) for all that ran in the window."""
+    peaks, cores, histories = query(_MEMORY), query(_CPU), _read_histories(query)
+    rss, mapped, unreclaimable = map(query, (_RSS, _MAPPED, _UNRECLAIMABLE))
+    for key, peak in peaks.items():
+        resident = None
+        if key in unreclaimable:
+            resident = max(unreclaimable[key], rss.get(key, 0))
+        elif key in rss and key in mapped:
+            resident = rss[key] + mapped[key]  # Shared memory counts as a mapped file.
+        usage = ContainerUsage(
+            memory=math.ceil(peak),
+            cpu=round(cores[key] * 1000) if key in cores else None,
+            history=histories.get(key, History()),
+            resident=None if resident is None else math.ceil(min(resident, peak)),
+            has_tmpfs=key in unreclaimable,
         )
-        watched = self._query(_WATCHED)
-        if not has_reasons:
-            # Only a container that never restarted is then known not to have been killed.
-            restarts = self._query(f"max_over_time({_RESTARTS}[WINDOW])")
-            watched = {key: count for key, count in watched.items() if restarts.get(key) == 0}
-        return {
-            key: History(
-                start=firsts[key] - _STEP,
-                end=lasts[key],
-                measured=steps[key] * _STEP,
-                watched=min(watched.get(key, 0), steps[key]) * _STEP,
-            )
-            for key in firsts.keys() & lasts.keys() & steps.keys()
-        }
+        yield *key, usage
 
-    def _query(self, expression: str) -> _Values:
-        # Each restart, and each replica of Prometheus, has a series of its own.
-        query = f"{_BY_CONTAINER} ({expression})"
-        result = self._prometheus.query(query, self._namespace, self._window)
-        return {(labels["pod"], labels.get("container", "")): value for labels, value in result}
+
+def read_kills(query: _Query) -> Iterator[tuple[str, str, OomKill]]:
+    """Yield (pod, container, kills) for each container that was OOM-killed in the window."""
+    killed = query(_KILLED)
+    if not killed:
+        return
+    limits, times, counts = map(query, (_KILL_LIMIT, _KILL_TIME, _KILL_COUNT))
+    now = datetime.datetime.now(datetime.UTC).timestamp()
+    for key in killed:
+        date = datetime.datetime.fromtimestamp(min(times.get(key, now), now), datetime.UTC)
+        limit, count = round(limits.get(key, 0)), round(counts.get(key, 1))
+        yield *key, OomKill(limit, date.date().isoformat(), count)
+
+
+def _read_histories(query: _Query) -> dict[tuple[str, str], History]:
+    firsts, lasts, steps = (
+        query(f"{name}_over_time({_TIMES})") for name in ("min", "max", "count")
+    )
+    watched, unexplained = query(_WATCHED), query(_UNEXPLAINED)
+    histories = dict.fromkeys(unexplained, History(has_unexplained_restart=True))
+    for key in firsts.keys() & lasts.keys() & steps.keys():
+        histories[key] = History(
+            start=firsts[key] - _STEP,
+            end=lasts[key],
+            measured=steps[key] * _STEP,
+            watched=min(watched.get(key, 0), steps[key]) * _STEP,
+            has_unexplained_restart=key in unexplained,
+        )
+    return histories

@@ -36,7 +36,7 @@ _MIN_WATCHED_SHARE = 0.9
 
 
 class History(NamedTuple):
-    """The period in which one container of one pod has metrics. All fields are seconds."""
+    """The period in which one container of one pod has metrics. Times are in seconds."""
 
     start: float = 0
     end: float = 0
@@ -44,6 +44,7 @@ class History(NamedTuple):
     """How much of the period has usage."""
     watched: float = 0
     """How much of that would have shown an OOM kill."""
+    has_unexplained_restart: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -213,7 +214,8 @@ def _summarize(usages: list[ContainerUsage], previous: Mapping[str, Json]) -> di
         days = _count_days([(item.start, item.end, item.measured) for item in histories])
         watched = _count_days([(item.start, item.end, item.watched) for item in histories])
         entry["days"] = int(days) if days.is_integer() else days
-        if watched and watched >= min(MIN_HISTORY_DAYS, days * _MIN_WATCHED_SHARE):
+        is_watched = watched and watched >= min(MIN_HISTORY_DAYS, days * _MIN_WATCHED_SHARE)
+        if is_watched and not any(item.has_unexplained_restart for item in histories):
             entry["oomKills"] = 0
     if not long_lived:
         entry["sample"] = True

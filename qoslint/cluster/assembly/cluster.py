@@ -100,8 +100,6 @@ class Cluster:
     namespaces: Mapping[str, KubeObject]
     """The Namespace objects by name, including context."""
     disruption_budgets: tuple[KubeObject, ...]
-    scalers: tuple[KubeObject, ...]
-    """Horizontal autoscalers, including those in context."""
     originals: Mapping[KubeObject, KubeObject]
     """For each object that is left out as an exact copy, the one that it repeats."""
     conflicts: tuple[tuple[KubeObject, ...], ...]
@@ -443,7 +441,6 @@ def _build_cluster(
             for obj in finder.list_present(("policy", "PodDisruptionBudget"))
             if not obj.is_under(finder.context_paths)
         ),
-        scalers=finder.list_present(*SCALER_KINDS),
         originals=members.originals,
         conflicts=tuple(tuple(item.object for item in items) for items in members.conflicts),
         _index=ScopeIndex(members, policies.generated, spec.namespace),

@@ -239,6 +239,14 @@ class TestKustomize:
         assert list(changed) == ["other.yaml"]
         assert "prod/web would no longer be Guaranteed" in output
 
+    def test_resizes_that_harm_each_others_workloads_are_told_apart(self, resize):
+        files = overlays("{requests: {cpu: 10m, memory: 100Mi}}")
+        files["base/kustomization.yaml"] = "resources: [web.yaml, limits.json]\n"
+        files["base/limits.json"] = json.dumps(limit_range(max={"cpu": "1"}))
+        changed, output = resize(files, {"dev/web": PEAK, "prod/web": {"cpu": "2"}})
+        assert changed == {"base/web.yaml": files["base/web.yaml"].replace("100Mi", "464Mi")}
+        assert "would reject" in output
+
     def test_missing_key_joins_the_patch(self, resize):
         files = overlays(None, deployment("web", "{requests: {cpu: 1}}"))
         changed, _ = resize(files, {"prod/web": PEAK})

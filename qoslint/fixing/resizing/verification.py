@@ -139,23 +139,25 @@ class _Trials:
         Of several resizes of one harmed workload, all but the first are postponed.
         """
         culprits = {}
-        by_harmed: dict[WorkloadKey, dict[Resize, None]] = {}
+        by_harmed: dict[WorkloadKey, set[Resize]] = {}
         for resize in batch:
             for proposal in resize.proposals:
                 key = self._before.keys[proposal.measured.evaluated]
                 if key not in after.workloads:
                     continue  # Any edit of the same release or overlay may have broken it.
                 if key in effects:
-                    by_harmed.setdefault(key, {})[resize] = None
+                    by_harmed.setdefault(key, set()).add(resize)
                 elif not _has_effect(proposal, self._get_block(after, proposal.measured)):
                     culprits[resize] = _NO_EFFECT
         harmed = [key for key in effects if key in after.workloads]
         for key, fields in self._planner.find_read_fields(harmed).items():
             for resize in batch:
                 if not fields.isdisjoint(resize.values):
-                    by_harmed.setdefault(key, {})[resize] = None
+                    by_harmed.setdefault(key, set()).add(resize)
         suspects: set[Resize] = set()
-        for key, (first, *others) in by_harmed.items():
+        for key, resizes in by_harmed.items():
+            # One order for all workloads, or each resize could be postponed for another.
+            first, *others = sorted(resizes, key=batch.index)
             suspects.update(others)
             if not others:
                 owners = {self._before.keys[item.measured.evaluated] for item in first.proposals}

@@ -33,7 +33,12 @@ EXPECTED = {
         "requests: {cpu: 100m, memory: 256Mi}",
         ("central",),
     ),
-    ("QOS710", "charts/web/values.yaml", "limits: {memory: 32Mi}", ("central",)),
+    (
+        "QOS710",
+        "charts/web/templates/_containers.tpl",
+        "{{- toYaml .Values.exporter.resources | nindent 2 }}",
+        ("central",),
+    ),
     ("QOS205", "charts/web/values.yaml", "resources: {}", ("central",)),
     # No values key affects this field.
     ("QOS402", "charts/web/templates/_containers.tpl", "resources:", ("central",)),

@@ -93,9 +93,13 @@ class FieldSources:
         source = query.document.source.id
         readers = self._file_readers[found[0].file] | {source} if found else {source}
         is_editable = bool(found) and self._can_edit(found[0].file)
-        is_only = self._kind_counts[source, get_kind(query.data)] == 1
+        is_only_of_kind = self._kind_counts[source, get_kind(query.data)] == 1
+
+        def is_only_user(file: str) -> bool:
+            return is_only_of_kind and self._file_readers[file] <= {source}
+
         narrower = []
-        for field in iter_patch_fields(query, target, self._files, is_only_of_kind=is_only):
+        for field in iter_patch_fields(query, target, self._files, is_only_user):
             own = self._file_readers[field.file] | {source}
             # A component may have fewer readers than a base, but others.
             if self._can_edit(field.file) and (own < readers if is_editable else own <= readers):

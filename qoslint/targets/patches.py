@@ -7,7 +7,7 @@ name, and a JSON patch gets an `add` operation (api/filters/patchstrategicmerge,
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 from qoslint.core.fields import as_list, as_mapping, get_field, get_str
 from qoslint.core.span import FieldPath, get_at_path
@@ -26,11 +26,14 @@ _MERGED_API_VERSIONS = ("v1", "apps/v1", "batch/v1")
 
 
 def iter_patch_fields(
-    query: LocationQuery, target: RenderTarget, files: SourceFiles, *, is_only_of_kind: bool
+    query: LocationQuery,
+    target: RenderTarget,
+    files: SourceFiles,
+    is_only_user: Callable[[str], bool],
 ) -> Iterator[SourceField]:
     """Yield the field in each patch that is for this object alone. Later ones take precedence.
 
-    `is_only_of_kind` says that the build has no other object of the same kind.
+    `is_only_user` says whether a patch in a file can reach no other object of the same kind.
     """
     rendered = query.document.source.rendered
     if rendered is None or not isinstance(target.spec, Overlay):
@@ -53,7 +56,7 @@ def iter_patch_fields(
             data = files.get_value(patch)
             kind = get_str(selector or data, "kind")
             name = get_str(selector or get_field(data, "metadata"), "name")
-            is_own = kind == identity.kind and (name in names if name else is_only_of_kind)
+            is_own = kind == identity.kind and (name in names if name else is_only_user(patch.file))
             if is_own and (field := _find_in_patch(query, patch, files)):
                 yield field
 

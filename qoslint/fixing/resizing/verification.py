@@ -23,7 +23,7 @@ Readmit: TypeAlias = Callable[[Mapping[str, str]], ClusterSizes]
 
 _LOGGER = logging.getLogger(__name__)
 _MAX_TRIALS = 40
-_UNSAFE = Refusal("the text is unsafe to edit (for example a tag or folded scalar)", True)
+_UNSAFE = Refusal("the text is unsafe to edit (for example a tag, folded scalar or SOPS)", True)
 _NO_EFFECT = Refusal("rendering again did not give the new amount", True)
 _TOO_MANY = Refusal("there are too many edits to verify; fix fewer paths at once", True)
 

@@ -35,6 +35,7 @@ from qoslint.source.edit.changes import (
 )
 from qoslint.source.edit.replacements import apply_splices
 from qoslint.source.edit.splices import Splice, format_block, plan_splices
+from qoslint.source.encoding import is_sops_encrypted
 from qoslint.source.loader import YamlError
 from qoslint.source.locations import parse_root
 from qoslint.source.nodes import YamlNode, get_effective_entries
@@ -268,6 +269,8 @@ class SourceFiles:
             UnsafeEditError: A field cannot be edited, for example because it has a tag.
         """
         splices: dict[str, list[Splice]] = {field.file: [] for field in values}
+        if any(is_sops_encrypted(self.read_text(file)) for file in splices):
+            raise UnsafeEditError("an edit would break the file's SOPS checksum")
         by_root: dict[SourceField, dict[SourcePath, str]] = {}
         for field, value in values.items():
             if field.path is None:

@@ -68,6 +68,7 @@ def sum_counter(metrics: str, pattern: str) -> int:
 
 
 def count_lists(server: APIServer) -> int:
+    server.connection.close()  # The server drops an idle one; the next request reconnects.
     return sum_counter(server.request("GET", "/metrics"), 'apiserver_request_total.*verb="LIST"')
 
 

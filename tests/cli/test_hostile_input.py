@@ -194,7 +194,7 @@ def test_invalid_document_does_not_hide_others_in_file(qoslint_process, reposito
         (b"kind: Pod\n#" + b"x" * 50_000_000, "larger than 20 MiB"),
         (b"\x00GITCRYPT\x00secret kind: Pod", "encrypted with git-crypt"),
         (
-            b"apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: ENC}\ndata: ENC[AES256_GCM,x]\nsops: {version: '3'}\n",
+            b"apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: ENC}\nspec: ENC[AES256_GCM,x]\nsops: {version: '3'}\n",
             "encrypted with SOPS",
         ),
     ],

@@ -11,7 +11,6 @@ from qoslint.core.measurements import UsageResource
 from qoslint.core.style import PLAIN_STYLE
 from qoslint.core.text import join_with_and
 from qoslint.fixing.resizing.planning import Proposal
-from qoslint.fixing.resizing.snippets import Snippet
 from qoslint.fixing.resizing.summary import ResizedAmounts, ResizeSummary
 from qoslint.output.console import Table, render
 from qoslint.usage.sizing import MEBIBYTE, round_up
@@ -40,13 +39,12 @@ def describe_resizes(summary: ResizeSummary) -> Iterator[str]:
         yield f"Held back, because {reason}:"
         yield from _list_containers(proposals)
         yield ""
-    by_snippet: dict[Snippet, str] = {}
+    snippets = set()
     for proposal, snippet in summary.snippets.items():
-        by_snippet[snippet] = _format_container(
-            proposal.measured.evaluated, proposal.measured.container
-        )
-    for snippet, container in sorted(by_snippet.items()):
-        yield f"To resize {container}, add this to {snippet.place}:"
+        evaluated, container = proposal.measured.evaluated, proposal.measured.container
+        snippets.add((f"{_format_container(evaluated, container)} in {evaluated.cluster}", snippet))
+    for subject, snippet in sorted(snippets):
+        yield f"To resize {subject}, add this to {snippet.place}:"
         yield from (f"  {line}" for line in snippet.lines)
         yield ""
 

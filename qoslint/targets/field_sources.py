@@ -129,7 +129,7 @@ class FieldSources:
             return None
         values = as_mapping(_parse_if_text(get_at_path(query.data, query.path[:depth])))
         for layer in reversed(self._list_layers(target.spec)):
-            own = _get_nested(layer.text, layer.path) if layer.document is None else None
+            own = None if layer.document else _parse_if_text(_get_nested(layer.text, layer.path))
             for path, mapping in _iter_named_mappings(own, get_resource_id(query.data).name):
                 if mapping and all(values.get(key) == value for key, value in mapping.items()):
                     field = enter_layer(self._files, layer, (*path, *query.path[depth:]))

@@ -371,7 +371,8 @@ class TestHelm:
         assert resize(files, {"shop/a": PEAK})[0] == {"web/a.yaml": f"tier: a\n{ADDED}"}
 
     def test_values_that_an_app_of_apps_passes_on(self, resize):
-        helm = ("path: web", "helm:", "  values: |", "    {{- toYaml .values | nindent 8 }}")
+        inline = ("  values: |", "    shared: x", "    {{- toYaml .values | nindent 8 }}")
+        helm = ("path: web", "helm:", *inline)
         app = application(URL, "HEAD", *helm, name="{{ .name }}")
         values = (
             "apps:\n  - name: b\n    values: {tier: x}\n  - name: a\n    values:\n      tier: x\n"

@@ -69,6 +69,8 @@ def parse_summary(summary: str) -> tuple[set[tuple[str, str]], dict[tuple[str, s
     for section in summary.split("\n\n"):
         if table := re.search(r"(?m)^Resized in (.*) \(", section):
             resized.update((table[1], name) for name in re.findall(r"(?m)^(\S+ \S+) \[", section))
+        elif section.startswith("These share"):
+            resized.update(pair[::-1] for pair in re.findall(r"(?m)^  (.*) in (.*)$", section))
         elif heading := re.search(r"(?m)^Held back, because (.*):$", section):
             for name, clusters in re.findall(r"(?m)^  (\S+ \S+?)(?: \[.*)?: .* in (.*)$", section):
                 for cluster in re.split(", | and ", clusters):

@@ -33,6 +33,8 @@ class ResizeSummary:
     """The changes, and the reasons against the proposals that were not applied in full."""
 
     changes: tuple[ResizedAmounts, ...]
+    unknown: tuple[EvaluatedWorkload, ...]
+    """The workloads that share an edited line, but whose admitted pod is unknown."""
     refusals: Mapping[Proposal, str]
     snippets: Mapping[Proposal, Snippet]
     totals: Mapping[str, Mapping[UsageResource, int]]
@@ -55,9 +57,11 @@ def summarize_resizes(
     """Compare the resources of every container."""
     by_key = {(item.evaluated, item.container, item.resource): item for item in requests}
     applied = {proposal.measured for proposal in proposals if proposal not in skipped}
-    changes = []
+    changes, unknown = [], []
     for key, evaluated in before.workloads.items():
-        new_blocks = after.get_resources(key)
+        new_blocks, edited = after.get_resources(key), after.workloads.get(key, evaluated)
+        if not new_blocks and edited.workload.pod_spec != evaluated.workload.pod_spec:
+            unknown.append(evaluated)
         for name, block in before.get_resources(key).items():
             for resource in SIZED_RESOURCES:
                 old, new = (
@@ -78,4 +82,4 @@ def summarize_resizes(
         }
     refusals = {proposal: proposal.objection for proposal in proposals if proposal.objection}
     refusals.update((proposal, refusal.reason) for proposal, refusal in skipped.items())
-    return ResizeSummary(tuple(changes), refusals, snippets, totals)
+    return ResizeSummary(tuple(changes), tuple(unknown), refusals, snippets, totals)

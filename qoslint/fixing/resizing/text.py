@@ -32,6 +32,10 @@ def describe_resizes(summary: ResizeSummary) -> Iterator[str]:
         cpu, memory = totals[UsageResource.CPU], totals[UsageResource.MEMORY]
         yield f"Requests of all replicas: CPU {_format_cores(cpu)}, memory {_format_bytes(memory)}."
         yield ""
+    if summary.unknown:
+        yield "These share an edited line too, but their pods could not be evaluated:"
+        yield from (f"  {item.label} in {item.cluster}" for item in summary.unknown)
+        yield ""
     by_reason: dict[str, list[Proposal]] = {}
     for proposal, reason in summary.refusals.items():
         by_reason.setdefault(reason, []).append(proposal)

@@ -204,7 +204,7 @@ def _format_summary(run: CheckRun) -> str:
     if run.change is None:
         return summary
     described = run.change.select_change_findings().findings
-    return f"{summary}\n{render_other_changes(run.change.build_diff(), described)}"
+    return f"{summary}\n{render_other_changes(run.change.compared.build_diff(), described)}"
 
 
 def _format_annotations(run: CheckRun, job: Job, *, is_uploaded: bool) -> str:

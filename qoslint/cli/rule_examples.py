@@ -16,7 +16,8 @@ from qoslint.core.errors import PluginError, QoslintError, format_suggestion
 from qoslint.core.findings import Finding, Report
 from qoslint.fixing.draft import fix
 from qoslint.project.api import Project
-from qoslint.project.change.comparison import RevisionInput, check_since
+from qoslint.project.change.gate import check_change
+from qoslint.project.change.revisions import RevisionInput, RevisionPair, Revisions
 from qoslint.project.request import Needs, Request
 from qoslint.reports.diff.document import WORK_TREE, ComparedRevision
 from qoslint.source.document import InvalidDocument, Source, parse_documents
@@ -75,7 +76,9 @@ def _check_change_example(example: RuleExample, plugins: PluginRegistry) -> Repo
             RevisionInput(name, _load_example_config(project, plugins), project.paths)
             for name, project in zip(names, (base, head), strict=True)
         )
-        return check_since(base_input, head_input, "", Needs()).result.report
+        return check_change(
+            Revisions([RevisionPair(base_input, head_input)]), "", Needs()
+        ).result.report
 
 
 class ExampleFixResult(NamedTuple):

@@ -1,49 +1,107 @@
-"""The pods that were checked before a change, and are checked less after it.
+"""The workloads and context objects that still exist after a change, but are checked less.
 
 A change can get a rejected pod past the check without fixing it. It can add a policy that makes the
-pod unknown. Or it can delete `clusters/prod/apps.yaml`, so that `apps/web` is only checked on its
-own, without the LimitRanges and nodes of prod. Deleting `apps/web` too is an ordinary removal.
+pod unknown, or name the LimitRange's file as the values of a chart. Or it can delete
+`clusters/prod/apps.yaml`, so that `apps/web` is only checked on its own, without the LimitRanges
+and nodes of prod. Deleting `apps/web` too is an ordinary removal.
 """
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Container, Hashable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.summary import UNKNOWN, get_pod_status
+from qoslint.cluster.assembly.scopes import is_scope_object
+from qoslint.cluster.manifests.objects import KubeObject, truncate_label
+from qoslint.core.findings import Location
 from qoslint.diff.matching import ClusterPair, pair_clusters, pair_workloads
 
 
 @dataclass(frozen=True, slots=True)
 class CoverageLoss:
-    """A workload that a change makes unknown, or takes out of its cluster."""
+    """An object that a change makes unknown, takes out of its cluster, or no longer reads."""
 
-    before: EvaluatedWorkload
-    after: EvaluatedWorkload
+    label: str
+    before: KubeObject
+    old_cluster: str
+    after: KubeObject | None
+    """None if its file is no longer read as a manifest."""
+    cluster: str
+    """The cluster or variant in which to report it."""
+    evaluated: EvaluatedWorkload | None = None
+    """The workload at the head."""
     entry_point: str = ""
     """The file through which it reached the cluster; empty if it is still there, but unknown."""
+    location: Location | None = None
+    """Where it is written, if it is no longer read."""
 
 
-def find_coverage_losses(
+def _describe_workload(
+    before: EvaluatedWorkload, after: EvaluatedWorkload, entry_point: str = ""
+) -> CoverageLoss:
+    old, new = before.workload.object, after.workload.object
+    return CoverageLoss(before.label, old, before.cluster, new, after.cluster, after, entry_point)
+
+
+def find_lost_workloads(
     base: Sequence[EvaluatedCluster],
     head: Sequence[EvaluatedCluster],
     head_entry_points: Container[str],
 ) -> Iterator[CoverageLoss]:
     """Compare all clusters of two revisions. Entry points are given as files."""
     removed, added = [], []
-    for clusters in _pair_alike(base, head):
+    for clusters in pair_alike(base, head):
         for before, after, _ in pair_workloads(clusters):
             if before and after:
                 if _is_unknown(after) and not _is_unknown(before):
-                    yield CoverageLoss(before, after)
+                    yield _describe_workload(before, after)
             elif after:
                 added.append(after)
             elif before and _is_deployed(before):
                 removed.append(before)
     if removed:
         yield from _find_remains(removed, added, head, head_entry_points)
+
+
+def find_lost_objects(
+    base: Sequence[EvaluatedCluster],
+    head: Sequence[EvaluatedCluster],
+    locate: Callable[[KubeObject], Location | None],
+) -> Iterator[CoverageLoss]:
+    """Yield the context that leaves its cluster, and any object whose file is no longer read.
+
+    `locate` returns where the head still declares an object of the base, if it does.
+    """
+    remains: dict[Hashable, KubeObject] = {}
+    for item in head:
+        for obj in item.cluster.objects:
+            remains[obj.kind, obj.origin_file] = remains[obj.kind, "", obj.name] = obj
+    for before, after in pair_alike(base, head):
+        if before is None:
+            continue
+        old, new = before.cluster, (after or before).cluster
+        objects = after.cluster.objects if after else ()
+        kept = {
+            (obj.kind, name)
+            for obj in objects
+            for name in (obj.origin_file, new.qualified_name(obj))
+        }
+        workloads = {item.workload.object for item in before.workloads}
+        for obj in old.objects:
+            name = old.qualified_name(obj)
+            if (obj.kind, name) in kept or (obj.kind, obj.origin_file) in kept:
+                continue
+            loss = CoverageLoss(truncate_label(f"{obj.kind} {name}"), obj, old.name, None, new.name)
+            same_file = remains.get((obj.kind, obj.origin_file))
+            if same_file and is_scope_object(obj) and old.variant is None:
+                yield replace(loss, after=same_file, entry_point=obj.route.file)
+            elif same_file or (obj.kind, "", obj.name) in remains:
+                continue
+            elif (is_scope_object(obj) or obj in workloads) and (location := locate(obj)):
+                yield replace(loss, location=location)
 
 
 def _find_remains(
@@ -67,10 +125,10 @@ def _find_remains(
         if after is None and entry_point not in head_entry_points:
             after = all_by_label.get(before.label)
         if after:
-            yield CoverageLoss(before, after, entry_point)
+            yield _describe_workload(before, after, entry_point)
 
 
-def _pair_alike(
+def pair_alike(
     base: Sequence[EvaluatedCluster], head: Sequence[EvaluatedCluster]
 ) -> Iterator[ClusterPair]:
     """Pair the clusters, without mistaking the standalone remains of one for its new name."""

@@ -102,7 +102,8 @@ def _build_environment_target(
     for values in environment.values:
         text = environment.external[values] if values in environment.external else read(values)
         if text is None:
-            return UnresolvedTarget(name, values, 1, "the values file is not readable text")
+            message = "the values file is not readable text"
+            return UnresolvedTarget(name, values, 1, message, missing_path=values)
         layers.append(ValuesLayer(values, text))
     spec = chart._replace(
         release=environment.release or chart.release,

@@ -122,7 +122,7 @@ class Discovery(NamedTuple):
     @property
     def file_count(self) -> int:
         """The number of files, read or not."""
-        return len(self._paths)
+        return len(self.files)
 
     @property
     def notices(self) -> tuple[Notice, ...]:
@@ -141,12 +141,13 @@ class Discovery(NamedTuple):
         handled = {*self.skipped.get(SkipReason.EXCLUDED, ()), *self.read}
         return tuple(
             file
-            for file in self._paths
+            for file in self.files
             if file not in handled and (file.endswith(".libsonnet") or file in command_inputs)
         )
 
     @property
-    def _paths(self) -> Sequence[str]:
+    def files(self) -> Sequence[str]:
+        """All files, read or not."""
         others = (*self.skipped.values(), *self.not_understood.values())
         return [*self.read, *(path for paths in others for path in paths)]
 

@@ -157,6 +157,12 @@ CHECK_KINDS = (
         subjects.collect_coverage_losses,
         requires=Input.CHANGE,
     ),
+    CheckKind(
+        "check_broken_reference",
+        "BrokenReference",
+        subjects.collect_broken_references,
+        requires=Input.CHANGE,
+    ),
     DOCUMENT_CHECK,
     SUPPRESSION_CHECK,
     NEW_SUPPRESSION_CHECK,

@@ -38,6 +38,7 @@ if TYPE_CHECKING:
     from qoslint.diff.coverage import CoverageLoss
     from qoslint.diff.impact import ChangeSet
     from qoslint.diff.records import WorkloadChange
+    from qoslint.diff.references import BrokenReference
 
 
 class AffectedObject(NamedTuple):
@@ -69,6 +70,7 @@ class ChangeInput(NamedTuple):
     changes: Sequence[ChangeSet] = ()
     workloads: Sequence[WorkloadChange] = ()
     losses: Iterable[CoverageLoss] = ()
+    references: Iterable[BrokenReference] = ()
 
 
 @dataclass(frozen=True)
@@ -257,10 +259,17 @@ def collect_change_set(run: CheckInput) -> Iterator[CheckSubject]:
 
 
 def collect_coverage_losses(run: CheckInput) -> Iterator[CheckSubject]:
-    """Yield each workload that a change makes unknown or takes out of its cluster."""
+    """Yield each workload or context object that still exists, but is checked less."""
     for loss in run.change.losses:
-        affected = AffectedObject(loss.before.label, loss.after.cluster, loss.after)
-        yield CheckSubject(loss, (affected,))
+        affected = AffectedObject(loss.label, loss.cluster, loss.evaluated)
+        yield CheckSubject(loss, (affected,), loss.location)
+
+
+def collect_broken_references(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield each reference that a change breaks."""
+    for broken in run.change.references:
+        after = broken.after
+        yield CheckSubject(broken, (AffectedObject(after.user, after.cluster, after.evaluated),))
 
 
 def _label_object(obj: KubeObject) -> str:

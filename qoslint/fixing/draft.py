@@ -122,7 +122,7 @@ class _Draft:
 
     def _check(self) -> None:
         self.state = self.try_edits({})
-        self.run = run_rules(self.state)
+        self.run = run_rules(self.state, self.state.request.rules)
         self.result = build_report(self.run, self.state)
 
 

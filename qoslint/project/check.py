@@ -72,12 +72,14 @@ class RuleRun(NamedTuple):
 
 def check_state(state: ProjectState) -> CheckResult:
     """Run the rules on a project that is already loaded."""
-    return build_report(run_rules(state), state)
+    return build_report(run_rules(state, state.request.rules), state)
 
 
-def run_rules(state: ProjectState, change: ChangeInput = _NO_CHANGE) -> RuleRun:
+def run_rules(
+    state: ProjectState, rules: Sequence[Rule], change: ChangeInput = _NO_CHANGE
+) -> RuleRun:
     """Run the rules, apply suppressions and the baseline, and keep what is selected."""
-    config, documents, rules = state.config, state.documents, state.request.rules
+    config, documents = state.config, state.documents
     # What belongs to no cluster, such as an unused suppression, depends on all of them.
     checked = state.with_cluster("") if state.selector.has_cluster("") else state
 
@@ -105,7 +107,7 @@ def run_rules(state: ProjectState, change: ChangeInput = _NO_CHANGE) -> RuleRun:
         groups, settings.baseline, settings.strict, documents, state.cluster_names
     )
     failures = run.failures + filtered.failures
-    return _keep_selected(RuleRun(rules, scanned, filtered, match, failures, tuple(notices)), state)
+    return _keep_selected(RuleRun(tuple(rules), scanned, filtered, match, failures, tuple(notices)), state)
 
 
 def _build_check_input(

@@ -16,6 +16,7 @@ from qoslint.cluster.assembly.spec import (
     list_mutator_kinds,
 )
 from qoslint.cluster.manifests.autoscalers import VPA_KIND
+from qoslint.cluster.manifests.kinds import SCOPE_KINDS
 from qoslint.config.loader import Config
 from qoslint.discovery.plan import TargetStatus
 from qoslint.discovery.result import Discovery
@@ -83,6 +84,15 @@ class FootprintReader:
         summary = summarize_document(document, self._keywords)
         return self._build(summary, source.route, source.rendered)
 
+    def is_context(self, document: Document) -> bool:
+        """Return whether a document can change the admission of other objects' pods."""
+        summary = summarize_document(document, self._keywords)
+        return summary.has_any_kind((*SCOPE_KINDS, "Namespace")) or self._is_wide(summary)
+
+    def _is_wide(self, summary: TargetSummary) -> bool:
+        has_operator_settings = bool(summary.keywords & self._operator_keywords)
+        return has_operator_settings or summary.has_any_kind(self._wide_kinds)
+
     def read_target(self, target: TargetStatus, summary: TargetSummary) -> Footprint:
         """Return the footprint of a skipped target."""
         return self._build(summary, target.route, target.definition)
@@ -118,9 +128,7 @@ class FootprintReader:
     def _build(
         self, summary: TargetSummary, route: Route, target: RenderTarget | RenderInfo | None
     ) -> Footprint:
-        is_wide = summary.has_any_kind(self._wide_kinds) or bool(
-            summary.keywords & self._operator_keywords
-        )
+        is_wide = self._is_wide(summary)
         namespace = target.namespace if target else None
         namespaces = summary.namespaces
         is_independent = self._is_independent_chart(summary, route, target)

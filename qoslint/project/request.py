@@ -15,18 +15,21 @@ from qoslint.source.paths import is_under_any
 from qoslint.source.worktree import WorkTree
 
 if TYPE_CHECKING:
+    from qoslint.project.footprint import Footprint
     from qoslint.project.selection import Change
 
 
 @dataclass(frozen=True)
 class Selection:
-    """What to report. Each field narrows it further; see `project.selection`."""
+    """What to report. The paths, cluster and change narrow each other; see `project.selection`."""
 
     paths: tuple[str, ...] = (".",)
     """Files and directories, relative to the root."""
     cluster: str = ""
     """The name of a cluster or variant; "" for all."""
     change: Change | None = None
+    reach: frozenset[Footprint] = frozenset()
+    """Where context that changed under the paths applies. It extends the paths."""
 
 
 @dataclass(frozen=True)

@@ -112,7 +112,14 @@ class Selector:
 
     def has_document(self, document: AnyDocument) -> bool:
         """Return whether the paths and the change select a document, in whichever cluster."""
-        return self._is_under_paths(document) and self._is_affected(document)
+        is_included = self._is_under_paths(document) or self._is_reached(document)
+        return is_included and self._is_affected(document)
+
+    def _is_reached(self, document: AnyDocument) -> bool:
+        if not self.selection.reach or not isinstance(document, Document):
+            return False
+        footprint = self.reader.read_document(document)
+        return any(context.affects(footprint) for context in self.selection.reach)
 
     def _is_under_paths(self, document: AnyDocument) -> bool:
         if (
@@ -144,12 +151,14 @@ class Selector:
 
     def may_have_objects(self, target: TargetStatus) -> bool:
         """Return whether a skipped target may have selected objects."""
-        change = self.selection.change
-        if change and target.summary:
+        change, reach = self.selection.change, self.selection.reach
+        is_reached = False
+        if target.summary and (change or reach):
             footprint = self.reader.read_target(target, target.summary)
-            if not change.affects(footprint):
+            if change and not change.affects(footprint):
                 return False
-        return self.has_route(target.route) and self._filter.has_target(target)
+            is_reached = any(context.affects(footprint) for context in reach)
+        return self.has_route(target.route) and (is_reached or self._filter.has_target(target))
 
     def has_path(self, file: str) -> bool:
         """Return whether the paths and the change select a file."""
@@ -228,12 +237,13 @@ class Selector:
         clusters = {name for route in routes for name in self.router.find_names(route)}
         has_standalone = any(map(self.router.is_standalone, routes))
         for item in self._discovery.invalid:
-            if item.reason not in _BROKEN or item.is_optional or self._is_under_paths(item):
+            if item.reason not in _BROKEN or item.is_optional or self.has_document(item):
                 continue
             route = get_route(item)
             if self._discovery.plan.graph.is_ignored(route):
                 continue
-            may_apply = self._may_apply_in(route, clusters)
+            # Under the paths, a failure is unselected only because it is older than the change.
+            may_apply = not self._is_under_paths(item) and self._may_apply_in(route, clusters)
             is_context = may_apply and _mentions_kind(item, _CONTEXT_KIND, read)
             # A target may look standalone only because what deploys it is broken.
             if is_context or (has_standalone and _mentions_kind(item, _DEPLOYING_KIND, read)):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import posixpath
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property
@@ -27,6 +28,7 @@ from qoslint.render.parsing import UnreadReason
 from qoslint.source.document import Document, InvalidDocument
 from qoslint.source.encoding import read_text
 from qoslint.source.locations import DocumentIndex
+from qoslint.source.paths import PathSet
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -150,12 +152,20 @@ class ProjectState:
 
 def _report_unused_configs(state: ProjectState) -> Iterator[Notice]:
     used = state.config.file.name if state.config.file else None
-    for file in state.selected.skipped.get(UnreadReason.CONFIG, ()):
-        if file != used:
+    for file in state.discovery.skipped.get(UnreadReason.CONFIG, ()):
+        directory = PathSet.from_paths([posixpath.dirname(file)])
+        # It concerns the files beside it, even if it is not selected itself.
+        if file != used and directory.contains_any(_list_inputs(state)):
             remedy = (
                 "rename it to .qoslint.yaml" if file.endswith(".yml") else "check its directory"
             )
             yield Notice(f"This configuration file is ignored; to use it, {remedy}.", file)
+
+
+def _list_inputs(state: ProjectState) -> Iterator[str]:
+    yield from state.selected.files
+    for target in state.selected.plan.targets:
+        yield from target.inputs
 
 
 def _report_missing_context(state: ProjectState) -> Iterator[Notice]:

@@ -6,6 +6,7 @@ from bisect import bisect_left
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from difflib import SequenceMatcher
+from typing import NamedTuple
 
 from qoslint.core.span import split_lines
 
@@ -13,19 +14,27 @@ _MAX_GAP_LINES = 200
 """Longer gaps between anchors are treated as entirely changed."""
 
 
-def find_changed_lines(before: str, after: str) -> frozenset[int]:
-    """Return the 1-based lines of `after` that are new, modified or adjacent to a deletion."""
+class ChangedLines(NamedTuple):
+    """The 1-based lines of the newer text that differ."""
+
+    edited: frozenset[int]
+    """The new and modified lines."""
+    deleted_after: frozenset[int]
+    """The lines after which others were deleted; 0 is the start of the text."""
+
+
+def find_changed_lines(before: str, after: str) -> ChangedLines:
+    """Compare two versions of a text."""
     old, new = split_lines(before), split_lines(after)
-    return frozenset(_iter_changed_lines(old, new))
-
-
-def _iter_changed_lines(old: Sequence[str], new: Sequence[str]) -> Iterator[int]:
+    edited: set[int] = set()
+    deleted_after = set()
     old_index = new_index = 0
     for end, new_end, size in (*_find_matching_blocks(old, new), (len(old), len(new), 0)):
-        yield from range(new_index + 1, new_end + 1)
+        edited.update(range(new_index + 1, new_end + 1))
         if end > old_index and new_end == new_index:
-            yield from (line for line in (new_index, new_index + 1) if 0 < line <= len(new))
+            deleted_after.add(new_index)
         old_index, new_index = end + size, new_end + size
+    return ChangedLines(frozenset(edited), frozenset(deleted_after))
 
 
 def _find_matching_blocks(old: Sequence[str], new: Sequence[str]) -> Iterator[tuple[int, int, int]]:

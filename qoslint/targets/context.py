@@ -100,7 +100,7 @@ class RenderContext(NamedTuple):
             reason = self._classify(target, remote) if remote else target.reason
             files = tuple(dict.fromkeys((*target.files, location.file)))
             invalid = self._build_invalid_document(target, message, location, reason, files)
-            yield replace(invalid, remote=remote)
+            yield replace(invalid, remote=remote, missing_path=target.missing_path)
 
     def _iter_failures(
         self, target: RenderTarget, errors: Iterable[RenderError]

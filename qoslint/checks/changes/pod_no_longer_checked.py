@@ -1,9 +1,10 @@
-"""QOS008: a change makes a checked pod unknown, or takes it out of its cluster."""
+"""QOS008: a change makes a pod unknown, or stops checking or deploying an object."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.summary import explain_status
 from qoslint.core.findings import OBJECT, FieldPart, Problem
 from qoslint.core.text import join_truncated
@@ -11,22 +12,27 @@ from qoslint.diff.coverage import CoverageLoss
 
 
 def check_coverage_loss(loss: CoverageLoss) -> Iterator[Problem]:
-    """Report the workload. Those that one entry point or one mutator affects share a finding."""
-    yield _report_lost_cluster(loss) if loss.entry_point else _report_unknown_pod(loss)
+    """Report the object. Those that one entry point or one mutator affects share a finding."""
+    if loss.after is None:
+        yield Problem(
+            loss.before.field_ref(("kind",)),
+            f"{OBJECT} is still in this file, but is no longer checked.",
+            help="Deploy it as a manifest again, or delete it. A file that is excluded, or is the "
+            "values or data of another target, is not a manifest.",
+        )
+    elif loss.entry_point:
+        yield Problem(
+            loss.after.field_ref(("metadata", "name")),
+            f"{OBJECT} is no longer checked in cluster {loss.old_cluster}, which it reached "
+            f"through {loss.entry_point}.",
+            help="Deploy it there again, or delete its manifests if nothing else uses them.",
+            group_key=f"{loss.old_cluster} {loss.entry_point}",
+        )
+    elif loss.evaluated:
+        yield _report_unknown_pod(loss.evaluated)
 
 
-def _report_lost_cluster(loss: CoverageLoss) -> Problem:
-    return Problem(
-        loss.after.workload.object.field_ref(("metadata", "name")),
-        f"{OBJECT} is no longer checked in cluster {loss.before.cluster}, which it reached "
-        f"through {loss.entry_point}.",
-        help="Deploy it there again, or delete its manifests if nothing else uses them.",
-        group_key=f"{loss.before.cluster} {loss.entry_point}",
-    )
-
-
-def _report_unknown_pod(loss: CoverageLoss) -> Problem:
-    after = loss.after
+def _report_unknown_pod(after: EvaluatedWorkload) -> Problem:
     cause = join_truncated(after.unknowns) or explain_status(after)
     message = f"{OBJECT} was checked, but is now unknown: {cause}."
     if after.effective and after.effective.injection.unknown:

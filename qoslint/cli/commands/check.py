@@ -35,7 +35,7 @@ from qoslint.project.request import Needs
 from qoslint.source.worktree import WorkTree
 
 if TYPE_CHECKING:
-    from qoslint.project.change.comparison import ChangeCheckResult
+    from qoslint.project.change.gate import ChangeCheckResult
 
 
 def _write_baseline(file: str, report: Report, config: Config) -> Report:
@@ -201,10 +201,10 @@ def run_check(options: CheckOptions, needs: Needs) -> CheckRun | None:
 def _check_change(
     options: CheckOptions, since: str | None, until: str | None, needs: Needs
 ) -> CheckRun:
-    from qoslint.project.change.comparison import check_since
-    from qoslint.project.change.revisions import ComparisonRequest, check_out_revisions
+    from qoslint.project.change.gate import check_change
+    from qoslint.project.change.revisions import RevisionArguments, check_out_revisions
 
-    request = ComparisonRequest(
+    request = RevisionArguments(
         options.overrides,
         since or "HEAD",
         until,
@@ -217,9 +217,10 @@ def _check_change(
     with show_progress():
         # The checkouts last until the command ends, because reports read files from them.
         checkouts = check_out_revisions(request, load_plugins())
-        base, head = click.get_current_context().with_resource(checkouts)
+        revisions = click.get_current_context().with_resource(checkouts)
+        head = revisions.pairs[0].head
         options.check_baseline_option(head.own_config or head.config)
-        change = check_since(base, head, cluster, needs)
+        change = check_change(revisions, cluster, needs)
     project = Project(change.compared.head.request, change.compared.head)
     return CheckRun(change.result, project, change)
 

@@ -18,7 +18,7 @@ from qoslint.cli.progress import show_progress
 from qoslint.config.overrides import Options
 from qoslint.core.findings import Notice
 from qoslint.output.formats.summary import describe_coverage_gaps
-from qoslint.project.change.revisions import compare
+from qoslint.project.change.comparison import compare
 from qoslint.reports.diff.text import render_diff, render_diff_markdown
 
 

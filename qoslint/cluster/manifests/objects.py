@@ -79,6 +79,13 @@ class KubeObject:
         return self.document.source.path
 
     @property
+    def origin_file(self) -> str:
+        """The manifest or template that it is rendered from, if that is known, or else `file`."""
+        source, number = self.document.source, self.document.number
+        origins = source.rendered.origins if source.rendered else ()
+        return origins[number] if number < len(origins) else source.name or source.path
+
+    @property
     def has_stated_namespace(self) -> bool:
         """Whether it has a namespace, other than the one assumed for a chart's release."""
         source = self.document.source

@@ -116,6 +116,11 @@ class ApplicationSource(NamedTuple):
         """Raise UnresolvedTargetError, pointing at the field `path`."""
         raise UnresolvedTargetError(self.build_unresolved(message, *path, remote=remote))
 
+    def reject_missing_path(self, missing: str, message: str, *path: str | int) -> NoReturn:
+        """Raise UnresolvedTargetError for a file or directory that the field `path` names."""
+        unresolved = self.build_unresolved(message, *path)
+        raise UnresolvedTargetError(unresolved._replace(missing_path=missing))
+
     def expand_variables(self, value: str) -> str:
         """Expand Argo CD's build variables (reposerver/repository newEnv, os.Expand)."""
         if "$" not in value:

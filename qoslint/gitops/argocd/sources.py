@@ -114,7 +114,9 @@ def _build_chart_spec(
     release = get_str(helm, "releaseName") or source.application.name
     version = get_str(helm, "kubeVersion").removeprefix("v")
     if not context.repository.is_file(join_under_root(directory, "Chart.yaml") or ""):
-        source.reject(f"directory '{directory or '.'}' has no Chart.yaml", "path")
+        source.reject_missing_path(
+            directory or ".", f"directory '{directory or '.'}' has no Chart.yaml", "path"
+        )
     layers = (*files.iter_layers(helm), *merged.iter_inline_layers(source))
     parameters = (*_iter_helm_parameters(helm, source), *files.iter_file_parameters(helm))
     if is_mounted(directory):
@@ -135,18 +137,24 @@ def _build_chart_spec(
     )
 
 
-def _iter_available_layers(
-    source: ApplicationSource, ref_sources: Mapping[str, ApplicationSource], context: ArgoContext
-) -> Iterator[ValuesLayer]:
-    """Yield the inline values and `$ref` values files of a remote chart."""
+def _add_available_layers(
+    unresolved: UnresolvedTarget,
+    source: ApplicationSource,
+    ref_sources: Mapping[str, ApplicationSource],
+    context: ArgoContext,
+) -> UnresolvedTarget:
+    """Add the inline values and `$ref` values files of a remote chart."""
     files = _ValueFileResolver(source, "", "", ref_sources, context)
-    for name in iter_strings(get_field(source.data, "helm", "valueFiles")):
+    helm, layers = as_mapping(source.data.get("helm")), list[ValuesLayer]()
+    for name in iter_strings(helm.get("valueFiles")):
         if name.startswith("$") and not has_wildcard(name):
-            with contextlib.suppress(UnresolvedTargetError):
-                yield from files.iter_layers(
-                    {"valueFiles": [name], "ignoreMissingValueFiles": True}
-                )
-    yield from MergedSource(source.data, ()).iter_inline_layers(source)
+            try:
+                layers += files.iter_layers({**helm, "valueFiles": [name]})
+            except UnresolvedTargetError as error:
+                missing = error.unresolved.missing_path or unresolved.missing_path
+                unresolved = unresolved._replace(missing_path=missing)
+    layers += MergedSource(source.data, ()).iter_inline_layers(source)
+    return unresolved._replace(layers=tuple(layers))
 
 
 def _get_destination_namespace(source: ApplicationSource) -> str:
@@ -238,13 +246,17 @@ class _ValueFileResolver:
             if has_wildcard(path):
                 matched = self._expand_glob(path)
                 if not matched and not ignore_missing:
-                    self._source.reject(f"no file matches the values file '{name}'", *field_path)
+                    self._source.reject_missing_path(
+                        path, f"no file matches the values file '{name}'", *field_path
+                    )
                 paths += [file for file in matched if file not in explicit]
             elif repository.read(path) is not None:
                 paths.append(path)
             elif not ignore_missing and not _is_optional_secret(name):
-                self._source.reject(
-                    f"values file '{name}' ({path}) does not exist or cannot be read", *field_path
+                self._source.reject_missing_path(
+                    path,
+                    f"values file '{name}' ({path}) does not exist or cannot be read",
+                    *field_path,
                 )
         for path in dict.fromkeys(paths):
             yield ValuesLayer(path, mask_encrypted_values(repository.read(path) or ""))
@@ -262,7 +274,9 @@ class _ValueFileResolver:
             file = self._resolve_path(path, field_path)
             content = self._context.repository.read(file)
             if content is None:
-                self._source.reject(f"file '{path}' ({file}) does not exist", *field_path)
+                self._source.reject_missing_path(
+                    file, f"file '{path}' ({file}) does not exist", *field_path
+                )
             yield HelmParameter(name, content, literal=True)
 
     def _iter_values_entries(self, helm: Fields) -> Iterator[_ValuesEntry]:
@@ -527,14 +541,13 @@ def _add_known_inputs(
     context: ArgoContext,
 ) -> UnresolvedTarget:
     """Add the values that can still be checked, and the directory, which is then not standalone."""
-    layers: tuple[ValuesLayer, ...] = ()
     if unresolved.remote and get_str(source.data, "chart"):
-        layers = tuple(_iter_available_layers(source, ref_sources, context))
+        unresolved = _add_available_layers(unresolved, source, ref_sources, context)
     directory = None
     if not source.application.object.caveat:
         with contextlib.suppress(UnresolvedTargetError):
             _, directory = _locate_source(source, context)
-    return unresolved._replace(layers=layers, directory=directory)
+    return unresolved._replace(directory=directory)
 
 
 def _build_target(
@@ -651,7 +664,7 @@ def _locate_directory(source: ApplicationSource, root: str, context: ArgoContext
         missing = source.build_unresolved(f"directory '{path}' does not exist", "path")
         is_exact = not (source.application.object.caveat or PLACEHOLDER_VALUE.search(path))
         is_error = is_exact and context.repository.is_certainly_missing(url, directory)
-        raise UnresolvedTargetError(missing._replace(is_error=is_error))
+        raise UnresolvedTargetError(missing._replace(is_error=is_error, missing_path=directory))
     return directory
 
 

@@ -44,6 +44,7 @@ from qoslint.gitops.flux.references import (
     find_source_url,
     find_version_field,
     parse_source_ref,
+    reject_missing_path,
     reject_object,
 )
 from qoslint.gitops.objects import (
@@ -401,7 +402,9 @@ def _resolve_chart_directory(
         chart_ref.source, chart_ref.chart, obj, context, *field_path
     )
     if not context.repository.is_file(f"{directory}/Chart.yaml" if directory else "Chart.yaml"):
-        reject_object(obj, f"directory '{chart_ref.chart}' has no Chart.yaml", *field_path)
+        reject_missing_path(
+            obj, directory, f"directory '{chart_ref.chart}' has no Chart.yaml", *field_path
+        )
     rules = find_ignore_rules(chart_ref.source, chart_ref.owner, context)
     templates = context.repository.list_files(secure_join(directory, "templates"))
     context.budget.spend(len(templates))
@@ -426,7 +429,7 @@ def _iter_values_files(
         if content is not None:
             yield ValuesLayer(path, content)
         elif not chart_ref.ignore_missing_files:
-            reject_object(obj, f"values file '{file}' does not exist", *field_path)
+            reject_missing_path(obj, path, f"values file '{file}' does not exist", *field_path)
 
 
 def _resolve_registry_chart(

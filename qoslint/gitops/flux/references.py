@@ -127,6 +127,14 @@ def reject_object(
     raise UnresolvedTargetError(owner.build_unresolved(message, *path, remote=remote))
 
 
+def reject_missing_path(
+    owner: GitOpsObject, missing: str, message: str, *path: str | int
+) -> NoReturn:
+    """Raise UnresolvedTargetError for a file or directory that the field `path` names."""
+    unresolved = owner.build_unresolved(message, *path)
+    raise UnresolvedTargetError(unresolved._replace(missing_path=missing))
+
+
 class DataObject(NamedTuple):
     """A ConfigMap or Secret with its decoded entries."""
 

@@ -28,7 +28,7 @@ from qoslint.core.fields import (
 from qoslint.core.findings import Notice
 from qoslint.core.span import get_at_path
 from qoslint.core.text import join_truncated
-from qoslint.gitops.flux.references import reject_object
+from qoslint.gitops.flux.references import reject_missing_path, reject_object
 from qoslint.gitops.known_fields import report_unknown_fields
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.gitops.releases.file_names import EXEC_FETCH_COMMAND, HELMFILE
@@ -373,7 +373,8 @@ class HelmfileResolver:
         if files:
             return files[0]
         if get_str(entry.data, "missingFileHandler") in ("", "Error"):
-            reject_object(entry, f"values file '{name}' is not in the repository", "values", index)
+            message = f"values file '{name}' is not in the repository"
+            reject_missing_path(entry, resolve_path(entry, name) or name, message, "values", index)
         return None
 
     def _iter_parameters(self, parts: Sequence[GitOpsObject]) -> Iterator[HelmParameter]:

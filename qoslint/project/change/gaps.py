@@ -1,24 +1,31 @@
-"""The unchecked content that a change adds, for `--since --require-complete`."""
+"""What a change breaks or leaves unchecked: render failures, lost objects and other gaps."""
 
 from __future__ import annotations
 
-import posixpath
 import re
 from collections import Counter
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import replace
+from itertools import chain
 
-from qoslint.core.findings import Notice, NoticeKind
-from qoslint.diff.coverage import CoverageLoss, find_coverage_losses
+from qoslint.cluster.manifests.objects import KubeObject, iter_objects
+from qoslint.core.findings import FieldPart, Location, Notice, NoticeKind
+from qoslint.diff.coverage import CoverageLoss, find_lost_objects, find_lost_workloads
+from qoslint.project.change.files import ChangedFiles
 from qoslint.project.selection import get_route
 from qoslint.project.state import ProjectState
+from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.parsing import UnreadReason
 from qoslint.source.document import InvalidDocument, Route
+from qoslint.source.locations import locate_field
 
 _TOLERATED = (UnreadReason.STANDALONE, UnreadReason.UNSUPPORTED)
+_LINE_NUMBER = re.compile(r"(?<![\w/-])\d+")
 
 
-def find_new_gaps(base: ProjectState, head: ProjectState) -> tuple[str, ...]:
+def list_new_gaps(
+    base: ProjectState, head: ProjectState, losses: Iterable[CoverageLoss]
+) -> tuple[str, ...]:
     """Describe what is unchecked at `head` and was absent, different or checked at `base`."""
     known = Counter(key for key, _ in _iter_gaps(base))
     new = []
@@ -26,19 +33,45 @@ def find_new_gaps(base: ProjectState, head: ProjectState) -> tuple[str, ...]:
         known[key] -= 1
         if known[key] < 0:
             new.append(description)
+    new += _iter_reassigned_entries(base, head)
+    # An unknown pod is already listed with its cause.
+    new += (
+        f"{loss.label} (no longer in {loss.old_cluster})"
+        for loss in losses
+        if loss.entry_point or not loss.after
+    )
     return tuple(dict.fromkeys(new))
 
 
 def select_coverage_losses(base: ProjectState, head: ProjectState) -> Iterator[CoverageLoss]:
-    """Yield the workloads that `head` checks less, if they are selected at either revision."""
-    selected = {item for cluster in (*base.clusters, *head.clusters) for item in cluster.workloads}
+    """Yield the objects that `head` checks less, if they are selected at either revision."""
     entry_points = {route.file for route in head.discovery.plan.graph.routes}
-    for loss in find_coverage_losses(base.all_clusters, head.all_clusters, entry_points):
+    # A target that is skipped or fails may still deploy its inputs.
+    plan = head.discovery.plan
+    unloaded = {
+        file for item in plan.targets if item.summary or item.reason for file in item.inputs
+    }
+
+    def locate(obj: KubeObject) -> Location | None:
+        file = obj.origin_file
+        text = None if obj.is_rendered and file in unloaded else head.read_text(file)
+        for document in parse_valid_documents(file, text or ""):
+            if any(
+                item.kind == obj.kind and item.name in obj.name for item in iter_objects(document)
+            ):
+                return Location(file, locate_field(document, ("kind",), FieldPart.ENTRY)[0])
+        return None
+
+    selected = {obj for item in (*base.clusters, *head.clusters) for obj in item.cluster.objects}
+    for loss in chain(
+        find_lost_workloads(base.all_clusters, head.all_clusters, entry_points),
+        find_lost_objects(base.all_clusters, head.all_clusters, locate),
+    ):
         if loss.before in selected or loss.after in selected:
             yield loss
 
 
-def find_reassigned_entries(base: ProjectState, head: ProjectState) -> Iterator[str]:
+def _iter_reassigned_entries(base: ProjectState, head: ProjectState) -> Iterator[str]:
     """Describe each entry point that still exists, but has left a cluster of `base`.
 
     Clusters are detected from all files, so adding one could otherwise separate existing pods from
@@ -60,11 +93,13 @@ def find_reassigned_entries(base: ProjectState, head: ProjectState) -> Iterator[
             yield f"{route.file} (no longer in cluster {min(lost)})"
 
 
-def promote_new_failures(base: ProjectState, head: ProjectState) -> ProjectState:
+def promote_new_failures(
+    base: ProjectState, head: ProjectState, files: ChangedFiles
+) -> ProjectState:
     """Return `head` with errors for the targets and files that the change breaks."""
-    broken = {*_iter_new_failures(base, head), *_iter_failures_by_deletion(base, head)}
+    broken = set(_iter_new_failures(base, head, files))
     invalid = [_require(item) if item in broken else item for item in head.discovery.invalid]
-    invalid += _iter_new_missing_values(base, head)
+    invalid += _iter_new_missing_values(base, head, files)
     failed = set(map(_identify_target, broken))
     statuses = tuple(
         item._replace(reason=UnreadReason.RENDER_FAILED)
@@ -77,8 +112,10 @@ def promote_new_failures(base: ProjectState, head: ProjectState) -> ProjectState
     return replace(head, discovery=discovery)
 
 
-def _iter_new_failures(base: ProjectState, head: ProjectState) -> Iterator[InvalidDocument]:
-    known = {*map(_identify_failure, base.discovery.invalid)}
+def _iter_new_failures(
+    base: ProjectState, head: ProjectState, files: ChangedFiles
+) -> Iterator[InvalidDocument]:
+    known = {(item.source.path, _describe_cause(item)) for item in base.discovery.invalid}
     # A file that does not parse also fails the build that reads it. One finding is enough.
     builds = (item for item in head.discovery.invalid if item.reason is UnreadReason.RENDER_FAILED)
     explained = {
@@ -88,25 +125,11 @@ def _iter_new_failures(base: ProjectState, head: ProjectState) -> Iterator[Inval
         is_broken = item.reason is UnreadReason.RENDER_FAILED or (
             item.reason is None and item.source.path not in explained
         )
-        if is_broken and _identify_failure(item) not in known:
-            yield item
-
-
-def _iter_failures_by_deletion(base: ProjectState, head: ProjectState) -> Iterator[InvalidDocument]:
-    """Yield the failures that name a file which the target read until the change deleted it.
-
-    A missing values file is otherwise only a warning, because a pipeline may generate it.
-    """
-    working = {(item.name, item.route): item for item in base.discovery.plan.targets}
-    for item in base.discovery.plan.unrendered:
-        working.pop((item.name, item.route), None)
-    for failure in head.discovery.invalid:
-        before = working.get(_identify_target(failure))
-        if before is None or failure.reason is not UnreadReason.UNSUPPORTED:
-            continue
-        named = (file for file in before.inputs if posixpath.basename(file) in failure.message)
-        if any(head.read_text(file) is None for file in named):
-            yield failure
+        if is_broken:
+            file = item.source.path
+            cause = files.translate_name(_describe_cause(item), file)
+            if (files.find_origin(file), cause) not in known:
+                yield item
 
 
 def _identify_target(failure: InvalidDocument) -> tuple[str, Route]:
@@ -120,27 +143,26 @@ def _require(failure: InvalidDocument) -> InvalidDocument:
     return replace(failure, reason=reason, is_optional=False)
 
 
-def _iter_new_missing_values(base: ProjectState, head: ProjectState) -> Iterator[InvalidDocument]:
+def _iter_new_missing_values(
+    base: ProjectState, head: ProjectState, files: ChangedFiles
+) -> Iterator[InvalidDocument]:
     """Yield a failure for each Helm value that no pipeline had to supply before the change."""
     before = {(item.name, item.route): item for item in base.discovery.plan.targets}
     supplied = {(item.files, key) for item in before.values() for key in item.missing_values}
     for target in head.discovery.plan.targets:
         old = before.get((target.name, target.route))
         for key, failure in target.missing_values.items():
+            origins = tuple(map(files.find_origin, target.files))
             # A new environment is deployed like the other ones of its chart.
-            is_known = key in old.missing_values if old else (target.files, key) in supplied
+            is_known = key in old.missing_values if old else (origins, key) in supplied
             if not is_known:
                 yield failure
 
 
-def _identify_failure(failure: InvalidDocument) -> Hashable:
+def _describe_cause(failure: InvalidDocument) -> str:
     # Messages may contain line numbers, which an unrelated edit shifts.
-    source = failure.source
-    return (
-        source.path,
-        source.rendered and source.rendered.target,
-        re.sub(r"\d+", "", failure.message),
-    )
+    rendered = failure.source.rendered
+    return f"{rendered.target if rendered else ''}: {_LINE_NUMBER.sub('', failure.message)}"
 
 
 def promote_new_assumptions(

@@ -5,21 +5,22 @@ base with main, the head is the working tree, and main itself supplies the confi
 Without --config-from, each side uses its own.
 
 That third revision is *trusted*: a pull request that adds `rules: {ignore: [QOS101]}` is still
-checked with that rule. The configuration of the head is loaded too, as its *own* configuration, so
-that the change can be reported.
+checked with that rule. If the change edits the configuration or its context, both sides are checked
+again with their *own*, so that it cannot break the check of the merged result either.
 """
 
 from __future__ import annotations
 
 import os
 import posixpath
-from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import NamedTuple, Unpack
+from typing import NamedTuple
 
 from qoslint.config.baseline_file import read_baseline
+from qoslint.config.loader import Config
 from qoslint.config.lookup import (
     CONFIG_FILE_NAME,
     ProjectInputs,
@@ -45,16 +46,18 @@ from qoslint.git.revision_copies import RevisionCopies
 from qoslint.git.revisions import (
     INDEX,
     Commit,
+    find_commit,
     find_merge_base,
     require_no_conflicts,
     resolve_head,
     resolve_revision,
 )
-from qoslint.project.api import Paths, list_paths
-from qoslint.project.change.comparison import DiffResult, RevisionInput, diff_revisions
-from qoslint.project.plugin_loader import load_plugins
+from qoslint.project.change.scope import has_same_settings
+from qoslint.project.request import Needs, Request, Selection
 from qoslint.remote.lock import read_lock
+from qoslint.render.options import RenderOptions
 from qoslint.reports.diff.document import WORK_TREE, ComparedRevision
+from qoslint.source.encoding import read_text
 from qoslint.source.paths import iter_parents
 from qoslint.source.worktree import WorkTree
 
@@ -68,8 +71,8 @@ _KEYS_WITHOUT_PATHS = frozenset(
 _OPTIONS_WITH_PATHS = ("allow_exec", "nodes", "snapshot")
 
 
-class ComparisonRequest(NamedTuple):
-    """The revisions, paths and configuration of a comparison."""
+class RevisionArguments(NamedTuple):
+    """The revisions, paths and configuration of a comparison, as the user gave them."""
 
     options: Options
     base: str
@@ -97,33 +100,44 @@ class ComparisonRequest(NamedTuple):
         return self.options.get("baseline")
 
 
-def compare(
-    base: str,
-    head: str | None = None,
-    *,
-    paths: Paths = ".",
-    exact: bool = False,
-    config_from: str | None = None,
-    **options: Unpack[Options],
-) -> DiffResult:
-    """Compare the pods of two Git revisions. `head` defaults to the working tree.
+class RevisionInput(NamedTuple):
+    """One side of a comparison: a revision with its effective config and paths."""
 
-    The comparison starts at the merge base unless `exact`. `base` may be a range, `A..B` or
-    `A...B`, which means the same as passing both. `config_from` names a revision whose
-    configuration applies to both sides.
-
-    Raises:
-        QoslintError: A revision, a path, an option or the configuration is invalid.
-    """
-    hint = "use --exact to compare them directly"
-    request = ComparisonRequest(
-        options, base, head, list_paths(paths), config_from, exact, no_merge_base_hint=hint
-    )
-    with check_out_revisions(request, load_plugins()) as revisions:
-        return diff_revisions(*revisions)
+    revision: ComparedRevision
+    config: Config
+    paths: tuple[str, ...]
+    """The requested paths that exist at this revision; may be empty."""
+    own_config: Config | None = None
+    """The head's own config, if `config` comes from another revision."""
+    tree: WorkTree | None = None
+    """The tree to read files from; None reads the config's root directory."""
+    config_error: str = ""
+    """The reason why the revision's own config is invalid, if it is."""
 
 
-def _split_range(request: ComparisonRequest) -> ComparisonRequest:
+class RevisionPair(NamedTuple):
+    """The two sides of a comparison."""
+
+    base: RevisionInput
+    head: RevisionInput
+
+    def build_request(self, cluster: str, needs: Needs) -> Request:
+        """Return the request that loads both."""
+        base, head = self
+        before = Request(base.config, Selection(base.paths, cluster), needs, base.tree)
+        return Request(head.config, Selection(head.paths, cluster), needs, head.tree, before)
+
+
+class Revisions(NamedTuple):
+    """The comparisons that check a change: one for each parent, so two for a staged merge."""
+
+    pairs: Sequence[RevisionPair]
+    own_pairs: Sequence[RevisionPair] = ()
+    """The same with each side's own configuration, if --config-from hides an edit to it."""
+    config_from: str = ""
+
+
+def _split_range(request: RevisionArguments) -> RevisionArguments:
     """Split `A..B` or `A...B` into base and head. As in Git, an omitted side is HEAD."""
     base, dots, head = request.base.partition("..")
     if not dots:
@@ -145,12 +159,12 @@ class _Checkout:
 class _Checkouts:
     """The revisions of a request. `paths` and `context` are relative to `root`, the work tree."""
 
-    request: ComparisonRequest
+    request: RevisionArguments
     root: Path
     paths: tuple[str, ...]
     context: tuple[str, ...]
     copies: RevisionCopies
-    base: _Checkout
+    bases: tuple[_Checkout, ...]
     head: _Checkout
     trusted: _Checkout | None
     """The revision of --config-from."""
@@ -162,10 +176,8 @@ class _Checkouts:
 
 
 @contextmanager
-def check_out_revisions(
-    request: ComparisonRequest, plugins: PluginRegistry
-) -> Iterator[tuple[RevisionInput, RevisionInput]]:
-    """Yield the base and head revisions. Temporary files are removed on exit.
+def check_out_revisions(request: RevisionArguments, plugins: PluginRegistry) -> Iterator[Revisions]:
+    """Yield the revisions to compare. Temporary files are removed on exit.
 
     Raises:
         UsageError: A revision or path does not exist, or there is no Git repository.
@@ -175,18 +187,24 @@ def check_out_revisions(
         checkouts = _open_checkouts(_split_range(request), stack)
         _extract_config_inputs(checkouts)
         _validate_paths(checkouts)
-        base, head = _load_effective_configs(checkouts, plugins)
-        base, head = _load_own_configs(base, head, checkouts, plugins)
-        base, head = _limit_lock_files(base, head, checkouts)
+        pairs = [_load_pair(base, checkouts, plugins) for base in checkouts.bases]
+        own_pairs = [
+            _load_own_pair(*item, checkouts, plugins)
+            for item in zip(checkouts.bases, pairs, strict=True)
+        ]
+        base, head = pairs[0]
         notices = (*_report_missing_config(checkouts), *_report_checkout_gaps(checkouts.copies))
-        yield base, _replace_notices(head, (*head.config.notices, *notices))
+        pairs[0] = RevisionPair(base, _replace_notices(head, (*head.config.notices, *notices)))
+        # What equals one parent's configuration is not an edit of this change.
+        edited = [pair for pair in own_pairs if pair] if all(own_pairs) else []
+        yield Revisions(pairs, edited, request.config_from or "")
 
 
 def _replace_notices(revision: RevisionInput, notices: tuple[Notice, ...]) -> RevisionInput:
     return revision._replace(config=revision.config._replace(notices=notices))
 
 
-def _open_checkouts(request: ComparisonRequest, stack: ExitStack) -> _Checkouts:
+def _open_checkouts(request: RevisionArguments, stack: ExitStack) -> _Checkouts:
     requested = request.paths or (".",)
     root = _find_repository(requested[0])
     paths = _make_relative(requested, root)
@@ -203,8 +221,8 @@ def _open_checkouts(request: ComparisonRequest, stack: ExitStack) -> _Checkouts:
     def check_out(commit: Commit) -> _Checkout:
         return _Checkout(ComparedRevision(commit.name, commit.id), copies.open_commit(commit))
 
-    base_commit, head_commit = _resolve_commits(git, request)
-    base = check_out(base_commit)
+    *base_commits, head_commit = _resolve_commits(git, request)
+    bases = tuple(map(check_out, base_commits))
     if request.head or request.staged:
         head = check_out(head_commit)
     else:
@@ -212,7 +230,7 @@ def _open_checkouts(request: ComparisonRequest, stack: ExitStack) -> _Checkouts:
     trusted = None
     if request.config_from:
         trusted = check_out(resolve_revision(git, request.config_from))
-    return _Checkouts(request, root, paths, context, copies, base, head, trusted)
+    return _Checkouts(request, root, paths, context, copies, bases, head, trusted)
 
 
 def _extract_config_inputs(checkouts: _Checkouts) -> None:
@@ -257,7 +275,7 @@ def _may_name_other_paths(checkouts: _Checkouts) -> bool:
 
 def _validate_paths(checkouts: _Checkouts) -> None:
     """Raise UsageError for a path that suits neither revision: it is probably a typo."""
-    roots = (checkouts.base.tree.root, checkouts.head.tree.root)
+    roots = [checkout.tree.root for checkout in (*checkouts.bases, checkouts.head)]
     for path in (*checkouts.paths, *checkouts.context):
         if not any(os.path.lexists(root / path) for root in roots):
             raise UsageError(f"'{path}' does not exist in either revision")
@@ -267,23 +285,120 @@ def _validate_paths(checkouts: _Checkouts) -> None:
             raise UsageError("--values, --set and --release-namespace require a chart directory")
 
 
-def _load_effective_configs(
-    checkouts: _Checkouts, plugins: PluginRegistry
-) -> tuple[RevisionInput, RevisionInput]:
-    """Load both revisions with the configuration that this run uses."""
+def _load_pair(base: _Checkout, checkouts: _Checkouts, plugins: PluginRegistry) -> RevisionPair:
+    """Load both revisions with the trusted configuration, or else each with its own."""
     trusted = checkouts.trusted
-    if trusted is None:
-        try:
-            base = _load_revision(checkouts.base, None, checkouts, plugins)
-        except QoslintError as error:
-            return _fall_back_to_head_config(error, checkouts, plugins)
-    else:
-        try:
+    try:
+        if trusted:
             _validate_config(trusted, checkouts, plugins)
-        except QoslintError as error:
-            return _fall_back_to_head_config(error, checkouts, plugins)
-        base = _load_revision(checkouts.base, trusted, checkouts, plugins)
-    return base, _load_revision(checkouts.head, trusted, checkouts, plugins)
+            before = _load_revision(base, trusted, checkouts, plugins)
+        else:
+            before = _load_base(base, checkouts, plugins)
+    except QoslintError as error:
+        pair = _fall_back_to_head_config(error, base, checkouts, plugins)
+    else:
+        pair = RevisionPair(before, _load_revision(checkouts.head, trusted, checkouts, plugins))
+    head = _add_own_config(pair.head, checkouts, plugins) if trusted else pair.head
+    return _limit_lock_files(RevisionPair(pair.base, head), checkouts)
+
+
+def _load_base(base: _Checkout, checkouts: _Checkouts, plugins: PluginRegistry) -> RevisionInput:
+    """Load a base with its own configuration, even if --config or --baseline names the file."""
+    request = checkouts.request
+    named = [file for file in (request.config_file, request.baseline) if file]
+    is_tracked = any(
+        os.path.lexists(_map_into_checkout(file, checkouts.root, base.tree.root)) for file in named
+    )
+    revision = _load_revision(base, base if is_tracked else None, checkouts, plugins)
+    select_rules(revision.config.rules, revision.config.plugins.rule_packs)
+    return revision
+
+
+def _fall_back_to_head_config(
+    error: QoslintError, base: _Checkout, checkouts: _Checkouts, plugins: PluginRegistry
+) -> RevisionPair:
+    """Replace an invalid older configuration, so that a change can repair it."""
+    try:
+        before = _load_revision(base, checkouts.head, checkouts, plugins)
+        head = _load_revision(checkouts.head, checkouts.head, checkouts, plugins)
+    except QoslintError as head_error:
+        # Both are invalid. Report the one that the head should have been checked with.
+        raise error if checkouts.trusted else head_error from None
+    notice = Notice(f"Using the new configuration, because the old one is invalid {error}")
+    pair = RevisionPair(before, _replace_notices(head, (notice, *head.config.notices)))
+    if not checkouts.trusted:
+        return pair
+    offline = head.config.rendering.fetch._replace(enabled=False, locked=False)
+    renderer = checkouts.request.options.get("renderer") or "auto"
+    return _limit_permissions(pair, RenderOptions(renderer, fetch=offline))
+
+
+def _add_own_config(
+    head: RevisionInput, checkouts: _Checkouts, plugins: PluginRegistry
+) -> RevisionInput:
+    """Load the configuration that takes effect after merging. An invalid one suppresses nothing."""
+    own = replace(checkouts, trusted=None)
+    try:
+        config = _load_revision(checkouts.head, checkouts.head, own, plugins).config
+        select_rules(config.rules, config.plugins.rule_packs)
+    except QoslintError as error:
+        settings = head.config.rules._replace(exceptions=(), baseline=None)
+        reason = str(error) if isinstance(error, ConfigError) else f"at the change: {error}"
+        return head._replace(own_config=head.config._replace(rules=settings), config_error=reason)
+    return head._replace(own_config=config)
+
+
+def _load_own_pair(
+    base: _Checkout, pair: RevisionPair, checkouts: _Checkouts, plugins: PluginRegistry
+) -> RevisionPair | None:
+    """Return both sides with their own configuration, if the change edits it or its context."""
+    head_config = pair.head.own_config
+    if head_config is None or pair.head.config_error:
+        return None
+    before = pair.base
+    if checkouts.trusted and base.tree is not checkouts.trusted.tree:
+        with suppress(QoslintError):  # The trusted configuration stands in for an invalid one.
+            before = _load_base(base, replace(checkouts, trusted=None), plugins)
+    paths = head_config.local_context
+    is_same_context = _read_files(base.tree, paths) == _read_files(checkouts.head.tree, paths)
+    if is_same_context and has_same_settings(before.config, head_config):
+        return None
+    own = RevisionPair(before, pair.head._replace(config=head_config, own_config=None))
+    return _limit_lock_files(_limit_permissions(own, pair.head.config.rendering), checkouts)
+
+
+def _read_files(tree: WorkTree, paths: Sequence[str]) -> dict[str, str | None]:
+    files = [*paths]
+    for path in paths:
+        files += (item.path for item in tree.walk_through_links(path))
+    return {file: read_text(tree, file) for file in files}
+
+
+def _limit_permissions(pair: RevisionPair, allowed: RenderOptions) -> RevisionPair:
+    """An untrusted configuration must not choose the hosts to contact or the programs to run."""
+
+    def limit(revision: RevisionInput) -> RevisionInput:
+        rendering = revision.config.rendering._replace(
+            renderer=allowed.renderer,
+            helm_version=allowed.helm_version,
+            commands=allowed.commands,
+            fetch=allowed.fetch,
+        )
+        return revision._replace(config=revision.config._replace(rendering=rendering))
+
+    return RevisionPair(limit(pair.base), limit(pair.head))
+
+
+def _limit_lock_files(pair: RevisionPair, checkouts: _Checkouts) -> RevisionPair:
+    """Tolerate a stale lock file at the base, and distrust the entries that a change edits."""
+    base, head = pair
+    fetch = head.config.rendering.fetch
+    if checkouts.trusted and fetch.enabled and base.tree:
+        # Changed entries are resolved again: they could select content that is not deployed.
+        base_lock = read_lock(base.tree, skip_invalid=True) or {}
+        fetch = fetch._replace(trusted_lock=tuple(base_lock.values()))
+        head = head._replace(config=head.config.with_fetch(fetch))
+    return RevisionPair(base._replace(config=base.config.as_base()), head)
 
 
 def _validate_config(checkout: _Checkout, checkouts: _Checkouts, plugins: PluginRegistry) -> None:
@@ -292,58 +407,7 @@ def _validate_config(checkout: _Checkout, checkouts: _Checkouts, plugins: Plugin
     select_rules(config.rules, config.plugins.rule_packs)
 
 
-def _fall_back_to_head_config(
-    error: QoslintError, checkouts: _Checkouts, plugins: PluginRegistry
-) -> tuple[RevisionInput, RevisionInput]:
-    """Replace an invalid older configuration, so that a change can repair it."""
-    try:
-        base = _load_revision(checkouts.base, checkouts.head, checkouts, plugins)
-        head = _load_revision(checkouts.head, checkouts.head, checkouts, plugins)
-    except QoslintError as head_error:
-        # Both are invalid. Report the one that the head should have been checked with.
-        if checkouts.trusted:
-            raise error from None
-        raise head_error from None
-    notice = Notice(f"Using the new configuration, because the old one is invalid {error}")
-    head = _replace_notices(head, (notice, *head.config.notices))
-    if checkouts.trusted:
-        # An untrusted configuration must not choose the hosts to contact.
-        return _disable_fetch(base), _disable_fetch(head)
-    return base, head
-
-
-def _load_own_configs(
-    base: RevisionInput, head: RevisionInput, checkouts: _Checkouts, plugins: PluginRegistry
-) -> tuple[RevisionInput, RevisionInput]:
-    """Add its own configuration to the revision that is checked with that of another."""
-    if checkouts.trusted:
-        # The head's own config is not used for this check, but takes effect after merging.
-        head = _add_own_config(head, checkouts.head, replace(checkouts, trusted=None), plugins)
-    elif checkouts.request.config_file or checkouts.request.baseline:
-        base = _add_own_config(base, checkouts.base, checkouts, plugins)
-    return base, head
-
-
-def _disable_fetch(revision: RevisionInput) -> RevisionInput:
-    fetch = revision.config.rendering.fetch._replace(enabled=False, locked=False)
-    return revision._replace(config=revision.config.with_fetch(fetch))
-
-
-def _limit_lock_files(
-    base: RevisionInput, head: RevisionInput, checkouts: _Checkouts
-) -> tuple[RevisionInput, RevisionInput]:
-    """Tolerate a stale lock file at the base, and distrust the entries that a change edits."""
-    base = base._replace(config=base.config.as_base())
-    fetch = head.config.rendering.fetch
-    if checkouts.trusted and fetch.enabled:
-        # Changed entries are resolved again: they could select content that is not deployed.
-        base_lock = read_lock(checkouts.base.tree, skip_invalid=True) or {}
-        fetch = fetch._replace(trusted_lock=tuple(base_lock.values()))
-        head = head._replace(config=head.config.with_fetch(fetch))
-    return base, head
-
-
-def _needs_all_files(request: ComparisonRequest) -> bool:
+def _needs_all_files(request: RevisionArguments) -> bool:
     """Return whether files with any suffix matter, because the configuration may name them."""
     if request.config_from or request.options.get("allow_exec"):
         return True
@@ -354,11 +418,12 @@ def _needs_all_files(request: ComparisonRequest) -> bool:
     return file is not None and "commands" in as_mapping(file.data)
 
 
-def _resolve_commits(git: Git, request: ComparisonRequest) -> tuple[Commit, Commit]:
-    """Return the base and head commits. HEAD stands for the working tree."""
+def _resolve_commits(git: Git, request: RevisionArguments) -> tuple[Commit, ...]:
+    """Return the base commits, and then the head. HEAD stands for the working tree."""
     if request.staged:
         require_no_conflicts(git)
-        return resolve_head(git), INDEX
+        merged = find_commit(git, "MERGE_HEAD")
+        return resolve_head(git), *([Commit("MERGE_HEAD", merged)] if merged else []), INDEX
     base = resolve_revision(git, request.base)
     head_name = request.head or "HEAD"
     head = base if base.name == head_name else resolve_revision(git, head_name)
@@ -442,21 +507,6 @@ def _load_revision(
     except ConfigError as error:
         raise ConfigError(f"at {revision.name or 'the working tree'}: {error}") from error
     return RevisionInput(revision, config, project.paths if existing_paths else (), tree=tree)
-
-
-def _add_own_config(
-    revision: RevisionInput, checkout: _Checkout, checkouts: _Checkouts, plugins: PluginRegistry
-) -> RevisionInput:
-    """Load a revision's own config. If that fails, assume it suppresses nothing."""
-    try:
-        own = _load_revision(checkout, checkout, checkouts, plugins)
-        return revision._replace(own_config=own.config)
-    except QoslintError as error:
-        settings = revision.config.rules._replace(exceptions=(), baseline=None)
-        return revision._replace(
-            own_config=revision.config._replace(rules=settings),
-            config_error=str(error) if isinstance(error, ConfigError) else "",
-        )
 
 
 def _report_missing_config(checkouts: _Checkouts) -> Iterator[Notice]:

@@ -15,7 +15,10 @@ from typing import TypeVar
 
 from qoslint.config.loader import Config
 from qoslint.core.progress import stage
+from qoslint.diff.references import find_provided_data
+from qoslint.discovery.plan import Plan
 from qoslint.engine.kinds import Extent
+from qoslint.gitops.flux.references import iter_data_references
 from qoslint.project.footprint import Footprint, collect_context_paths
 from qoslint.project.loader import RevisionLoader
 from qoslint.project.selection import Change, Selector
@@ -29,25 +32,36 @@ _Value = TypeVar("_Value")
 
 
 def narrow_to_change(before: RevisionLoader, after: RevisionLoader) -> None:
-    """Select, at both revisions, only what the change can affect, unless that may be anything."""
+    """Select, at both revisions, only what the change can affect, unless that may be anything.
+
+    Context that changes under the paths also selects the objects that it affects elsewhere.
+    """
     request = after.request
-    if request.needs.unchanged or request.find_extent() is Extent.PROJECT:
-        return
-    if not has_same_settings(before.request.config, request.config):
+    is_narrowed = (
+        not request.needs.unchanged
+        and request.find_extent() is not Extent.PROJECT
+        and has_same_settings(before.request.config, request.config)
+    )
+    if not is_narrowed and request.has_all_paths:
         return
     change = _find_change(before, after)
+    reach = frozenset(() if request.has_all_paths else _find_reach(before, after, change))
     for revision in (before, after):
-        selection = replace(revision.request.selection, change=change)
+        selection = replace(
+            revision.request.selection, change=change if is_narrowed else None, reach=reach
+        )
         revision.request = replace(revision.request, selection=selection)
 
 
 def has_same_settings(base: Config, head: Config) -> bool:
     """Return whether two configurations give the same results for the same objects."""
-    return (
-        (base.file and base.file.data) == (head.file and head.file.data)
-        and (base.clusters, base.rules) == (head.clusters, head.rules)
-        and base.snapshots == head.snapshots
-    )
+
+    def describe(config: Config) -> object:
+        clusters = [spec._replace(snapshot_objects=()) for spec in config.clusters]
+        snapshots = {name: item.document.text for name, item in config.snapshots.items()}
+        return config.file and config.file.data, clusters, config.rules, snapshots
+
+    return describe(base) == describe(head)
 
 
 def _build_selector(revision: RevisionLoader) -> Selector:
@@ -58,17 +72,46 @@ def _build_selector(revision: RevisionLoader) -> Selector:
 def _find_change(before: RevisionLoader, after: RevisionLoader) -> Change:
     """Return what differs between two revisions. This loads the changed targets in both."""
     targets = _load_changed_targets(before, after)
+    targets |= _find_blockers(after.discovery.plan, targets)
     files = frozenset(_iter_differences(_index_files(before), _index_files(after)))
     change = Change(targets, files)
 
-    footprints = set(
-        _iter_differences(_index_objects(before, change), _index_objects(after, change))
+    objects = (
+        _index_objects(revision, _iter_changed(revision, change)) for revision in (before, after)
     )
+    footprints = set(_iter_differences(*objects))
     if any(
         _build_selector(revision).reader.extent >= Extent.CLUSTER for revision in (before, after)
     ):
         footprints = {_widen_to_clusters(footprints, targets, after)}
     return replace(change, footprints=frozenset(footprints))
+
+
+def _find_reach(
+    before: RevisionLoader, after: RevisionLoader, change: Change
+) -> Iterator[Footprint]:
+    """Yield the footprints of the context objects that differ under the selected paths."""
+    indexes = []
+    for revision in (before, after):
+        selector = _build_selector(revision)
+        read_by_flux = {
+            name
+            for item in revision.discovery.documents
+            for name in iter_data_references(item.data)
+        }
+        context, data = [], []
+        for document in filter(selector.has_document, _iter_changed(revision, change)):
+            if not isinstance(document, Document):
+                continue
+            if find_provided_data(document.data) in read_by_flux:
+                data.append(document)
+            elif selector.reader.is_context(document):
+                context.append(document)
+        index = _index_objects(revision, context)
+        for key, footprint in _index_objects(revision, data).items():
+            index[key] = replace(footprint, is_cluster_wide=True)  # A release can be anywhere.
+        indexes.append(index)
+    return _iter_differences(*indexes)
 
 
 def _load_changed_targets(
@@ -81,6 +124,12 @@ def _load_changed_targets(
         has_loaded_after = _load_targets(after, targets)
         if not has_loaded_before and not has_loaded_after:
             return targets
+
+
+def _find_blockers(plan: Plan, changed: frozenset[tuple[str, Route]]) -> set[tuple[str, Route]]:
+    """Return the failed targets that keep changed ones from being checked."""
+    files = {item.blocked_by for item in plan.unrendered if (item.name, item.route) in changed}
+    return {(item.name, item.route) for item in plan.unrendered if item.files[0] in files}
 
 
 def _widen_to_clusters(
@@ -127,7 +176,13 @@ def _index_targets(revision: RevisionLoader) -> dict[Hashable, tuple[str, Route]
         settings = None
         if definition := target.definition:
             settings = definition.namespace, definition.server_side_apply, definition.caveat
-        key = target.name, _locate(target.route, selector), target.content, settings
+        # Without output, only the inputs show an edit.
+        texts = tuple(
+            read_text(revision.tree, file)
+            for file in target.inputs
+            if target.reason and not target.is_remote
+        )
+        key = target.name, _locate(target.route, selector), target.content, settings, texts
         index[key] = target.name, target.route
     return index
 
@@ -151,13 +206,22 @@ def _index_files(revision: RevisionLoader) -> dict[Hashable, str]:
     return index
 
 
-def _index_objects(revision: RevisionLoader, change: Change) -> dict[Hashable, Footprint]:
-    """Index the footprints of the objects in the changed targets and files by their content."""
+def _iter_changed(revision: RevisionLoader, change: Change) -> Iterator[Document | SkippedDocument]:
+    """Yield the objects of the changed targets and files."""
+    documents: Iterator[Document | SkippedDocument] = chain(
+        revision.discovery.documents, revision.discovery.unparsed
+    )
+    return filter(change.has_source_of, documents)
+
+
+def _index_objects(
+    revision: RevisionLoader, documents: Iterable[Document | SkippedDocument]
+) -> dict[Hashable, Footprint]:
+    """Index the footprints of objects by their content."""
     discovery, selector = revision.discovery, _build_selector(revision)
     context = collect_context_paths(revision.request.config)
-    documents: Iterator[Document | SkippedDocument] = chain(discovery.documents, discovery.unparsed)
     index: dict[Hashable, Footprint] = {}
-    for document in filter(change.has_source_of, documents):
+    for document in documents:
         source = document.source
         footprint = selector.reader.read_document(document)
         if isinstance(document, SkippedDocument) and document.kind == CRD_KIND:

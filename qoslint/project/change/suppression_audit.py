@@ -7,7 +7,7 @@ are compared with those of the base revision. Neither needs another run of the r
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 
@@ -30,7 +30,6 @@ from qoslint.engine.suppression.changes import (
     iter_new_exceptions,
 )
 from qoslint.engine.suppression.matching import ScopedSuppression
-from qoslint.project.change.findings import SpanChangedPredicate
 from qoslint.project.check import CheckResult, RuleRun
 from qoslint.project.state import ProjectState
 from qoslint.source.document import Document
@@ -47,7 +46,8 @@ class AuditedChange:
     head_config: Config
     head_state: ProjectState
     head_run: RuleRun
-    touches: SpanChangedPredicate
+    touches: Callable[[str, Span], bool]
+    """Whether the change touches a span of a file of the head revision."""
 
     @cached_property
     def documents(self) -> DocumentIndex:

@@ -1,0 +1,252 @@
+"""The references that the repository satisfied before a change, and no longer satisfies.
+
+A full run cannot call a missing PriorityClass an error, because it may exist elsewhere. The base
+revision is evidence that it does not:
+
+    base                          head                            result
+    web needs gold, defined here  gold is deleted or undeployed   broken
+    web needs gold, defined here  web needs glod                  broken
+    web needs gold, not here      the same                        it may exist elsewhere
+
+Classes, the ConfigMaps and Secrets that Flux reads, and values files are all compared in this way.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from itertools import chain
+from typing import NamedTuple
+
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.assembly.assignment import ClusterRouter
+from qoslint.cluster.assembly.inventory import Inventory
+from qoslint.cluster.manifests.objects import KubeObject, truncate_label
+from qoslint.core.fields import as_list, get_field, get_str, is_true
+from qoslint.core.findings import FieldRef, ObjectId
+from qoslint.discovery.result import Discovery
+from qoslint.k8s.api.priority import SYSTEM_PRIORITY_CLASSES
+from qoslint.render.records import ChartSpec
+from qoslint.source.document import InvalidDocument
+from qoslint.source.paths import PathSet
+
+PATH = "path"
+"""The kind of a reference to a values file or chart directory."""
+
+_DATA_FIELDS = {
+    ("helm.toolkit.fluxcd.io", "HelmRelease"): ("spec", "valuesFrom"),
+    ("kustomize.toolkit.fluxcd.io", "Kustomization"): ("spec", "postBuild", "substituteFrom"),
+}
+"""The lists of ConfigMaps and Secrets that Flux objects read."""
+
+_SECRET_GENERATORS = {
+    "Certificate": ("spec", "secretName"),
+    "ClusterExternalSecret": ("spec", "externalSecretSpec", "target", "name"),
+    "DopplerSecret": ("spec", "managedSecret", "name"),
+    "ExternalSecret": ("spec", "target", "name"),
+    "InfisicalSecret": ("spec", "managedSecretReference", "secretName"),
+    "OnePasswordItem": ("metadata", "name"),
+    "SealedSecret": ("spec", "template", "metadata", "name"),
+    "VaultDynamicSecret": ("spec", "destination", "name"),
+    "VaultStaticSecret": ("spec", "destination", "name"),
+}
+"""The field that names the Secret which an object generates. It defaults to the object's name."""
+
+
+class Provider(NamedTuple):
+    """What satisfies a reference."""
+
+    file: str = ""
+    """Its file in the repository; "" if it is built in, or comes from outside."""
+    target: str = ""
+    """The name of the target that renders it, if there is one."""
+
+
+@dataclass(frozen=True, slots=True)
+class Reference:
+    """Something that an object needs in one cluster."""
+
+    kind: str
+    name: str
+    user: str
+    """The label of the object or target."""
+    cluster: str
+    provider: Provider | None
+    ref: FieldRef
+    """The field that holds the name."""
+    evaluated: EvaluatedWorkload | None = None
+
+
+class BrokenReference(NamedTuple):
+    """An unsatisfied reference, and the one at the base revision that shows it to be broken."""
+
+    after: Reference
+    before: Reference
+
+
+@dataclass(frozen=True)
+class ReferenceReader:
+    """The references of one revision."""
+
+    clusters: Sequence[EvaluatedCluster]
+    discovery: Discovery
+    inventory: Inventory
+    router: ClusterRouter
+    context: PathSet
+    external: PathSet
+    """The context that is not part of the repository: snapshots and other repositories."""
+
+    def iter_references(self) -> Iterator[Reference]:
+        """Yield every required reference of the loaded objects and of all targets."""
+        for cluster in self.clusters:
+            for evaluated in cluster.workloads:
+                yield from self._iter_class_references(evaluated)
+        for kind, field in _DATA_FIELDS.items():
+            for obj in self.inventory.by_kind.get(kind, ()):
+                yield from self._iter_data_references(obj, field)
+        yield from self._iter_path_references()
+
+    def _iter_class_references(self, evaluated: EvaluatedWorkload) -> Iterator[Reference]:
+        if evaluated.effective is None:
+            return
+        pod, scope = evaluated.effective.authored, evaluated.effective.namespace_scope
+        for kind, field, name, objects in (
+            ("PriorityClass", "priorityClassName", pod.priority_class_name, scope.priority_classes),
+            ("RuntimeClass", "runtimeClassName", pod.runtime_class_name, scope.runtime_classes),
+        ):
+            if not name:
+                continue
+            named = (obj for obj in objects if obj.name == name)
+            provider = self._find_provider(named, evaluated.workload.object)
+            if name in SYSTEM_PRIORITY_CLASSES:
+                provider = Provider()
+            ref = evaluated.field_ref((field,))
+            yield Reference(
+                kind, name, evaluated.label, evaluated.cluster, provider, ref, evaluated
+            )
+
+    def _iter_data_references(self, obj: KubeObject, field: tuple[str, ...]) -> Iterator[Reference]:
+        label = truncate_label(f"{obj.kind} {obj.namespace or 'default'}/{obj.name}")
+        for number, entry in enumerate(as_list(get_field(obj.data, *field))):
+            if is_true(entry, "optional"):
+                continue
+            kind, name = get_str(entry, "kind"), get_str(entry, "name")
+            ref = obj.field_ref((*field, number, "name"))
+            for cluster in sorted(self.router.find_names(obj.route)):
+                candidates = (
+                    item
+                    for item in self._data_objects.get((kind, name), ())
+                    if self._is_visible(item, obj, cluster)
+                )
+                provider = self._find_provider(candidates, obj)
+                yield Reference(kind, name, label, cluster, provider, ref)
+
+    @cached_property
+    def _data_objects(self) -> Mapping[tuple[str, str], Sequence[KubeObject]]:
+        objects = defaultdict(list)
+        for obj in self.inventory.non_workloads:
+            if provided := find_provided_data(obj.data):
+                objects[provided].append(obj)
+        return objects
+
+    def _is_visible(self, obj: KubeObject, user: KubeObject, cluster: str) -> bool:
+        """Return whether an object is in the namespace and cluster of its user."""
+        if obj.namespace and user.namespace and obj.namespace != user.namespace:
+            return False
+        if self.router.is_standalone(user.route) or obj.is_under(self.context):
+            return True
+        return cluster in self.router.find_names(obj.route)
+
+    def _find_provider(self, candidates: Iterable[KubeObject], user: KubeObject) -> Provider | None:
+        """Return the first candidate, except one that GitOps does not deploy although its user."""
+        graph = self.discovery.plan.graph
+        for obj in candidates:
+            if self.external.contains(obj.file):
+                return Provider()
+            is_undeployed = graph.is_unreached(obj.route) and not obj.is_under(self.context)
+            if not (is_undeployed and graph.find_clusters(user.route)):
+                return Provider(obj.origin_file, obj.target.name)
+        return None
+
+    def _iter_path_references(self) -> Iterator[Reference]:
+        for target in self.discovery.plan.targets:
+            spec = target.definition.spec if target.definition else None
+            layers = spec.layers if isinstance(spec, ChartSpec) else target.layers
+            paths = [layer.file for layer in layers if layer.document is None and not layer.path]
+            if spec is not None:
+                paths.append(spec.directory)
+            ref = FieldRef(ObjectId(target.name, 0, ()), ())  # It is never reported.
+            for path in paths:
+                for cluster in self.router.find_names(target.route):
+                    yield Reference(PATH, path, target.name, cluster, Provider(path or "."), ref)
+        yield from chain.from_iterable(map(self._iter_missing_paths, self.discovery.invalid))
+
+    def _iter_missing_paths(self, failure: InvalidDocument) -> Iterator[Reference]:
+        rendered = failure.source.rendered
+        if failure.missing_path and failure.route and rendered and not failure.is_optional:
+            ref = FieldRef(ObjectId(failure.source.id, failure.number, ()), ())
+            for cluster in sorted(self.router.find_names(failure.route)):
+                yield Reference(PATH, failure.missing_path, rendered.target, cluster, None, ref)
+
+
+def find_provided_data(data: object) -> tuple[str, str] | None:
+    """Return the kind and name of the ConfigMap or Secret that an object is or generates."""
+    kind, name = get_str(data, "kind"), get_str(data, "metadata", "name")
+    if kind in _SECRET_GENERATORS:
+        return "Secret", get_str(data, *_SECRET_GENERATORS[kind]) or name
+    return (kind, name) if kind in ("ConfigMap", "Secret") else None
+
+
+def find_broken_references(
+    base: ReferenceReader, head: ReferenceReader, base_names: Mapping[str, str]
+) -> Iterator[BrokenReference]:
+    """Yield the references that a change breaks. `base_names` maps head to base cluster names."""
+    references = list(head.iter_references())
+    unsatisfied = [item for item in references if item.provider is None and "${" not in item.name]
+    if not unsatisfied:
+        return
+    history = _History(base.iter_references(), references, base_names)
+    # A target that no longer renders may still define the object, and is reported itself.
+    failed = {target.name for target in head.discovery.plan.unrendered}
+    failed -= {target.name for target in base.discovery.plan.unrendered}
+    for after in unsatisfied:
+        before = history.find_predecessor(after)
+        if before is None or before.provider is None or not before.provider.file:
+            continue
+        if before.name != after.name or before.provider.target not in failed:
+            yield BrokenReference(after, before)
+
+
+class _History:
+    """The references of both revisions, indexed under the cluster names of the base."""
+
+    def __init__(
+        self, base: Iterable[Reference], head: Iterable[Reference], base_names: Mapping[str, str]
+    ) -> None:
+        self._base_names = base_names
+        self._by_user: dict[tuple[str, str, str], dict[str, Reference]] = defaultdict(dict)
+        self._satisfied: dict[tuple[str, str, str], Reference] = {}
+        for item in base:
+            self._by_user[item.cluster, item.kind, item.user][item.name] = item
+            if item.provider:
+                self._satisfied[item.cluster, item.kind, item.name] = item
+        self._kept: set[tuple[str, str, str, str]] = set()
+        for item in head:
+            cluster = base_names.get(item.cluster, "")
+            self._kept.add((cluster, item.kind, item.user, item.name))
+            if item.provider:
+                self._satisfied.pop((cluster, item.kind, item.name), None)
+
+    def find_predecessor(self, after: Reference) -> Reference | None:
+        """Return the same reference, another to the same removed name, or the one it replaces."""
+        cluster = self._base_names.get(after.cluster, "")
+        own = self._by_user[cluster, after.kind, after.user]
+        if same := own.get(after.name) or self._satisfied.get((cluster, after.kind, after.name)):
+            return same
+        for name, before in own.items():
+            if (cluster, after.kind, after.user, name) not in self._kept:
+                return before
+        return None

@@ -1,0 +1,130 @@
+"""The files and lines that a change edits. A file that only moved has no edited lines."""
+
+from __future__ import annotations
+
+import posixpath
+from collections import Counter
+from collections.abc import Collection, Iterable, Mapping
+from functools import cache, cached_property
+from itertools import islice
+
+from qoslint.core.findings import SourceTextLookup
+from qoslint.core.span import Span, split_lines
+from qoslint.source.line_diff import ChangedLines, find_changed_lines
+from qoslint.source.paths import iter_parents
+
+_MAX_RENAME_CANDIDATES = 50
+_MAX_INDEXED_LINES = 2_000_000
+"""Lines of deleted files indexed for rename detection, at about 200 bytes each."""
+_MAX_COMPARED_LINES = 10_000_000
+"""Total old lines compared with renamed files; further files count as new."""
+
+
+class ChangedFiles:
+    """The differences between the files of two revisions, computed on demand."""
+
+    def __init__(
+        self,
+        base_files: Collection[str],
+        head_files: Collection[str],
+        read_base: SourceTextLookup,
+        read_head: SourceTextLookup,
+    ) -> None:
+        """Store both revisions without comparing them yet."""
+        self._base_files, self._head_files = base_files, head_files
+        self._read_base, self._read_head = read_base, read_head
+        self._line_budget = _MAX_COMPARED_LINES
+        self.find_origin = cache(self._find_origin)
+        self._diff_file = cache(self._compute_diff)
+
+    def is_edited(self, file: str) -> bool:
+        """Return whether a file of the head is new, or has another text than before any move."""
+        return self._read_head(file) != self._read_base(self.find_origin(file))
+
+    def has_edited_line(self, file: str, span: Span) -> bool:
+        """Return whether a line of the span is new or modified, or one was deleted inside it."""
+        return self._has_change(file, span, margin=0)
+
+    def is_near_edit(self, file: str, span: Span) -> bool:
+        """Return the same, but also for a line that was deleted just before or after the span."""
+        return self._has_change(file, span, margin=1)
+
+    def _has_change(self, file: str, span: Span, margin: int) -> bool:
+        changes = self._diff_file(file)
+        if changes is None:
+            return True
+        first, last = span.start.line, span.end.line
+        if span.end.column == 1 and last > first:  # The end is exclusive.
+            last -= 1
+        if not changes.edited.isdisjoint(range(first, last + 1)):
+            return True
+        return not changes.deleted_after.isdisjoint(range(first - margin, last + margin))
+
+    def translate_name(self, name: str, file: str) -> str:
+        """Return a name that may contain the path of `file`, as it was before the file moved."""
+        origin = self.find_origin(file)
+        for new, old in zip(
+            (file, *iter_parents(file)), (origin, *iter_parents(origin)), strict=False
+        ):
+            if new and new in name:
+                return name.replace(new, old)
+        return name
+
+    def _compute_diff(self, file: str) -> ChangedLines | None:
+        """Return None for a new file."""
+        new, old = self._read_head(file), self._read_base(self.find_origin(file))
+        return None if old is None or new is None else find_changed_lines(old, new)
+
+    def _find_origin(self, file: str) -> str:
+        """For a new file, return the most similar deleted one if that has half of its lines."""
+        text = self._read_head(file)
+        if text is None or self._read_base(file) is not None:
+            return file
+        lines = Counter(split_lines(text))
+        common_counts = {
+            deleted: (lines & self._deleted.lines[deleted]).total()
+            for deleted in self._deleted.find_candidates(lines)
+        }
+
+        def rank(deleted: str) -> tuple[int, int]:
+            # Many kustomizations have the same text, so the end of the path decides.
+            return common_counts[deleted], len(posixpath.commonprefix([deleted[::-1], file[::-1]]))
+
+        best = max(common_counts, key=rank, default=None)
+        if best is None or 2 * common_counts[best] < lines.total():
+            return file
+        # One large deleted file can match thousands of small new ones.
+        self._line_budget -= self._deleted.lines[best].total()
+        return best if self._line_budget >= 0 else file
+
+    @cached_property
+    def _deleted(self) -> _DeletedFileIndex:
+        texts = {}
+        budget = _MAX_INDEXED_LINES
+        for file in sorted(set(self._base_files).difference(self._head_files)):
+            text = self._read_base(file) or ""
+            if (count := text.count("\n") + 1) <= budget:
+                budget -= count
+                texts[file] = text
+        return _DeletedFileIndex(texts)
+
+
+class _DeletedFileIndex:
+    """An inverted index from lines to the deleted files that contain them."""
+
+    def __init__(self, texts: Mapping[str, str]) -> None:
+        self.lines = {file: Counter(split_lines(text)) for file, text in texts.items()}
+        self._files_by_line: dict[str, list[str]] = {}
+        for file, lines in self.lines.items():
+            for line in lines:
+                self._files_by_line.setdefault(line, []).append(file)
+
+    def find_candidates(self, lines: Iterable[str]) -> list[str]:
+        """Return a bounded, sorted list of the files that share the rarest of `lines`."""
+        candidates: set[str] = set()
+        file_lists = (self._files_by_line[line] for line in lines if line in self._files_by_line)
+        for files in sorted(file_lists, key=len):
+            candidates.update(islice(files, _MAX_RENAME_CANDIDATES))
+            if len(candidates) >= _MAX_RENAME_CANDIDATES:
+                break
+        return sorted(candidates)

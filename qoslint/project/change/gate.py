@@ -1,0 +1,205 @@
+"""`check --since` and `--staged`: the findings that a change is responsible for.
+
+A finding is reported if the base revision lacks it or has it at a lower severity, or if the change
+edits its line, or an input of its target that does not render. Rules about changes, such as the one
+for broken references, run with the head. So lowering a LimitRange's maximum reports the pods that
+it now rejects, although their files did not change, but not a pod that was already rejected.
+
+A merge is checked against each parent, and a change to the configuration under each version.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from qoslint.core.errors import QoslintError
+from qoslint.core.findings import Finding, Notice, Report, Severity, fold_chart_defaults
+from qoslint.core.text import format_count
+from qoslint.engine.deduplication import ViolationGroups
+from qoslint.engine.kinds import Input
+from qoslint.engine.suppression.filtering import filter_suppression_rules
+from qoslint.project.change.comparison import ComparedRevisions, compare_revisions
+from qoslint.project.change.findings import is_touched, list_new_groups
+from qoslint.project.change.gaps import list_new_gaps, promote_new_assumptions
+from qoslint.project.change.revisions import RevisionPair, Revisions
+from qoslint.project.change.suppression_audit import AuditedChange, report_new_suppressions
+from qoslint.project.check import CheckResult, RuleRun, build_report, run_rules
+from qoslint.project.load import load_request
+from qoslint.project.request import Needs
+from qoslint.project.state import ProjectState
+from qoslint.targets.shared_renders import SharedRenders
+
+
+class ChangeCheckResult(NamedTuple):
+    """The findings of a change, and the unfiltered report of the head revision."""
+
+    result: CheckResult
+    full_report: Report
+    """Without the rules that compare revisions."""
+    compared: ComparedRevisions
+
+    def select_change_findings(self) -> Report:
+        """Return the part of the report that only a comparison finds, and `full_report` lacks."""
+        report, known = self.result.report, set(map(_identify, self.full_report.findings))
+        findings = tuple(item for item in report.findings if _identify(item) not in known)
+        return replace(report, findings=findings)
+
+
+def check_change(revisions: Revisions, cluster: str, needs: Needs) -> ChangeCheckResult:
+    """Check a change against all its parents, under all the configurations that apply."""
+    shared = SharedRenders()
+    checked = _check_against_parents(revisions.pairs, cluster, needs, shared)
+    if not revisions.own_pairs:
+        return checked
+    try:
+        own = _check_against_parents(revisions.own_pairs, cluster, needs, shared)
+    except QoslintError as error:
+        report = replace(checked.result.report, config_error=f"at the change: {error}")
+        return checked._replace(result=replace(checked.result, report=report))
+    return checked._replace(result=_combine(checked.result, own.result, revisions.config_from))
+
+
+def _check_against_parents(
+    pairs: Sequence[RevisionPair], cluster: str, needs: Needs, shared: SharedRenders
+) -> ChangeCheckResult:
+    """Keep what is new to every parent. The first one is described in the result."""
+    first, *others = (_check_against(pair, cluster, needs, shared) for pair in pairs)
+    report = first.result.report
+    for other in (item.result.report for item in others):
+        keys = {key for finding in other.findings for key in finding.occurrences}
+        report = replace(
+            report,
+            findings=tuple(item for item in report.findings if keys.intersection(item.occurrences)),
+            new_gaps=tuple(gap for gap in report.new_gaps or () if gap in (other.new_gaps or ())),
+        )
+    return first._replace(result=replace(first.result, report=report))
+
+
+def _check_against(
+    pair: RevisionPair, cluster: str, needs: Needs, shared: SharedRenders
+) -> ChangeCheckResult:
+    compared = compare_revisions(pair, load_request(pair.build_request(cluster, needs), shared))
+    base, head = compared.base, compared.head
+
+    run = run_rules(head, head.request.rules, compared.build_check_input())
+    result = build_report(run, head)
+    findings = _select_findings(result.report.findings, run, compared)
+    report = replace(
+        result.report,
+        findings=_drop_superseded(findings, _list_change_rules(run)),
+        notices=(
+            *_report_omitted(result.report.findings, findings, pair.base.revision.label),
+            *promote_new_assumptions(result.report.notices, base, head),
+        ),
+        new_gaps=list_new_gaps(base, head, compared.losses),
+        config_error=pair.head.config_error,
+    )
+
+    audited = AuditedChange(
+        base_name=pair.base.revision.label,
+        base_config=pair.base.config,
+        base_state=base,
+        head_config=pair.head.own_config or pair.head.config,
+        head_state=head,
+        head_run=run,
+        touches=compared.files.is_near_edit,
+    )
+    gated = report_new_suppressions(replace(result, report=report), audited)
+    return ChangeCheckResult(gated, _drop_change_rules(result.report, run), compared)
+
+
+def _select_findings(
+    findings: Sequence[Finding], run: RuleRun, compared: ComparedRevisions
+) -> tuple[Finding, ...]:
+    """Keep the findings that the change touches, and those that the base revision lacks."""
+    groups = run.baseline_match.new  # One for each finding.
+    touched = [is_touched(group, compared) for group in groups]
+    # A touched finding is reported either way, so its rule need not run at the base.
+    codes = {item.rule for item, is_kept in zip(findings, touched, strict=True) if not is_kept}
+    new = list_new_groups(groups, _run_rules_at_base(compared.base, codes), compared)
+    return tuple(
+        item for item, *reasons in zip(findings, touched, new, strict=True) if any(reasons)
+    )
+
+
+def _run_rules_at_base(base: ProjectState, codes: Collection[str]) -> ViolationGroups:
+    """Run those of the rules that the base revision's configuration selects."""
+    all_rules = [
+        rule for rule in base.request.rules if rule.check.kind.requires is not Input.CHANGE
+    ]
+    rules = [rule for rule in all_rules if rule.page.code in codes]
+    # Whether a suppression is used depends on the findings of all other rules.
+    if any(filter_suppression_rules(rules)):
+        rules = all_rules
+    return run_rules(base, rules).baseline_match.new if rules else ()
+
+
+def _list_change_rules(run: RuleRun) -> set[str]:
+    return {rule.page.code for rule in run.rules if rule.check.kind.requires is Input.CHANGE}
+
+
+def _drop_change_rules(report: Report, run: RuleRun) -> Report:
+    codes = _list_change_rules(run)
+    return replace(
+        report,
+        findings=tuple(item for item in report.findings if item.rule not in codes),
+        rules=tuple(item for item in report.rules if item.code not in codes),
+    )
+
+
+def _drop_superseded(findings: Sequence[Finding], codes: Collection[str]) -> tuple[Finding, ...]:
+    """Drop the warnings and notes about a field for which a rule about changes has an error."""
+    failing = {
+        (key.object, key.field)
+        for finding in findings
+        if finding.rule in codes and finding.severity is Severity.ERROR
+        for key in finding.occurrences
+    }
+    return tuple(
+        finding
+        for finding in findings
+        if finding.severity is Severity.ERROR
+        or not failing.issuperset((key.object, key.field) for key in finding.occurrences)
+    )
+
+
+def _report_omitted(
+    findings: Sequence[Finding], shown: Sequence[Finding], base_name: str
+) -> Iterator[Notice]:
+    if omitted := len(fold_chart_defaults(findings)) - len(fold_chart_defaults(shown)):
+        count = format_count(omitted, "existing finding")
+        yield Notice(f"{count} hidden (unchanged since {base_name}).")
+
+
+def _combine(trusted: CheckResult, own: CheckResult, config_from: str) -> CheckResult:
+    """Join the results under both configurations, and mark what only one of them finds."""
+    first, second = trusted.report, own.report
+    rules = {rule.code: rule for rule in (*second.rules, *first.rules)}
+
+    def mark(finding: Finding, remark: str) -> Finding:
+        return replace(finding, help=f"{finding.help or rules[finding.rule].help} {remark}")
+
+    old_only = f"Found only with the configuration and context of {config_from}."
+    if all(finding.severity is not Severity.ERROR for finding in second.findings):
+        old_only += " To use this change's, merge them first in a change of their own."
+    in_first, in_second = set(map(_identify, first.findings)), set(map(_identify, second.findings))
+    findings = [
+        item if _identify(item) in in_second else mark(item, old_only) for item in first.findings
+    ]
+    for item in second.findings:
+        if _identify(item) not in in_first:
+            findings.append(mark(item, "Found only with this change's configuration and context."))
+    report = replace(
+        first,
+        findings=tuple(findings),
+        rules=tuple(rules[code] for code in sorted(rules)),
+        failed_checks=(*first.failed_checks, *second.failed_checks),
+        new_gaps=tuple(dict.fromkeys((*(first.new_gaps or ()), *(second.new_gaps or ())))),
+    )
+    return CheckResult(report, {**trusted.texts, **own.texts})
+
+
+def _identify(finding: Finding) -> object:
+    return finding.rule, finding.severity, finding.location, frozenset(finding.objects)

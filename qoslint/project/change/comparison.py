@@ -100,7 +100,7 @@ def compare_revisions(pair: RevisionPair, head: ProjectState) -> ComparedRevisio
     """Compare a loaded revision with its base, and map the differences to source locations."""
     base = head.base
     assert base is not None
-    files = ChangedFiles(base.discovery.files, head.discovery.files, base.read_text, head.read_text)
+    files = ChangedFiles(base.discovery.files, base.read_text, head.read_text)
     head = promote_new_failures(base, head, files)
     comparison = attribute_upgrades(compare_clusters(base.clusters, head.clusters), base, head)
     sided_refs = dict.fromkeys(iter_comparison_refs(comparison))

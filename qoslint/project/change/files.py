@@ -1,4 +1,4 @@
-"""The files and lines that a change edits. A file that only moved has no edited lines."""
+"""The files and lines that a change edits. What only moved has no edited lines."""
 
 from __future__ import annotations
 
@@ -6,16 +6,17 @@ import posixpath
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping
 from functools import cache, cached_property
-from itertools import islice
+from itertools import chain, islice
 
 from qoslint.core.findings import SourceTextLookup
 from qoslint.core.span import Span, split_lines
 from qoslint.source.line_diff import ChangedLines, find_changed_lines
 from qoslint.source.paths import iter_parents
+from qoslint.source.stream import split_documents
 
 _MAX_RENAME_CANDIDATES = 50
 _MAX_INDEXED_LINES = 2_000_000
-"""Lines of deleted files indexed for rename detection, at about 200 bytes each."""
+"""Old lines indexed for rename detection, at about 200 bytes each."""
 _MAX_COMPARED_LINES = 10_000_000
 """Total old lines compared with renamed files; further files count as new."""
 
@@ -26,12 +27,11 @@ class ChangedFiles:
     def __init__(
         self,
         base_files: Collection[str],
-        head_files: Collection[str],
         read_base: SourceTextLookup,
         read_head: SourceTextLookup,
     ) -> None:
         """Store both revisions without comparing them yet."""
-        self._base_files, self._head_files = base_files, head_files
+        self._base_files = base_files
         self._read_base, self._read_head = read_base, read_head
         self._line_budget = _MAX_COMPARED_LINES
         self.find_origin = cache(self._find_origin)
@@ -71,46 +71,68 @@ class ChangedFiles:
         return name
 
     def _compute_diff(self, file: str) -> ChangedLines | None:
-        """Return None for a new file."""
+        """Return None for an unreadable file. A YAML document may come from another file."""
         new, old = self._read_head(file), self._read_base(self.find_origin(file))
-        return None if old is None or new is None else find_changed_lines(old, new)
+        if new is None:
+            return None
+        changes = find_changed_lines(old or "", new)
+        moved: set[int] = set()
+        for chunk in split_documents(new) if changes.edited else ():
+            if _strip_markers(chunk.text) in self._old_documents:
+                moved.update(range(chunk.line, chunk.line + len(chunk.text.splitlines())))
+        return changes._replace(edited=changes.edited - moved)
 
     def _find_origin(self, file: str) -> str:
-        """For a new file, return the most similar deleted one if that has half of its lines."""
+        """For a new file, return the most similar changed one if that had half of its lines."""
         text = self._read_head(file)
         if text is None or self._read_base(file) is not None:
             return file
         lines = Counter(split_lines(text))
         common_counts = {
-            deleted: (lines & self._deleted.lines[deleted]).total()
-            for deleted in self._deleted.find_candidates(lines)
+            old: (lines & self._old_lines.lines[old]).total()
+            for old in self._old_lines.find_candidates(lines)
         }
 
-        def rank(deleted: str) -> tuple[int, int]:
+        def rank(old: str) -> tuple[int, int]:
             # Many kustomizations have the same text, so the end of the path decides.
-            return common_counts[deleted], len(posixpath.commonprefix([deleted[::-1], file[::-1]]))
+            return common_counts[old], len(posixpath.commonprefix([old[::-1], file[::-1]]))
 
         best = max(common_counts, key=rank, default=None)
         if best is None or 2 * common_counts[best] < lines.total():
             return file
-        # One large deleted file can match thousands of small new ones.
-        self._line_budget -= self._deleted.lines[best].total()
+        # One large old file can match thousands of small new ones.
+        self._line_budget -= self._old_lines.lines[best].total()
         return best if self._line_budget >= 0 else file
 
     @cached_property
-    def _deleted(self) -> _DeletedFileIndex:
+    def _old_texts(self) -> Mapping[str, str]:
+        """The base text of each file that the change deletes or edits."""
         texts = {}
         budget = _MAX_INDEXED_LINES
-        for file in sorted(set(self._base_files).difference(self._head_files)):
+        for file in sorted(self._base_files):
             text = self._read_base(file) or ""
-            if (count := text.count("\n") + 1) <= budget:
+            count = text.count("\n") + 1
+            if text and text != self._read_head(file) and count <= budget:
                 budget -= count
                 texts[file] = text
-        return _DeletedFileIndex(texts)
+        return texts
+
+    @cached_property
+    def _old_documents(self) -> set[str]:
+        chunks = chain.from_iterable(map(split_documents, self._old_texts.values()))
+        return {_strip_markers(chunk.text) for chunk in chunks}
+
+    @cached_property
+    def _old_lines(self) -> _LineIndex:
+        return _LineIndex(self._old_texts)
 
 
-class _DeletedFileIndex:
-    """An inverted index from lines to the deleted files that contain them."""
+def _strip_markers(document: str) -> str:
+    return document.removeprefix("---").strip()
+
+
+class _LineIndex:
+    """An inverted index from lines to the files that contain them."""
 
     def __init__(self, texts: Mapping[str, str]) -> None:
         self.lines = {file: Counter(split_lines(text)) for file, text in texts.items()}

@@ -107,7 +107,9 @@ def run_rules(
         groups, settings.baseline, settings.strict, documents, state.cluster_names
     )
     failures = run.failures + filtered.failures
-    return _keep_selected(RuleRun(tuple(rules), scanned, filtered, match, failures, tuple(notices)), state)
+    return _keep_selected(
+        RuleRun(tuple(rules), scanned, filtered, match, failures, tuple(notices)), state
+    )
 
 
 def _build_check_input(

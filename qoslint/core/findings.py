@@ -232,6 +232,8 @@ class Finding:
     """The Helm values to set, starting with that of `location`."""
     list_order: int = 0
     """Among findings of one severity, lower numbers are shown first."""
+    line_key: str = ""
+    """For a rendered object, the key on the finding's line and its ordinal, as in `memory:2`."""
     fingerprint: str = ""
     """The finding's identity across runs; assigned when a report is formatted."""
 

@@ -4,13 +4,21 @@ from __future__ import annotations
 
 import bisect
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import cache
 from typing import NamedTuple, TypeAlias
 
-from qoslint.core.findings import FieldPart, FieldRef, Finding, Location, RelatedLocation
-from qoslint.core.span import FieldPath, Position, Span
+from qoslint.core.findings import (
+    FieldPart,
+    FieldRef,
+    Finding,
+    Location,
+    RelatedLocation,
+    SourceTextLookup,
+)
+from qoslint.core.span import FieldPath, Position, Span, split_lines
 from qoslint.engine.runner import Violation
 from qoslint.source.document import Document
 from qoslint.source.encoding import NotTextError, decode_text
@@ -157,3 +165,21 @@ def _find_template_boundaries(text: str) -> Iterator[_TemplateBoundary]:
         at_start = line.startswith("---")
         if at_start:
             yield _TemplateBoundary(number)
+
+
+def add_line_keys(findings: Iterable[Finding], read_text: SourceTextLookup) -> Iterator[Finding]:
+    """Set `Finding.line_key`, which identifies a line without its number or value."""
+
+    @cache
+    def list_keys(file: str) -> dict[int, str]:
+        seen: Counter[str] = Counter()
+        keys = {}
+        for number, line in enumerate(split_lines(read_text(file) or ""), start=1):
+            key = line.partition(":")[0].strip()
+            seen[key] += 1
+            keys[number] = f"{key}:{seen[key]}"
+        return keys
+
+    for finding in findings:
+        keys = list_keys(finding.location.file) if finding.targets else {}
+        yield replace(finding, line_key=keys.get(finding.location.span.start.line, ""))

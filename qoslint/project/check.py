@@ -17,7 +17,7 @@ from qoslint.core.findings import Notice, NoticeKind, Report
 from qoslint.discovery.result import UnreadValue
 from qoslint.engine.deduplication import build_findings, group_violations
 from qoslint.engine.kinds import Filter
-from qoslint.engine.locations import annotate_stdin_findings
+from qoslint.engine.locations import add_line_keys, annotate_stdin_findings
 from qoslint.engine.registry import Rule
 from qoslint.engine.runner import (
     Violation,
@@ -262,10 +262,11 @@ def build_report(rule_run: RuleRun, state: ProjectState) -> CheckResult:
     documents = state.documents
     codes = () if rule_run.failed_checks else tuple(rule.page.code for rule in rule_run.rules)
     stale = find_stale_entries(rule_run.baseline_match.missing, codes, rule_run.scanned)
+    findings = add_line_keys(
+        build_findings(rule_run.baseline_match.new, documents), state.read_text
+    )
     report = Report(
-        findings=annotate_stdin_findings(
-            build_findings(rule_run.baseline_match.new, documents), state.config.stdin
-        ),
+        findings=annotate_stdin_findings(tuple(findings), state.config.stdin),
         notices=(*state.notices, *rule_run.notices, *report_stale_entries(stale)),
         rules=tuple(rule.describe() for rule in rule_run.rules),
         coverage=state.coverage,

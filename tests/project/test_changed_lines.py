@@ -35,12 +35,8 @@ def test_matches_thousands_of_renamed_files():
 def test_file_sharing_under_half_its_lines_is_new():
     before = {"old.yaml": "a\nb\nc\nd\n"}
     half, less = {"new.yaml": "a\nb\nx\ny\n"}, {"new.yaml": "a\nv\nx\ny\n"}
-    assert not compare(before, half).has_edited_line(
-        "new.yaml", line_span(1)
-    )
-    assert compare(before, less).has_edited_line(
-        "new.yaml", line_span(1)
-    )
+    assert not compare(before, half).has_edited_line("new.yaml", line_span(1))
+    assert compare(before, less).has_edited_line("new.yaml", line_span(1))
 
 
 def test_rename_detection_limits_compared_lines(monkeypatch):

@@ -21,25 +21,34 @@ _HASH_MASK = (1 << 64) - 1
 _END_OF_FILE = "\uffff"
 
 
-def compute_fingerprints(findings: Iterable[Finding], only_cluster: str = "") -> tuple[str, ...]:
+def compute_fingerprints(
+    findings: Iterable[Finding], has_clusters: bool = False
+) -> tuple[str, ...]:
     """Return a unique fingerprint per finding, independent of line numbers and wording.
 
-    It hashes the rule, the field and the objects. A source shared by the objects replaces them, so
-    adding an object changes nothing; a finding without objects uses its file. Duplicates are
-    numbered in order. A finding in exactly one cluster also hashes its name, because CI jobs cannot
-    number each other's duplicates. A project's `only_cluster` is omitted, so it can be renamed.
+    Duplicates are numbered in order. `has_clusters` says whether the project has several clusters.
     """
     seen: Counter[str] = Counter()
     result = []
     for finding in findings:
-        owner = [finding.group_key] if finding.group_key else sorted(finding.objects)
-        owner = owner or [finding.location.file]
-        cluster = {*finding.clusters} - {only_cluster} if len(finding.clusters) == 1 else ()
-        identity = json.dumps([finding.rule, owner, finding.field, *cluster])
+        identity = json.dumps([finding.rule, *_identify_subject(finding, has_clusters)])
         digest = hashlib.sha256(identity.encode("ascii")).hexdigest()[:32]
         seen[digest] += 1
         result.append(f"{digest}:{seen[digest]}")
     return tuple(result)
+
+
+def _identify_subject(finding: Finding, has_clusters: bool) -> tuple[object, ...]:
+    """Use only what a partial run also knows: it may see few of the targets that share a line."""
+    location = finding.location
+    if finding.group_key:
+        return (finding.group_key,)
+    if finding.line_key:
+        fields = (key.field for key in finding.occurrences)
+        return location.file, finding.line_key, location.values_key, min(fields, default="")
+    if has_clusters or not finding.objects:  # Clusters reuse the names of objects.
+        return location.file, sorted(finding.objects), finding.field
+    return sorted(finding.objects), finding.field
 
 
 def compute_line_hashes(text: str, lines: Collection[int]) -> Mapping[int, str]:
@@ -141,8 +150,7 @@ def prepare_findings(report: Report, *, keep_clusters: bool = False) -> tuple[Fi
     """Return the sorted findings with fingerprints; a report's only cluster is omitted."""
     findings = _sort_findings(report)
     show_clusters = keep_clusters or _has_multiple_clusters(report)
-    only_cluster = min(report.clusters) if len(report.clusters) == 1 else ""
-    fingerprints = compute_fingerprints(findings, only_cluster)
+    fingerprints = compute_fingerprints(findings, len(report.clusters) > 1)
     return tuple(
         replace(
             finding, fingerprint=fingerprint, clusters=finding.clusters if show_clusters else ()

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from qoslint.project.change import comparison
+from qoslint.project.change import gate
 from qoslint.project.check import run_rules
 from tests.scenarios.new_suppression_helpers import (
     RULES,
@@ -253,7 +253,7 @@ def test_rules_run_once_per_revision(history, list_new_suppressions, monkeypatch
             "a.yaml": make_deployment() + "# edited\n",
         }
     )
-    monkeypatch.setattr(comparison, "run_rules", record_call)
+    monkeypatch.setattr(gate, "run_rules", record_call)
     assert len(list_new_suppressions("--config-from", "HEAD~1")) == 1
     head, base = states
     assert head is not base

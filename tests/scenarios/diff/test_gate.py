@@ -1,0 +1,143 @@
+"""What fails `check --since` and `--staged`, beyond a new error on an edited line."""
+
+import json
+import textwrap
+
+import pytest
+
+from tests.scenarios.diff_helpers import make_limit_range
+
+POD = """\
+apiVersion: v1
+kind: Pod
+metadata: {name: api, namespace: shop}
+spec:
+  containers:
+    - name: app
+      image: registry.example/app:1
+      resources:
+        requests: {cpu: "1", memory: 1Gi}
+        limits: {cpu: "1", memory: 1Gi}
+"""
+INVALID_POD = POD.replace('limits: {cpu: "1"', "limits: {cpu: 500m").replace("api,", "bad,")
+CLASS = "apiVersion: scheduling.k8s.io/v1\nkind: PriorityClass\nmetadata: {name: high}\nvalue: 9\n"
+LOOSE, TIGHT = (
+    make_limit_range("caps", "shop", f"max: {{memory: {size}}}") for size in ("2Gi", "512Mi")
+)
+
+
+def make_application(name, path):
+    return textwrap.dedent(f"""\
+        apiVersion: argoproj.io/v1alpha1
+        kind: Application
+        metadata: {{name: {name}, namespace: argocd}}
+        spec:
+          source: {{repoURL: "https://git.example/fleet.git", path: {path}}}
+          destination: {{name: prod, namespace: shop}}
+    """)
+
+
+def check(history, *arguments):
+    result = history.run("check", *arguments, "--format", "json")
+    assert result.exit_code in (0, 1), result.output
+    return result.exit_code, json.loads(result.stdout)
+
+
+def list_errors(history, *arguments):
+    status, report = check(history, *arguments)
+    errors = [item for item in report["findings"] if item["severity"] == "error"]
+    assert status == bool(errors)
+    return errors
+
+
+def test_renamed_class_is_one_error_that_names_its_user(history):
+    history.commit({"class.yaml": CLASS, "api.yaml": POD + "  priorityClassName: high\n"})
+    history.commit({"class.yaml": CLASS.replace("high", "higher")})
+    status, report = check(history, "--since", "HEAD~1")
+    (finding,) = (item for item in report["findings"] if item["at"]["file"] == "api.yaml")
+    assert (status, finding["rule"]) == (1, "QOS010")
+    assert "PriorityClass high" in finding["message"]
+    assert finding["objects"] == ["Pod shop/api"]
+
+
+def test_class_that_was_never_here_may_exist_elsewhere(history):
+    history.commit({"api.yaml": POD})
+    history.commit({"api.yaml": POD + "  priorityClassName: high\n"})
+    assert not list_errors(history, "--since", "HEAD~1")
+
+
+def test_change_inside_path_reports_pods_outside_it(history):
+    history.commit({"apps/api.yaml": POD, "platform/caps.yaml": LOOSE})
+    history.commit({"platform/caps.yaml": TIGHT})
+    (error,) = list_errors(history, "platform", "--since", "HEAD~1")
+    assert error["at"]["file"] == "apps/api.yaml"
+
+
+def test_error_of_either_parent_is_not_new_during_a_merge(history):
+    history.commit({"api.yaml": POD})
+    history.git("checkout", "--quiet", "-b", "other")
+    history.commit({"bad.yaml": INVALID_POD})
+    history.git("checkout", "--quiet", "main")
+    history.commit({"class.yaml": CLASS})
+    history.git("merge", "--quiet", "--no-commit", "other")
+    assert not list_errors(history, "--staged")
+    history.commit({})
+    assert list_errors(history, "--since", "HEAD~1")
+
+
+def test_error_that_only_the_merge_has_is_new(history):
+    history.commit({"class.yaml": CLASS})
+    history.git("checkout", "--quiet", "-b", "other")
+    history.commit({"api.yaml": POD})
+    history.git("checkout", "--quiet", "main")
+    history.commit({"caps.yaml": TIGHT})
+    history.git("merge", "--quiet", "--no-commit", "other")
+    assert list_errors(history, "--staged")
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "remark"),
+    [
+        (LOOSE, TIGHT, "Found only with this change's configuration and context."),
+        (TIGHT, LOOSE, "merge them first in a change of their own."),
+    ],
+    ids=["tightened", "relaxed"],
+)
+def test_changed_context_is_checked_under_both_versions(history, before, after, remark):
+    history.commit({".qoslint.yaml": "context: [live.yaml]\n", "live.yaml": before})
+    history.commit({"live.yaml": after, "api.yaml": POD})
+    (error,) = list_errors(history, "--since", "HEAD~1", "--config-from", "HEAD~1")
+    assert error["help"].endswith(remark)
+
+
+def test_nested_configuration_is_reported_as_ignored(history):
+    history.commit({".qoslint.yaml": "rules: {}\n", "apps/api.yaml": POD})
+    history.commit({"apps/.qoslint.yaml": "exclude: ['*']\n", "apps/bad.yaml": INVALID_POD})
+    status, report = check(history, "--since", "HEAD~1", "--config-from", "HEAD~1")
+    assert status == 1
+    assert any("apps/.qoslint.yaml" in item["message"] for item in report["notices"])
+
+
+def test_context_that_is_no_longer_deployed_fails_require_complete(history):
+    history.git("remote", "add", "origin", "https://git.example/fleet.git")
+    applications = {f"argocd/{name}.yaml": make_application(name, name) for name in ("a", "b")}
+    history.commit({"a/api.yaml": POD, "b/caps.yaml": LOOSE, **applications})
+    history.commit({}, "argocd/b.yaml")
+    status, report = check(history, "--since", "HEAD~1")
+    assert status == 0
+    assert any("LimitRange shop/caps" in item["message"] for item in report["findings"])
+    assert check(history, "--since", "HEAD~1", "--require-complete")[0] == 1
+
+
+def test_fingerprint_of_a_shared_line_is_the_same_in_partial_runs(history):
+    overlays = {
+        f"overlays/{name}/kustomization.yaml": f"resources: [../../base]\nnamespace: {name}\n"
+        for name in ("dev", "prod")
+    }
+    base = {"base/kustomization.yaml": "resources: [pod.yaml]\n", "base/pod.yaml": INVALID_POD}
+    history.commit(base | overlays)
+    (full,) = list_errors(history)
+    for selection in (["overlays/prod"], ["--cluster", "dev"]):
+        (partial,) = list_errors(history, *selection)
+        assert partial["objects"] != full["objects"]
+        assert partial["fingerprint"] == full["fingerprint"]

@@ -5,6 +5,7 @@ import itertools
 import os
 import subprocess
 import textwrap
+from pathlib import Path
 
 import pytest
 from hypothesis import settings
@@ -14,6 +15,8 @@ from qoslint.config.lookup import find_project
 from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.request import Request, Selection
+from qoslint.render.helm.renderers import find_helm_renderer
+from qoslint.render.records import HelmRenderer
 from qoslint.source.git_metadata import CI_REVISION_VARIABLES
 
 settings.register_profile("untimed", deadline=None)
@@ -83,3 +86,11 @@ class Repository:
 @pytest.fixture
 def repository(tmp_path):
     return Repository(tmp_path)
+
+
+@pytest.fixture(scope="session")
+def embedded_helm():
+    """The renderer that uses the Helm SDK, unless QOSLINT_RENDERER_PATH has a helm."""
+    renderer = find_helm_renderer("auto", Path("/nowhere"))
+    assert isinstance(renderer, HelmRenderer)
+    return renderer

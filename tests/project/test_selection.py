@@ -216,7 +216,7 @@ def test_deleting_an_input_of_an_application_is_an_error(repository, check, dele
     (repository.root / deleted).unlink()
     assert "warning QOS901" in check().stdout
     result = check("--since=HEAD")
-    assert "error QOS901 Application argocd/web is not rendered" in result.stdout
+    assert "error QOS010 Application argocd/web still needs chart" in result.stdout
     assert "Application argocd/web (rendering failed)" in result.stdout
 
 

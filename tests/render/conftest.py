@@ -11,7 +11,6 @@ import pytest
 
 from qoslint.render.errors import RendererUnavailableError
 from qoslint.render.helm import renderers
-from qoslint.render.helm.renderers import find_helm_renderer
 from qoslint.render.records import HelmRenderer
 
 CHARTS = Path(__file__).with_name("charts")
@@ -46,14 +45,6 @@ def checkout(tmp_path):
     shutil.copytree(CHARTS / "everything", tmp_path / "everything")
     package_chart(CHARTS / "packed", tmp_path / "everything/charts/packed-2.1.4.tgz")
     return tmp_path
-
-
-@pytest.fixture(scope="session")
-def embedded_helm():
-    """The renderer that uses the Helm SDK, unless QOSLINT_RENDERER_PATH has a helm."""
-    renderer = find_helm_renderer("auto", Path("/nowhere"))
-    assert isinstance(renderer, HelmRenderer)
-    return renderer
 
 
 def find_helm_binaries():

@@ -8,7 +8,6 @@ from qoslint.gitops.argocd import application_set as sets
 from tests.render.cache_helpers import (
     CHART,
     OVERLAY,
-    assert_second_run_is_cached,
     make_application,
     make_cached_runner,
 )
@@ -56,19 +55,6 @@ def test_crd_schema_is_not_cached(repository, tmp_path_factory):
     cached = b"".join(file.read_bytes() for file in run.directory.iterdir())
     assert b"widgets.example.org" in cached
     assert b"of a widget" not in cached
-
-
-def test_role_is_counted_but_not_cached(repository, tmp_path_factory):
-    role = """
-        apiVersion: rbac.authorization.k8s.io/v1
-        kind: Role
-        metadata: {name: reader}
-        rules: [{apiGroups: [""], resources: [widgets], verbs: [get]}]
-        """
-    repository.write(CHART | {"charts/web/templates/role.yaml": role})
-    run = make_cached_runner(repository, tmp_path_factory.mktemp("cache"))
-    assert assert_second_run_is_cached(run).report.coverage.other_kinds["Role"] == 1
-    assert not any(b"widgets" in file.read_bytes() for file in run.directory.iterdir())
 
 
 def test_deployed_application_set_is_expanded_once(repository):

@@ -304,11 +304,11 @@ def _load_pair(base: _Checkout, checkouts: _Checkouts, plugins: PluginRegistry) 
 
 def _load_base(base: _Checkout, checkouts: _Checkouts, plugins: PluginRegistry) -> RevisionInput:
     """Load a base with its own configuration, even if --config or --baseline names the file."""
-    request = checkouts.request
-    named = [file for file in (request.config_file, request.baseline) if file]
-    is_tracked = any(
-        os.path.lexists(_map_into_checkout(file, checkouts.root, base.tree.root)) for file in named
-    )
+    config_file, root = checkouts.request.config_file, base.tree.root
+    # An untracked config file applies to all revisions.
+    is_tracked = bool(checkouts.request.baseline)
+    if config_file:
+        is_tracked = os.path.lexists(_map_into_checkout(config_file, checkouts.root, root))
     revision = _load_revision(base, base if is_tracked else None, checkouts, plugins)
     select_rules(revision.config.rules, revision.config.plugins.rule_packs)
     return revision

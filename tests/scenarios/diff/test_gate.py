@@ -4,7 +4,9 @@ import json
 import textwrap
 
 import pytest
+from click.testing import CliRunner
 
+from qoslint.cli.main import cli
 from tests.scenarios.diff_helpers import make_limit_range
 
 POD = """\
@@ -38,9 +40,9 @@ def make_application(name, path):
 
 
 def check(history, *arguments):
-    result = history.run("check", *arguments, "--format", "json")
-    assert result.exit_code in (0, 1), result.output
-    return result.exit_code, json.loads(result.stdout)
+    result = CliRunner().invoke(cli, ["check", *arguments, "--format=json"], standalone_mode=False)
+    assert result.exception is None
+    return result.return_value, json.loads(result.stdout)
 
 
 def list_errors(history, *arguments):
@@ -53,9 +55,8 @@ def list_errors(history, *arguments):
 def test_renamed_class_is_one_error_that_names_its_user(history):
     history.commit({"class.yaml": CLASS, "api.yaml": POD + "  priorityClassName: high\n"})
     history.commit({"class.yaml": CLASS.replace("high", "higher")})
-    status, report = check(history, "--since", "HEAD~1")
-    (finding,) = (item for item in report["findings"] if item["at"]["file"] == "api.yaml")
-    assert (status, finding["rule"]) == (1, "QOS010")
+    (finding,) = list_errors(history, "--since", "HEAD~1")
+    assert finding["rule"] == "QOS010"
     assert "PriorityClass high" in finding["message"]
     assert finding["objects"] == ["Pod shop/api"]
 
@@ -115,7 +116,7 @@ def test_nested_configuration_is_reported_as_ignored(history):
     history.commit({"apps/.qoslint.yaml": "exclude: ['*']\n", "apps/bad.yaml": INVALID_POD})
     status, report = check(history, "--since", "HEAD~1", "--config-from", "HEAD~1")
     assert status == 1
-    assert any("apps/.qoslint.yaml" in item["message"] for item in report["notices"])
+    assert any(item.get("file") == "apps/.qoslint.yaml" for item in report["notices"])
 
 
 def test_context_that_is_no_longer_deployed_fails_require_complete(history):

@@ -2,9 +2,11 @@
 
 import subprocess
 
+from contextlib import contextmanager
+
 import pytest
 
-from qoslint.project.change.revisions import ComparisonRequest, check_out_revisions
+from qoslint.project.change.revisions import RevisionArguments, check_out_revisions
 from qoslint.project.plugin_loader import load_builtin_plugins
 
 NAMES = ("same.yaml", "a/b/edited.yaml", "a/c/deleted.yaml")
@@ -36,9 +38,11 @@ def root(tmp_path, request):
     return root
 
 
+@contextmanager
 def check_out(root):
-    request = ComparisonRequest({"no_cache": True}, "HEAD", paths=(str(root),), staged=True)
-    return check_out_revisions(request, load_builtin_plugins())
+    request = RevisionArguments({"no_cache": True}, "HEAD", paths=(str(root),), staged=True)
+    with check_out_revisions(request, load_builtin_plugins()) as revisions:
+        yield revisions.pairs[0]
 
 
 @pytest.mark.parametrize("root", ["sha1", "sha256"], indirect=True)

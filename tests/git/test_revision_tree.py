@@ -1,7 +1,6 @@
 """Revisions are served from memory."""
 
 import subprocess
-
 from contextlib import contextmanager
 
 import pytest

@@ -4,7 +4,7 @@ use_directory_urls: false
 theme:
   name: material
   font: false
-  features: [content.code.copy, navigation.sections]
+  features: [content.code.copy, navigation.footer]
   palette:
     - {media: "(prefers-color-scheme: light)", scheme: default}
     - {media: "(prefers-color-scheme: dark)", scheme: slate}
@@ -30,24 +30,18 @@ nav:
       - guides/right-sizing.md
       - guides/report.md
       - guides/configuration.md
-      - guides/suppressions.md
       - guides/ci.md
   - Sources:
       - guides/helm.md
       - guides/kustomize.md
-      - guides/argocd.md
-      - guides/flux.md
+      - guides/gitops.md
       - guides/other-tools.md
-      - guides/other-linters.md
       - guides/remote-sources.md
-      - guides/renderers.md
   - Clusters:
-      - guides/selection.md
       - guides/clusters.md
       - guides/nodes.md
       - guides/operators.md
       - guides/policies.md
-      - guides/live-cluster.md
   - Extending:
       - guides/custom-rules.md
       - guides/python.md
@@ -61,5 +55,4 @@ nav:
   - Project:
       - architecture.md
       - verification.md
-      - precision.md
       - performance.md

@@ -1,7 +1,7 @@
 """Random samples of findings for manual review.
 
 `python bench/precision.py --seed 1 DIRECTORY` checks each repository in DIRECTORY with the default
-rules and prints 100 findings with context. Past reviews are in `docs/precision.md`.
+rules and prints 100 findings with context. `docs/verification.md` has the results.
 """
 
 from __future__ import annotations

@@ -8,6 +8,7 @@ theme:
   palette:
     - {media: "(prefers-color-scheme: light)", scheme: default}
     - {media: "(prefers-color-scheme: dark)", scheme: slate}
+extra_css: [style.css]
 hooks: [docs/generate.py]
 exclude_docs: |
   *.py

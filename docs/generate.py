@@ -25,6 +25,7 @@ from rich.text import Text
 import qoslint
 from qoslint import plugin
 from qoslint.cli.main import cli
+from qoslint.config.rule_pages import RulePage
 from qoslint.config.rules import load_pages
 from qoslint.core.text import join_with_and
 from qoslint.project.plugin_loader import load_builtin_plugins
@@ -103,6 +104,29 @@ def _describe_rules() -> Iterator[str]:
     for rule in RULES:
         link = f"[{rule.code} {rule.name}](../../rules/{rule.file})"
         yield f"| {link} | {_escape(rule.summary)} | {rule.severity.name.lower()} | {rule.preset} |"
+
+
+def _format_rule_page(rule: RulePage) -> str:
+    """Return a rule's web page, which also shows what its file keeps in the front matter."""
+    enabled = {
+        "default": "yes",
+        "pedantic": f"no; pass `--preset pedantic` or `--extend {rule.code}`",
+        "opt-in": f"no; pass `--extend {rule.code}`",
+    }[rule.preset]
+    title, text = format_rule_markdown(rule).removeprefix("# ").split("\n", 1)
+    text = text.replace("](../docs/", "](../")  # On the site, rules/ is inside docs/.
+    examples = "\n## Examples\n\n"
+    legend = f"`# ~ {rule.code}` marks the reported line.\n\n"
+    lines = [
+        f"# {rule.code}: {title}\n",
+        f"{_escape(rule.summary)}\n",
+        "| Code | Name | Severity | On by default |\n| --- | --- | --- | --- |",
+        f"| {rule.code} | `{rule.name}` | {rule.severity} | {enabled} |",
+        text.replace(examples, examples + legend, 1),
+    ]
+    if rule.cites:
+        lines += ["## Sources\n", *(f"- {_escape(cite)}" for cite in rule.cites)]
+    return "\n".join(lines)
 
 
 def _describe_api() -> Iterator[str]:
@@ -226,9 +250,7 @@ def on_files(files: Files, config: MkDocsConfig) -> None:
         if path.read_text("utf-8") != text:
             raise SystemExit(f"{path} is out of date; run `python docs/generate.py`")
     for rule in RULES:
-        files.append(
-            File.generated(config, f"rules/{rule.file}", content=format_rule_markdown(rule))
-        )
+        files.append(File.generated(config, f"rules/{rule.file}", content=_format_rule_page(rule)))
     example = ROOT / "examples/pressure"
     report = qoslint.load(example, usage=[str(example / "usage.yaml")]).report()
     files.append(File.generated(config, "example-report.html", content=report.document))

@@ -138,8 +138,9 @@ class Importance(NamedTuple):
 
 
 def is_stateful(evaluated: EvaluatedWorkload) -> bool:
-    """Return whether a workload is a StatefulSet."""
-    return evaluated.workload.object.kind == "StatefulSet"
+    """Return whether a workload is a StatefulSet, or a stateful role of an operator's model."""
+    workload = evaluated.workload
+    return workload.built.is_stateful if workload.built else workload.object.kind == "StatefulSet"
 
 
 def has_raised_priority(effective: EffectivePod) -> bool:
@@ -156,7 +157,8 @@ def infer_importance(evaluated: EvaluatedWorkload) -> Importance | None:
     effective = evaluated.effective
     if effective is None:
         return None
-    if is_stateful(evaluated) and effective.qos is not QOSClass.BEST_EFFORT:
+    is_stateful_set = evaluated.workload.object.kind == "StatefulSet"
+    if is_stateful_set and effective.qos is not QOSClass.BEST_EFFORT:
         return Importance("", strong=True)
     if has_raised_priority(effective):
         return Importance(f" (priority {effective.pod.priority})", strong=True)

@@ -28,7 +28,7 @@ _NO_SOURCE = FieldRef(ObjectId("", 0, ()), ())
 def add_generic_node(cluster: EvaluatedCluster) -> EvaluatedCluster:
     """Return the cluster with a generic node, unless it has node profiles.
 
-    The result is for ranking only: its evaluations have no OOM scores for that node.
+    Its evaluations have no OOM scores for that node.
     """
     if cluster.kubelets:
         return cluster

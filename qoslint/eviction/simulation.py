@@ -20,15 +20,15 @@ from functools import partial
 from typing import NamedTuple
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, find_workload
-from qoslint.cluster.admission.pod_evaluation import ContainerOomScore
+from qoslint.cluster.admission.pod_evaluation import ContainerOomScore, evaluate_pod
 from qoslint.cluster.admission.pod_names import build_pod_owner
 from qoslint.cluster.manifests.objects import truncate_label
 from qoslint.cluster.nodes.kubelet import Kubelet
-from qoslint.cluster.nodes.profile import NO_PROFILE_HELP
 from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.measurements import UsageResource
 from qoslint.core.progress import stage
 from qoslint.core.text import join_truncated
+from qoslint.eviction.generic_node import build_generic_kubelet
 from qoslint.eviction.node_ranking import (
     build_candidate_set,
     build_named_scenario,
@@ -220,9 +220,10 @@ def _weigh_containers(
     """Weigh the running containers by their measured usage if all have one, else by request."""
     owner = build_pod_owner(member.evaluated)
     ranges = measured.for_replica(owner, member.name).containers
-    scores = [
-        score for score in member.evaluation.iter_running_scores() if score.kubelet is kubelet
-    ]
+    # The pod has no scores yet for a generic node.
+    evaluation = evaluate_pod(member.evaluation.effective, (kubelet,))
+    assert evaluation is not None
+    scores = list(evaluation.iter_running_scores())
     keys = [(owner, score.container.name, UsageResource.MEMORY) for score in scores]
     is_measured = all(key in ranges for key in keys)
     parts = []
@@ -294,10 +295,16 @@ class Simulation:
 
 
 def select_node(clusters: Sequence[EvaluatedCluster]) -> tuple[EvaluatedCluster, Kubelet]:
-    """Return the only node profile; raise UsageError unless there is exactly one."""
+    """Return the only node profile, or else a generic node. Raise UsageError for several."""
     profiles = [(cluster, kubelet) for cluster in clusters for kubelet in cluster.kubelets]
     if not profiles:
-        raise UsageError(f"simulation requires a node profile: {NO_PROFILE_HELP}")
+        populated = [cluster for cluster in clusters if cluster.evaluations]
+        if not populated:
+            raise UsageError("no pods to simulate; see `qoslint check -v`")
+        if len(populated) > 1:
+            names = join_truncated([cluster.cluster.name for cluster in populated])
+            raise UsageError(f"choose the pods to simulate with --cluster NAME: {names}")
+        return populated[0], build_generic_kubelet(populated[0])
     if len(profiles) > 1:
         labels = [
             f"{kubelet.node.name} (cluster {owner.cluster.name})" for owner, kubelet in profiles

@@ -300,7 +300,7 @@ class Project:
         daemons: str | None = None,
         seconds: int | None = None,
     ) -> Result[SimulationDocument]:
-        """Simulate growing memory usage on the only node profile of the project or `cluster`.
+        """Simulate growing memory usage on the only node profile, or else on a generic node.
 
         `ramps` are like `api=900Mi..2Gi@10Mi/s`, and `daemons` like `512Mi..2Gi@5Mi/s`. `scenario`
         sets the usage of the other pods; it defaults to `usage` if measured, else to `requests`.

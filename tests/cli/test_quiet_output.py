@@ -27,6 +27,16 @@ def severities(qoslint, repository):
     return run
 
 
+@pytest.mark.slow
+def test_many_errors_of_one_object_in_one_file_are_one_list(qoslint, repository):
+    missing = "".join(f"- {number}.yaml\n" for number in range(10))
+    repository.write({"app/kustomization.yaml": f"resources:\n{missing}"})
+    output = qoslint("check", "app").stdout
+    assert output.count("error QOS901") == 1
+    assert "  and 7 more (list: -v)\n" in output
+    assert "10 errors" in output
+
+
 def test_error_precedes_one_list_of_repeats(qoslint, repository):
     repository.write(
         {f"{n:02}.yaml": pod(f"p{n}") for n in range(30)} | {"z.yaml": pod("z", REJECTED)}

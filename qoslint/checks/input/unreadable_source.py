@@ -13,7 +13,8 @@ _SEVERITY: Mapping[object, Severity | None] = {
     UnreadReason.UNSUPPORTED: Severity.WARNING,
 }
 """Severity by kind of render failure; None means the rule's default."""
-_UNSUPPORTED_HELP = "Supply what is missing, or pipe the rendered manifests to `qoslint check -`."
+_UNSUPPORTED_HELP = "Fix the cause, or pipe the rendered manifests to `qoslint check -`."
+_SYNTAX_HELP = "Check the indentation, quotes and brackets on this line and the lines above it."
 
 
 def check_document(document: InvalidDocument) -> Iterator[Problem]:
@@ -44,4 +45,4 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
         message = f"Cannot parse {subject}, which GitOps does not reach: {document.message}."
         yield Problem(ref, message, severity=Severity.WARNING)
     elif document.reason is None:
-        yield Problem(ref, f"Cannot parse {subject}: {document.message}.")
+        yield Problem(ref, f"Cannot parse {subject}: {document.message}.", help=_SYNTAX_HELP)

@@ -38,6 +38,7 @@ class BuiltPod(NamedTuple):
     gaps: tuple[ModelGap, ...]
     pod_name: str
     """The pods' name without generated suffixes, or empty if it is unknown."""
+    is_stateful: bool
 
     def find_origin(self, path: FieldPath) -> FieldPath | None:
         """Return the field that sets or would set `path`, or None if only the operator does."""
@@ -88,6 +89,7 @@ def _build_pod(interpreter: Interpreter, role: Json, scope: Scope) -> BuiltPod:
         template=fields,
         origins=origins,
         pod_name=interpreter.render(role.get("podName"), scope).to_text(),
+        is_stateful=bool(interpreter.render(role.get("stateful"), scope).data),
         anchor=interpreter.look_up("item", scope).path or ("spec",),
         replicas=_count_replicas(interpreter, role.get("replicas"), scope),
         gaps=parse_gaps(

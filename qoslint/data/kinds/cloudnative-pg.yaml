@@ -11,6 +11,7 @@ kinds:
     roles:
       - replicas: =0 if metadata.annotations['cnpg.io/hibernation'] == 'on' else first(spec.instances, 1)
         podName: =metadata.name
+        stateful: true
         metadata:
           $merge:
             - =spec.inheritedMetadata

@@ -22,6 +22,7 @@ kinds:
     roles:
       - name: =required(item.name)
         podName: =f'{metadata.name}-es-{item.name}'
+        stateful: true
         for: =[nodeSet for nodeSet in required(spec.nodeSets)]
         let:
           container: elasticsearch

@@ -23,6 +23,7 @@ kinds:
         replicas: =spec.mon.count or 3
         <<: &role
           name: =daemon
+          stateful: =daemon == 'mon' or daemon == 'osd'
           podName: =f'rook-ceph-{daemon}' if kind == 'CephCluster' else f'rook-ceph-{daemon}-{metadata.name}'
           if: =not spec.external.enable
           metadata:

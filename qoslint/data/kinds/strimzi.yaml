@@ -19,6 +19,7 @@ kinds:
         name: kafka
         podName: =f'{cluster}-kafka'
         for: =spec.kafka
+        stateful: =has(item.storage)
         if: >-
           =has(item.replicas) and metadata.annotations['strimzi.io/node-pools'] != 'enabled' and not cluster
           in [pool.metadata.labels['strimzi.io/cluster'] for pool in objects('KafkaNodePool.kafka.strimzi.io')]
@@ -73,6 +74,7 @@ kinds:
     roles:
       - replicas: =required(spec.replicas)
         podName: =f'{cluster}-{metadata.name}'
+        stateful: true
         metadata:
           $merge: [*metadata, {labels: {strimzi.io/pool-name: =metadata.name}}]
         spec: *spec

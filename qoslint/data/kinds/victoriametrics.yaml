@@ -57,6 +57,7 @@ kinds:
         if: =has(settings)
         name: =app if kind == 'VMCluster' else None
         podName: =f'{app}-{metadata.name}'
+        stateful: =app == 'vmstorage' or kind == 'VMSingle' or kind == 'VLSingle'
         replicas: >-
           =None if spec.daemonSetMode else first(settings.hpa.minReplicas, settings.replicaCount, 1) * (spec.shardCount or 1)
         metadata:

@@ -8,7 +8,8 @@ Thirty BestEffort pods are one thing to do, and thirty excerpts would bury the e
       help: Give each container a memory request close to its actual usage.
 
 Findings that differ only in their object share a title, and those in one file of a Helm release
-share an entry. Other findings of the rule keep their own message. Errors are never grouped.
+share an entry. Other findings of the rule keep their own message. Errors are listed only if one
+object has many in one file, like a kustomization whose resources are all missing.
 """
 
 from __future__ import annotations
@@ -34,6 +35,8 @@ _MIN_ENTRIES = 3
 _MAX_FULL_ITEMS = 4
 """The number of findings and lists after which notes are shortened."""
 _MAX_KEYS = 12
+_MAX_FULL_ERRORS = 4
+"""The number of errors of one rule, file and object that are each shown with an excerpt."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,16 +65,22 @@ def group_findings(report: Report, *, fold_notes: bool = True) -> list[Finding |
 
     `fold_notes` reduces the notes of a long report to a title and the names of their objects.
     """
-    items: list[Finding | FindingGroup] = []
+    errors: dict[tuple[object, ...], list[Finding]] = defaultdict(list)
     by_rule: dict[tuple[Severity, str], list[Finding]] = defaultdict(list)
     chart_defaults = []
     for finding in prepare_findings_by_severity(report):
         if finding.severity is Severity.ERROR:
-            items.append(finding)
+            errors[finding.rule, finding.location.file, finding.objects].append(finding)
         elif finding.is_chart_default:
             chart_defaults.append(finding)
         else:
             by_rule[finding.severity, finding.rule].append(finding)
+    items: list[Finding | FindingGroup] = []
+    for findings in errors.values():
+        if len(findings) > _MAX_FULL_ERRORS:
+            items.append(_list_messages(findings, report))
+        else:
+            items += findings
     for findings in by_rule.values():
         items += _group_repeats(findings, report)
     if chart_defaults:

@@ -22,7 +22,7 @@ from qoslint.render.helm.missing_values import (
 )
 from qoslint.render.helm.preparation import PreparedChart, copy_chart, is_copy_needed, prepare_chart
 from qoslint.render.helm.renderers import HelmRequest, HelmResponse, HelmRunner, build_helm_request
-from qoslint.render.helm.values import coalesce_values
+from qoslint.render.helm.values import coalesce_values, find_defaults_error
 from qoslint.render.records import (
     ChartSpec,
     HelmParameter,
@@ -65,6 +65,10 @@ def _parse_helm_error(prepared: PreparedChart, response: HelmResponse) -> Render
     if len(text) > 2 * _ERROR_EXCERPT_LENGTH:
         # Keep only both ends of a very deep call stack.
         text = f"{text[:_ERROR_EXCERPT_LENGTH]}\n{text[-_ERROR_EXCERPT_LENGTH:]}"
+    if "cannot load values.yaml" in text:
+        for node in walk_charts(prepared.tree):
+            if invalid := find_defaults_error(node):
+                return invalid
     (file, line), preceding = _locate_error(prepared, text)
     cause = _extract_cause(text)
     # Another release may get the same values from a different file, so do not cache this path.

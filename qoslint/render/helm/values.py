@@ -120,6 +120,17 @@ def load_chart_defaults(node: ChartTree) -> HelmValues:
     return value if isinstance(value, dict) else {}
 
 
+def find_defaults_error(node: ChartTree) -> RenderError | None:
+    """Return the error in a chart's values.yaml, whose location Helm does not report."""
+    file, archive_path = node.locate_file("values.yaml")
+    text = node.files.get("values.yaml", b"").decode(errors="replace")
+    try:
+        _parse_layer(ValuesLayer(file, text))
+    except RenderError as error:
+        return RenderError(error.message, file) if archive_path else error
+    return None
+
+
 def is_dependency_enabled(dependency: ChartDependency, all_values: HelmValues) -> bool:
     """Evaluate `condition` and `tags` (`processDependencyConditions`, `processDependencyTags`)."""
     for path in dependency.condition.strip().split(","):

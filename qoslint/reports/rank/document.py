@@ -170,6 +170,8 @@ class RankingRowJson(SortKeysJson, UsageRangeJson):
     qosClass: QosClassJson
     """The QoS class. It is not a sort key."""
     group: Annotated[str, Choices(*EvictionGroup)]
+    stateful: bool
+    """Whether the pod is of a StatefulSet, or of a database that an operator runs."""
     limit: str | None
     """The most that the pod's limits allow. None if it has no limit."""
     measured: bool
@@ -267,6 +269,8 @@ class RankingJson(SignalPressureJson):
     """The eviction order on one node profile."""
 
     cluster: str
+    standalone: bool
+    """Whether `cluster` is a variant of targets that are in no cluster."""
     node: RankedNodeJson
     capacity: CapacityJson
     """The capacity of the resource that the signal measures."""
@@ -285,7 +289,7 @@ class RankingJson(SignalPressureJson):
     measuredAboveRequest: PodListJson
     """Other pods that exceed their requests in every measurement."""
     exposedStateful: PodListJson
-    """The pods of StatefulSets in the group `exposed`."""
+    """The stateful pods in the group `exposed`."""
     exposedHighPriority: PodListJson
     """The pods in the group `exposed` whose priority is above the default, highest first."""
     uncertain: PodListJson
@@ -337,6 +341,7 @@ def _serialize_ranking(
     total = sum(row.usage for row in ranking.rows)
     return {
         "cluster": node_ranking.cluster.cluster.name,
+        "standalone": node_ranking.cluster.cluster.variant is not None,
         "node": {
             "name": node.name,
             "version": str(node.version),
@@ -504,6 +509,7 @@ def serialize_row(
         "pod": node_ranking.names[row.pod],
         "qosClass": str(member.evaluation.qos),
         "group": str(node_ranking.ranking.get_group(row)),
+        "stateful": is_stateful(member.evaluated),
         "limit": None if limit is None else usage_to_quantity(signal, limit).canonical(),
         "measured": row.pod in node_ranking.measured,
         "hasStats": candidate.has_stats,

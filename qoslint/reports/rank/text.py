@@ -144,7 +144,7 @@ def _format_title(ranking: RankingJson, document: RankDocument) -> str:
     if node["generic"]:
         name = f"a generic {format_size(node['capacity']['memory'])} node"
     if len({other["cluster"] for other in document["rankings"]}) > 1:
-        name += f" in cluster {ranking['cluster']}"
+        name += f" in {'variant' if ranking['standalone'] else 'cluster'} {ranking['cluster']}"
     if signal != "memory.available":
         name += f" ({signal})"
     elif not node["generic"] and "memory" in node["allocatable"]:
@@ -194,10 +194,10 @@ def _split_groups(
     return [(group, rows) for group, rows in groups.items() if rows]
 
 
-def _get_display_order(row: RankingRowJson) -> tuple[int, bool]:
-    """Among tied pods, list those first that are always on a node, unlike Jobs and workflows."""
+def _get_display_order(row: RankingRowJson) -> tuple[int, bool, bool]:
+    """Among tied pods, list stateful ones first, and Jobs and workflows last."""
     kind = row["pod"].partition("/")[2].partition("/")[0]
-    return row["position"], kind not in _LONG_RUNNING_KINDS
+    return row["position"], not row["stateful"], kind not in _LONG_RUNNING_KINDS
 
 
 def _map_short_names(ranking: RankingJson) -> dict[str, str]:
@@ -238,8 +238,10 @@ def _build_cells(row: RankingRowJson, name: str, signal: str) -> Sequence[Cell]:
         request = "-" if is_count_signal(signal) else styled("none", "warning")
     # The ten digits of a system class would take the room of the name.
     is_system = row["priority"] > HIGHEST_USER_DEFINABLE_PRIORITY
+    position = f"{row['position']}{'=' if row['tie'] else ''}"
     return (
-        f"{row['position']}{'=' if row['tie'] else ''}",
+        # The kubelet sorts critical pods among the others, but then skips them.
+        position if row["evictable"] else "-",
         name,
         row["qosClass"],
         "system" if is_system else str(row["priority"]),
@@ -266,7 +268,7 @@ def _call_out_exposed(ranking: RankingJson) -> Iterator[str]:
         return
     names = _map_short_names(ranking)
     for label, pods in (
-        ("Exposed StatefulSets", ranking["exposedStateful"]),
+        ("Exposed and stateful", ranking["exposedStateful"]),
         ("Exposed despite a high priority", ranking["exposedHighPriority"]),
     ):
         if pods["count"]:
@@ -349,7 +351,9 @@ def _describe_others(others: Sequence[RankingJson], shown: RankingJson) -> str:
 def _describe_legend(
     rankings: Sequence[RankingJson], scenario: str, *, verbose: bool
 ) -> Iterator[str]:
-    has_tie = any(row["tie"] for ranking in rankings for row in ranking["rows"])
+    has_tie = any(
+        row["tie"] and row["evictable"] for ranking in rankings for row in ranking["rows"]
+    )
     key = "higher usage" if is_count_signal(rankings[0]["signal"]) else "larger usage minus request"
     tie = " (=: tied)" if has_tie else ""
     yield f"In a group: lower priority first, then {key}{tie}."

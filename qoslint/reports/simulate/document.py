@@ -91,6 +91,8 @@ class SimulatedNodeJson(TypedDict):
 
     name: str
     """The profile name."""
+    generic: bool
+    """Whether the node is assumed, because the cluster has no profile."""
     version: str
     """Kubernetes minor version of the kubelet."""
     memory: str
@@ -663,6 +665,7 @@ def _serialize_node(simulation: Simulation) -> SimulatedNodeJson:
     limit = simulation.node.kubepods_limit
     return {
         "name": node.name,
+        "generic": node.is_generic,
         "version": str(node.version),
         "memory": format_bytes(simulation.node.memory),
         "allocatable": allocatable[MEMORY].canonical(),

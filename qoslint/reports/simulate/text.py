@@ -269,10 +269,13 @@ def _describe_alternative(
 
 def _describe_inputs(document: SimulationDocument, names: Sequence[str]) -> Iterator[Cell]:
     node, population, daemons = document["node"], document["population"], document["daemons"]
+    name = "a generic node" if node["generic"] else node["name"]
     yield (
-        f"Simulated {format_count(len(names), 'pod')} on {node['name']} "
+        f"Simulated {format_count(len(names), 'pod')} on {name} "
         f"({format_size(node['allocatable'])} allocatable), scenario {document['scenario']}"
     )
+    if node["generic"]:
+        yield "The result depends on the node: pass yours, as in --node m6i.2xlarge."
     yield f"System daemons: {_format_ramp(daemons)}"
     yield from _describe_summary(document)
     if growing := list(_format_growing_containers(document, names)):

@@ -35,7 +35,7 @@ def get_groups(result):
 
 
 def list_rows(text):
-    return [line for line in text.splitlines() if re.match(r"\d+=? +\S+/", line)]
+    return [line for line in text.splitlines() if re.match(r"(\d+=?|-) +\S+/", line)]
 
 
 def make_release(count):
@@ -55,7 +55,7 @@ def test_pods_are_grouped_in_the_order_of_the_kubelet(run_rank):
         "Cannot exceed the request: 1 pod",
         "5 default/d Burstable 0 1Gi 1Gi",
         "Never evicted (critical): 1 pod",
-        "4 default/dns BestEffort system none no limit",
+        "- default/dns BestEffort system none no limit",
     ]
 
 
@@ -88,7 +88,7 @@ def test_a_large_cluster_fits_on_a_screen(run_rank):
     assert len(text.splitlines()) <= 24
     assert max(map(len, text.splitlines())) <= 80
     assert "Can exceed the request, evicted first: 64 pods, 61 with no request (" in text
-    assert "Exposed StatefulSets: default/db\n" in text
+    assert "Exposed and stateful: default/db\n" in text
     assert "Exposed despite a high priority: default/b\n" in text
     names = [row.split()[1] for row in list_rows(text)]
     assert len(set(names)) == len(names) > 10
@@ -113,6 +113,11 @@ def test_a_summary_shows_the_largest_cluster_and_counts_the_others(qoslint, repo
     text = qoslint("rank").stdout
     assert text.startswith("Eviction order on a generic 32Gi node in cluster prod\n")
     assert "Exposed elsewhere (see --cluster): dev 3 of 4\n" in text
+
+
+def test_a_variant_is_not_called_a_cluster(qoslint, repository):
+    repository.write({"envs/dev/all.yaml": FOUR_PODS, "envs/prod/all.yaml": FOUR_PODS})
+    assert "Eviction order on a generic 32Gi node in variant prod\n" in qoslint("rank").stdout
 
 
 @pytest.mark.parametrize(("request_", "memory"), [("1Gi", "32Gi"), ("48Gi", "128Gi")])

@@ -91,10 +91,11 @@ def test_invalid_argument_gives_usage_error(run_simulate, arguments, message):
     assert "Traceback" not in result.stderr
 
 
-def test_missing_profile_error_shows_remedy(run_simulate):
-    result = run_simulate(config="kubernetes: '1.36'\n")
-    assert result.returncode == 2
-    assert "simulation requires a node profile" in result.stderr
+def test_a_generic_node_stands_in_for_a_missing_profile(run_simulate):
+    result = run_simulate("--daemons", "0..33Gi", config="kubernetes: '1.36'\n")
+    assert result.returncode == 0
+    assert "on a generic node (31.9Gi allocatable)" in result.stdout
+    assert "OOM-killed" in result.stdout
 
 
 def test_multiple_nodes_require_node_option(run_simulate, simulate_json):

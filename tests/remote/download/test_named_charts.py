@@ -38,6 +38,13 @@ def test_one_command_names_the_key_without_effect(project, registry):
     assert project.findings("QOS", *arguments) == []
 
 
+def test_a_chart_argument_that_cannot_be_fetched_stops_the_run(project):
+    project.write({"web.yaml": SIZED})
+    result = project.run("check", "--fetch", "https://127.0.0.1:1/web:1.0.0", "-f", "web.yaml")
+    assert result.returncode == 2
+    assert "cannot fetch https://127.0.0.1:1/web" in result.stderr
+
+
 def test_a_values_file_without_a_chart_gets_a_remedy_that_works(project, server):
     server.add_chart("web", "1.0.0", chart())
     values = "app:\n  resources:\n    limits: {cpu: 1, memory: 1Gi}\n"

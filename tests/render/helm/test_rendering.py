@@ -83,6 +83,12 @@ def test_invalid_layer_is_reported_at_its_line(tmp_path, embedded_helm):
     assert error.message == "values must be a mapping"
 
 
+def test_invalid_default_values_are_reported_at_their_line(tmp_path, embedded_helm):
+    write_files(tmp_path, make_chart("a: b\n") | {"web/values.yaml": "a:\n  b: 1\n c: 2\n"})
+    error = render_expecting_error(tmp_path, embedded_helm)
+    assert (error.file, error.line) == ("web/values.yaml", 3)
+
+
 # The SDK mutates a loaded chart while rendering it.
 def test_disabling_subchart_does_not_affect_next_render(checkout, embedded_helm):
     request = ChartSpec("everything", "r", "n", "1.36")

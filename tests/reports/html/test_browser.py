@@ -62,6 +62,26 @@ def test_the_worst_case_gives_the_order_of_rank(explorer):
     assert get_evicted(explorer) == []
 
 
+DATABASE = """
+apiVersion: postgresql.cnpg.io/v1
+kind: Cluster
+metadata: {name: postgres}
+spec: {instances: 1, resources: %s}
+"""
+
+
+def test_exposed_workloads_follow_rank_and_databases_are_never_hidden(open_report, tmp_path):
+    sized = "{requests: {memory: 1Gi}, limits: {memory: 4096Mi}}"
+    documents = [pod(f"app-{number}", "{}") for number in range(9)]
+    documents += [DATABASE % "{}", DATABASE.replace("postgres}", "sized}") % sized]
+    (tmp_path / "all.yaml").write_text("\n---\n".join(documents))
+    page = open_report(tmp_path / "all.yaml")
+    assert page.locator("#exposed td.name").first.inner_text() == "default/postgres stateful"
+    assert "Further down and stateful: default/sized" in page.inner_text("#exposed")
+    page.locator("#exposed .more").click()
+    assert page.locator("#exposed tr").last.inner_text().split()[-2:] == ["1Gi", "4Gi"]
+
+
 FLEET = {
     "dev/bad.yaml": pod("bad", "{requests: {memory: 2Gi}, limits: {memory: 1Gi}}"),
     "dev/tool.yaml": pod("tool", "{}"),

@@ -148,7 +148,7 @@ class TestChanges:
         project.write({"live.yaml": snapshot({"shop/web": {"memory": "1500Mi"}})}).commit()
         project.write({"live.yaml": snapshot(), "web.yaml": WEB.replace("2Gi", "1Gi")})
         assert "QOS009" not in check("--since=HEAD", *option)
-        assert "QOS009" in check("--since=HEAD", "--config-from=HEAD", *option)
+        assert check("--since=HEAD", "--config-from=HEAD", *option) == ["QOS009"]
 
     def test_refresh_reports_the_new_risks(self, project, check):
         project.write({"live.yaml": snapshot({"shop/web": {"memory": "1Gi"}})}).commit()

@@ -45,18 +45,20 @@ export function renderGroups(workloads) {
 }
 
 /**
- * Put workloads whose eviction is costly or unexpected first and Jobs last. Within each of
- * these parts, follow the kubelet.
+ * Follow the kubelet, as `qoslint rank` does. Among ties, put stateful workloads first and Jobs last.
  * @type {(a: RankedWorkload, b: RankedWorkload) => number}
  */
-function compareUrgency(a, b) {
+function compareRank(a, b) {
   return (
-    b.eviction.concerns.length - a.eviction.concerns.length ||
-    Number(LONG_RUNNING_KINDS.has(b.kind)) - Number(LONG_RUNNING_KINDS.has(a.kind)) ||
     Number(a.priority) - Number(b.priority) ||
-    getOverage(b.eviction) - getOverage(a.eviction)
+    getOverage(b.eviction) - getOverage(a.eviction) ||
+    Number(isStateful(b)) - Number(isStateful(a)) ||
+    Number(LONG_RUNNING_KINDS.has(b.kind)) - Number(LONG_RUNNING_KINDS.has(a.kind))
   );
 }
+
+/** @param {RankedWorkload} workload */
+const isStateful = ({ eviction }) => eviction.concerns.includes("stateful");
 
 /** @param {Eviction} eviction */
 const getOverage = ({ peak, limit, request }) =>
@@ -64,7 +66,10 @@ const getOverage = ({ peak, limit, request }) =>
 
 /** @param {RankedWorkload[]} exposed */
 function renderExposed(exposed) {
-  const { visible, more } = paginate("exposed", exposed.toSorted(compareUrgency), 8);
+  const ordered = exposed.toSorted(compareRank);
+  const { visible, more } = paginate("exposed", ordered, 8);
+  const hidden = ordered.slice(visible.length).filter(isStateful);
+  const hiddenNames = hidden.map(({ namespace, name }) => `${namespace}/${name}`).join(", ");
   const hasPeaks = exposed.some(({ eviction }) => eviction.peak !== null);
   const rows = visible.map(({ namespace, name, kind, priority, eviction }) => {
     const { request, limit, peak, concerns } = eviction;
@@ -86,6 +91,7 @@ function renderExposed(exposed) {
       </tr></thead>
       <tbody>${rows}</tbody>
     </table></div>${more}
+    ${hidden.length ? html`<p>Further down and <span class="badge warning">stateful</span>: ${hiddenNames}</p>` : ""}
     <p class="muted">For the smallest change that protects a workload, run a command like this:</p>
     <pre>${formatExplainCommand(visible[0])}</pre>`;
 }

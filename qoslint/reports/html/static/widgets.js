@@ -9,7 +9,7 @@ export const hasClusters = data.clusters.length > 1;
 /** @param {number} bytes */
 export function formatBytes(bytes) {
   const size = Math.abs(bytes);
-  if (size >= 10_000 * MIB) return `${Number((bytes / 1024 / MIB).toFixed(1))}Gi`;
+  if (size >= 1024 * MIB) return `${Number((bytes / 1024 / MIB).toFixed(2))}Gi`;
   return size >= MIB ? `${Math.round(bytes / MIB)}Mi` : `${Math.round(bytes)}${size ? "B" : ""}`;
 }
 

@@ -169,8 +169,7 @@ def _resize_containers(draft: _Draft, *, downsize: bool) -> ResizeSummary:
     texts = verify_resizes(
         resizes, planner, files, lambda texts: _index_sizes(draft.try_edits(texts))
     )
-    unplaced = [item for item, refusal in planner.skipped.items() if refusal.needs_snippet]
-    snippets = build_snippets(unplaced, files)
+    snippets = build_snippets(proposals, planner, files)
     if texts:
         draft.apply_edits(texts)
     after = _index_sizes(draft.state)

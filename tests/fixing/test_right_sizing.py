@@ -310,6 +310,14 @@ class TestKustomize:
         repository.write({PROD: files[PROD] + read_snippet(output, PROD)})
         assert resize({}, {"prod/x-web": PEAK})[1] == "0 containers resized in 0 files.\n"
 
+    def test_printed_patch_keeps_the_edits_that_were_made(self, resize):
+        files = overlays("{requests: {cpu: 10m, memory: 2000Mi}}")
+        changed, output = resize(files, {"prod/web": {**PEAK, "cpu": "100m"}}, "--downsize")
+        assert "{cpu: 120m, memory: 2000Mi}" in changed["base/web.yaml"]
+        (patch,) = load_yaml(read_snippet(output, PROD))["patches"]
+        (operation,) = load_yaml(patch["patch"])
+        assert operation["value"] == {"requests": {"cpu": "120m", "memory": "464Mi"}}
+
     def test_base_outside_the_path_is_not_edited(self, resize, repository):
         repository.write({".qoslint.yaml": "{}"})
         changed, output = resize(overlays(memory(100)), {"prod/web": PEAK}, "overlays/prod")
@@ -395,6 +403,14 @@ class TestHelm:
         assert snippet.startswith("postRenderers:")
         repository.write({"a.yaml": files["a.yaml"] + textwrap.indent(snippet, "  ")})
         assert "Held back" not in resize({}, {"shop/a": PEAK})[1]
+
+    def test_value_that_another_workload_of_the_release_needs_is_not_printed(self, resize):
+        files = chart(values=f"app: {{resources: {memory(2000)}}}\n")
+        files["web/templates/db.yaml"] = deployment("db", "{{ toJson .Values.app.resources }}")
+        changed, output = resize(files, {"shop/web": PEAK}, "--downsize")
+        assert not changed
+        assert "shared with Deployment shop/db" in output
+        assert "add this" not in output
 
     def test_chart_without_a_setting(self, resize):
         changed, output = resize(chart("{{ dict | toJson }}"), {"shop/web": PEAK})

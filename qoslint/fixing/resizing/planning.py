@@ -10,6 +10,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import cached_property
+from operator import attrgetter
 from typing import NamedTuple, TypeAlias
 
 from qoslint.analysis.side_effects import WorkloadKey
@@ -21,9 +23,10 @@ from qoslint.core.findings import FieldRef
 from qoslint.core.span import get_at_path
 from qoslint.engine.runner import Violation
 from qoslint.fixing.resizing.bounds import SizeBounds
+from qoslint.render.records import Overlay
 from qoslint.source.document import LocationQuery
 from qoslint.source.edit.fields import SourceField
-from qoslint.targets.field_sources import FieldSources
+from qoslint.targets.field_sources import FieldSources, get_document_target
 from qoslint.usage.guards import OOM_KILLED, Amounts
 from qoslint.usage.sizing import MeasuredRequest
 
@@ -90,6 +93,11 @@ class Resize:
     """The containers' other amounts, for a chart that drops its defaults once any is set."""
 
 
+class _Need(NamedTuple):
+    evaluated: EvaluatedWorkload
+    amount: int
+
+
 _ProposalFields: TypeAlias = dict[Proposal, dict[LocationQuery, SourceField]]
 """The source of each of a proposal's amounts."""
 
@@ -154,6 +162,23 @@ class ResizePlanner:
         fields = {item: fields[item] for item in fields if item not in self.skipped}
         return [_build_resize(group, fields, amounts) for group in _group_connected(fields)]
 
+    def is_safe_as_snippet(self, proposal: Proposal) -> bool:
+        """Return whether writing it by hand leaves the target's other containers enough."""
+        if not proposal.is_reduction:
+            return True
+        amounts = proposal.list_amounts()
+        found = self._sources.find(amounts)
+        for query, amount in amounts.items():
+            target = get_document_target(query.document)
+            if target and isinstance(target.spec, Overlay):
+                return True  # A patch selects one container, unlike a Helm value.
+            for source in found[query]:
+                for need in self._needs.get(source, ()):
+                    document = need.evaluated.workload.object.document
+                    if need.amount > amount and get_document_target(document) == target:
+                        return False
+        return True
+
     def find_read_fields(self, keys: Iterable[WorkloadKey]) -> dict[WorkloadKey, set[SourceField]]:
         """Return the source fields that can set the amounts of some workloads."""
         queries = set()
@@ -202,25 +227,34 @@ class ResizePlanner:
         reductions = [proposal for proposal in fields if proposal.is_reduction]
         if not reductions:
             return
-        needs = []
-        for key in self.bounds.sizes.workloads:
-            for evaluated, ref, need in self.bounds.iter_minimums(key):
-                query = build_query(evaluated, ref)
-                if isinstance(get_at_path(query.data, query.path), str | int | float):
-                    needs.append((evaluated, query, need))
-        found = self._sources.find(query for _, query, _ in needs)
         largest_users: dict[SourceField, str] = {}
-        for evaluated, query, need in needs:
-            for source in found[query]:
-                if need > amounts.get(source, need):
-                    amounts[source] = need
-                    largest_users[source] = f"{evaluated.label} in {evaluated.cluster}"
+        for source, amount in amounts.items():
+            need = max(self._needs.get(source, ()), key=attrgetter("amount"), default=None)
+            if need and need.amount > amount:
+                amounts[source] = need.amount
+                largest_users[source] = f"{need.evaluated.label} in {need.evaluated.cluster}"
         for proposal in reductions:
             source = next(iter(fields[proposal].values()))  # The request comes first.
             if amounts[source] >= proposal.measured.request:
                 user = largest_users.get(source, "another container")
                 reason = f"the value is shared with {user}, which may need all of it"
                 self.skipped[proposal] = Refusal(reason, needs_snippet=True)
+
+    @cached_property
+    def _needs(self) -> dict[SourceField, list[_Need]]:
+        """The least amount that each user of a source field can do with."""
+        written = []
+        for key in self.bounds.sizes.workloads:
+            for evaluated, ref, amount in self.bounds.iter_minimums(key):
+                query = build_query(evaluated, ref)
+                if isinstance(get_at_path(query.data, query.path), str | int | float):
+                    written.append((query, _Need(evaluated, amount)))
+        found = self._sources.find(query for query, _ in written)
+        needs: dict[SourceField, list[_Need]] = {}
+        for query, need in written:
+            for source in found[query]:
+                needs.setdefault(source, []).append(need)
+        return needs
 
 
 def build_query(evaluated: EvaluatedWorkload, ref: FieldRef) -> LocationQuery:

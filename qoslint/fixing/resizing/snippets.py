@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import copy
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
@@ -11,7 +11,7 @@ from qoslint.core.fields import as_mapping, get_str
 from qoslint.core.findings import Location
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
-from qoslint.fixing.resizing.planning import Proposal
+from qoslint.fixing.resizing.planning import Proposal, ResizePlanner
 from qoslint.render.parsing import get_resource_id
 from qoslint.render.records import Overlay
 from qoslint.render.target import RenderTarget
@@ -35,12 +35,20 @@ class Snippet(NamedTuple):
     lines: tuple[str, ...]
 
 
-def build_snippets(proposals: Iterable[Proposal], files: SourceFiles) -> dict[Proposal, Snippet]:
-    """Return a snippet for each proposal. Those of one container share theirs."""
+def build_snippets(
+    proposals: Sequence[Proposal], planner: ResizePlanner, files: SourceFiles
+) -> dict[Proposal, Snippet]:
+    """Return a snippet for each proposal that lacks a place. Those of one container share one."""
     groups: dict[object, list[Proposal]] = {}
+    for proposal, refusal in planner.skipped.items():
+        if refusal.needs_snippet and planner.is_safe_as_snippet(proposal):
+            key = proposal.measured.evaluated, proposal.measured.container
+            groups.setdefault(key, []).append(proposal)
+    # A snippet replaces the whole block, and must not undo the container's other edits.
     for proposal in proposals:
-        key = proposal.measured.evaluated, proposal.measured.container
-        groups.setdefault(key, []).append(proposal)
+        group = groups.get((proposal.measured.evaluated, proposal.measured.container))
+        if group and proposal not in planner.skipped and planner.is_safe_as_snippet(proposal):
+            group.append(proposal)
     locations = locate_queries(
         query for group in groups.values() for item in group for query in item.list_amounts()
     )

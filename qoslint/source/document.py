@@ -234,6 +234,14 @@ def load_yaml_cached(text: str) -> object:
     return load_yaml(text)
 
 
+def parse_if_text(value: object) -> object:
+    """Parse a string of YAML, giving None if it is invalid. Return any other value as it is."""
+    try:
+        return load_yaml_cached(value) if isinstance(value, str) else value
+    except YamlError:
+        return None
+
+
 def parse_documents(
     source: Source, alias_budget: AliasBudget | None = None
 ) -> Iterator[AnyDocument]:

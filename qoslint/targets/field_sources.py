@@ -30,9 +30,8 @@ from qoslint.render.kustomize.sourcemap.leaves import iter_leaf_values
 from qoslint.render.parsing import get_kind, get_resource_id
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.target import RenderTarget
-from qoslint.source.document import Document, InvalidDocument, LocationQuery, load_yaml_cached
+from qoslint.source.document import Document, InvalidDocument, LocationQuery, parse_if_text
 from qoslint.source.edit.fields import SourceField, SourceFiles
-from qoslint.source.loader import YamlError
 from qoslint.source.locations import locate_queries
 from qoslint.source.paths import is_under_any
 from qoslint.source.remote import is_mounted
@@ -41,6 +40,8 @@ from qoslint.targets.patches import iter_patch_fields
 
 _MAX_RELATIVES = 4
 _MAX_NAME_DEPTH = 3
+_EDITABLE_AND_UNSHARED = (False, 1)
+"""The best rank of a layer of values."""
 _VALUES_KEYS = ("values", "valuesObject")
 
 
@@ -104,13 +105,17 @@ class FieldSources:
             # A component may have fewer readers than a base, but others.
             if self._can_edit(field.file) and (own < readers if is_editable else own <= readers):
                 narrower.append((len(own), field))
-        return [min(reversed(narrower), key=itemgetter(0))[1]] if narrower else []
+        if not narrower:
+            return []
+        _, narrowest = min(reversed(narrower), key=itemgetter(0))  # A later patch wins a tie.
+        return [narrowest]
 
     @cached_property
     def _file_readers(self) -> defaultdict[str, set[str]]:
         """The ids of the rendered sources that read each file."""
         readers = defaultdict(set)
-        for source in {item.source.id: item.source for item in self._documents.values()}.values():
+        sources = {item.source.id: item.source for item in self._documents.values()}
+        for source in sources.values():
             for file in source.rendered.inputs if source.rendered else ():
                 readers[file].add(source.id)
         return readers
@@ -127,9 +132,9 @@ class FieldSources:
         depth = next((n for n, step in enumerate(query.path, 1) if step in _VALUES_KEYS), 0)
         if not depth or not isinstance(target.spec, ChartSpec):
             return None
-        values = as_mapping(_parse_if_text(get_at_path(query.data, query.path[:depth])))
+        values = as_mapping(parse_if_text(get_at_path(query.data, query.path[:depth])))
         for layer in reversed(self._list_layers(target.spec)):
-            own = None if layer.document else _parse_if_text(_get_nested(layer.text, layer.path))
+            own = None if layer.document else parse_if_text(_get_nested(layer.text, layer.path))
             for path, mapping in _iter_named_mappings(own, get_resource_id(query.data).name):
                 if mapping and all(values.get(key) == value for key, value in mapping.items()):
                     field = enter_layer(self._files, layer, (*path, *query.path[depth:]))
@@ -140,9 +145,8 @@ class FieldSources:
         """Return the field as a chart in `helmCharts` renders it, unless a patch changes it."""
         assert isinstance(query.document, Document), "only a valid document has fields"
         original = self._find_inflated(query.document)
-        if original and get_at_path(original.data, query.path) == get_at_path(
-            query.data, query.path
-        ):
+        built_value = get_at_path(query.data, query.path)
+        if original and get_at_path(original.data, query.path) == built_value:
             return query._replace(document=original)
         return None
 
@@ -249,7 +253,7 @@ class FieldSources:
             return [current]  # The key is one of the parent chart, and means nothing in this one.
         layer = self._choose_layer(chart, key)
         places = [layer and enter_layer(self._files, layer, key), current]
-        if layer is None or self._rank_layer(layer) > (False, 1):
+        if layer is None or self._rank_layer(layer) > _EDITABLE_AND_UNSHARED:
             return [*self._find_in_declaration(target, key), *places]
         return places
 
@@ -286,7 +290,7 @@ class FieldSources:
 
     def _rank_layer(self, layer: ValuesLayer) -> tuple[bool, int]:
         is_editable = layer.document is not None or self._can_edit(layer.file)
-        return not is_editable, self._readers[layer]
+        return not is_editable, self._layer_readers[layer]
 
     def _list_layers(self, chart: ChartSpec) -> list[ValuesLayer]:
         """Return the sources of values in the repository, in increasing precedence."""
@@ -298,7 +302,7 @@ class FieldSources:
         return [layer for layer in layers if not is_mounted(layer.file)]
 
     @cached_property
-    def _readers(self) -> Counter[ValuesLayer]:
+    def _layer_readers(self) -> Counter[ValuesLayer]:
         """The number of releases that use each layer."""
         charts = {}
         for target in map(get_document_target, self._documents.values()):
@@ -340,10 +344,8 @@ def enter_layer(
     if layer.document is None:
         return files.descend(files.find_document(layer.file, layer.line), (*layer.path, *key))
     # A ConfigMap generator copies a values file verbatim.
-    values, rendered = (
-        get_at_path(layer.document.data, layer.path),
-        layer.document.source.rendered,
-    )
+    values = get_at_path(layer.document.data, layer.path)
+    rendered = layer.document.source.rendered
     for file in rendered.inputs if rendered and isinstance(values, str) else ():
         if files.read_text(file) == values:
             return files.descend(files.find_document(file), key)
@@ -394,7 +396,7 @@ def _iter_relatives(query: LocationQuery) -> Iterator[tuple[int, LocationQuery]]
     """Yield (depth of the common ancestor, existing leaf) for a missing field, nearest first."""
     for depth in range(len(query.path) - 1, 0, -1):
         path = query.path[:depth]
-        ancestor = _parse_if_text(_get_nested(query.data, path))
+        ancestor = parse_if_text(_get_nested(query.data, path))
         if not isinstance(ancestor, dict):
             continue
         if isinstance(path[-1], int) and "name" in ancestor:
@@ -411,7 +413,7 @@ def _iter_relatives(query: LocationQuery) -> Iterator[tuple[int, LocationQuery]]
 def _get_nested(data: object, path: FieldPath) -> object:
     """Return the value at a path that may continue into a string of YAML."""
     for step in path:
-        data = get_at_path(_parse_if_text(data), (step,))
+        data = get_at_path(parse_if_text(data), (step,))
     return data
 
 
@@ -421,10 +423,3 @@ def _count_steps(values: object, key: FieldPath) -> int:
     while depth < len(key) and _get_nested(values, key[: depth + 1]) is not None:
         depth += 1
     return depth
-
-
-def _parse_if_text(value: object) -> object:
-    try:
-        return load_yaml_cached(value) if isinstance(value, str) else value
-    except YamlError:
-        return None

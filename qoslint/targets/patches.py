@@ -76,11 +76,13 @@ def _iter_patches(entries: SourceField, files: SourceFiles) -> Iterator[tuple[ob
     """Yield the `target` and the root of each patch in a list of a kustomization."""
     for index, entry in enumerate(as_list(files.get_value(entries))):
         selector = get_field(entry, "target")
-        is_text = isinstance(entry, str)
-        text = files.descend(entries, (index,) if is_text else (index, "patch"))
+        if isinstance(entry, str):  # Either the patch itself, or its file.
+            text, path = files.descend(entries, (index,)), entry
+        else:
+            text, path = files.descend(entries, (index, "patch")), get_str(entry, "path")
         if block := text and files.enter_block(text):
             yield selector, block
-        elif path := entry if isinstance(entry, str) else get_str(entry, "path"):
+        elif path:
             for root in files.list_documents(join_path(posixpath.dirname(entries.file), path)):
                 yield selector, root
 

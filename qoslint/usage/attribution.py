@@ -41,19 +41,21 @@ class ProjectWorkloads:
         kept, labels, clusters = [], set(), set()
         for usage in usages:
             owners = find_owners(self._index, usage)
-            homes = [name for owner in owners for name in self._clusters[owner]]
+            cluster_names = [name for owner in owners for name in self._clusters[owner]]
             # Different workloads of one cluster need another remedy; see `match_measurements`.
-            names = {(owner.group, owner.label) for owner in owners}
-            if len(set(homes)) > 1 or len(homes) > len(names):
+            workloads = {(owner.group, owner.label) for owner in owners}
+            if len(set(cluster_names)) > 1 or len(cluster_names) > len(workloads):
                 labels.add(owners[0].label)
-                clusters.update(homes)
+                clusters.update(cluster_names)
             else:
                 kept.append(usage)
-        clause = labels and (
+        if not labels:
+            return tuple(kept), ""
+        clause = (
             f"Ignored the usage of {min(labels)}{format_remainder(len(labels))}, which matches "
             f"several workloads, in {join_truncated(sorted(clusters))}"
         )
-        return tuple(kept), clause or ""
+        return tuple(kept), clause
 
     def restrict_snapshot(
         self, snapshot: Snapshot, users: Sequence[Cluster]

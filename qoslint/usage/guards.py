@@ -52,9 +52,11 @@ def is_autoscaled(
 ) -> bool:
     """Return whether the utilization target of an autoscaler in Git depends on a request."""
     effective = evaluated.effective
+    if effective is None:
+        return False
     for scaler in evaluated.scalers:
         for target in scaler.utilization:
-            if effective is None or target.resource != resource:
+            if target.resource != resource:
                 continue
             for block in target.list_counted_blocks(effective.pod, effective.features):
                 if container in (None, block.container and block.container.name):
@@ -191,10 +193,9 @@ class Guards:
 
     def _would_end_guarantee(self, wanted: Amounts) -> bool:
         effective, (request, limit) = self.evaluated.effective, self.current
-        is_separated = request == limit and wanted.request != wanted.limit
-        return bool(
-            is_separated and effective and QOSClass.GUARANTEED in effective.possible_classes
-        )
+        if effective is None or QOSClass.GUARANTEED not in effective.possible_classes:
+            return False
+        return request == limit and wanted.request != wanted.limit
 
     def _sum_memory_volumes(self) -> int:
         """Return the bytes that the container's memory-backed volumes can hold."""

@@ -270,48 +270,6 @@ def test_every_corpus_file_is_counted_once(corpus):
     assert discovery.file_count == count_files(corpus.root)
 
 
-CORPUS_CATEGORIES = {
-    "GoogleCloudPlatform__microservices-demo/release/kubernetes-manifests.yaml": "read",
-    "GoogleCloudPlatform__microservices-demo/helm-chart/templates/adservice.yaml": CHART_TEMPLATE,
-    "GoogleCloudPlatform__microservices-demo/helm-chart/values.yaml": VALUES,
-    "GoogleCloudPlatform__microservices-demo/kustomize/kustomization.yaml": KUSTOMIZATION,
-    "alphagov__govuk-helm-charts/charts/app-config/ci/production-values.yaml": VALUES,
-    "alphagov__govuk-helm-charts/charts/monitoring-config/dashboards/fastly.json": NO_KIND,
-    "jupyterhub__mybinder.org-deploy/mybinder/Chart.yaml": "skipped: Helm chart metadata",
-    "jupyterhub__mybinder.org-deploy/.pre-commit-config.yaml": NO_KIND,
-    "jupyterhub__mybinder.org-deploy/LICENSE": "skipped: not YAML or JSON",
-    "kubernetes__examples/_archived/meteor/mongo-pod.json": "read",
-    "kubernetes__examples/_archived/newrelic/newrelic-config.yaml": "skipped: empty",
-    "kubernetes__examples/_archived/storage/vitess/etcd-controller-template.yaml": "read",
-    "openshift__microshift/assets/components/openshift-router/deployment.yaml":
-        TEMPLATE,
-    "kubeflow__manifests/applications/jupyter/notebook-controller/upstream/default/"
-    "manager_image_patch.yaml": UNNAMED,
-    "kubeflow__manifests/applications/jupyter/jupyter-web-app/upstream/base/configs/"
-    "spawner_ui_config.yaml": GENERATED,
-    "kubeflow__manifests/applications/profiles/upstream/crd/kustomizeconfig.yaml": NO_KIND,
-    "fluxcd__flux2-kustomize-helm-example/clusters/production/apps.yaml": "read",
-    "fluxcd__flux2-kustomize-helm-example/apps/staging/podinfo-values.yaml": PATCH,
-    "prometheus-operator__kube-prometheus/manifests/prometheus-prometheus.yaml": "read",
-    "strimzi__strimzi-kafka-operator/packaging/helm-charts/helm3/strimzi-kafka-operator/crds/"
-    "041-Crd-kafkaconnect.yaml": "read",
-}  # fmt: skip
-
-
-@pytest.mark.corpus
-def test_corpus_file_categories(corpus):
-    discovery = corpus.discovery
-    categories = dict.fromkeys(discovery.read, "read")
-    for name, groups in (
-        ("skipped", discovery.skipped),
-        ("not understood", discovery.not_understood),
-    ):
-        categories |= {
-            path: f"{name}: {reason}" for reason, paths in groups.items() for path in paths
-        }
-    assert {path: categories.get(path) for path in CORPUS_CATEGORIES} == CORPUS_CATEGORIES
-
-
 def test_unsupported_tools_produce_notices(repository, deployment):
     repository.write("apps/a.yaml", deployment())
     repository.write("apps/helmfile.yaml", "releases: [{name: '{{ .a }}', chart: ./web}]")

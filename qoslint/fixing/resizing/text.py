@@ -108,8 +108,6 @@ def _format_cores(millicores: int) -> str:
 
 
 def _format_bytes(count: int) -> str:
-    return (
-        f"{round(count / MEBIBYTE):+}Mi"
-        if abs(count) < _GIBIBYTE
-        else f"{count / _GIBIBYTE:+.1f}Gi"
-    )
+    if abs(count) < _GIBIBYTE:
+        return f"{round(count / MEBIBYTE):+}Mi"
+    return f"{count / _GIBIBYTE:+.1f}Gi"

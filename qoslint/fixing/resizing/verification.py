@@ -23,9 +23,13 @@ Readmit: TypeAlias = Callable[[Mapping[str, str]], ClusterSizes]
 
 _LOGGER = logging.getLogger(__name__)
 _MAX_TRIALS = 40
-_UNSAFE = Refusal("the text is unsafe to edit (for example a tag, folded scalar or SOPS)", True)
-_NO_EFFECT = Refusal("rendering again did not give the new amount", True)
-_TOO_MANY = Refusal("there are too many edits to verify; fix fewer paths at once", True)
+_UNSAFE = Refusal(
+    "the text is unsafe to edit (for example a tag, folded scalar or SOPS)", needs_snippet=True
+)
+_NO_EFFECT = Refusal("rendering again did not give the new amount", needs_snippet=True)
+_TOO_MANY = Refusal(
+    "there are too many edits to verify; fix fewer paths at once", needs_snippet=True
+)
 
 
 def verify_resizes(
@@ -87,7 +91,8 @@ class _Trials:
             for resize, refusal in culprits.items():
                 self._refuse([resize], refusal)
             rest = [item for item in batch if item not in culprits and item not in suspects]
-            return [rest, [item for item in batch if item in suspects and item not in culprits]]
+            postponed = [item for item in batch if item in suspects and item not in culprits]
+            return [rest, postponed]
         if effects:
             return self._halve(batch, Refusal(next(iter(effects.values())), needs_snippet=True))
         self._accepted += batch
@@ -107,9 +112,10 @@ class _Trials:
     def _apply(self, resizes: Sequence[Resize]) -> dict[str, str] | None:
         values: dict[SourceField, str] = {}
         for resize in resizes:
-            for field, neighbor in resize.neighbors.items() if resize in self._completed else ():
-                if self._files.get_value(field) is None:
-                    values.setdefault(field, neighbor.text)
+            if resize in self._completed:
+                for field, neighbor in resize.neighbors.items():
+                    if self._files.get_value(field) is None:
+                        values.setdefault(field, neighbor.text)
             values.update(resize.values)
         try:
             return self._files.set_values(values)
@@ -124,10 +130,9 @@ class _Trials:
             for field, (measured, section, resource, _) in resize.neighbors.items():
                 if resize in self._completed or field in written or self._files.get_value(field):
                     continue
-                old, new = (self._get_block(sizes, measured) for sizes in (self._before, after))
-                if old.to_nanos().get((section, resource)) != new.to_nanos().get(
-                    (section, resource)
-                ):
+                old = self._get_block(self._before, measured).to_nanos()
+                new = self._get_block(after, measured).to_nanos()
+                if old.get((section, resource)) != new.get((section, resource)):
                     incomplete.append(resize)
         return incomplete
 

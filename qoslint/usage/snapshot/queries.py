@@ -19,9 +19,10 @@ from qoslint.usage.snapshot.usage import ContainerUsage, History, OomKill
 _Query: TypeAlias = Callable[[str], Mapping[tuple[str, str], float]]
 """`Prometheus.query_containers`, for one namespace and window."""
 
-# `prometheus.query` replaces LABELS with label matchers, and WINDOW with a duration.
 _STEP = 15 * 60
 """The resolution of a history, in seconds."""
+
+# `prometheus.query` replaces LABELS with label matchers, and WINDOW with a duration.
 _BY_CONTAINER = "max by (pod, container)"
 _WORKING_SET = "container_memory_working_set_bytes{LABELS}"
 _RESTARTS = '{__name__=~"kube_pod_(init_)?container_status_restarts_total",LABELS}'
@@ -133,9 +134,9 @@ def read_kills(query: _Query) -> Iterator[tuple[str, str, OomKill]]:
 
 
 def _read_histories(query: _Query) -> dict[tuple[str, str], History]:
-    firsts, lasts, steps = (
-        query(f"{name}_over_time({_TIMES})") for name in ("min", "max", "count")
-    )
+    firsts = query(f"min_over_time({_TIMES})")
+    lasts = query(f"max_over_time({_TIMES})")
+    steps = query(f"count_over_time({_TIMES})")
     watched, unexplained = query(_WATCHED), query(_UNEXPLAINED)
     histories = dict.fromkeys(unexplained, History(has_unexplained_restart=True))
     for key in firsts.keys() & lasts.keys() & steps.keys():

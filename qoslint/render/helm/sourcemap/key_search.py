@@ -24,7 +24,7 @@ from qoslint.render.helm.sourcemap.probes import Probe, Prober
 from qoslint.render.helm.sourcemap.sentinels import ValueSentinel
 from qoslint.render.helm.sourcemap.trials import TrialTask
 from qoslint.render.parsing import get_resource_id
-from qoslint.source.document import LocationQuery, load_yaml_cached
+from qoslint.source.document import LocationQuery, load_yaml_cached, parse_if_text
 from qoslint.source.loader import YamlError
 from qoslint.source.stream import split_documents
 
@@ -148,19 +148,12 @@ def _follow_path(original: object, data: object, path: FieldPath) -> object:
     The path may continue into a string of YAML, such as the `values` of an Application.
     """
     for step in path:
-        original = get_at_path(_parse_embedded(original), (step,))
+        original = get_at_path(parse_if_text(original), (step,))
         if isinstance(step, int):
             data = _find_matching_item(original, as_list(data), step)
         else:
-            data = get_at_path(_parse_embedded(data), (step,))
+            data = get_at_path(parse_if_text(data), (step,))
     return data
-
-
-def _parse_embedded(value: object) -> object:
-    try:
-        return load_yaml_cached(value) if isinstance(value, str) else value
-    except YamlError:
-        return None
 
 
 def _find_matching_object(original: object, objects: Sequence[object]) -> object:

@@ -18,15 +18,13 @@ from typing import Any, NamedTuple, TypeAlias
 from qoslint.cluster.assembly.expectations import parse_pod_selector
 from qoslint.core.errors import PluginError, format_suggestion
 from qoslint.core.findings import Severity
-from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, MEMORY, is_hugepage
+from qoslint.k8s.api.pod import COMPUTE_RESOURCES, is_hugepage
 from qoslint.k8s.api.quantity import Quantity, QuantityError, quantity_from_json
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 
 RuleOptions: TypeAlias = Mapping[str, Any]
 """The options passed to a check, with quantities parsed and lists as tuples."""
-
-_STANDARD_RESOURCES = (CPU, MEMORY, EPHEMERAL_STORAGE)
 
 
 class RuleOption(NamedTuple):
@@ -129,12 +127,8 @@ def _check_ranges(value: object) -> str:
     if not isinstance(value, Mapping):
         return expected
     for resource, text in value.items():
-        if (
-            resource not in _STANDARD_RESOURCES
-            and "/" not in resource
-            and not is_hugepage(resource)
-        ):
-            hint = format_suggestion(resource, _STANDARD_RESOURCES)
+        if resource not in COMPUTE_RESOURCES and "/" not in resource and not is_hugepage(resource):
+            hint = format_suggestion(resource, COMPUTE_RESOURCES)
             return f"{expected}, but {resource!r} is not a resource{hint}"
         try:
             _parse_range(text)

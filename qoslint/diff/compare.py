@@ -136,9 +136,7 @@ def compare_clusters(
             if change is None and not pair_ranks:
                 unchanged += 1
                 continue
-            workload_change = change or WorkloadChange(
-                pair.change_type, pair.before, pair.after, clusters.latest
-            )
+            workload_change = change or WorkloadChange(pair.change_type, pair.before, pair.after)
             changes.append(replace(workload_change, ranks=pair_ranks))
         nodes.extend(diff_nodes(clusters))
     return Comparison(tuple(sorted(changes, key=_get_sort_key)), tuple(nodes), unchanged)
@@ -154,13 +152,12 @@ def _compare_pairs(
     clusters: ClusterPair, workload_pairs: Iterable[WorkloadPair]
 ) -> Iterator[WorkloadChange | None]:
     """Yield the change of each pair, or None if it is unchanged."""
-    cluster = clusters.latest
     difference_cache = _DifferenceCache()
     scope_differ = create_scope_differ()
     for pair in workload_pairs:
         before, after = pair.before, pair.after
         if before is None or after is None:
-            yield WorkloadChange(pair.change_type, before, after, cluster)
+            yield WorkloadChange(pair.change_type, before, after)
             continue
         assert clusters.before
         assert clusters.after
@@ -173,7 +170,6 @@ def _compare_pairs(
             pair.change_type,
             before,
             after,
-            cluster,
             differences,
             find_change_causes(matched, differences, scope_differ) if differences else (),
             _assess_resize(matched) if pair.change_type is WorkloadChangeType.RETAINED else None,

@@ -7,7 +7,6 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import NamedTuple
 
-from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.core.findings import FieldPart, FieldRef, Location
 from qoslint.usage.sizing import MeasuredRequest
@@ -147,8 +146,6 @@ class RankChange(NamedTuple):
 class ChartBump(NamedTuple):
     """A chart whose version changed."""
 
-    file: str
-    """The path of Chart.yaml, or the URL of a remote source."""
     name: str
     before: str
     after: str
@@ -161,8 +158,6 @@ class WorkloadChange:
     change_type: WorkloadChangeType
     before: EvaluatedWorkload | None
     after: EvaluatedWorkload | None
-    cluster: EvaluatedCluster
-    """The head cluster, or the base cluster if it was removed."""
     differences: tuple[PropertyChange, ...] = ()
     causes: tuple[ChangeCause, ...] = ()
     resize: ResizeAssessment | None = None

@@ -57,8 +57,6 @@ _VICTIM_BOUNDS = RankBoundKind.VICTIM_EARLIEST, RankBoundKind.VICTIM_LATEST
 class GrowthImpact(NamedTuple):
     """The evictions that one pod can cause when it alone grows."""
 
-    pod: int
-    """Index into the candidates."""
     trigger_usage: int | None
     """The smallest usage that meets the threshold; None if the pod cannot meet it alone."""
     prefix_length: int
@@ -178,14 +176,14 @@ class _BaselineOrder:
         position = self._positions.get(index, len(self.pods))
         usage = None if growth is None else self._candidate_set.baseline[index] + growth
         if usage is None or usage > self._candidate_set.max_usages[index]:
-            return GrowthImpact(index, None, 0, 0, position)
+            return GrowthImpact(None, 0, 0, position)
         if candidate.critical:
             prefix_length = len(self.pods)
         else:
             key = self._get_key(usage, candidate.request.nanos, candidate.priority)
             prefix_length = bisect_right(self._keys, key)
         victim_count = prefix_length - 1 if position < prefix_length else prefix_length
-        return GrowthImpact(index, usage, prefix_length, victim_count, position)
+        return GrowthImpact(usage, prefix_length, victim_count, position)
 
 
 class DecidingKey(StrEnum):
@@ -243,8 +241,6 @@ class Ranking:
 
     signal: Signal
     candidates: tuple[EvictionCandidate, ...]
-    pressure_range: PressureRange
-    scenario: UsageScenario
     rows: tuple[RankingRow, ...]
 
     def get_group(self, row: RankingRow) -> EvictionGroup:
@@ -304,7 +300,7 @@ def build_ranking(
             )
             rows.append(row)
     decided = tuple(_add_deciding_keys(rows, candidates))
-    return Ranking(signal, candidates, pressure_range, scenario, decided)
+    return Ranking(signal, candidates, decided)
 
 
 def find_deciding_key(

@@ -7,17 +7,13 @@ from dataclasses import replace
 
 from qoslint.analysis.rejections import drop_defaulted_request_rejections
 from qoslint.core.errors import find_closest_match
+from qoslint.k8s.api.pod import COMPUTE_RESOURCES
 from qoslint.plugin import (
-    CPU,
-    EPHEMERAL_STORAGE,
-    MEMORY,
     FieldPath,
     Problem,
     RejectionReason,
     WorkloadView,
 )
-
-_COMMON_RESOURCES = (CPU, MEMORY, EPHEMERAL_STORAGE)
 
 
 def check_workload(workload: WorkloadView) -> Iterator[Problem]:
@@ -29,7 +25,7 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
 
 
 def _suggest_resource(path: FieldPath) -> str:
-    if len(path) < 2 or path[-2] not in ("requests", "limits") or path[-1] in _COMMON_RESOURCES:
+    if len(path) < 2 or path[-2] not in ("requests", "limits") or path[-1] in COMPUTE_RESOURCES:
         return ""
-    match = find_closest_match(str(path[-1]).lower(), _COMMON_RESOURCES)
+    match = find_closest_match(str(path[-1]).lower(), COMPUTE_RESOURCES)
     return f"Did you mean {match!r}?" if match else ""

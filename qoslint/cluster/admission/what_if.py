@@ -14,7 +14,7 @@ from qoslint.cluster.manifests.workloads import EXPORTED, Workload
 from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.fields import as_mapping, as_str
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
-from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, MEMORY, is_hugepage
+from qoslint.k8s.api.pod import COMPUTE_RESOURCES, is_hugepage
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
 
 
@@ -79,7 +79,6 @@ ALL_CONTAINERS = "*"
 """The wildcard for all containers and init containers of a pod."""
 
 _RESOURCES_KEY = "resources"
-_RESOURCES = (CPU, MEMORY, EPHEMERAL_STORAGE)
 _POD_FIELDS = ("priorityClassName", "preemptionPolicy", "restartPolicy", "runtimeClassName")
 _CONTAINER_FIELDS = ("restartPolicy",)
 _MAX_QUOTED_LENGTH = 200
@@ -156,14 +155,14 @@ def _parse_field_path(name: str, other_fields: tuple[str, ...]) -> FieldPath:
         return (_RESOURCES_KEY, head, rest)
     if name in (*other_fields, _RESOURCES_KEY):
         return (name,)
-    known = [f"{key}.{resource}" for key in RESOURCE_LISTS for resource in _RESOURCES]
+    known = [f"{key}.{resource}" for key in RESOURCE_LISTS for resource in COMPUTE_RESOURCES]
     hint = format_suggestion(name, [*known, *other_fields])
     raise UsageError(f"unknown --what-if field {name[:_MAX_QUOTED_LENGTH]!r}{hint}")
 
 
 def _is_resource(name: str) -> bool:
     """Return whether `name` is a built-in or a domain-qualified extended resource."""
-    return name in _RESOURCES or is_hugepage(name) or "/" in name
+    return name in COMPUTE_RESOURCES or is_hugepage(name) or "/" in name
 
 
 def _check_quantity(name: str, value: str) -> None:

@@ -118,13 +118,6 @@ class Cluster:
     _finder: _ObjectFinder
     _scopes: dict[object, NamespaceScope] = field(default_factory=dict)
 
-    @property
-    def title(self) -> str:
-        """The name for use in a sentence, such as `cluster prod` or `variant dev`."""
-        if self.variant is None:
-            return f"cluster {self.name}"
-        return f"variant {self.variant}" if self.variant else "the standalone targets"
-
     def resolve_namespace(self, obj: KubeObject) -> str:
         """Return the namespace that the object is created in."""
         return obj.namespace or self.default_namespace

@@ -28,6 +28,7 @@ from qoslint.k8s.api.decoding import (
 from qoslint.k8s.api.features import Features, KubernetesVersion
 from qoslint.k8s.api.metadata import ObjectMeta, decode_object_meta, validate_object_meta
 from qoslint.k8s.api.pod import (
+    COMPUTE_RESOURCES,
     CPU,
     MEMORY,
     NO_RESOURCES,
@@ -43,7 +44,6 @@ from qoslint.k8s.api.quantity import Quantity, QuantityFormat, new_quantity
 from qoslint.k8s.api.validation.field import ROOT_FIELD, APIField, FieldError, invalid, required
 from qoslint.k8s.api.validation.names import is_dns1123_subdomain
 from qoslint.k8s.api.validation.resources import (
-    COMPUTE_RESOURCES,
     is_extended_resource_name,
     is_standard_quota_resource_name,
     validate_resource_name,

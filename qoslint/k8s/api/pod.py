@@ -18,6 +18,7 @@ FieldPath: TypeAlias = tuple[str | int, ...]
 CPU = "cpu"
 MEMORY = "memory"
 EPHEMERAL_STORAGE = "ephemeral-storage"
+COMPUTE_RESOURCES = (CPU, MEMORY, EPHEMERAL_STORAGE)
 HUGEPAGES_PREFIX = "hugepages-"
 
 SYSTEM_NODE_CRITICAL = "system-node-critical"

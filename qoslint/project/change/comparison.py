@@ -167,7 +167,7 @@ def _find_chart_bumps(change: WorkloadChange, compared: ComparedRevisions) -> It
         new = _read_chart_metadata(compared.head, file)
         if old and new and old.get("version") != new.get("version"):
             name = as_str(new.get("name"))
-            yield ChartBump(file, name, as_str(old.get("version")), as_str(new.get("version")))
+            yield ChartBump(name, as_str(old.get("version")), as_str(new.get("version")))
 
 
 def _read_chart_metadata(state: ProjectState, file: str) -> Fields:

@@ -50,7 +50,7 @@ def _attribute_upgrade(
     )
     if causes == change.causes:
         return change
-    return replace(change, causes=causes, bumps=(ChartBump(new.url, name, before, after),))
+    return replace(change, causes=causes, bumps=(ChartBump(name, before, after),))
 
 
 def _find_source(evaluated: EvaluatedWorkload, state: ProjectState) -> ResolvedSource | None:

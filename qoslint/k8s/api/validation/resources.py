@@ -13,8 +13,8 @@ from functools import lru_cache
 from qoslint.k8s.api.admission_outcome import RejectionReason
 from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.pod import (
+    COMPUTE_RESOURCES,
     CPU,
-    EPHEMERAL_STORAGE,
     HUGEPAGES_PREFIX,
     MEMORY,
     FieldPath,
@@ -56,7 +56,6 @@ _COUNT_RESOURCES = frozenset(
         "services.loadbalancers",
     )
 )
-COMPUTE_RESOURCES = (CPU, MEMORY, EPHEMERAL_STORAGE)
 _STANDARD_RESOURCES = frozenset(
     (
         *_COUNT_RESOURCES,

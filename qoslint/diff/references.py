@@ -25,7 +25,7 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
-from qoslint.core.fields import as_list, get_field, get_str, is_true
+from qoslint.core.fields import as_list, as_mapping, get_field, get_str, is_true
 from qoslint.core.findings import FieldRef, ObjectId
 from qoslint.discovery.result import Discovery
 from qoslint.k8s.api.priority import SYSTEM_PRIORITY_CLASSES
@@ -136,13 +136,18 @@ class ReferenceReader:
             kind, name = get_str(entry, "kind"), get_str(entry, "name")
             ref = obj.field_ref((*field, number, "name"))
             for cluster in sorted(self.router.find_names(obj.route)):
-                candidates = (
+                candidates = [
                     item
                     for item in self._data_objects.get((kind, name), ())
                     if self._is_visible(item, obj, cluster)
-                )
+                ]
                 provider = self._find_provider(candidates, obj)
                 yield Reference(kind, name, label, cluster, provider, ref)
+                if provider and obj.kind == "HelmRelease":
+                    key = get_str(entry, "valuesKey") or "values.yaml"
+                    holders = (item for item in candidates if _may_have_key(item, key))
+                    provider = self._find_provider(holders, obj)
+                    yield Reference("key", f"{key} of {kind} {name}", label, cluster, provider, ref)
 
     @cached_property
     def _data_objects(self) -> Mapping[tuple[str, str], Sequence[KubeObject]]:
@@ -198,6 +203,12 @@ def find_provided_data(data: object) -> tuple[str, str] | None:
     if kind in _SECRET_GENERATORS:
         return "Secret", get_str(data, *_SECRET_GENERATORS[kind]) or name
     return (kind, name) if kind in ("ConfigMap", "Secret") else None
+
+
+def _may_have_key(obj: KubeObject, key: str) -> bool:
+    """A controller supplies the keys of a generated Secret, and of an empty placeholder."""
+    keys = {*as_mapping(obj.data.get("data")), *as_mapping(obj.data.get("stringData"))}
+    return obj.kind in _SECRET_GENERATORS or not keys or key in keys
 
 
 def find_broken_references(

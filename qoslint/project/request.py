@@ -11,6 +11,7 @@ from qoslint.config.loader import Config
 from qoslint.engine.kinds import CheckKind, Extent, Input
 from qoslint.engine.registry import Rule, filter_runnable, select_rules
 from qoslint.render.summary import TargetSummary
+from qoslint.source.document import Route
 from qoslint.source.paths import is_under_any
 from qoslint.source.worktree import WorkTree
 
@@ -30,6 +31,8 @@ class Selection:
     change: Change | None = None
     reach: frozenset[Footprint] = frozenset()
     """Where context that changed under the paths applies. It extends the paths."""
+    former_targets: frozenset[tuple[str, Route]] = frozenset()
+    """The changed targets that the paths selected at the base. Their failures stay selected."""
 
 
 @dataclass(frozen=True)

@@ -128,8 +128,11 @@ class Selector:
             and not self.has_route(get_route(document))
         ):
             return False
-        if isinstance(document, InvalidDocument) and self.paths.contains_any(document.inputs):
-            return True
+        if isinstance(document, InvalidDocument) and (rendered := document.source.rendered):
+            # A target whose input was deleted from the paths no longer has any there.
+            is_former = (rendered.target, get_route(document)) in self.selection.former_targets
+            if is_former or self.paths.contains_any(document.inputs):
+                return True
         return self._filter.has_document(document.source, document.number)
 
     def _is_affected(self, document: AnyDocument) -> bool:

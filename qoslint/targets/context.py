@@ -11,6 +11,7 @@ from qoslint.core.findings import OBJECT, Location, Notice
 from qoslint.core.span import FileLine, get_line_span
 from qoslint.remote.store import FetchFailure
 from qoslint.render.errors import RenderError, RendererUnavailableError
+from qoslint.render.helm.values import merge_layers
 from qoslint.render.parsing import KindFilter, UnreadReason
 from qoslint.render.target import (
     MissingValue,
@@ -98,6 +99,9 @@ class RenderContext(NamedTuple):
             if target.field and (origin := traced[target.field]).exact:
                 location = FileLine(origin.file, origin.span.start.line)
             reason = self._classify(target, remote) if remote else target.reason
+            if error := _find_values_error(target):  # It fails with any chart.
+                message, remote = self._describe(error.message, None)
+                location, reason = FileLine(error.file, error.line), UnreadReason.RENDER_FAILED
             files = tuple(dict.fromkeys((*target.files, location.file)))
             invalid = self._build_invalid_document(target, message, location, reason, files)
             yield replace(invalid, remote=remote, missing_path=target.missing_path)
@@ -164,3 +168,12 @@ class RenderContext(NamedTuple):
         return InvalidDocument(
             source, 0, get_line_span(text, line), full_message, reason=reason, route=target.route
         )
+
+
+def _find_values_error(target: UnresolvedTarget) -> RenderError | None:
+    """Return the syntax error in a local values file of a remote chart, if there is one."""
+    try:
+        merge_layers([item for item in target.layers if not (item.document or item.is_generated)])
+    except RenderError as error:
+        return error
+    return None

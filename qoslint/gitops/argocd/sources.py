@@ -90,6 +90,8 @@ from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, MANIFEST_SUFFIXES
 _SCHEME = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*):")
 _HELM_SECRETS = re.compile(r"secrets(?:\+(?:age|gpg)-import(?:-kubernetes)?://[^?]*\?|://)(\??)")
 """The prefix of a file that the helm-secrets plugin decrypts. A final `?` makes it optional."""
+_REF_NAME = re.compile(r"\$(?!ARGOCD_|KUBE_)[\w-]+")
+"""The name of another source, as opposed to a variable of the build environment."""
 _MAX_LOCATED_PARAMETERS = 100
 _UNESCAPED_COMMA = re.compile(r"(?<!\\),")
 
@@ -147,7 +149,11 @@ def _add_available_layers(
     files = _ValueFileResolver(source, "", "", ref_sources, context)
     helm, layers = as_mapping(source.data.get("helm")), list[ValuesLayer]()
     for name in iter_strings(helm.get("valueFiles")):
-        if name.startswith("$") and not has_wildcard(name):
+        reference = name.partition("/")[0]
+        if _REF_NAME.fullmatch(reference) and reference not in ref_sources:
+            if not is_true(helm, "ignoreMissingValueFiles"):
+                unresolved = unresolved._replace(missing_path=name)
+        elif name.startswith("$") and not has_wildcard(name):
             try:
                 layers += files.iter_layers({**helm, "valueFiles": [name]})
             except UnresolvedTargetError as error:

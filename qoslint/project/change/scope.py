@@ -46,9 +46,13 @@ def narrow_to_change(before: RevisionLoader, after: RevisionLoader) -> None:
         return
     change = _find_change(before, after)
     reach = frozenset(() if request.has_all_paths else _find_reach(before, after, change))
+    former = frozenset() if request.has_all_paths else change.targets & _select_targets(before)
     for revision in (before, after):
         selection = replace(
-            revision.request.selection, change=change if is_narrowed else None, reach=reach
+            revision.request.selection,
+            change=change if is_narrowed else None,
+            reach=reach,
+            former_targets=former,
         )
         revision.request = replace(revision.request, selection=selection)
 
@@ -66,6 +70,11 @@ def has_same_settings(base: Config, head: Config) -> bool:
 
 def _build_selector(revision: RevisionLoader) -> Selector:
     return Selector(revision.request, revision.discovery)
+
+
+def _select_targets(revision: RevisionLoader) -> set[tuple[str, Route]]:
+    targets = filter(_build_selector(revision).has_target, revision.discovery.plan.targets)
+    return {(target.name, target.route) for target in targets}
 
 
 @stage("finding the change")

@@ -201,12 +201,12 @@ def _find_quantities(value: object, path: FieldPath) -> Iterator[AuthoredQuantit
 def _find_unknown_classes(value: object, cluster: Cluster) -> Iterator[PriorityClassReference]:
     if cluster.complete:
         yield from islice(
-            _walk_class_references(value, (), list_priority_class_names(cluster.cluster_scope)),
+            walk_class_references(value, (), list_priority_class_names(cluster.cluster_scope)),
             _MAX_VALUES_ENTRIES,
         )
 
 
-def _walk_class_references(
+def walk_class_references(
     value: object, path: FieldPath, known: Collection[str]
 ) -> Iterator[PriorityClassReference]:
     """Yield the PriorityClass names that are not in `known`."""
@@ -215,7 +215,7 @@ def _walk_class_references(
             if child and child not in known and next(find_placeholders(child), None) is None:
                 yield PriorityClassReference((*path, key), child, tuple(known))
         else:
-            yield from _walk_class_references(child, (*path, key), known)
+            yield from walk_class_references(child, (*path, key), known)
 
 
 def _list_children(value: object) -> Sequence[tuple[str | int, object]]:

@@ -20,6 +20,7 @@ from functools import cached_property
 from itertools import chain
 from typing import NamedTuple
 
+from qoslint.analysis.declared_objects import walk_class_references
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.assignment import ClusterRouter
@@ -30,7 +31,7 @@ from qoslint.core.findings import FieldRef, ObjectId
 from qoslint.discovery.result import Discovery
 from qoslint.k8s.api.priority import SYSTEM_PRIORITY_CLASSES
 from qoslint.render.records import ChartSpec
-from qoslint.source.document import InvalidDocument
+from qoslint.source.document import Document, InvalidDocument, Route
 from qoslint.source.paths import PathSet
 
 PATH = "path"
@@ -104,6 +105,8 @@ class ReferenceReader:
         for cluster in self.clusters:
             for evaluated in cluster.workloads:
                 yield from self._iter_class_references(evaluated)
+        for document in self.discovery.values:
+            yield from self._iter_values_references(document)
         for kind, field in _DATA_FIELDS.items():
             for obj in self.inventory.by_kind.get(kind, ()):
                 yield from self._iter_data_references(obj, field)
@@ -120,13 +123,26 @@ class ReferenceReader:
             if not name:
                 continue
             named = (obj for obj in objects if obj.name == name)
-            provider = self._find_provider(named, evaluated.workload.object)
+            provider = self._find_provider(named, evaluated.workload.object.route)
             if name in SYSTEM_PRIORITY_CLASSES:
                 provider = Provider()
             ref = evaluated.field_ref((field,))
             yield Reference(
                 kind, name, evaluated.label, evaluated.cluster, provider, ref, evaluated
             )
+
+    def _iter_values_references(self, values: Document) -> Iterator[Reference]:
+        """Yield the PriorityClasses that the values of an unavailable chart name."""
+        rendered, route = values.source.rendered, values.source.route
+        if rendered is None:
+            return
+        clusters = [item.cluster for item in self.clusters if item.cluster.contains(route)]
+        for path, name, _ in walk_class_references(values.data, (), SYSTEM_PRIORITY_CLASSES):
+            ref = FieldRef(ObjectId(values.source.id, values.number, ()), path)
+            for cluster in clusters:
+                named = (obj for obj in cluster.cluster_scope.priority_classes if obj.name == name)
+                provider = self._find_provider(named, route)
+                yield Reference("PriorityClass", name, rendered.target, cluster.name, provider, ref)
 
     def _iter_data_references(self, obj: KubeObject, field: tuple[str, ...]) -> Iterator[Reference]:
         label = truncate_label(f"{obj.kind} {obj.namespace or 'default'}/{obj.name}")
@@ -141,12 +157,12 @@ class ReferenceReader:
                     for item in self._data_objects.get((kind, name), ())
                     if self._is_visible(item, obj, cluster)
                 ]
-                provider = self._find_provider(candidates, obj)
+                provider = self._find_provider(candidates, obj.route)
                 yield Reference(kind, name, label, cluster, provider, ref)
                 if provider and obj.kind == "HelmRelease":
                     key = get_str(entry, "valuesKey") or "values.yaml"
                     holders = (item for item in candidates if _may_have_key(item, key))
-                    provider = self._find_provider(holders, obj)
+                    provider = self._find_provider(holders, obj.route)
                     yield Reference("key", f"{key} of {kind} {name}", label, cluster, provider, ref)
 
     @cached_property
@@ -165,14 +181,14 @@ class ReferenceReader:
             return True
         return cluster in self.router.find_names(obj.route)
 
-    def _find_provider(self, candidates: Iterable[KubeObject], user: KubeObject) -> Provider | None:
+    def _find_provider(self, candidates: Iterable[KubeObject], user: Route) -> Provider | None:
         """Return the first candidate, except one that GitOps does not deploy although its user."""
         graph = self.discovery.plan.graph
         for obj in candidates:
             if self.external.contains(obj.file):
                 return Provider()
             is_undeployed = graph.is_unreached(obj.route) and not obj.is_under(self.context)
-            if not (is_undeployed and graph.find_clusters(user.route)):
+            if not (is_undeployed and graph.find_clusters(user)):
                 return Provider(obj.origin_file, obj.target.name)
         return None
 

@@ -172,8 +172,9 @@ class RenderContext(NamedTuple):
 
 def _find_values_error(target: UnresolvedTarget) -> RenderError | None:
     """Return the syntax error in a local values file of a remote chart, if there is one."""
+    files = [item for item in target.layers if not (item.path or item.is_generated)]
     try:
-        merge_layers([item for item in target.layers if not (item.document or item.is_generated)])
+        merge_layers([item for item in files if not item.file.endswith(".gotmpl")])
     except RenderError as error:
         return error
     return None

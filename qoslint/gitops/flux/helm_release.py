@@ -136,16 +136,14 @@ def _build_entry_layer(data_object: DataObject, name: str) -> ValuesLayer:
 
 
 def _load_entry(data_object: DataObject, name: str, obj: GitOpsObject, number: int) -> Fields:
+    text = data_object.entries[name]
     try:
-        return as_mapping(load_yaml(data_object.entries[name]))
+        return as_mapping(load_yaml(text))
     except YamlError as error:
-        reject_object(
-            obj,
-            f"key '{name}' of {data_object.object.title} is not valid YAML: {error.message}",
-            "spec",
-            "valuesFrom",
-            number,
-        )
+        message = f"key '{name}' of {data_object.object.title} is not valid YAML: {error.message}"
+        invalid = obj.build_unresolved(message, "spec", "valuesFrom", number)
+        is_exact = not (obj.caveat or "${" in text or UNKNOWN_VALUE in text)
+        raise UnresolvedTargetError(invalid._replace(is_error=is_exact)) from error
 
 
 def _build_parameter(target_path: str, value: str, literal: bool) -> HelmParameter:
@@ -276,10 +274,12 @@ def resolve_release(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
 
 
 def _get_available_layers(obj: GitOpsObject, context: FluxContext) -> tuple[ValuesLayer, ...]:
-    """Return the release's values without resolving its chart."""
+    """Return the release's values without resolving its chart. Raise if no chart accepts them."""
     try:
         return _collect_release_values(obj, context).layers
-    except UnresolvedTargetError:
+    except UnresolvedTargetError as error:
+        if error.unresolved.is_error:
+            raise
         return ()
 
 

@@ -142,3 +142,82 @@ def test_fingerprint_of_a_shared_line_is_the_same_in_partial_runs(history):
         (partial,) = list_errors(history, *selection)
         assert partial["objects"] != full["objects"]
         assert partial["fingerprint"] == full["fingerprint"]
+
+
+REMOTE_APPLICATION = """\
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata: {name: web, namespace: argocd}
+spec:
+  sources:
+    - repoURL: https://charts.example
+      chart: web
+      targetRevision: 1.0.0
+      helm: {valueFiles: [$values/values/web.yaml]}
+    - {repoURL: "https://git.example/fleet.git", ref: values}
+  destination: {name: prod, namespace: shop}
+"""
+REMOTE_RELEASE = """\
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata: {name: web, namespace: shop}
+spec:
+  chart: {spec: {chart: web, version: 1.0.0, sourceRef: {kind: HelmRepository, name: charts}}}
+  valuesFrom: [{kind: ConfigMap, name: web}]
+"""
+VALUES_MAP = """\
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: web, namespace: shop}
+data: {values.yaml: "replicas: 1"}
+"""
+ARGO_PROJECT = {
+    "argocd/web.yaml": REMOTE_APPLICATION,
+    "argocd/classes.yaml": make_application("classes", "classes"),
+    "classes/high.yaml": CLASS,
+    "values/web.yaml": "priorityClassName: high\n",
+}
+FLUX_PROJECT = {
+    "argocd/web.yaml": make_application("web", "."),
+    "release.yaml": REMOTE_RELEASE,
+    "map.yaml": VALUES_MAP,
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("project", "file", "old", "new", "message"),
+    [
+        (
+            ARGO_PROJECT,
+            "argocd/web.yaml",
+            "$values",
+            "$valuse",
+            "now needs $valuse/values/web.yaml",
+        ),
+        (ARGO_PROJECT, "argocd/web.yaml", "ref: values", "ref: git", "now needs $values/values/"),
+        (ARGO_PROJECT, "values/web.yaml", "high", "[", "cannot parse values"),
+        (ARGO_PROJECT, "classes/high.yaml", "high", "higher", "still needs PriorityClass high"),
+        (FLUX_PROJECT, "map.yaml", "values.yaml", "prod.yaml", "key values.yaml of ConfigMap web"),
+        (FLUX_PROJECT, "map.yaml", "replicas: 1", "replicas: [", "is not valid YAML"),
+    ],
+    ids=["ref-typo", "ref-renamed", "file-syntax", "class-renamed", "key-renamed", "key-syntax"],
+)
+def test_broken_input_of_a_remote_chart_fails(history, project, file, old, new, message):
+    history.git("remote", "add", "origin", "https://git.example/fleet.git")
+    history.commit(project)
+    history.commit({file: project[file].replace(old, new)})
+    (error,) = list_errors(history, "--since", "HEAD~1")
+    assert message in error["message"]
+    history.commit({"api.yaml": POD})
+    assert not list_errors(history, "--since", "HEAD~1")
+
+
+@pytest.mark.slow
+def test_deletion_inside_path_reports_the_target_outside_it(history):
+    history.git("remote", "add", "origin", "https://git.example/fleet.git")
+    history.commit(ARGO_PROJECT)
+    history.commit({}, "values/web.yaml")
+    (error,) = list_errors(history, "values", "--since", "HEAD~1")
+    assert error["at"]["file"] == "argocd/web.yaml"
+    assert not list_errors(history, "classes", "--since", "HEAD~1")

@@ -7,11 +7,16 @@ uncached run, filtered by what the generator knows about the selection.
 import json
 import random
 import shutil
+import sys
+from functools import partial
 
 import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
+from tests.plugin.conftest import Installation
+from tests.plugin.test_namespace_rules import CHECK, PAGE
+from tests.usage.snapshot.manifests import PEAK, snapshot
 
 pytestmark = pytest.mark.slow
 
@@ -24,6 +29,9 @@ SEEDS = range(4)
 def manifest(api_version, kind, name, namespace, **fields):
     metadata = {"name": name} | ({"namespace": namespace} if namespace else {})
     return json.dumps({"apiVersion": api_version, "kind": kind, "metadata": metadata, **fields})
+
+
+NOTES = manifest("v1", "Service", "notes", "shop")
 
 
 def workload(rng, name, namespace):
@@ -79,6 +87,14 @@ def application_set(environment):
     )
 
 
+def application(path, cluster):
+    spec = {
+        "source": {"repoURL": URL, "path": path},
+        "destination": {"name": cluster, "namespace": "shop"},
+    }
+    return manifest("argoproj.io/v1alpha1", "Application", path, "argocd", spec=spec)
+
+
 def generate(rng, *, has_gitops):
     """Return the files and the directories of the targets. Each is named like its object."""
     files, directories = {}, []
@@ -99,12 +115,11 @@ def generate(rng, *, has_gitops):
 def check(repository, monkeypatch):
     monkeypatch.chdir(repository.root)
 
-    def run(*arguments):
+    def run(*arguments, stdin=None):
         # Findings that compare revisions and render failures may depend on the selection.
         options = ("check", "-o", "json", "--allow-empty", "--ignore", "QOS0,QOS901")
-        return json.loads(
-            CliRunner().invoke(cli, [*options, *arguments], catch_exceptions=False).stdout
-        )
+        result = CliRunner().invoke(cli, [*options, *arguments], stdin, catch_exceptions=False)
+        return json.loads(result.stdout)
 
     return run
 
@@ -121,11 +136,73 @@ def select_findings(report, names):
     return {item for item in list_findings(report) if item[2].rpartition("/")[2] in names}
 
 
+def add_usage(outside, _):
+    rows = (
+        f"{namespace} t{number}-654454c8dc-8nz4s c 5m 5000Mi"
+        for namespace in NAMESPACES
+        for number in range(10)
+    )
+    (outside / "top.txt").write_text(
+        "\n".join(["NAMESPACE POD NAME CPU(cores) MEMORY(bytes)", *rows])
+    )
+    return (f"--usage=prod={outside / 'top.txt'}",)
+
+
+def add_snapshot(outside, _):
+    usage = {f"{name}/Deployment/t{number}/c": PEAK for name in NAMESPACES for number in range(10)}
+    content = json.loads(snapshot(cluster="prod")) | {"usage": usage}
+    (outside / "snapshot.json").write_text(json.dumps(content))
+    return (f"--snapshot={outside / 'snapshot.json'}",)
+
+
+def add_context(outside, _):
+    spec = {"hard": {"pods": "1"}}
+    quotas = (manifest("v1", "ResourceQuota", "outside", name, spec=spec) for name in NAMESPACES)
+    (outside / "quotas.yaml").write_text("\n---\n".join(quotas))
+    return (f"--context={outside}",)
+
+
+def add_plugin(outside, monkeypatch):
+    Installation(outside).add_rule_pack({"ACME101-a.md": PAGE, "a.py": CHECK})
+    # Plugin discovery skips the script directory, which is the first.
+    monkeypatch.setattr(sys, "path", [sys.path[0], str(outside), *sys.path[1:]])
+    return ()
+
+
 @pytest.mark.parametrize("seed", SEEDS)
 def test_path_and_cluster_only_filter(repository, check, seed):
     rng = random.Random(seed)
     files, directories = generate(rng, has_gitops=seed % 2)
     repository.write(files).commit()
+    assert_selections_only_filter(check, rng, directories)
+
+
+@pytest.mark.parametrize("add_input", [add_usage, add_snapshot, add_context, add_plugin])
+def test_auxiliary_input_is_matched_against_the_whole_project(
+    repository, check, tmp_path_factory, monkeypatch, add_input
+):
+    rng = random.Random(3)
+    files, directories = generate(rng, has_gitops=True)
+    repository.write(files).commit()
+    without = list_findings(check())
+    check_with_input = partial(check, *add_input(tmp_path_factory.mktemp("outside"), monkeypatch))
+    assert list_findings(check_with_input()) - without
+    assert_selections_only_filter(check_with_input, rng, directories)
+
+
+@pytest.mark.parametrize("seed", SEEDS[1::2])
+def test_standard_input_is_checked_like_a_file(repository, check, seed):
+    rng = random.Random(seed)
+    file, text = "envs/prod/piped/a.yaml", workload(rng, "piped", "shop")
+    repository.write(generate(rng, has_gitops=True)[0] | {file: text}).commit()
+    expected = check(file, "--cluster=prod", "--no-cache")
+    repository.write({file: workload(rng, "stale", "bank")})
+    piped = check("-", f"--stdin-filename={file}", "--cluster=prod", stdin=text)
+    assert piped["pods"] == expected["pods"] != []
+    assert list_findings(piped) == list_findings(expected)
+
+
+def assert_selections_only_filter(check, rng, directories):
     whole = check("--no-cache")
     assert len(whole["pods"]) == 6
     selections = {
@@ -149,11 +226,20 @@ def test_path_and_cluster_only_filter(repository, check, seed):
 def test_change_selects_every_result_that_it_alters(repository, check, seed):
     rng = random.Random(seed)
     files, directories = generate(rng, has_gitops=seed % 2)
-    repository.write(files).commit()
+    plain = {"envs/prod/plain/a.yaml": NOTES, "apps/notes.yaml": NOTES}
+    repository.write(files | plain | target(rng, "spare", workload(rng, "spare", ""))).commit()
     edited = next(file for file in files if file.startswith(directories[9]) and "a.yaml" in file)
     quota = manifest("v1", "ResourceQuota", "new", "shop", spec={"hard": {"limits.cpu": "1"}})
     changes = {
         "edit a workload": lambda: repository.write({edited: workload(rng, "t9", "shop")}),
+        "turn a plain file into context": lambda: repository.write(
+            {"envs/prod/plain/a.yaml": quota.replace("shop", "lab")}
+        ),
+        "turn a plain file into a deployer": lambda: repository.write(
+            {"apps/notes.yaml": application("spare", "prod")}
+        ),
+        "edit the workload again": lambda: repository.write({edited: workload(rng, "t9", "lab")}),
+        "turn the deployer back": lambda: repository.write({"apps/notes.yaml": NOTES}),
         "delete context": lambda: shutil.rmtree(directories[0]),
         "match a glob": lambda: repository.write(target(rng, "envs/prod/new", quota)),
         "add a missing file": lambda: repository.write(

@@ -6,10 +6,13 @@ import shlex
 
 import pytest
 
+from qoslint.core.package_data import find_data_dir
+from qoslint.core.schema import validate_json
 from qoslint.discovery.other_tools import find_tool_files
 from qoslint.render.parsing import ParsedFile
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.target import RenderTarget
+from qoslint.source.document import load_yaml
 from qoslint.source.worktree import WorkTree
 from tests.cli.test_other_tools import CHART, POD, VALUES
 
@@ -194,3 +197,8 @@ def test_ytt_expressions_are_placeholders(repository):
         ("QOS201", "literal.yaml")
     ]
     assert report.coverage.pods == {"rejected": 1, "unknown": 1}
+
+
+def test_table_follows_its_schema():
+    table = load_yaml((find_data_dir("deployers") / "tools.yaml").read_text("utf-8"))
+    assert list(validate_json(table, "tools")) == []

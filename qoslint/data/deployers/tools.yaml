@@ -1,19 +1,5 @@
 # The tools that qoslint does not run, and how to tell that one of their files is a gap.
-# The first entry whose `files` match, and that finds a gap, names the tool.
-#
-#   files      Matches the path.
-#   project    The file counts only if the repository has a file that matches this.
-#   keywords   The file counts only if it contains one of these, which is checked first for speed.
-#   comments   The starts of comment lines, which are ignored.
-#   workloads  The file defines workloads if all patterns in one of these lists match its text.
-#   release    The file installs Helm charts if this matches. That is a gap unless all of these hold:
-#     overrides  does not match;
-#     chart      captures only charts in the repository;
-#     values     captures only lists of files that a chart was rendered with.
-#   remedy     For `workloads`, one of: `advice`; a `command` to configure, with its other settings;
-#              or a command line to `pipe`. {file}, {directory} and {project} are replaced.
-#
-# Patterns are Python regular expressions in multiline mode, and must take linear time.
+# schemas/tools.schema.json describes the keys.
 
 - name: helmfile
   files: '(?:^|/)(?:helmfile|helmfile\.d/[^/]+)\.ya?ml(?:\.gotmpl)?$'

@@ -227,7 +227,10 @@ def test_change_selects_every_result_that_it_alters(repository, check, seed):
     rng = random.Random(seed)
     files, directories = generate(rng, has_gitops=seed % 2)
     plain = {"envs/prod/plain/a.yaml": NOTES, "apps/notes.yaml": NOTES}
-    repository.write(files | plain | target(rng, "spare", workload(rng, "spare", ""))).commit()
+    # It needs no context: in a change, what applied before it was deployed still applies.
+    containers = [{"name": "c", "image": "i"}]
+    spare = manifest("v1", "Pod", "spare", "spare", spec={"containers": containers})
+    repository.write(files | plain | target(rng, "spare", spare)).commit()
     edited = next(file for file in files if file.startswith(directories[9]) and "a.yaml" in file)
     quota = manifest("v1", "ResourceQuota", "new", "shop", spec={"hard": {"limits.cpu": "1"}})
     changes = {

@@ -221,3 +221,14 @@ def test_deletion_inside_path_reports_the_target_outside_it(history):
     (error,) = list_errors(history, "values", "--since", "HEAD~1")
     assert error["at"]["file"] == "argocd/web.yaml"
     assert not list_errors(history, "classes", "--since", "HEAD~1")
+
+
+@pytest.mark.slow
+def test_command_that_the_change_adds_is_not_run(history, tmp_path_factory):
+    marker = tmp_path_factory.mktemp("outside") / "ran"
+    history.commit({".qoslint.yaml": "rules: {}\n", "api.yaml": POD})
+    history.commit({".qoslint.yaml": f"commands: [{{file: api.yaml, run: [touch, '{marker}']}}]\n"})
+    check(history, "--since", "HEAD~1", "--config-from", "HEAD~1", "--allow-exec")
+    assert not marker.exists()
+    check(history, "--allow-exec")
+    assert marker.exists()

@@ -5,9 +5,9 @@ from __future__ import annotations
 import posixpath
 from collections import defaultdict
 from collections.abc import Container, Iterator, Mapping, Sequence
-from functools import cache, cached_property, lru_cache
+from functools import cache, cached_property, lru_cache, partial
 from itertools import chain
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from qoslint.core.cache import Cache
 from qoslint.core.fields import as_mapping
@@ -50,6 +50,13 @@ from qoslint.targets.render_cache import hash_own_code
 from qoslint.targets.renderers import Renderers
 from qoslint.targets.shared_renders import SharedRenders
 
+_REPOSITORY_FACTS = ("files", "remotes", "origins", "revisions", "argo_clusters")
+_REPOSITORY_FUNCTIONS = (
+    *("read", "list_mount", "may_be_unlisted"),
+    *("has_argocd_option", "find_plugin_commands"),
+)
+"""With the facts, all fields of `LocalRepository` that can differ between two revisions."""
+
 
 class FileReleases(NamedTuple):
     """The targets of Fleet bundles and helmfiles. See `HelmfileResolver` for the sets."""
@@ -87,10 +94,24 @@ class GitOpsResolver:
         self._renderers = renderers
         self._parsed: dict[Source, _SourceObjects] = {}
         self._resolved: dict[tuple[Source, ...], tuple[TargetResolution, ...]] = {}
-        expansions = ExpansionCache(shared.generator_outputs)
-        self._resolve_argocd = lru_cache(maxsize=1)(
-            lambda documents: tuple(resolve_argocd_targets(documents, self.repository, expansions))
-        )
+        self._resolved_argocd: dict[tuple[Document, ...], tuple[TargetResolution, ...]] = {}
+        self._expansions = ExpansionCache(shared.generator_outputs)
+        self._answers: dict[tuple[str, tuple[str, ...]], object] = {}
+        """What the resolvers learned from the repository, by function and arguments."""
+
+    def adopt_targets(self, base: GitOpsResolver, sources: Sequence[Source]) -> bool:
+        """Take over the targets of another revision, if resolving `sources` would give the same."""
+        if not base._resolved.get(tuple(sources)):
+            return False
+        ours, theirs = self.repository, base.repository
+        if any(getattr(ours, name) != getattr(theirs, name) for name in _REPOSITORY_FACTS):
+            return False
+        for (name, arguments), answer in base._answers.items():
+            if getattr(ours, name)(*arguments) != answer:
+                return False
+        self._parsed, self._resolved = base._parsed, base._resolved
+        self._resolved_argocd = base._resolved_argocd
+        return True
 
     def resolve_targets(self, sources: Sequence[Source]) -> tuple[TargetResolution, ...]:
         """Return the targets that the Argo CD and Flux objects in `sources` deploy."""
@@ -113,10 +134,27 @@ class GitOpsResolver:
             )
             for resolution in chain(
                 self._resolve_argocd(argocd_documents),
-                resolve_flux_targets(gitops_documents, self.repository),
-                resolve_k3s_targets(gitops_documents, self.repository),
+                resolve_flux_targets(gitops_documents, self._observed_repository),
+                resolve_k3s_targets(gitops_documents, self._observed_repository),
             ):
                 yield self._add_cluster_version(resolution, names)
+
+    def _resolve_argocd(self, documents: tuple[Document, ...]) -> tuple[TargetResolution, ...]:
+        if documents not in self._resolved_argocd:
+            targets = resolve_argocd_targets(documents, self._observed_repository, self._expansions)
+            self._resolved_argocd = {documents: tuple(targets)}
+        return self._resolved_argocd[documents]
+
+    @cached_property
+    def _observed_repository(self) -> LocalRepository:
+        """The repository, with functions that record their answers."""
+
+        def ask(name: str, *arguments: str) -> object:
+            answer = self._answers[name, arguments] = getattr(self.repository, name)(*arguments)
+            return answer
+
+        functions: dict[str, Any] = {name: partial(ask, name) for name in _REPOSITORY_FUNCTIONS}
+        return self.repository._replace(**functions)
 
     def resolve_release_files(self, files: Sequence[str], claimed: Container[str]) -> FileReleases:
         """Resolve helmfiles and `fleet.yaml` files, except those `claimed` by a command."""

@@ -158,6 +158,18 @@ class Scanner:
                 self._work_list = create_work_list()
 
     @stage("rendering")
+    def start_from(self, base: Scanner) -> None:
+        """Reuse the discovery of another revision with the same settings, if it still holds."""
+        if self._work_list is None or base._work_list is None:
+            return
+        entries = {item.path: item for item in self._entries}
+        unused_inputs = [path for path in base._plain if path not in self._plain]
+        if entries.keys() >= {*unused_inputs}:
+            plain = self._plain | self._parser.parse(entries[path] for path in unused_inputs)
+            if self._work_list.start_from(base._work_list, plain):
+                self._plain = plain
+
+    @stage("rendering")
     def discover(self, required: Iterable[RenderTarget] = ()) -> Discovery:
         """Render the wanted targets, those that deploy others, and all that were ever required."""
         work_list, plain = self._work_list, self._plain

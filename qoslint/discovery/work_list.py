@@ -9,7 +9,8 @@ the roots that those do not cover. The loop ends when another round would only r
     round 2   Application web deploys charts/web, so that chart is not standalone
 
 A round starts from scratch, reusing only renders: `argocd/web.yaml` looks like an entry point until
-it turns out to be an input of the root.
+it turns out to be an input of the root. The head of a change that touches no deployer starts from
+the last round of the base.
 """
 
 from __future__ import annotations
@@ -167,6 +168,26 @@ class WorkList:
     def get_overlay_inputs(self) -> frozenset[str]:
         """Return the files that the root kustomizations read."""
         return self._overlay_inputs
+
+    def start_from(self, base: WorkList, plain: Mapping[str, ParsedFile]) -> bool:
+        """Skip the rounds that another revision ran, unless a deployer differs. Return if so.
+
+        This repeats only the last round of `base`. If that finds the same GitOps objects, they
+        deploy the same targets, and `render_all` continues from there.
+        """
+        sources = _collect_gitops_sources(plain, base._results)
+        has_same_roots = self._roots == base._roots and self._overlay_inputs == base._overlay_inputs
+        if base._is_too_deep or not has_same_roots:
+            return False
+        if not self._gitops.adopt_targets(base._gitops, sources):
+            return False
+        self._remember(self._runner.adopt_unchanged(base._runner, base._results))
+        resolutions = self._plan_round(plain, base._results).resolutions
+        results = self._render_round(resolutions, self._roots, plain)
+        if _collect_gitops_sources(plain, results) != sources:
+            return False
+        self._results = results
+        return True
 
     def render_all(
         self, plain: Mapping[str, ParsedFile], required: Iterable[RenderTarget] = ()

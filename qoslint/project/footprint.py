@@ -77,12 +77,16 @@ class FootprintReader:
         mutator_kinds = list_mutator_kinds(config.clusters) - {VPA_KIND}
         self._wide_kinds = {"PriorityClass", "RuntimeClass", *mutator_kinds}
         self._default_namespaces = {spec.namespace for spec in config.clusters}
+        self._footprints: dict[tuple[str, TargetSummary], Footprint] = {}
 
     def read_document(self, document: Document | SkippedDocument) -> Footprint:
         """Return the footprint of a document."""
         source = document.source
         summary = summarize_document(document, self._keywords)
-        return self._build(summary, source.route, source.rendered)
+        key = source.id, summary
+        if key not in self._footprints:
+            self._footprints[key] = self._build(summary, source.route, source.rendered)
+        return self._footprints[key]
 
     def is_context(self, document: Document) -> bool:
         """Return whether a document can change the admission of other objects' pods."""

@@ -28,13 +28,17 @@ def load_request(request: Request, shared: SharedRenders | None = None) -> Proje
     """
     shared = shared or SharedRenders()
     wanted = _list_wanted_paths(request)
-    base = RevisionLoader(request.base, wanted, shared).discover() if request.base else None
-    head = RevisionLoader(request, wanted, shared).discover()
-    if base:
-        from qoslint.project.change.scope import narrow_to_change  # Most runs compare nothing.
+    if request.base is None:
+        state = _evaluate(RevisionLoader(request, wanted, shared).discover(), None)
+    else:
+        # Most runs compare nothing.
+        from qoslint.project.change.scope import has_same_settings, narrow_to_change
 
+        base = RevisionLoader(request.base, wanted, shared).discover()
+        start = base.scanner if has_same_settings(request.base.config, request.config) else None
+        head = RevisionLoader(request, wanted, shared, start).discover()
         narrow_to_change(base, head)
-    state = _evaluate(head, _evaluate(base, None) if base else None)
+        state = _evaluate(head, _evaluate(base, None))
     state.require_selected_cluster()
     return _follow_cluster_rename(state)
 

@@ -27,13 +27,19 @@ class RevisionLoader:
     discovery: Discovery
     """What is loaded so far."""
 
-    def __init__(self, request: Request, wanted: PathSet, shared: SharedRenders) -> None:
-        """Store the arguments. The targets declared under `wanted` are rendered at once."""
+    def __init__(
+        self, request: Request, wanted: PathSet, shared: SharedRenders, base: Scanner | None = None
+    ) -> None:
+        """Store the arguments. The targets declared under `wanted` are rendered at once.
+
+        `base` has discovered another revision with the same settings.
+        """
         config = request.config
         self.request = request
         self.tree = request.tree or WorkTree(config.root, stdin=config.stdin)
         self._wanted = wanted
         self._shared = shared
+        self._base = base
         self._kind_filter = build_kind_filter(config.plugins.kinds, config.clusters)
         self._fetch_notices: tuple[Notice, ...] = ()
 
@@ -56,6 +62,8 @@ class RevisionLoader:
         self.scanner = Scanner(
             self.tree, paths, self._kind_filter, options, self._shared, frozenset(named)
         )
+        if self._base:
+            self.scanner.start_from(self._base)
         self._external = read_external_context(config.external_context, self._kind_filter, options)
         return self._external.add_to(self.scanner.discover())
 

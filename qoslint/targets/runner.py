@@ -12,7 +12,7 @@ from qoslint.core.cache import Cache
 from qoslint.core.findings import Location
 from qoslint.render.helm.sourcemap.probes import RenderedRelease
 from qoslint.render.parsing import preload_texts
-from qoslint.render.target import InlineSpec, RenderResult, RenderTarget
+from qoslint.render.target import DirectorySpec, InlineSpec, RenderResult, RenderTarget
 from qoslint.source.document import Document, SourceMap
 from qoslint.source.encoding import read_text
 from qoslint.source.loader import AliasBudget
@@ -73,6 +73,24 @@ class RenderRunner:
         return RenderResult(
             target, inputs, summary=self._summaries.find(key.id, target), digest=key.digest
         )
+
+    def adopt_unchanged(
+        self, base: RenderRunner, results: Iterable[RenderResult]
+    ) -> list[RenderResult]:
+        """Return those complete results of another revision whose inputs are the same here."""
+        self._source_map.register_all(base._source_map)
+        return [
+            result
+            for result in results
+            if result.sources and not result.failures and self._has_same_inputs(result)
+        ]
+
+    def _has_same_inputs(self, result: RenderResult) -> bool:
+        target = result.target
+        if isinstance(target.spec, DirectorySpec) and not target.post_renderers:
+            [fresh] = self._render([target], self.context)  # Its output is its files.
+            return fresh.output == result.output
+        return bool(result.digest) and self.compute_key(target).digest == result.digest
 
     def render(self, targets: Sequence[RenderTarget]) -> list[RenderResult]:
         """Return the result of each target, in order. ConfigMaps and Secrets may be redacted."""

@@ -318,7 +318,8 @@ def test_subdirectory_config_comes_from_base(runner, clone):
         "rules: {exceptions: [{rule: QOS201, object: shop/Pod/web, reason: known}]}\n"
     )
     base = {"team/pod.yaml": GOOD, "team/.qoslint.yaml": exception_config}
-    head = {"team/new/pod.yaml": REJECTED, "team/.qoslint.yaml": "kubernetes: '1.35'\n"}
+    edited_config = f"{exception_config}kubernetes: '1.35'\n"
+    head = {"team/new/pod.yaml": REJECTED, "team/.qoslint.yaml": edited_config}
     create_pull_request(runner, clone, base, head)
     for directory, paths in (("team", "."), ("team", "new"), (".", "team/new")):
         result = runner.run(working_directory=directory, paths=paths)

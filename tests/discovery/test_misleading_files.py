@@ -34,11 +34,11 @@ def test_workload_used_as_generator_input_is_read(repository, kustomization):
 
 @pytest.mark.parametrize("path", ["../a.yaml", "../kk/a.yaml", "../../a.yaml"])
 @pytest.mark.slow
-def test_generator_input_outside_kustomization_directory_is_read(repository, path):
+def test_generator_input_outside_a_broken_kustomization_is_unchecked(repository, path):
     repository.write("b/k/kustomization.yaml", f"configMapGenerator: [{{files: [{path}]}}]")
     file = {"../a.yaml": "b/a.yaml", "../kk/a.yaml": "b/kk/a.yaml", "../../a.yaml": "a.yaml"}[path]
     repository.write(file, CONFIG_MAP)
-    assert repository.categorize(file) == "read"
+    assert repository.categorize(file) == "not understood: input of a target that did not render"
 
 
 @pytest.mark.parametrize("name", ["kustomization.yaml", "kustomization.yml", "Kustomization"])

@@ -217,7 +217,7 @@ def test_deleting_an_input_of_an_application_is_an_error(repository, check, dele
     assert "warning QOS901" in check().stdout
     result = check("--since=HEAD")
     assert "error QOS010 Application argocd/web still needs chart" in result.stdout
-    assert "Application argocd/web (rendering failed)" in result.stdout
+    assert "Not checked: Application argocd/web" in result.stdout
 
 
 def test_change_without_workloads_says_so(repository, check):

@@ -957,7 +957,6 @@ def test_change_that_breaks_standalone_target_is_an_error(
         ({"root.yaml": app("x", "dev")}, False),
         ({"clusters/x/root.yaml": app("c", "c")}, False),
         ({"dev/root.yaml": app("a", "a", "name: east")}, False),
-        ({"dev/root.yaml": ""}, False),
     ],
 )
 def test_change_that_reassigns_an_entry_point_is_a_gap(repository, qoslint, change, is_gap):
@@ -968,6 +967,16 @@ def test_change_that_reassigns_an_entry_point_is_a_gap(repository, qoslint, chan
     result = qoslint(*GATE)
     assert result.return_value == int(is_gap)
     assert ("dev/root.yaml (no longer in cluster in-cluster)" in result.stderr) is is_gap
+
+
+@slow
+def test_pod_of_a_removed_entry_point_is_a_gap(repository, qoslint):
+    roots = {"dev/root.yaml": app("a", "a"), "infra/root.yaml": app("b", "b")}
+    repository.write({**PODS, **roots, "a/pod.yaml": pod("a", "1Gi")}).commit()
+    repository.write({"dev/root.yaml": ""})
+    result = qoslint(*GATE)
+    assert result.return_value == 1
+    assert "Pod shop/a (no longer in in-cluster)" in result.stderr
 
 
 @slow

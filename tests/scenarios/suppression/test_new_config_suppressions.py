@@ -239,7 +239,7 @@ def test_formats_include_qos007(history, output_format):
     assert "QOS007" in result.stdout
 
 
-def test_rules_run_once_per_revision(history, list_new_suppressions, monkeypatch):
+def test_rules_run_once_per_revision_and_configuration(history, list_new_suppressions, monkeypatch):
     states = []
 
     def record_call(state, *arguments):
@@ -255,5 +255,4 @@ def test_rules_run_once_per_revision(history, list_new_suppressions, monkeypatch
     )
     monkeypatch.setattr(gate, "run_rules", record_call)
     assert len(list_new_suppressions("--config-from", "HEAD~1")) == 1
-    head, base = states
-    assert head is not base
+    assert len(set(map(id, states))) == len(states) > 1

@@ -18,7 +18,14 @@ from qoslint.render.helm.sourcemap.locations import trace_charts
 from qoslint.render.helm.sourcemap.probes import RenderedRelease
 from qoslint.render.parsing import get_resource_id
 from qoslint.render.records import ChartSpec, HelmParameter, RenderedChart, ValuesLayer
-from qoslint.source.document import Document, LocationQuery, Source, load_yaml, parse_documents
+from qoslint.source.document import (
+    Document,
+    LocationQuery,
+    SkippedDocument,
+    Source,
+    load_yaml,
+    parse_documents,
+)
 from qoslint.source.stream import split_documents
 from tests.corpus import CORPUS
 from tests.render.conftest import BINARIES_VARIABLE, find_helm_binaries, write_files
@@ -110,6 +117,8 @@ def test_source_locations_match_binary(checkout, embedded_helm, binary):
         for template in output.templates:
             source = Source(template.name, template.file, template.text, name=template.name)
             for document in parse_documents(source):
+                if isinstance(document, SkippedDocument):  # a CRD
+                    continue
                 assert isinstance(document, Document)
                 for path in iter_memory_limit_paths(document.data, ()):
                     query = LocationQuery(document, path)

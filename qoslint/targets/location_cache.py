@@ -64,8 +64,8 @@ class CachedSourceMap:
             self._text_refs[source.id] = RenderedTextRef(key, result.target, source.name)
 
     def register_all(self, other: CachedSourceMap) -> None:
-        """Register the texts of another revision, until results with the same ids replace them."""
-        self._text_refs.update(other._text_refs)
+        """Register the texts of another revision. Those of this one take precedence."""
+        self._text_refs = other._text_refs | self._text_refs
 
     def get_text_ref(self, document: Document | InvalidDocument) -> RenderedTextRef:
         """Return the rendered text that contains the document."""

@@ -77,12 +77,14 @@ class RenderRunner:
     def adopt_unchanged(
         self, base: RenderRunner, results: Iterable[RenderResult]
     ) -> list[RenderResult]:
-        """Return those complete results of another revision whose inputs are the same here."""
+        """Return those successful results of another revision whose inputs are the same here."""
         self._source_map.register_all(base._source_map)
+        if self.context.fetch_errors != base.context.fetch_errors:  # Partial results quote them.
+            return []
         return [
             result
             for result in results
-            if result.sources and not result.failures and self._has_same_inputs(result)
+            if result.sources and not result.errors and self._has_same_inputs(result)
         ]
 
     def _has_same_inputs(self, result: RenderResult) -> bool:

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import posixpath
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping
 from functools import cache, cached_property
-from itertools import chain, islice
+from itertools import chain, islice, takewhile
 
 from qoslint.core.findings import SourceTextLookup
 from qoslint.core.span import Span, split_lines
@@ -95,7 +94,8 @@ class ChangedFiles:
 
         def rank(old: str) -> tuple[int, int]:
             # Many kustomizations have the same text, so the end of the path decides.
-            return common_counts[old], len(posixpath.commonprefix([old[::-1], file[::-1]]))
+            same_ending = takewhile(bool, map(str.__eq__, reversed(old), reversed(file)))
+            return common_counts[old], sum(same_ending)
 
         best = max(common_counts, key=rank, default=None)
         if best is None or 2 * common_counts[best] < lines.total():

@@ -4,7 +4,8 @@ Suppose that the selection is one Deployment, in the namespace shop of cluster p
 loads the targets of prod that have:
 
 - any object in shop: a LimitRange, an autoscaler, another user of the quota;
-- an object that acts on all namespaces: a PriorityClass, a webhook, an operator's configuration.
+- an object that acts on all namespaces: a PriorityClass, a webhook, or an operator's configuration
+  if an operator builds pods in shop.
 
 If a rule reads whole clusters (see `engine.kinds`), it loads all of prod. It never loads staging.
 For the charts of a collection, see `project.footprint`.
@@ -13,7 +14,8 @@ For the charts of a collection, see `project.footprint`.
 from __future__ import annotations
 
 import logging
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import cached_property
 
 from qoslint.cluster.manifests.kinds import SCOPE_KINDS
 from qoslint.core.progress import stage
@@ -92,8 +94,17 @@ class _Demand:
             return False
         if self.footprint.is_cluster_wide or self.request.reads(Extent.CLUSTER, [summary]):
             return True
+        if not self._has_operator_pods:  # Only those depend on what the keywords mark.
+            summary = summary._replace(keywords=frozenset())
         other = reader.read_target(target, summary)
         return other.is_cluster_wide or self.footprint.shares_namespace(other)
+
+    @cached_property
+    def _has_operator_pods(self) -> bool:
+        """Whether an operator builds pods in the namespaces of the selection."""
+        footprints = map(self.reader.read_document, self.reader.iter_operator_objects())
+        selection = replace(self.footprint, is_independent_chart=False)  # It includes its own.
+        return any(map(selection.shares_namespace, footprints))
 
     def _can_reach(self, target: TargetStatus, summary: TargetSummary) -> bool:
         """Return whether the objects of a target may apply in a cluster of the selection."""

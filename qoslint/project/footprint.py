@@ -7,6 +7,7 @@ Only a rule that reads whole namespaces makes their pods depend on each other.
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import cached_property
 
@@ -17,6 +18,7 @@ from qoslint.cluster.assembly.spec import (
 )
 from qoslint.cluster.manifests.autoscalers import VPA_KIND
 from qoslint.cluster.manifests.kinds import SCOPE_KINDS
+from qoslint.cluster.manifests.objects import iter_objects
 from qoslint.config.loader import Config
 from qoslint.discovery.plan import TargetStatus
 from qoslint.discovery.result import Discovery
@@ -28,6 +30,8 @@ from qoslint.source.document import Document, RenderInfo, Route, SkippedDocument
 from qoslint.source.paths import PathSet
 
 _CHART_NAMESPACES = frozenset({"default"})
+_CHART_LOCAL_KINDS = frozenset({"MutatingWebhookConfiguration"})
+"""Without a namespace, these never leave a standalone chart; see `assembly.standalone`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,11 +95,22 @@ class FootprintReader:
     def is_context(self, document: Document) -> bool:
         """Return whether a document can change the admission of other objects' pods."""
         summary = summarize_document(document, self._keywords)
-        return summary.has_any_kind((*SCOPE_KINDS, "Namespace")) or self._is_wide(summary)
+        is_scope = summary.has_any_kind((*SCOPE_KINDS, "Namespace"))
+        return is_scope or self._is_wide(summary, self._wide_kinds)
 
-    def _is_wide(self, summary: TargetSummary) -> bool:
+    def _is_wide(self, summary: TargetSummary, wide_kinds: Iterable[str]) -> bool:
         has_operator_settings = bool(summary.keywords & self._operator_keywords)
-        return has_operator_settings or summary.has_any_kind(self._wide_kinds)
+        return has_operator_settings or summary.has_any_kind(wide_kinds)
+
+    def iter_operator_objects(self) -> Iterator[Document]:
+        """Yield the loaded documents whose pods may depend on the settings of an operator."""
+        kinds = self._request.config.plugins.kinds
+        names = {name for (_, name), kind in kinds.table.items() if kind.roles}
+        for document in self._discovery.documents:
+            if summarize_document(document, self._keywords).has_any_kind(names):
+                found = (kinds.find(obj.group, obj.kind) for obj in iter_objects(document))
+                if any(kind and kind.roles for kind in found):
+                    yield document
 
     def read_target(self, target: TargetStatus, summary: TargetSummary) -> Footprint:
         """Return the footprint of a skipped target."""
@@ -132,10 +147,11 @@ class FootprintReader:
     def _build(
         self, summary: TargetSummary, route: Route, target: RenderTarget | RenderInfo | None
     ) -> Footprint:
-        is_wide = self._is_wide(summary)
         namespace = target.namespace if target else None
         namespaces = summary.namespaces
         is_independent = self._is_independent_chart(summary, route, target)
+        wide_kinds = self._wide_kinds - _CHART_LOCAL_KINDS if is_independent else self._wide_kinds
+        is_wide = self._is_wide(summary, wide_kinds)
         if "" in namespaces:  # Some objects state none.
             defaults = {namespace} if namespace else self._default_namespaces
             namespaces = (namespaces - {""}) | defaults

@@ -9,8 +9,8 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
-from dataclasses import dataclass
 from functools import lru_cache
+from typing import NamedTuple
 
 from qoslint.core.cache import CachedJson
 from qoslint.core.fields import as_mapping
@@ -40,8 +40,7 @@ GITOPS_KEYWORDS = frozenset({"argoproj.io/secret-type", "toolkit.fluxcd.io/v"})
 """Text that tells cluster Secrets and Flux objects from others of the same kind."""
 
 
-@dataclass(frozen=True, slots=True)
-class TargetSummary:
+class TargetSummary(NamedTuple):
     """What the output of a target contains, as far as it can concern other targets."""
 
     kinds: frozenset[str] = frozenset()
@@ -88,6 +87,7 @@ def summarize_output(parsed_file: ParsedFile, keywords: frozenset[str]) -> Targe
     return merge_summaries(summarize_document(item, keywords) for item in documents)
 
 
+@lru_cache(maxsize=32_768)  # Each step of loading a selection asks about every document.
 def summarize_document(
     document: Document | SkippedDocument, keywords: frozenset[str]
 ) -> TargetSummary:
@@ -102,7 +102,14 @@ def summarize_document(
         namespace = name
     is_cluster_scoped = not namespace and kind.endswith(("Class", "WebhookConfiguration"))
     namespaces = () if is_cluster_scoped else (namespace,)
-    return TargetSummary(frozenset([kind]), frozenset(namespaces), _find_keywords(text, keywords))
+    return _build_summary(kind, namespaces, _find_keywords(text, keywords))
+
+
+@lru_cache(maxsize=4096)  # Many documents have the same one.
+def _build_summary(
+    kind: str, namespaces: tuple[str, ...], keywords: frozenset[str]
+) -> TargetSummary:
+    return TargetSummary(frozenset([kind]), frozenset(namespaces), keywords)
 
 
 @lru_cache(maxsize=8192)  # Many targets share their inputs.
@@ -144,6 +151,5 @@ def _is_copied_namespace(value: str) -> bool:
     return bool(operands) and all(map(_NAMESPACE_FIELD.search, operands))
 
 
-@lru_cache(maxsize=16_384)  # Each step of loading a selection asks about every document.
 def _find_keywords(text: str, keywords: frozenset[str]) -> frozenset[str]:
     return frozenset(word for word in keywords if word in text)

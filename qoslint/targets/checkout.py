@@ -66,6 +66,7 @@ class Checkout:
         self._added: dict[str, bool] = {}
         """Whether the copy succeeded, by path."""
         self._digests: dict[str, str | None] = {}
+        self._combined_digests: dict[tuple[str, ...], str] = {}
         self._hashed_bytes = 0
         self._listings: dict[str, tuple[str, ...]] = {}
         self._truncated_listings: set[str] = set()
@@ -189,6 +190,16 @@ class Checkout:
             if self._hashed_bytes > MAX_BYTES or len(self._digests) > MAX_FILES:
                 raise CopyLimitError
         return self._digests[file]
+
+    def hash_files(self, *files: str) -> str:
+        """Return one digest of the paths and their contents. Raises like `hash_file`."""
+        if files not in self._combined_digests:  # Many targets have the same inputs.
+            digests = {
+                file: self.hash_file(file) or self._tree.is_directory(file)
+                for file in sorted({*files})
+            }
+            self._combined_digests[files] = _hash_content(json.dumps(digests).encode())
+        return self._combined_digests[files]
 
     def find_inputs(self, overlay: Overlay) -> BuildInputs:
         """Return the inputs of a Kustomize build, without running or copying anything."""

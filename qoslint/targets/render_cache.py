@@ -67,12 +67,9 @@ def compute_cache_key(target: RenderTarget, context: RenderContext) -> str | Non
                     spec._replace(layers=()),
                     [_identify_layer(item) for item in spec.layers],
                     context.renderers.helm_fingerprint,
-                    _hash_files(
-                        (
-                            *context.checkout.list_chart_inputs(spec.directory),
-                            *_iter_values_files(spec),
-                        ),
-                        context,
+                    context.checkout.hash_files(
+                        *context.checkout.list_chart_inputs(spec.directory),
+                        *_iter_values_files(spec),
                     ),
                 ]
             case Overlay():
@@ -93,7 +90,7 @@ def compute_cache_key(target: RenderTarget, context: RenderContext) -> str | Non
                     context.renderers.kustomize_fingerprint,
                     context.renderers.helm_fingerprint if inputs.charts else "",
                     context.renderers.kubernetes if inputs.charts else "",
-                    _hash_files((*chart_files, *inputs.files, *authored), context),
+                    context.checkout.hash_files(*chart_files, *inputs.files, *authored),
                 ]
             case _:
                 return None
@@ -125,14 +122,6 @@ def _iter_values_files(chart: ChartSpec) -> Iterable[str]:
 def _identify_layer(layer: ValuesLayer) -> ValuesLayer:
     """Leave out where a rendered layer comes from; see `RenderKey.origin`."""
     return layer._replace(file="", line=0, document=None) if layer.document else layer
-
-
-def _hash_files(files: Iterable[str], context: RenderContext) -> Mapping[str, str | bool]:
-    """Map each path to its digest or, failing that, to whether it is a directory."""
-    return {
-        file: context.checkout.hash_file(file) or context.tree.is_directory(file)
-        for file in sorted({*files})
-    }
 
 
 @lru_cache(maxsize=4)

@@ -357,9 +357,7 @@ class _ObjectFinder:
     inventory: Inventory
     members: ClusterMembers
     context_paths: PathSet
-    _present: dict[tuple[tuple[str, str], ...], tuple[KubeObject, ...]] = field(
-        default_factory=dict
-    )
+    _present: dict[tuple[str, str], list[KubeObject]] = field(default_factory=dict)
 
     @cached_property
     def workload_names(self) -> set[tuple[TargetKey, str, str]]:
@@ -373,10 +371,11 @@ class _ObjectFinder:
         return self.members.contains(obj.route) or self.is_shared(obj)
 
     def list_present(self, *kinds: tuple[str, str]) -> tuple[KubeObject, ...]:
-        if kinds not in self._present:
-            objects = chain(*(self.inventory.by_kind.get(kind, ()) for kind in kinds))
-            self._present[kinds] = tuple(filter(self.is_present, objects))
-        return self._present[kinds]
+        for kind in kinds:
+            if kind not in self._present:
+                objects = self.inventory.by_kind.get(kind, ())
+                self._present[kind] = list(filter(self.is_present, objects))
+        return tuple(chain.from_iterable(self._present[kind] for kind in kinds))
 
     def list_visible(
         self, target: TargetKey | None, kind: tuple[str, str]

@@ -61,7 +61,9 @@ _API_VERSIONS = {
     "PriorityClass": "scheduling.k8s.io/v1",
     "RuntimeClass": "node.k8s.io/v1",
 }
-_CLUSTER_SCOPED_KINDS = frozenset({"Namespace", "PriorityClass", "RuntimeClass"})
+_CLUSTER_SCOPED_KINDS = frozenset(
+    {"Namespace", "PriorityClass", "RuntimeClass", "MutatingWebhookConfiguration"}
+)
 
 
 def is_scope_object(obj: KubeObject) -> bool:
@@ -71,7 +73,7 @@ def is_scope_object(obj: KubeObject) -> bool:
 
 
 def is_namespaced(kind: str) -> bool:
-    """Return whether a workload or supporting kind is namespaced."""
+    """Return whether a workload, supporting or webhook kind is namespaced."""
     return kind not in _CLUSTER_SCOPED_KINDS
 
 

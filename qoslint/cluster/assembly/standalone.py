@@ -158,7 +158,10 @@ def lacks_namespace(obj: KubeObject) -> bool:
 
 
 def _get_namespace(obj: KubeObject) -> str:
-    return obj.name if obj.kind == "Namespace" else obj.namespace or ""
+    if obj.kind == "Namespace":
+        return obj.name
+    # The API server ignores the namespace of a cluster-scoped object.
+    return (obj.namespace or "") if is_namespaced(obj.kind) else ""
 
 
 def _deduplicate_in_targets(

@@ -204,7 +204,10 @@ def extract_workloads(obj: KubeObject, kinds: KindRegistry) -> Iterator[Workload
     A custom resource that creates pods in an unknown way yields one workload with `unknown_pods`.
     Operator models see no other objects here; each cluster evaluates them again.
     """
-    kind, tags = kinds.find(obj.group, obj.kind), _detect_tags(obj)
+    kind = kinds.find(obj.group, obj.kind)
+    if kind is None and "spec" not in obj.data and not _has_expectation(obj):
+        return  # Most objects, such as Roles and ConfigMaps.
+    tags = _detect_tags(obj)
     if kind is not None and kind.roles:
         yield from build_operator_workloads(obj, kind, tags, lambda *_: [])
         return

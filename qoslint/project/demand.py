@@ -84,6 +84,7 @@ class _Demand:
     variants: frozenset[frozenset[str]]
     """The words of the variant of each standalone document."""
     context_paths: PathSet
+    has_priority_class: bool
 
     def is_context(self, target: TargetStatus, summary: TargetSummary) -> bool:
         """Return whether a skipped target may change the results for the selected objects."""
@@ -92,7 +93,10 @@ class _Demand:
         reader = self.reader
         if not self._can_reach(target, summary):
             return False
-        if self.footprint.is_cluster_wide or self.request.reads(Extent.CLUSTER, [summary]):
+        if self.footprint.is_cluster_wide:
+            return True
+        # What a rule finds because of this target, it reports there or at a PriorityClass.
+        if self.has_priority_class and self.request.reads(Extent.CLUSTER, [summary]):
             return True
         if not self._has_operator_pods:  # Only those depend on what the keywords mark.
             summary = summary._replace(keywords=frozenset())
@@ -151,4 +155,5 @@ def _build_demand(selector: Selector, request: Request) -> _Demand:
         Footprint(frozenset(clusters), frozenset(namespaces), is_cluster_wide, has_only_charts),
         variants,
         collect_context_paths(request.config),
+        any(reader.has_kind(document, "PriorityClass") for document in selected.documents),
     )

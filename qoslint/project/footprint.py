@@ -92,6 +92,10 @@ class FootprintReader:
             self._footprints[key] = self._build(summary, source.route, source.rendered)
         return self._footprints[key]
 
+    def has_kind(self, document: Document, *kinds: str) -> bool:
+        """Return whether a document may have an object of one of the kinds."""
+        return summarize_document(document, self._keywords).has_any_kind(kinds)
+
     def is_context(self, document: Document) -> bool:
         """Return whether a document can change the admission of other objects' pods."""
         summary = summarize_document(document, self._keywords)
@@ -107,7 +111,7 @@ class FootprintReader:
         kinds = self._request.config.plugins.kinds
         names = {name for (_, name), kind in kinds.table.items() if kind.roles}
         for document in self._discovery.documents:
-            if summarize_document(document, self._keywords).has_any_kind(names):
+            if self.has_kind(document, *names):
                 found = (kinds.find(obj.group, obj.kind) for obj in iter_objects(document))
                 if any(kind and kind.roles for kind in found):
                     yield document

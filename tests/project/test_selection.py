@@ -17,6 +17,7 @@ from tests.scenarios.inputs.test_deployment_graph import (
     flux,
     pod,
 )
+from tests.scenarios.operators.helpers import make, make_prometheus_operator
 
 pytestmark = pytest.mark.slow
 
@@ -101,6 +102,54 @@ def test_autoscaler_stays_in_its_chart(repository, check, chart_name, is_reporte
     repository.write(CHARTS | {f"{chart_name}/templates/vpa.yaml": autoscaler}).commit()
     assert ("QOS806" in check().stdout) is is_reported
     assert ("QOS806" in check("web").stdout) is is_reported
+
+
+WEBHOOK = """
+    apiVersion: admissionregistration.k8s.io/v1
+    kind: MutatingWebhookConfiguration
+    metadata: {name: inject, namespace: stray}
+    webhooks:
+      - name: inject.example.com
+        rules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]
+    """
+
+
+def test_webhook_stays_in_its_chart(repository, check):
+    repository.write(CHARTS | {"api/templates/webhook.yaml": WEBHOOK}).commit()
+    assert "skipped api" in check("web", "--debug").stderr
+    lines = [line for line in check("-v").stdout.splitlines() if "inject" in line]
+    assert lines
+    assert "inject" not in check("web", "-v").stdout
+    assert all("web-web" not in line and "2 " not in line for line in lines)
+
+
+@pytest.mark.parametrize(("path", "is_loaded"), [("web", False), ("metrics", True)])
+def test_operator_settings_are_loaded_for_its_pods(repository, check, path, is_loaded):
+    operator = make_prometheus_operator("--config-reloader-memory-request=77Mi")
+    repository.write(
+        overlay("operator", operator.replace("shop", "operators"))
+        | overlay("web", pod("web").replace("shop", "bank"))
+        | overlay("metrics", make("Prometheus", "{}"))
+    ).commit()
+    assert ("skipped operator" not in check(path, "--debug").stderr) is is_loaded
+
+
+@pytest.mark.parametrize(("path", "is_reported"), [("classes", True), ("web", False)])
+def test_preempting_job_is_loaded_for_its_class(repository, check, path, is_reported):
+    template = "template: {metadata: {labels: {a: b}}, spec: {containers: [{name: c, image: i}]"
+    job = make("Job", f"{{{template}, restartPolicy: Never, priorityClassName: batch}}}}}}")
+    web = make("Deployment", f"{{selector: {{matchLabels: {{a: b}}}}, {template}}}}}}}")
+    batch = (
+        "apiVersion: scheduling.k8s.io/v1\nkind: PriorityClass\nmetadata: {name: batch}\nvalue: 5"
+    )
+    repository.write(
+        overlay("classes", batch)
+        | overlay("jobs", job.replace("shop", "jobs"))
+        | overlay("web", web)
+    ).commit()
+    result = check(path, "--debug")
+    assert ("QOS308" in result.stdout) is is_reported
+    assert ("skipped jobs" not in result.stderr) is is_reported
 
 
 @pytest.mark.parametrize(("text", "is_context"), [(LIMITS, True), (pod("x"), False)])

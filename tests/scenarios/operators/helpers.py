@@ -30,6 +30,7 @@ API_VERSIONS = {
     "opentelemetry.io/v1beta1": "OpenTelemetryCollector TargetAllocator",
     "example.com/v1": "Cache",
     "apps/v1": "Deployment",
+    "batch/v1": "Job",
     "v1": "LimitRange ResourceQuota",
 }
 EQUAL = "{requests: {cpu: 1, memory: 1Gi}, limits: {cpu: 1, memory: 1Gi}}"

@@ -125,7 +125,10 @@ class Source(NamedTuple):
     def route(self) -> Route:
         """The route by which the objects in the text reach a cluster."""
         info = self.rendered
-        return Route(self.path, info.variant, info.destination) if info else Route(self.path)
+        return _build_route(self.path, info.variant, info.destination) if info else Route(self.path)
+
+
+_build_route = lru_cache(maxsize=4096)(Route)  # Every cluster asks for the route of every object.
 
 
 def is_source_under(source: Source, paths: PathSet) -> bool:
@@ -317,6 +320,7 @@ class _Chunk:
         return self.stream[self.start : self.end]
 
 
+@lru_cache(maxsize=_MAX_CACHED_TEXTS)  # Many targets have the same output.
 def _has_too_many_documents(text: str) -> bool:
     return text.count("\n---") + text.count("\n...") > MAX_DOCUMENT_MARKERS
 

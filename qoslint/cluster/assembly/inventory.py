@@ -5,9 +5,9 @@ from __future__ import annotations
 import bisect
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
-from itertools import groupby
+from itertools import chain, groupby
 from operator import attrgetter
-from typing import TypeAlias
+from typing import Any, TypeAlias
 
 from qoslint.cluster.assembly.scopes import is_namespaced, is_scope_object
 from qoslint.cluster.manifests.kinds import KindRegistry, WorkloadKind
@@ -15,8 +15,9 @@ from qoslint.cluster.manifests.objects import KubeObject, iter_objects
 from qoslint.cluster.manifests.workloads import KUSTOMIZED, PATCHED, Workload, extract_workloads
 from qoslint.core.fields import as_str
 from qoslint.discovery.patches import PatchedObject
+from qoslint.discovery.plan import Plan
 from qoslint.discovery.result import Discovery
-from qoslint.source.document import Document, Route
+from qoslint.source.document import Document, Route, Source
 from qoslint.source.worktree import STDIN
 
 
@@ -135,8 +136,8 @@ class Inventory:
                 renamed=not obj.is_rendered
                 and obj.file in discovery.plan.layout.references.renamed,
             )
-            for document in ordered
-            for obj in _iter_marked_objects(document, discovery)
+            for source, documents in groupby(ordered, attrgetter("source"))
+            for obj in _iter_marked_objects(source, documents, discovery.plan)
         ]
         self.items = tuple(item for item in all_items if item.is_relevant)
         self.non_workloads = tuple(item.object for item in all_items if not item.workloads)
@@ -203,22 +204,21 @@ def _is_patched(obj: KubeObject, discovery: Discovery) -> bool:
     )
 
 
-def _iter_marked_objects(document: Document, discovery: Discovery) -> Iterator[KubeObject]:
-    """Yield the objects of a document, marking unused ones and exports that GitOps applies."""
-    objects: Iterable[KubeObject] = iter_objects(document)
-    if discovery.plan.graph.is_example(document.source.route):
-        objects = (replace(obj, is_example=True) for obj in objects)
-    rendered = document.source.rendered
+def _iter_marked_objects(
+    source: Source, documents: Iterable[Document], plan: Plan
+) -> Iterator[KubeObject]:
+    """Yield the objects of one source, marked with what the plan says about it."""
+    graph, rendered = plan.graph, source.rendered
+    marks: dict[str, Any] = {}
+    if graph.is_example(source.route):
+        marks["is_example"] = True
     is_default = rendered and rendered.is_standalone_chart and not rendered.variant
-    if is_default and document.source.path in discovery.plan.detected_variants:
-        objects = (replace(obj, is_default_of_environments=True) for obj in objects)
-    for obj in objects:
-        if (
-            not obj.is_rendered
-            and obj.file != STDIN
-            and discovery.plan.graph.is_unreached(document.source.route)
-        ):
-            yield replace(obj, is_unused=True)
-            continue
-        is_deployed = obj.is_exported and discovery.plan.graph.find_clusters(document.source.route)
-        yield replace(obj, is_deployed=True) if is_deployed else obj
+    if is_default and source.path in plan.detected_variants:
+        marks["is_default_of_environments"] = True
+    if not rendered and source.path != STDIN and graph.is_unreached(source.route):
+        marks["is_unused"] = True
+    for obj in chain.from_iterable(map(iter_objects, documents)):
+        if obj.is_exported and graph.find_clusters(source.route):
+            yield replace(obj, is_deployed=True, **marks)
+        else:
+            yield replace(obj, **marks) if marks else obj

@@ -69,7 +69,8 @@ def iter_heap_limits(container: Fields) -> Iterator[HeapLimit]:
 
 
 def _parse_flags(path: FieldPath, argument: str) -> Iterator[HeapLimit]:
-    if len(argument) > _MAX_TEXT_LENGTH or _VARIABLE_SIZE.search(argument):
+    has_flag = "-X" in argument or "--max" in argument  # The patterns are much slower.
+    if not has_flag or len(argument) > _MAX_TEXT_LENGTH or _VARIABLE_SIZE.search(argument):
         return
     if sizes := [*_XMX.finditer(argument)]:
         number, unit = sizes[-1].groups()

@@ -27,15 +27,17 @@ from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.core.fields import as_list, as_mapping, get_field, get_str, is_true
-from qoslint.core.findings import FieldRef, ObjectId
+from qoslint.core.findings import FieldPart, FieldRef, ObjectId
 from qoslint.discovery.result import Discovery
 from qoslint.k8s.api.priority import SYSTEM_PRIORITY_CLASSES
 from qoslint.render.records import ChartSpec
-from qoslint.source.document import Document, InvalidDocument, Route
+from qoslint.source.document import Document, InvalidDocument, LocationQuery, Route
 from qoslint.source.paths import PathSet
 
 PATH = "path"
 """The kind of a reference to a values file or chart directory."""
+_DATA = "data"
+"""The kind of a reference to a ConfigMap or Secret, which can replace each other."""
 
 _DATA_FIELDS = {
     ("helm.toolkit.fluxcd.io", "HelmRelease"): ("spec", "valuesFrom"),
@@ -72,6 +74,7 @@ class Reference:
 
     kind: str
     name: str
+    """A path, or a name such as `PriorityClass gold`."""
     user: str
     """The label of the object or target."""
     cluster: str
@@ -128,7 +131,7 @@ class ReferenceReader:
                 provider = Provider()
             ref = evaluated.field_ref((field,))
             yield Reference(
-                kind, name, evaluated.label, evaluated.cluster, provider, ref, evaluated
+                kind, f"{kind} {name}", evaluated.label, evaluated.cluster, provider, ref, evaluated
             )
 
     def _iter_values_references(self, values: Document) -> Iterator[Reference]:
@@ -139,10 +142,13 @@ class ReferenceReader:
         clusters = [item.cluster for item in self.clusters if item.cluster.contains(route)]
         for path, name, _ in walk_class_references(values.data, (), SYSTEM_PRIORITY_CLASSES):
             ref = FieldRef(ObjectId(values.source.id, values.number, ()), path)
+            title = f"PriorityClass {name}"
             for cluster in clusters:
                 named = (obj for obj in cluster.cluster_scope.priority_classes if obj.name == name)
                 provider = self._find_provider(named, route)
-                yield Reference("PriorityClass", name, rendered.target, cluster.name, provider, ref)
+                yield Reference(
+                    "PriorityClass", title, rendered.target, cluster.name, provider, ref
+                )
 
     def _iter_data_references(self, obj: KubeObject, field: tuple[str, ...]) -> Iterator[Reference]:
         label = truncate_label(f"{obj.kind} {obj.namespace or 'default'}/{obj.name}")
@@ -158,12 +164,13 @@ class ReferenceReader:
                     if self._is_visible(item, obj, cluster)
                 ]
                 provider = self._find_provider(candidates, obj.route)
-                yield Reference(kind, name, label, cluster, provider, ref)
+                yield Reference(_DATA, f"{kind} {name}", label, cluster, provider, ref)
                 if provider and obj.kind == "HelmRelease":
                     key = get_str(entry, "valuesKey") or "values.yaml"
                     holders = (item for item in candidates if _may_have_key(item, key))
                     provider = self._find_provider(holders, obj.route)
-                    yield Reference("key", f"{key} of {kind} {name}", label, cluster, provider, ref)
+                    title = f"key {key} of {kind} {name}"
+                    yield Reference("key", title, label, cluster, provider, ref)
 
     @cached_property
     def _data_objects(self) -> Mapping[tuple[str, str], Sequence[KubeObject]]:
@@ -189,7 +196,7 @@ class ReferenceReader:
                 return Provider()
             is_undeployed = graph.is_unreached(obj.route) and not obj.is_under(self.context)
             if not (is_undeployed and graph.find_clusters(user)):
-                return Provider(obj.origin_file, obj.target.name)
+                return Provider(_locate_file(obj), obj.target.name)
         return None
 
     def _iter_path_references(self) -> Iterator[Reference]:
@@ -207,10 +214,19 @@ class ReferenceReader:
 
     def _iter_missing_paths(self, failure: InvalidDocument) -> Iterator[Reference]:
         rendered = failure.source.rendered
-        if failure.missing_path and failure.route and rendered and not failure.is_optional:
+        if failure.missing_paths and failure.route and rendered and not failure.is_optional:
             ref = FieldRef(ObjectId(failure.source.id, failure.number, ()), ())
             for cluster in sorted(self.router.find_names(failure.route)):
-                yield Reference(PATH, failure.missing_path, rendered.target, cluster, None, ref)
+                for path in failure.missing_paths:
+                    yield Reference(PATH, path, rendered.target, cluster, None, ref)
+
+
+def _locate_file(obj: KubeObject) -> str:
+    """Return the path of the manifest or template. `origin_file` starts with the chart's name."""
+    rendered = obj.document.source.rendered
+    if rendered is None or rendered.origins:
+        return obj.origin_file
+    return rendered.source_map.guess_location(LocationQuery(obj.document, (), FieldPart.ENTRY)).file
 
 
 def find_provided_data(data: object) -> tuple[str, str] | None:

@@ -106,7 +106,7 @@ def _build_environment_target(
         text = environment.external[values] if values in environment.external else read(values)
         if text is None:
             message = "the values file is not readable text"
-            return UnresolvedTarget(name, values, 1, message, missing_path=values)
+            return UnresolvedTarget(name, values, 1, message, missing_paths=(values,))
         layers.append(ValuesLayer(values, text))
     spec = chart._replace(
         release=environment.release or chart.release,

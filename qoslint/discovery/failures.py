@@ -234,15 +234,16 @@ def _classify_failures(result: RenderResult, policy: _FailurePolicy) -> RenderRe
 def _confirm_errors(
     unresolved: Sequence[UnresolvedTarget], graph: DeploymentGraph, failed: FailedInputs
 ) -> Iterator[UnresolvedTarget]:
-    """Keep `is_error` only for objects that are deployed as they were read, from this revision."""
+    """Keep `is_error` only for objects that are used as they were read, from this revision."""
     uncertain_files = set(failed.patchers)
     uncertain_files.update(item.route.file for item in unresolved if item.is_other_revision)
     # An unresolved GitRepository includes another, or follows another revision. Either may hold
     # a path that is missing here.
     has_other_content = any(item.deployer == "GitRepository" for item in unresolved)
     for item in unresolved:
-        is_deployed = bool(graph.find_clusters(item.route))
-        if is_deployed and item.route.file not in uncertain_files and not has_other_content:
+        # A syntax error needs no deployment to confirm it, but a path may be meant for elsewhere.
+        is_certain = not item.missing_paths or bool(graph.find_clusters(item.route))
+        if is_certain and item.route.file not in uncertain_files and not has_other_content:
             yield item
         else:
             yield item._replace(is_error=False)

@@ -202,8 +202,8 @@ class UnresolvedTarget(NamedTuple):
     is_other_revision: bool = False
     is_error: bool = False
     """Whether the GitOps controller is certain to fail too."""
-    missing_path: str = ""
-    """The values file or chart directory that it needs, if the repository lacks it."""
+    missing_paths: tuple[str, ...] = ()
+    """The values files or chart directory that it needs, and that the repository lacks."""
     field: LocationQuery | None = None
     """The field of a rendered object, which a patch or Helm value may set elsewhere than `line`."""
     declared_by: DocumentKey | None = None

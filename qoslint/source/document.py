@@ -204,8 +204,8 @@ class InvalidDocument:
     """The route of a failed target, whose `source` is only the file that has the error."""
     inputs: tuple[str, ...] = ()
     """The files that a failed target would have read."""
-    missing_path: str = ""
-    """The values file or chart directory that a failed target needs, if the repository lacks it."""
+    missing_paths: tuple[str, ...] = ()
+    """See `UnresolvedTarget.missing_paths`."""
     is_optional: bool = False
     """Whether nothing shows that it must render, so that it is only listed as unchecked."""
 

@@ -104,7 +104,7 @@ class RenderContext(NamedTuple):
                 location, reason = FileLine(error.file, error.line), UnreadReason.RENDER_FAILED
             files = tuple(dict.fromkeys((*target.files, location.file)))
             invalid = self._build_invalid_document(target, message, location, reason, files)
-            yield replace(invalid, remote=remote, missing_path=target.missing_path)
+            yield replace(invalid, remote=remote, missing_paths=target.missing_paths)
 
     def _iter_failures(
         self, target: RenderTarget, errors: Iterable[RenderError]

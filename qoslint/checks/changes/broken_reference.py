@@ -15,21 +15,19 @@ def check_broken_reference(broken: BrokenReference) -> Iterator[Problem]:
     """Report the reference. The users of one missing object share a finding."""
     after, before = broken
     is_path = after.kind == PATH
-    missing = after.name if is_path else f"{after.kind} {after.name}"
     if after.name != before.name:
-        message = f"{OBJECT} now needs {missing}, which is not in the repository."
-        remedy = "Correct the name, or add the file." if is_path else f"It used {before.name}. "
-        remedy += "" if is_path else f"Correct the name, or define the {after.kind}."
+        message = f"{OBJECT} now needs {after.name}, which is not in the repository."
+        remedy = f"It used {before.name}. Correct the name, or add what it names."
     elif is_path:
-        message = f"{OBJECT} still needs {missing}, which the change removes."
+        message = f"{OBJECT} still needs {after.name}, which the change removes."
         remedy = "Restore it, or update the reference."
     else:
         origin = before.provider.file if before.provider else ""
-        message = f"{OBJECT} still needs {missing}, which {origin} no longer provides."
+        message = f"{OBJECT} still needs {after.name}, which {origin} no longer provides."
         remedy = "Restore or deploy it, or update its users."
     yield Problem(
         after.ref,
         message,
         help=f"{remedy} {_MOVED_PATH if is_path else _MOVED_OBJECT}",
-        group_key=missing,
+        group_key=after.name,
     )

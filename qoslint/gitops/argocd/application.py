@@ -119,7 +119,7 @@ class ApplicationSource(NamedTuple):
     def reject_missing_path(self, missing: str, message: str, *path: str | int) -> NoReturn:
         """Raise UnresolvedTargetError for a file or directory that the field `path` names."""
         unresolved = self.build_unresolved(message, *path)
-        raise UnresolvedTargetError(unresolved._replace(missing_path=missing))
+        raise UnresolvedTargetError(unresolved._replace(missing_paths=(missing,)))
 
     def expand_variables(self, value: str) -> str:
         """Expand Argo CD's build variables (reposerver/repository newEnv, os.Expand)."""

@@ -145,22 +145,22 @@ def _add_available_layers(
     ref_sources: Mapping[str, ApplicationSource],
     context: ArgoContext,
 ) -> UnresolvedTarget:
-    """Add the inline values and `$ref` values files of a remote chart."""
+    """Add the inline values and `$ref` values files of a chart that cannot be rendered."""
     files = _ValueFileResolver(source, "", "", ref_sources, context)
     helm, layers = as_mapping(source.data.get("helm")), list[ValuesLayer]()
+    missing = list(unresolved.missing_paths)
     for name in iter_strings(helm.get("valueFiles")):
         reference = name.partition("/")[0]
         if _REF_NAME.fullmatch(reference) and reference not in ref_sources:
             if not is_true(helm, "ignoreMissingValueFiles"):
-                unresolved = unresolved._replace(missing_path=name)
+                missing.append(name)
         elif name.startswith("$") and not has_wildcard(name):
             try:
                 layers += files.iter_layers({**helm, "valueFiles": [name]})
             except UnresolvedTargetError as error:
-                missing = error.unresolved.missing_path or unresolved.missing_path
-                unresolved = unresolved._replace(missing_path=missing)
+                missing += error.unresolved.missing_paths
     layers += MergedSource(source.data, ()).iter_inline_layers(source)
-    return unresolved._replace(layers=tuple(layers))
+    return unresolved._replace(layers=tuple(layers), missing_paths=tuple(dict.fromkeys(missing)))
 
 
 def _get_destination_namespace(source: ApplicationSource) -> str:
@@ -547,7 +547,7 @@ def _add_known_inputs(
     context: ArgoContext,
 ) -> UnresolvedTarget:
     """Add the values that can still be checked, and the directory, which is then not standalone."""
-    if unresolved.remote and get_str(source.data, "chart"):
+    if unresolved.remote or unresolved.missing_paths:
         unresolved = _add_available_layers(unresolved, source, ref_sources, context)
     directory = None
     if not source.application.object.caveat:
@@ -670,7 +670,7 @@ def _locate_directory(source: ApplicationSource, root: str, context: ArgoContext
         missing = source.build_unresolved(f"directory '{path}' does not exist", "path")
         is_exact = not (source.application.object.caveat or PLACEHOLDER_VALUE.search(path))
         is_error = is_exact and context.repository.is_certainly_missing(url, directory)
-        raise UnresolvedTargetError(missing._replace(is_error=is_error, missing_path=directory))
+        raise UnresolvedTargetError(missing._replace(is_error=is_error, missing_paths=(directory,)))
     return directory
 
 

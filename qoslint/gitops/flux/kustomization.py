@@ -109,7 +109,7 @@ def resolve_kustomization(
             url = get_str(source.data, "spec", "url")
             is_error = context.repository.is_certainly_missing(url, directory)
             missing = missing._replace(is_error=is_error)
-        raise UnresolvedTargetError(missing._replace(missing_path=directory))
+        raise UnresolvedTargetError(missing._replace(missing_paths=(directory,)))
     variables = _collect_variables(obj, spec, context)
     for reference in variables.missing:
         yield Notice(

@@ -132,7 +132,7 @@ def reject_missing_path(
 ) -> NoReturn:
     """Raise UnresolvedTargetError for a file or directory that the field `path` names."""
     unresolved = owner.build_unresolved(message, *path)
-    raise UnresolvedTargetError(unresolved._replace(missing_path=missing))
+    raise UnresolvedTargetError(unresolved._replace(missing_paths=(missing,)))
 
 
 class DataObject(NamedTuple):

@@ -31,6 +31,7 @@ from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.locations import locate_refs
 from qoslint.source.paths import PathSet
+from qoslint.source.worktree import SkipReason
 
 
 @dataclass(frozen=True)
@@ -79,8 +80,18 @@ class ComparedRevisions:
             user, provider = item.after.ref.object, item.before.provider
             is_removed_here = provider is not None and head.selector.paths.contains(provider.file)
             document = head.documents[user.source, user.document]
-            if is_removed_here or head.selector.has_document(document):
+            is_selected = is_removed_here or head.selector.has_document(document)
+            if is_selected and not self._is_only_excluded(item):
                 yield item
+
+    def _is_only_excluded(self, broken: BrokenReference) -> bool:
+        """Return whether the provider is as it was, but no longer checked, which is a warning."""
+        after, before = broken
+        if after.name != before.name or before.provider is None:
+            return False
+        file = before.provider.file
+        is_excluded = file in self.head.discovery.skipped.get(SkipReason.EXCLUDED, ())
+        return is_excluded and self.head.read_text(file) == self.base.read_text(file)
 
 
 def _read_references(state: ProjectState) -> ReferenceReader:

@@ -213,6 +213,59 @@ def test_broken_input_of_a_remote_chart_fails(history, project, file, old, new, 
     assert not list_errors(history, "--since", "HEAD~1")
 
 
+@pytest.mark.parametrize("chart", ["chart: web", "path: charts/web"])
+def test_deleted_values_file_fails_although_another_is_missing(history, chart):
+    application = REMOTE_APPLICATION.replace("web.yaml]", "web.yaml, $values/absent.yaml]")
+    history.git("remote", "add", "origin", "https://git.example/fleet.git")
+    history.commit({**ARGO_PROJECT, "argocd/web.yaml": application.replace("chart: web", chart)})
+    history.commit({}, "values/web.yaml")
+    (error,) = list_errors(history, "--since", "HEAD~1")
+    assert "still needs values/web.yaml" in error["message"]
+
+
+@pytest.mark.parametrize(
+    ("file", "old", "new", "message"),
+    [
+        ("release.yaml", "kind: ConfigMap", "kind: Secret", "now needs Secret web"),
+        ("map.yaml", "replicas: 1", "replicas: [", "is not valid YAML"),
+    ],
+    ids=["kind", "syntax"],
+)
+def test_broken_values_of_a_standalone_release_fail(history, file, old, new, message):
+    project = {"release.yaml": REMOTE_RELEASE, "map.yaml": VALUES_MAP}
+    history.commit(project)
+    history.commit({file: project[file].replace(old, new)})
+    (error,) = list_errors(history, "--since", "HEAD~1")
+    assert message in error["message"]
+
+
+def test_excluded_class_is_lost_coverage_unless_it_changes_too(history):
+    history.commit({"class.yaml": CLASS, "api.yaml": POD + "  priorityClassName: high\n"})
+    history.commit({".qoslint.yaml": "exclude: [class.yaml]\n"})
+    status, report = check(history, "--since", "HEAD~1")
+    assert status == 0
+    assert "QOS008" in [item["rule"] for item in report["findings"]]
+    assert check(history, "--since", "HEAD~1", "--require-complete")[0] == 1
+    history.commit({"class.yaml": CLASS.replace("high", "higher")})
+    assert list_errors(history, "--since", "HEAD~2")
+
+
+@pytest.mark.slow
+def test_class_in_a_chart_is_named_by_its_path(history):
+    template = "charts/platform/templates/class.yaml"
+    project = {
+        "argocd/api.yaml": make_application("api", "api"),
+        "argocd/platform.yaml": make_application("platform", "charts/platform"),
+        "api/pod.yaml": POD + "  priorityClassName: high\n",
+        "charts/platform/Chart.yaml": "{apiVersion: v2, name: classes, version: 1.0.0}",
+    }
+    history.git("remote", "add", "origin", "https://git.example/fleet.git")
+    history.commit({**project, template: CLASS})
+    history.commit({template: CLASS.replace("high", "higher")})
+    (error,) = list_errors(history, "charts", "--since", "HEAD~1")
+    assert f"which {template} no longer provides" in error["message"]
+
+
 @pytest.mark.slow
 def test_deletion_inside_path_reports_the_target_outside_it(history):
     history.git("remote", "add", "origin", "https://git.example/fleet.git")

@@ -255,4 +255,5 @@ def test_rules_run_once_per_revision_and_configuration(history, list_new_suppres
     )
     monkeypatch.setattr(gate, "run_rules", record_call)
     assert len(list_new_suppressions("--config-from", "HEAD~1")) == 1
-    assert len(set(map(id, states))) == len(states) > 1
+    # The change's configuration leaves no finding at the head, so its base needs no run.
+    assert len(set(map(id, states))) == len(states) == 3

@@ -77,6 +77,8 @@ def _build_lines(view: _ConfigView) -> Iterator[AnnotatedLine]:
         yield _build_line("fetch", config.file.data["fetch"], view)
     if rendering.exclude:
         yield _build_line("exclude", rendering.exclude, view)
+    if config.ignored_fields:
+        yield _build_line("ignoreFields", config.ignored_fields, view)
     if rendering.commands:
         yield _build_line("commands", [*map(_dump_command, rendering.commands)], view)
     yield from _dump_clusters(view)

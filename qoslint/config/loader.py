@@ -93,6 +93,11 @@ class Config(NamedTuple):
     """Whether --values or --set describe the one release to check."""
 
     @property
+    def ignored_fields(self) -> Sequence[str]:
+        """The unknown GitOps fields that are no gap, as `KIND.FIELD`."""
+        return tuple(self.file.data.get("ignoreFields", ())) if self.file else ()
+
+    @property
     def extra_documents(self) -> tuple[Document, ...]:
         """The documents of --node and of the snapshots, which results can refer to."""
         return (*self.node_documents, *(item.document for item in self.snapshots.values()))

@@ -274,6 +274,8 @@ class Notice:
     kind: NoticeKind = NoticeKind.INFO
     subjects: tuple[str, ...] = ()
     """The items that the message summarizes. `--since` compares these instead of the message."""
+    unknown_field: str = ""
+    """The entry of `ignoreFields` that accepts the gap, if it is an unknown GitOps field."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,13 +17,13 @@ import json
 import posixpath
 import re
 import shlex
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
 from functools import cache
-from typing import NamedTuple
+from types import MappingProxyType
+from typing import Any, NamedTuple
 
-from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str, iter_strings
+from qoslint.core.fields import Fields, as_mapping, get_str, iter_strings
 from qoslint.core.package_data import find_data_dir
 from qoslint.render.parsing import ParsedFile
 from qoslint.render.records import ChartSpec
@@ -50,42 +50,41 @@ class ToolFile(NamedTuple):
     """The standalone targets whose chart or values it names."""
 
 
-@dataclass(frozen=True)
-class _Tool:
-    """An entry of the table."""
+class _Tool(NamedTuple):
+    """An entry of the table, whose keys schemas/tools.schema.json describes."""
 
     name: str
-    files: re.Pattern[str]
-    entry: Fields
+    files: str
+    project: str = ""
+    requires: str = ""
+    keywords: Sequence[str] = ()
+    comments: Sequence[str] = ()
+    workloads: Sequence[Sequence[str]] = ()
+    release: Mapping[str, str] = MappingProxyType({})
+    remedy: Fields = MappingProxyType({})
 
-    def search(self, text: str, *field: str) -> list[str]:
-        """Return the matches of the pattern in a field, or nothing if there is no such field."""
-        pattern = get_str(self.entry, *field)
-        return re.findall(pattern, text, re.MULTILINE) if pattern else []
+    def has_keyword(self, text: str) -> bool:
+        return not self.keywords or any(word in text for word in self.keywords)
+
+    def strip_comments(self, text: str) -> str:
+        markers = tuple(self.comments)
+        return "\n".join(line for line in text.split("\n") if not line.lstrip().startswith(markers))
 
     def has_workloads(self, text: str) -> bool:
-        return any(
-            all(re.search(pattern, text, re.MULTILINE) for pattern in iter_strings(patterns))
-            for patterns in as_list(self.entry.get("workloads"))
-        )
+        for patterns in self.workloads:
+            if all(re.search(pattern, text, re.MULTILINE) for pattern in patterns):
+                return True
+        return False
 
-    def prepare_text(self, text: str) -> str | None:
-        """Return a text without its comment lines, or None if it has no keyword."""
-        keywords = list(iter_strings(self.entry.get("keywords")))
-        if keywords and not any(word in text for word in keywords):
-            return None
-        comments = tuple(iter_strings(self.entry.get("comments")))
-        lines = (line for line in text.split("\n") if not line.lstrip().startswith(comments))
-        return "\n".join(lines)
+    def search_releases(self, key: str, text: str) -> list[str]:
+        """Return the matches of a pattern under `release`, or nothing if the tool lacks it."""
+        return re.findall(self.release[key], text, re.MULTILINE) if key in self.release else []
 
 
 @cache
 def _load_tools() -> list[_Tool]:
-    table = load_yaml((find_data_dir("deployers") / "tools.yaml").read_text("utf-8"))
-    return [
-        _Tool(get_str(entry, "name"), re.compile(get_str(entry, "files")), as_mapping(entry))
-        for entry in as_list(table)
-    ]
+    table: Any = load_yaml((find_data_dir("deployers") / "tools.yaml").read_text("utf-8"))
+    return [_Tool(**entry) for entry in table]
 
 
 def find_tool_files(
@@ -95,25 +94,34 @@ def find_tool_files(
     charts = [target for target in targets if isinstance(target.spec, ChartSpec)]
     found: dict[str, ToolFile] = {}
     for tool in _load_tools():
-        projects = _find_projects(tool, files)
-        for file in filter(tool.files.search, files if projects else ()):
-            if file not in found and not _VENDORED.search(file):
-                project = next((path for path in iter_parents(file) if path in projects), "")
-                text = read_text(tree, file)
-                if _is_unreadable(tool, text, files[file]):
-                    remedy = f"Fix it, or pass `{format_exclude_option(file)}`."
-                    found[file] = ToolFile(tool.name, f"It cannot be read. {remedy}")
-                elif gap := _examine_file(tool, file, text or "", project, charts):
-                    found[file] = gap
+        for file, project in _iter_candidates(tool, files):
+            if file in found:
+                continue
+            text = read_text(tree, file)
+            if _is_unreadable(tool, text, files[file]):
+                remedy = f"It cannot be read. Fix it, or pass `{format_exclude_option(file)}`."
+                found[file] = ToolFile(tool.name, remedy)
+            elif gap := _examine_file(tool, file, text or "", project, charts):
+                found[file] = gap
     return found
 
 
-def _find_projects(tool: _Tool, files: Iterable[str]) -> set[str]:
-    """Return the directories with the tool's project file, or the root if it needs none."""
-    pattern = get_str(tool.entry, "project")
-    if not pattern:
-        return {""}
-    return set(map(posixpath.dirname, filter(re.compile(pattern).search, files)))
+def _iter_candidates(tool: _Tool, files: Collection[str]) -> Iterator[tuple[str, str]]:
+    """Yield the files with a name of the tool's, each with the directory of its project."""
+    projects = {""}
+    if tool.project:
+        projects = {posixpath.dirname(file) for file in _filter_paths(tool.project, files)}
+    if not projects or (tool.requires and not any(_filter_paths(tool.requires, files))):
+        return
+    for file in _filter_paths(tool.files, files):
+        project = next((path for path in iter_parents(file) if path in projects), None)
+        if project is not None:
+            yield file, project
+
+
+def _filter_paths(pattern: str, files: Iterable[str]) -> Iterator[str]:
+    matches = filter(re.compile(pattern).search, files)
+    return (file for file in matches if not _VENDORED.search(file))
 
 
 def _is_unreadable(tool: _Tool, text: str | None, parsed: ParsedFile) -> bool:
@@ -121,21 +129,21 @@ def _is_unreadable(tool: _Tool, text: str | None, parsed: ParsedFile) -> bool:
         # A YAML file is already listed with the reason, or is not a manifest.
         return parsed.reason is SkipReason.NOT_YAML
     # Only the content shows that a YAML file is for ytt, so its syntax errors stay errors.
-    return bool(parsed.invalid) and "release" in tool.entry and tool.prepare_text(text) is not None
+    return bool(parsed.invalid and tool.release) and tool.has_keyword(text)
 
 
 def _examine_file(
     tool: _Tool, file: str, content: str, project: str, charts: Sequence[RenderTarget]
 ) -> ToolFile | None:
-    text = tool.prepare_text(content)
-    if text is None:
+    if not tool.has_keyword(content):
         return None
+    text = tool.strip_comments(content)
     has_workloads = tool.has_workloads(text)
     if not (has_workloads or _has_unchecked_release(tool, file, text, charts)):
         return None
     named = list(_iter_named_charts(file, text, charts))
     if has_workloads:
-        remedy = _format_remedy(as_mapping(tool.entry.get("remedy")), file, project)
+        remedy = _format_remedy(tool.remedy, file, project)
     else:
         remedy = _format_charts_remedy(file, named)
     return ToolFile(tool.name, remedy, frozenset(chart.route for chart in named))
@@ -145,22 +153,27 @@ def _has_unchecked_release(
     tool: _Tool, file: str, text: str, charts: Sequence[RenderTarget]
 ) -> bool:
     """Return whether a file installs a chart in any way in which it was not rendered."""
-    if not tool.search(text, "release", "pattern"):
+    if not tool.search_releases("pattern", text):
         return False
-    references = tool.search(text, "release", "chart")
-    if not references or tool.search(text, "release", "overrides"):
+    references = tool.search_releases("chart", text)
+    if not references or tool.search_releases("overrides", text):
         return True
+
+    # Each reference must be the path of a chart that was rendered.
     renders: list[RenderTarget] = []
-    for paths in {tuple(_resolve_paths(file, reference)) for reference in references}:
-        matches = [chart for chart in charts if (chart.directory,) == paths]
+    for reference in set(references):
+        paths = _resolve_paths(file, reference)
+        matches = [chart for chart in charts if [chart.directory] == paths]
         if not matches:
             return True
         renders += matches
+
+    # Each list of values files must be that of a render. A chart's defaults are always applied.
     defaults = {posixpath.join(chart.directory, "values.yaml") for chart in renders}
     rendered_values = {tuple(_list_values_files(chart)) for chart in renders}
-    for names in tool.search(text, "release", "values") or [""]:
-        paths = tuple(path for path in _resolve_paths(file, names) if path not in defaults)
-        if paths not in rendered_values:
+    for names in tool.search_releases("values", text) or [""]:
+        values = tuple(path for path in _resolve_paths(file, names) if path not in defaults)
+        if values not in rendered_values:
             return True
     return False
 
@@ -171,12 +184,13 @@ def _list_values_files(chart: RenderTarget) -> list[str]:
 
 def _list_names(text: str) -> list[str]:
     """Return the words that may be paths. A leading expression is taken for a base directory."""
-    return [name.removeprefix("*/") for name in _PATH.findall(_EXPRESSION.sub("*", text))]
+    words = _PATH.findall(_EXPRESSION.sub("*", text))
+    return [word.removeprefix("*/") for word in words if word != "-"]
 
 
 def _resolve_paths(file: str, text: str) -> list[str]:
     directory = posixpath.dirname(file)
-    return [join_path(directory, name) for name in _list_names(text) if name != "-"]
+    return [join_path(directory, name) for name in _list_names(text)]
 
 
 def _iter_named_charts(
@@ -186,17 +200,16 @@ def _iter_named_charts(
     standalone = [chart for chart in charts if chart.is_standalone_chart]
     if not standalone:
         return
-    names = {name for name in _list_names(text) if name.strip("*/") and name != "-"}
+    names = {name for name in _list_names(text) if name.strip("*/")}
     # A path is relative to the file, or to the root if the tool is run there.
     paths = {join_path(posixpath.dirname(file), name) for name in names}
     paths.update(join_path("", name) for name in names if "/" in name.strip("./"))
     patterns = sorted(path for path in paths if "*" in path and "/" in path)[:_MAX_WILDCARD_PATHS]
 
     def is_named(path: str) -> bool:
-        depth = path.count("/")
-        return path in paths or any(
-            fnmatchcase(path, pattern) for pattern in patterns if pattern.count("/") == depth
-        )
+        # A wildcard stands for one name, but `fnmatchcase` also lets it match slashes.
+        same_depth = (pattern for pattern in patterns if pattern.count("/") == path.count("/"))
+        return path in paths or any(fnmatchcase(path, pattern) for pattern in same_depth)
 
     for chart in standalone:
         parent, name = posixpath.split(chart.directory)
@@ -218,10 +231,10 @@ def _format_remedy(remedy: Fields, file: str, project: str) -> str:
     if command := get_str(remedy, "pipe"):
         command = command.format_map({key: shlex.quote(path) for key, path in paths.items()})
         return f"Run `{command} | qoslint check -`, then pass `{format_exclude_option(file)}`."
-    if settings := as_mapping(get_field(remedy, "command")):
+    if settings := as_mapping(remedy.get("command")):
         entry = {key: _fill_paths(value, paths) for key, value in settings.items()}
-        setting = json.dumps([{**entry, "file": file}])
-        return f"Pass --allow-exec and configure `commands: {setting}`."
+        entry.setdefault("file", file)
+        return f"Pass --allow-exec and configure `commands: {json.dumps([entry])}`."
     return get_str(remedy, "advice")
 
 

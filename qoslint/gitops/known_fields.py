@@ -12,7 +12,7 @@ from functools import cache
 from itertools import islice
 from typing import TypeAlias
 
-from qoslint.core.fields import as_list, as_mapping
+from qoslint.core.fields import as_list, as_mapping, get_field
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.package_data import find_data_dir
 from qoslint.core.span import FieldPath
@@ -36,10 +36,13 @@ def report_unknown_fields(
     schema = _load_schemas().get(kind)
     for path in islice(_iter_unknown_fields(value, schema, ()), _MAX_NOTICES):
         field = ".".join(key for key in path if isinstance(key, str))
+        entry = f"{kind}.{field}"
         yield Notice(
-            f"{title or owner.title}: field {field} is not supported and was ignored.",
+            f"{title or owner.title}: field {field} is not supported and was ignored. "
+            f"If it does not affect pods, configure `ignoreFields: {json.dumps([entry])}`.",
             *owner.locate(*root, *path),
             kind=NoticeKind.UNCHECKED,
+            unknown_field=entry,
         )
 
 
@@ -67,8 +70,8 @@ def _has_known_value(key: str, value: object, schema: _Schema) -> bool:
 
 @cache
 def _load_schemas() -> _Schema:
-    lists = load_yaml((find_data_dir("deployers") / "fields.yaml").read_text("utf-8"))
-    return _parse_schema([lists])
+    table = load_yaml((find_data_dir("deployers") / "fields.yaml").read_text("utf-8"))
+    return _parse_schema([get_field(entry, "kinds") for entry in as_list(table)])
 
 
 def _parse_schema(entries: object) -> _Schema:

@@ -117,12 +117,13 @@ class ProjectState:
     def notices(self) -> tuple[Notice, ...]:
         """The assumptions and gaps that concern the selection."""
         clusters = [item.cluster for item in self.clusters]
+        ignored_fields = self.config.ignored_fields
         cluster_notices = dict.fromkeys(chain(*(cluster.notices for cluster in clusters)))
         return (
             *self.config.notices,
             *_report_unused_configs(self),
             *_report_missing_context(self),
-            *self.selected.notices,
+            *(item for item in self.selected.notices if item.unknown_field not in ignored_fields),
             *filter(self.selector.has_cluster_notice, cluster_notices),
             *report_missing_namespaces(clusters),
             *report_assumptions(self.clusters),

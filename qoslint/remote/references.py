@@ -55,7 +55,7 @@ def build_chart_source(url: str, name: str, version: str) -> RemoteSource | None
         if separator:
             return RemoteSource("oci", f"{url}/{name}", ref=f"sha256:{digest}")
         return RemoteSource("oci", f"{url}/{name}", range=version)
-    if "://" not in url or url.startswith("file://"):
+    if "://" not in url or url.startswith(("file://", "git+")):
         return None
     return RemoteSource("chart", url, name, range=version)
 

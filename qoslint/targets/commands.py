@@ -23,7 +23,7 @@ from qoslint.source.document import LocationQuery
 from qoslint.targets.context import RenderContext
 from qoslint.targets.post_rendering import post_render_and_parse
 
-_MAX_ERROR_LENGTH = 500
+_ERROR_END_LENGTH = 250
 
 
 class _CommandSourceMap(NamedTuple):
@@ -59,8 +59,7 @@ def render_command_target(
         return fail(f"it {process.exceeded}")
     if process.status:
         stderr = process.stderr.decode(errors="replace").replace(f"{context.tree.root}/", "")
-        details = " ".join(stderr.split())[-_MAX_ERROR_LENGTH:] or "no error output"
-        return fail(f"it exited with status {process.status}: {details}")
+        return fail(f"it exited with status {process.status}: {_shorten_error(stderr)}")
     text = process.stdout.decode(errors="replace")
     with suppress(ValueError, RecursionError):
         text = "\n---\n".join(_iter_json_objects(json.loads(text)))
@@ -69,6 +68,14 @@ def render_command_target(
     if any(file.documents or file.unparsed or file.invalid for file in result.parsed_files):
         return result
     return fail("it printed no Kubernetes objects", "It must write them to standard output")
+
+
+def _shorten_error(stderr: str) -> str:
+    """Keep both ends, because a stack trace comes either before or after the cause."""
+    text = " ".join(stderr.split())
+    if len(text) > 2 * _ERROR_END_LENGTH:
+        return f"{text[:_ERROR_END_LENGTH]} … {text[-_ERROR_END_LENGTH:]}"
+    return text or "no error output"
 
 
 def _iter_json_objects(value: object) -> Iterator[str]:

@@ -130,6 +130,16 @@ def test_chart_url_is_reported_without_credentials(check):
     assert ("x.tgz" in output, "hunter" in output) == (True, False)
 
 
+@pytest.mark.parametrize("chart", ["git::https://git.example/a.git@charts/web?ref=v1", "git/web"])
+def test_helmfile_chart_in_git_is_a_gap_that_fetching_does_not_close(repository, chart):
+    repositories = [{"name": "git", "url": "git+https://git.example/a@charts?ref=v1"}]
+    helmfile = {"repositories": repositories, "releases": [{"name": "web", "chart": chart}]}
+    report = repository.write({"helmfile.yaml": json.dumps(helmfile)}).check()
+    [finding], [group] = report.findings, report.coverage.unchecked
+    assert "cannot fetch it" in finding.help
+    assert "qoslint fetch" not in finding.message + group.remedy
+
+
 def test_manifest_named_fleet_is_not_a_bundle(pods):
     assert pods({"fleet.yaml": POD % ("one", "100Mi")}) == ["default default/one 100Mi"]
 
@@ -261,6 +271,7 @@ def test_command_needs_allow_exec(check, tmp_path):
     [
         (["./absent"], "cannot run ./absent"),
         (["sh", "-c", 'echo "<$SHARED$TOKEN>" >&2; exit 3'], "status 3: <shared>"),
+        (["sh", "-c", "(echo cause; seq 500) >&2; exit 3"], "status 3: cause 1 2"),
         pytest.param(["yes"], "exceeded the output limit", marks=pytest.mark.slow),
     ],
 )

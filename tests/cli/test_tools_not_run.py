@@ -98,6 +98,19 @@ def test_file_is_no_gap(find, files):
 
 
 @pytest.mark.parametrize(
+    ("files", "advice"),
+    [
+        ({"a/cdk8s.yaml": "app: ts-node a.ts\nlanguage: typescript"}, '["npx", "--no-install",'),
+        ({"a/cdk8s.yaml": "language: python\napp: pipenv run python a.py"}, '"env": ["HOME"]'),
+        ({"a/jsonnetfile.json": "{}", "a/apps/web.jsonnet": ""}, '"-J", "a/vendor"'),
+    ],
+)
+def test_command_finds_the_dependencies_of_the_project(find, files, advice):
+    [gap] = find(files).values()
+    assert advice in gap.remedy
+
+
+@pytest.mark.parametrize(
     ("text", "variants"),
     [
         (TERRAFORM % SET, {"", "prod"}),
@@ -130,6 +143,15 @@ def check(repository, qoslint):
 VALID = {**CHART, "charts/web/values.yaml": VALUES % "1Gi"}
 REJECTED = {**CHART, "charts/web/values.yaml": VALUES % "2Gi"}
 TOOL = {"infra/main.tf": TERRAFORM % SET}
+
+
+def test_command_of_a_project_covers_only_its_sources(repository):
+    files = {"cdk8s.yaml": "language: typescript", "a.ts": "import 'cdk8s'; new Deployment()"}
+    repository.write({**files, "web.yaml": POD % ("web", "2Gi")})
+    [group] = [item for item in repository.check().coverage.unchecked if item.kind == "file"]
+    report = repository.write({".qoslint.yaml": group.remedy.split("`")[1]}).check()
+    assert [item.kind for item in report.coverage.unchecked] == ["target"]  # It needs --allow-exec.
+    assert report.coverage.pods == {"rejected": 1}
 
 
 def test_all_tools_share_one_line(check):

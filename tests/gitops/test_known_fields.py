@@ -1,8 +1,13 @@
 """Fields that qoslint does not apply are reported, whether or not it has heard of them."""
 
+import json
+
 import pytest
+from jsonschema import Draft202012Validator
 
 from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.package_data import find_data_dir
+from qoslint.source.document import load_yaml
 from tests.gitops.test_argocd_application_sets import APPS, make_application_set
 
 CHART = {"charts/web/Chart.yaml": "name: web"}
@@ -57,3 +62,21 @@ def test_each_object_gets_its_own_notice(flux, release):
     text = release("new: 1")
     files = {**CHART, "a.yaml": text, "b.yaml": text.replace("name: web", "name: api")}
     assert list_fields(flux(files)) == ["new", "new"]
+
+
+@pytest.mark.parametrize(
+    ("kind", "spec", "fields"),
+    [
+        ("FluxInstance", "{components: [a], sync: {interval: 1m, new: 1}}", ["sync.new"]),
+        ("ResourceSetInputProvider", "{type: Static, new: 1}", ["new"]),
+    ],
+)
+def test_flux_operator(flux, release, kind, spec, fields):
+    text = f"apiVersion: fluxcd.controlplane.io/v1\nkind: {kind}\nspec: {spec}\n"
+    assert list_fields(flux({**CHART, "r.yaml": release(""), "a.yaml": text})) == fields
+
+
+def test_table_follows_its_schema():
+    table = load_yaml((find_data_dir("deployers") / "fields.yaml").read_text("utf-8"))
+    schema = json.loads((find_data_dir("schemas") / "fields.schema.json").read_bytes())
+    Draft202012Validator(schema).validate(table)  # `validate_json` takes no recursive schema.

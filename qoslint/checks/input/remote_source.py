@@ -20,5 +20,7 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
     severity, advice = Severity.NOTE if remote.is_chart else None, ""
     if document.reason is UnreadReason.FETCH_FAILED:
         advice = "Check the URL and your credentials, or map it to a local copy with `remotes`."
+    elif remote.source is None and remote.is_chart:
+        advice = "qoslint cannot fetch it. Copy it into the repository, and configure `remotes`."
     ref = FieldRef(ObjectId(document.source.id, document.number, ()), ())
     yield Problem(ref, f"{document.message}.", severity=severity, group_key=remote.url, help=advice)

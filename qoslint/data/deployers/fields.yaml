@@ -1,5 +1,6 @@
 # The fields of Argo CD, Flux and helmfile that qoslint applies, or that cannot affect pods.
 # The use of any other field is reported as unchecked. See docs/reference/gitops-fields.md.
+# schemas/fields.schema.json describes the keys.
 #
 #   name            The field is known, with everything below it.
 #   name=value      It is known only with this value, or with a list of such values.
@@ -7,438 +8,487 @@
 #
 # For an object, the list describes its `spec`.
 
-# Argo CD 3.6 (development branch): manifests/crds
-ApplicationSource: &source
-  # Applied
-  - repoURL
-  - path
-  - chart
-  - ref
-  - targetRevision
-  - plugin
-  - helm:
-      - valueFiles
-      - ignoreMissingValueFiles
-      - values
-      - valuesObject
-      - parameters: [name, value, forceString]
-      - fileParameters: [name, path]
-      - releaseName
-      - namespace
-      - kubeVersion
-      - apiVersions
-      - skipCrds
-      - skipTests
-      - skipSchemaValidation
-      - passCredentials # No effect
-      - version # No effect
-  - kustomize:
+- source: https://github.com/argoproj/argo-cd/tree/master/manifests/crds
+  version: 3.6 (development branch)
+  kinds:
+    ApplicationSource: &source
+      # Applied
+      - repoURL
+      - path
+      - chart
+      - ref
+      - targetRevision
+      - plugin
+      - helm:
+          - valueFiles
+          - ignoreMissingValueFiles
+          - values
+          - valuesObject
+          - parameters: [name, value, forceString]
+          - fileParameters: [name, path]
+          - releaseName
+          - namespace
+          - kubeVersion
+          - apiVersions
+          - skipCrds
+          - skipTests
+          - skipSchemaValidation
+          - passCredentials # No effect
+          - version # No effect
+      - kustomize:
+          - namePrefix
+          - nameSuffix
+          - namespace
+          - images
+          - replicas: [name, count]
+          - patches
+          - components
+          - ignoreMissingComponents
+          - commonLabels
+          - labelWithoutSelector
+          - labelIncludeTemplates
+          - commonAnnotations
+          - commonAnnotationsEnvsubst
+          - forceCommonLabels # No effect
+          - forceCommonAnnotations # No effect
+      - directory: [recurse, include, exclude, jsonnet, disableExtensionFilter=false]
+      # No effect
+      - name
+
+    Application:
+      # Applied
+      - destination: [name, server, namespace]
+      - source: *source
+      - sources: *source
+      - sourceHydrator: [drySource: *source, syncSource, hydrateTo]
+      - syncPolicy:
+          - syncOptions
+          # No effect
+          - automated
+          - retry
+          # Other labels and annotations may turn on an injector or a policy.
+          - managedNamespaceMetadata:
+              - labels:
+                  - argocd.argoproj.io/managed-by
+                  - pod-security.kubernetes.io/audit
+                  - pod-security.kubernetes.io/audit-version
+                  - pod-security.kubernetes.io/enforce
+                  - pod-security.kubernetes.io/enforce-version
+                  - pod-security.kubernetes.io/warn
+                  - pod-security.kubernetes.io/warn-version
+              - annotations: [argocd.argoproj.io/sync-options, argocd.argoproj.io/sync-wave]
+      # No effect
+      - project
+      - info
+      - ignoreDifferences
+      - revisionHistoryLimit
+
+    # The generated Applications are compared with the list above.
+    ApplicationSet:
+      # Applied
+      - template
+      - templatePatch
+      - goTemplate
+      - goTemplateOptions
+      - generators
+      # No effect
+      - applyNestedSelectors
+      - ignoreApplicationDifferences
+      - preservedFields
+      - strategy
+      - syncPolicy
+
+    # A generator that is not listed here cannot run, which is reported.
+    ApplicationSet generator:
+      - selector
+      - list: [elements, elementsYaml, template]
+      - clusters: [selector, values, flatList, template]
+      - git:
+          - repoURL
+          - revision
+          - directories: [path, exclude]
+          - files: [path, exclude]
+          - pathParamPrefix
+          - values
+          - template
+          - requeueAfterSeconds # No effect
+      - pullRequest:
+          - values
+          - template
+          # These only select pull requests, for which one placeholder stands.
+          - azuredevops
+          - bitbucket
+          - bitbucketServer
+          - gitea
+          - github
+          - gitlab
+          - filters
+          - continueOnRepoNotFoundError
+          - requeueAfterSeconds
+      - matrix: [generators, template]
+      - merge: [generators, mergeKeys, template]
+      - clusterDecisionResource
+      - plugin
+      - scmProvider
+
+- source: https://fluxcd.io/flux/components/
+  version: config/crd of each controller in July 2026, and the fields of its beta APIs
+  kinds:
+    Kustomization:
+      # Applied
+      - sourceRef
+      - path
+      - kubeConfig
+      - targetNamespace
       - namePrefix
       - nameSuffix
-      - namespace
+      - commonMetadata: [labels, annotations]
       - images
-      - replicas: [name, count]
-      - patches
       - components
       - ignoreMissingComponents
-      - commonLabels
-      - labelWithoutSelector
-      - labelIncludeTemplates
-      - commonAnnotations
-      - commonAnnotationsEnvsubst
-      - forceCommonLabels # No effect
-      - forceCommonAnnotations # No effect
-  - directory: [recurse, include, exclude, jsonnet, disableExtensionFilter=false]
-  # No effect
-  - name
-
-Application:
-  # Applied
-  - destination: [name, server, namespace]
-  - source: *source
-  - sources: *source
-  - sourceHydrator: [drySource: *source, syncSource, hydrateTo]
-  - syncPolicy:
-      - syncOptions
+      - patches: [patch, target]
+      - patchesStrategicMerge
+      - patchesJson6902
+      - postBuild: [substitute, substituteFrom: [kind, name, optional], substituteStrategy]
+      - decryption
       # No effect
-      - automated
-      - retry
-      # Other labels and annotations may turn on an injector or a policy.
-      - managedNamespaceMetadata:
-          - labels:
-              - argocd.argoproj.io/managed-by
-              - pod-security.kubernetes.io/audit
-              - pod-security.kubernetes.io/audit-version
-              - pod-security.kubernetes.io/enforce
-              - pod-security.kubernetes.io/enforce-version
-              - pod-security.kubernetes.io/warn
-              - pod-security.kubernetes.io/warn-version
-          - annotations: [argocd.argoproj.io/sync-options, argocd.argoproj.io/sync-wave]
-  # No effect
-  - project
-  - info
-  - ignoreDifferences
-  - revisionHistoryLimit
-
-# The generated Applications are compared with the list above.
-ApplicationSet:
-  # Applied
-  - template
-  - templatePatch
-  - goTemplate
-  - goTemplateOptions
-  - generators
-  # No effect
-  - applyNestedSelectors
-  - ignoreApplicationDifferences
-  - preservedFields
-  - strategy
-  - syncPolicy
-
-# A generator that is not listed here cannot run, which is reported.
-ApplicationSet generator:
-  - selector
-  - list: [elements, elementsYaml, template]
-  - clusters: [selector, values, flatList, template]
-  - git:
-      - repoURL
-      - revision
-      - directories: [path, exclude]
-      - files: [path, exclude]
-      - pathParamPrefix
-      - values
-      - template
-      - requeueAfterSeconds # No effect
-  - pullRequest:
-      - values
-      - template
-      # These only select pull requests, for which one placeholder stands.
-      - azuredevops
-      - bitbucket
-      - bitbucketServer
-      - gitea
-      - github
-      - gitlab
-      - filters
-      - continueOnRepoNotFoundError
-      - requeueAfterSeconds
-  - matrix: [generators, template]
-  - merge: [generators, mergeKeys, template]
-  - clusterDecisionResource
-  - plugin
-  - scmProvider
-
-# Flux: config/crd of each controller in July 2026, and the fields of its beta APIs
-Kustomization:
-  # Applied
-  - sourceRef
-  - path
-  - kubeConfig
-  - targetNamespace
-  - namePrefix
-  - nameSuffix
-  - commonMetadata: [labels, annotations]
-  - images
-  - components
-  - ignoreMissingComponents
-  - patches: [patch, target]
-  - patchesStrategicMerge
-  - patchesJson6902
-  - postBuild: [substitute, substituteFrom: [kind, name, optional], substituteStrategy]
-  - decryption
-  # No effect
-  - buildMetadata
-  - deletionPolicy
-  - dependsOn
-  - force
-  - healthCheckExprs
-  - healthChecks
-  - ignore
-  - interval
-  - prune
-  - retryInterval
-  - serviceAccountName
-  - suspend
-  - timeout
-  - validation
-  - wait
-
-HelmChart: &chart
-  # Applied
-  - chart
-  - version
-  - sourceRef
-  - valuesFile
-  - valuesFiles
-  - ignoreMissingValuesFiles
-  # No effect
-  - accessFrom
-  - interval
-  - reconcileStrategy
-  - suspend
-  - verify
-
-HelmRelease:
-  # Applied
-  - chart: [spec: *chart, metadata]
-  - chartRef
-  - values
-  - valuesFrom: [kind, name, valuesKey, targetPath, optional, literal]
-  - postRenderers: [kustomize: [patches, patchesStrategicMerge, patchesJson6902, images]]
-  - postRenderStrategy=combined
-  - commonMetadata: [labels, annotations]
-  - releaseName
-  - targetNamespace
-  - kubeConfig
-  - test: [enable, ignoreFailures, timeout]
-  - install:
-      - crds
-      - skipCRDs
-      - disableSchemaValidation
-      - disableHooks=false
-      # No effect
-      - createNamespace
-      - disableOpenAPIValidation
-      - disableTakeOwnership
-      - disableWait
-      - disableWaitForJobs
-      - remediation
-      - replace
-      - serverSideApply
-      - strategy
-      - timeout
-  # No effect
-  - upgrade:
-      - chartNameChangeStrategy
-      - cleanupOnFail
-      - crds
-      - disableHooks=false
-      - disableOpenAPIValidation
-      - disableSchemaValidation
-      - disableTakeOwnership
-      - disableWait
-      - disableWaitForJobs
+      - buildMetadata
+      - deletionPolicy
+      - dependsOn
       - force
-      - preserveValues=false
-      - remediation
-      - serverSideApply
-      - strategy
+      - healthCheckExprs
+      - healthChecks
+      - ignore
+      - interval
+      - prune
+      - retryInterval
+      - serviceAccountName
+      - suspend
       - timeout
-  - dependsOn
-  - driftDetection
-  - healthCheckExprs
-  - interval
-  - maxHistory
-  - persistentClient
-  - rollback
-  - serviceAccountName
-  - storageNamespace
-  - suspend
-  - timeout
-  - uninstall
-  - waitStrategy
+      - validation
+      - wait
 
-GitRepository:
-  # Applied
-  - url
-  - ref: [branch, commit, name, semver, tag]
-  - ignore
-  - sparseCheckout
-  - include # Reported as a target that is not checked
-  # No effect
-  - accessFrom
-  - gitImplementation
-  - interval
-  - provider
-  - proxySecretRef
-  - recurseSubmodules
-  - secretRef
-  - serviceAccountName
-  - suspend
-  - timeout
-  - verify
+    HelmChart: &chart
+      # Applied
+      - chart
+      - version
+      - sourceRef
+      - valuesFile
+      - valuesFiles
+      - ignoreMissingValuesFiles
+      # No effect
+      - accessFrom
+      - interval
+      - reconcileStrategy
+      - suspend
+      - verify
 
-OCIRepository:
-  # Applied
-  - url
-  - ref: [digest, semver, semverFilter, tag]
-  - layerSelector
-  - ignore
-  # No effect
-  - certSecretRef
-  - insecure
-  - interval
-  - provider
-  - proxySecretRef
-  - secretRef
-  - serviceAccountName
-  - suspend
-  - timeout
-  - verify
+    HelmRelease:
+      # Applied
+      - chart: [spec: *chart, metadata]
+      - chartRef
+      - values
+      - valuesFrom: [kind, name, valuesKey, targetPath, optional, literal]
+      - postRenderers: [kustomize: [patches, patchesStrategicMerge, patchesJson6902, images]]
+      - postRenderStrategy=combined
+      - commonMetadata: [labels, annotations]
+      - releaseName
+      - targetNamespace
+      - kubeConfig
+      - test: [enable, ignoreFailures, timeout]
+      - install:
+          - crds
+          - skipCRDs
+          - disableSchemaValidation
+          - disableHooks=false
+          # No effect
+          - createNamespace
+          - disableOpenAPIValidation
+          - disableTakeOwnership
+          - disableWait
+          - disableWaitForJobs
+          - remediation
+          - replace
+          - serverSideApply
+          - strategy
+          - timeout
+      # No effect
+      - upgrade:
+          - chartNameChangeStrategy
+          - cleanupOnFail
+          - crds
+          - disableHooks=false
+          - disableOpenAPIValidation
+          - disableSchemaValidation
+          - disableTakeOwnership
+          - disableWait
+          - disableWaitForJobs
+          - force
+          - preserveValues=false
+          - remediation
+          - serverSideApply
+          - strategy
+          - timeout
+      - dependsOn
+      - driftDetection
+      - healthCheckExprs
+      - interval
+      - maxHistory
+      - persistentClient
+      - rollback
+      - serviceAccountName
+      - storageNamespace
+      - suspend
+      - timeout
+      - uninstall
+      - waitStrategy
 
-HelmRepository:
-  # Applied
-  - url
-  - type
-  # No effect
-  - accessFrom
-  - certSecretRef
-  - insecure
-  - interval
-  - passCredentials
-  - provider
-  - secretRef
-  - suspend
-  - timeout
+    GitRepository:
+      # Applied
+      - url
+      - ref: [branch, commit, name, semver, tag]
+      - ignore
+      - sparseCheckout
+      - include # Reported as a target that is not checked
+      # No effect
+      - accessFrom
+      - gitImplementation
+      - interval
+      - provider
+      - proxySecretRef
+      - recurseSubmodules
+      - secretRef
+      - serviceAccountName
+      - suspend
+      - timeout
+      - verify
 
-Bucket:
-  # Applied
-  - endpoint
-  - bucketName
-  - ignore
-  # No effect
-  - accessFrom
-  - certSecretRef
-  - insecure
-  - interval
-  - provider
-  - proxySecretRef
-  - region
-  - secretRef
-  - serviceAccountName
-  - sts
-  - suspend
-  - timeout
+    OCIRepository:
+      # Applied
+      - url
+      - ref: [digest, semver, semverFilter, tag]
+      - layerSelector
+      - ignore
+      # No effect
+      - certSecretRef
+      - insecure
+      - interval
+      - provider
+      - proxySecretRef
+      - secretRef
+      - serviceAccountName
+      - suspend
+      - timeout
+      - verify
 
-ArtifactGenerator:
-  # Applied, or reported as a target that is not checked
-  - sources: [alias, kind, name, namespace]
-  - pathPattern
-  - artifacts:
-      - name
+    HelmRepository:
+      # Applied
+      - url
+      - type
+      # No effect
+      - accessFrom
+      - certSecretRef
+      - insecure
+      - interval
+      - passCredentials
+      - provider
+      - secretRef
+      - suspend
+      - timeout
+
+    Bucket:
+      # Applied
+      - endpoint
+      - bucketName
+      - ignore
+      # No effect
+      - accessFrom
+      - certSecretRef
+      - insecure
+      - interval
+      - provider
+      - proxySecretRef
+      - region
+      - secretRef
+      - serviceAccountName
+      - sts
+      - suspend
+      - timeout
+
+    ArtifactGenerator:
+      # Applied, or reported as a target that is not checked
+      - sources: [alias, kind, name, namespace]
       - pathPattern
-      - copy: [from, to, exclude, strategy]
-      - revision # No effect
-      - originRevision # No effect
-  # No effect
-  - commonMetadata
+      - artifacts:
+          - name
+          - pathPattern
+          - copy: [from, to, exclude, strategy]
+          - revision # No effect
+          - originRevision # No effect
+      # No effect
+      - commonMetadata
 
-ResourceSet:
-  # Applied
-  - inputs
-  - inputsFrom
-  - inputStrategy: [name, includeEmptyProviders]
-  - resources
-  - resourcesTemplate
-  - steps: [resources, resourcesTemplate, name, timeout]
-  - commonMetadata: [labels, annotations]
-  # No effect
-  - dependsOn
-  - serviceAccountName
-  - wait
+- source: https://github.com/controlplaneio-fluxcd/flux-operator/tree/v0.58.1/config/crd/bases
+  version: 0.58.1
+  kinds:
+    ResourceSet:
+      # Applied
+      - inputs
+      - inputsFrom
+      - inputStrategy: [name, includeEmptyProviders]
+      - resources
+      - resourcesTemplate
+      - steps: [resources, resourcesTemplate, name, timeout]
+      - commonMetadata: [labels, annotations]
+      # No effect
+      - dependsOn
+      - serviceAccountName
+      - wait
 
-# helmfile 1.5.2, and its development branch in August 2026: pkg/state/state.go
-helmfile:
-  # Applied
-  - apiVersions
-  - bases
-  - defaultInherit
-  - environments
-  - helmfiles: [path, selectors, selectorsInherited, values]
-  - kubeVersion
-  - namespace
-  - releases
-  - helmDefaults
-  - repositories
-  - templates
-  - values
-  # No effect
-  - commonLabels
-  - helmBinary
-  - kubeContext
-  - kustomizeBinary
-  - llm
-  - missingFileHandler
-  - missingFileHandlerConfig
+    ResourceSetInputProvider:
+      # Applied
+      - type
+      - defaultValues
+      # These only select inputs. One placeholder stands for them, or the ResourceSet is not checked.
+      - filter
+      - selectors
+      - skip
+      - url
+      # No effect
+      - certSecretRef
+      - insecure
+      - schedule
+      - secretRef
+      - serviceAccountName
 
-# A release, or helmDefaults
-helmfile release:
-  # Applied
-  - name
-  - namespace
-  - chart
-  - version
-  - installed
-  - inherit: [template, except]
-  - values
-  - valuesPathPrefix
-  - missingFileHandler
-  - secrets
-  - set: [name, value, values, file]
-  - setString: [name, value, values, file]
-  - apiVersions
-  - kubeVersion
-  - kubeContext
-  - skipSchemaValidation
-  # No effect
-  - adopt
-  - args=--atomic
-  - args=--create-namespace
-  - args=--debug
-  - args=--wait
-  - atomic
-  - cascade
-  - cleanupOnFail
-  - createNamespace
-  - deleteTimeout
-  - deleteWait
-  - description
-  - devel=false
-  - diffArgs
-  - disableAutoDetectedKubeVersionForDiff
-  - disableOpenAPIValidation
-  - disableValidation
-  - disableValidationOnInstall
-  - enableDNS
-  - force
-  - forceConflicts
-  - forceGoGetter
-  - helmStuckGrace
-  - historyMax
-  - insecureSkipTLSVerify
-  - keyring
-  - kubedogBurst
-  - kubedogQPS
-  - labels
-  - missingFileHandlerConfig
-  - needs
-  - plainHttp
-  - recreatePods
-  - reuseValues=false
-  - rollbackOnFailure
-  - serverSide
-  - skipCRDs
-  - skipDeps
-  - skipKinds
-  - skipRefresh
-  - suppressDiff
-  - suppressOutputLineRegex
-  - syncReleaseLabels
-  - takeOwnership
-  - templateArgs
-  - timeout
-  - trackFailedLogs
-  - trackFailOnError
-  - trackKinds
-  - trackLogs
-  - trackMode
-  - trackResources
-  - trackTimeout
-  - unitTests
-  - updateStrategy
-  - verify
-  - verifyTemplate
-  - wait
-  - waitForJobs
-  - waitRetries
-  - waitTemplate
+    FluxInstance:
+      - sync:
+          # Applied
+          - kind
+          - name
+          - path
+          - ref
+          - url
+          # No effect
+          - interval
+          - provider
+          - pullSecret
+      # These configure Flux's own controllers, which are listed as not checked.
+      - cluster
+      - commonMetadata
+      - components
+      - distribution
+      - kustomize
+      - sharding
+      - storage
+      # No effect
+      - migrateResources
+      - wait
+
+- source: https://github.com/helmfile/helmfile/blob/main/pkg/state/state.go
+  version: 1.5.2, and the development branch in August 2026
+  kinds:
+    helmfile:
+      # Applied
+      - apiVersions
+      - bases
+      - defaultInherit
+      - environments
+      - helmfiles: [path, selectors, selectorsInherited, values]
+      - kubeVersion
+      - namespace
+      - releases
+      - helmDefaults
+      - repositories
+      - templates
+      - values
+      # No effect
+      - commonLabels
+      - helmBinary
+      - kubeContext
+      - kustomizeBinary
+      - llm
+      - missingFileHandler
+      - missingFileHandlerConfig
+
+    # A release, or helmDefaults
+    helmfile release:
+      # Applied
+      - name
+      - namespace
+      - chart
+      - version
+      - installed
+      - inherit: [template, except]
+      - values
+      - valuesPathPrefix
+      - missingFileHandler
+      - secrets
+      - set: [name, value, values, file]
+      - setString: [name, value, values, file]
+      - apiVersions
+      - kubeVersion
+      - kubeContext
+      - skipSchemaValidation
+      # No effect
+      - adopt
+      - args=--atomic
+      - args=--create-namespace
+      - args=--debug
+      - args=--wait
+      - atomic
+      - cascade
+      - cleanupOnFail
+      - createNamespace
+      - deleteTimeout
+      - deleteWait
+      - description
+      - devel=false
+      - diffArgs
+      - disableAutoDetectedKubeVersionForDiff
+      - disableOpenAPIValidation
+      - disableValidation
+      - disableValidationOnInstall
+      - enableDNS
+      - force
+      - forceConflicts
+      - forceGoGetter
+      - helmStuckGrace
+      - historyMax
+      - insecureSkipTLSVerify
+      - keyring
+      - kubedogBurst
+      - kubedogQPS
+      - labels
+      - missingFileHandlerConfig
+      - needs
+      - plainHttp
+      - recreatePods
+      - reuseValues=false
+      - rollbackOnFailure
+      - serverSide
+      - skipCRDs
+      - skipDeps
+      - skipKinds
+      - skipRefresh
+      - suppressDiff
+      - suppressOutputLineRegex
+      - syncReleaseLabels
+      - takeOwnership
+      - templateArgs
+      - timeout
+      - trackFailedLogs
+      - trackFailOnError
+      - trackKinds
+      - trackLogs
+      - trackMode
+      - trackResources
+      - trackTimeout
+      - unitTests
+      - updateStrategy
+      - verify
+      - verifyTemplate
+      - wait
+      - waitForJobs
+      - waitRetries
+      - waitTemplate

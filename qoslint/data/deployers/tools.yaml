@@ -23,7 +23,7 @@
     overrides: '^[ \t]*+(?:dynamic\s+)?"?(?:set(?:_sensitive|_list|_string|_wo)?|postrender|repository)"?\s*+[{=:]'
     chart: '\bchart"?\s*+[=:]\s*+(.+)'
     values: '\bvalues"?\s*+[=:]\s*+(\[[^]]{0,999}|.+)'
-  remedy: &from-cluster {pipe: 'kubectl get deploy,sts,ds,cronjob -A -o yaml'}
+  remedy: &from-cluster {pipe: 'kubectl get deploy,sts,ds,cronjob,job,limits,quota,pc -A -o yaml'}
 
 # Schemas v1 to v4
 - name: Skaffold
@@ -60,7 +60,7 @@
 # Pulumi Kubernetes 4, in TypeScript, Python, Go, C#, Java and YAML
 - name: Pulumi
   files: '\.(?:[cm]?[jt]s|py|go|[cf]s|java)$|(?:^|/)(?:Pulumi|Main)\.ya?ml$'
-  project: '(?:^|/)Pulumi\.ya?ml$'
+  requires: '(?:^|/)Pulumi\.ya?ml$'
   keywords: [pulumi/kubernetes, pulumi_kubernetes, pulumi-kubernetes, Pulumi.Kubernetes, pulumi.kubernetes, 'type: kubernetes:']
   comments: ['#', //]
   workloads:
@@ -68,16 +68,27 @@
     - ['\b(?:New)?Config(?:File|Group)\b', 'transform|https?://']
   remedy: *from-cluster
 
-# cdk8s 2
+# cdk8s 2. The project is not an input of the command, which would hide the manifests beside it.
+# In a Node.js project, the programs are in node_modules.
 - name: cdk8s
-  files: '\.(?:[cm]?[jt]s|py|go|java)$|(?:^|/)cdk8s\.ya?ml$'
-  project: '(?:^|/)cdk8s\.ya?ml$'
+  files: '\.[cm]?[jt]s$|(?:^|/)cdk8s\.yaml$'
+  project: '(?:^|/)cdk8s\.yaml$'
+  keywords: [cdk8s, 'language:']
+  workloads:
+    - ['^language: *\W?(?:type|java)script']
+    - &constructs ['cdk8s', '(?:Deployment|StatefulSet|DaemonSet|Job|Pod|Helm)(?:\(|\.Builder)']
+  remedy:
+    command: {run: [npx, --no-install, cdk8s, synth, --stdout], directory: '{project}', file: '{project}/cdk8s.yaml'}
+# Pipenv, Go and Maven keep the dependencies in the home directory.
+- name: cdk8s
+  files: '\.(?:py|go|java)$|(?:^|/)cdk8s\.yaml$'
+  project: '(?:^|/)cdk8s\.yaml$'
   keywords: [cdk8s, 'language:', 'app:']
   workloads:
     - ['\A(?:.*\n){0,20}?(?:language|app):']
-    - ['cdk8s', '(?:Deployment|StatefulSet|DaemonSet|Job|Pod|Helm)(?:\(|\.Builder)']
+    - *constructs
   remedy:
-    command: {run: [cdk8s, synth, --stdout], directory: '{project}', inputs: ['{project}']}
+    command: {run: [cdk8s, synth, --stdout], directory: '{project}', file: '{project}/cdk8s.yaml', env: [HOME]}
 
 # Timoni 0.25: a module, and a bundle
 - name: Timoni
@@ -113,8 +124,15 @@
   remedy:
     command: {run: [tk, eval, '{directory}'], inputs: ['{directory}']}
 
+# jsonnet-bundler installs libraries beside its jsonnetfile.json.
+- name: Jsonnet
+  files: '\.jsonnet$'
+  project: '(?:^|/)jsonnetfile\.json$'
+  workloads: [[]]
+  remedy:
+    command: {run: [jsonnet, -J, '{project}/vendor', -J, '{project}/lib', '{file}']}
 - name: Jsonnet
   files: '\.jsonnet$'
   workloads: [[]]
   remedy:
-    command: {run: [jsonnet, -J, '{directory}/vendor', '{file}']}
+    command: {run: [jsonnet, '{file}']}

@@ -5,6 +5,7 @@ kinds:
   - {groups: [datasciencecluster.opendatahub.io], kinds: [DataScienceCluster], builtBy: Open Data Hub}
   - {groups: [dragonflydb.io], kinds: [Dragonfly], builtBy: the Dragonfly operator}
   - {groups: [dynatrace.com], kinds: [DynaKube], builtBy: the Dynatrace operator}
+  - {groups: [fluxcd.controlplane.io], kinds: [FluxInstance], builtBy: the Flux Operator}
   # The template for the proxy pods of each Gateway that uses it.
   - {groups: [gateway.envoyproxy.io], kinds: [EnvoyProxy], builtBy: Envoy Gateway}
   - {groups: [hco.kubevirt.io], kinds: [HyperConverged], builtBy: the HyperConverged operator}

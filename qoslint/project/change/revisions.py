@@ -64,7 +64,7 @@ from qoslint.source.worktree import WorkTree
 _KEYS_WITHOUT_PATHS = frozenset(
     {
         *("exclude", "expect", "featureGates", "fetch", "headroom", "helmVersion", "injectors"),
-        *("kinds", "kubernetes", "mutators", "renderer", "revisions", "rules"),
+        *("ignoreFields", "kinds", "kubernetes", "mutators", "renderer", "revisions", "rules"),
     }
 )
 """Config keys that can be loaded without opening another file or directory."""

@@ -130,6 +130,20 @@ def test_context_that_is_no_longer_deployed_fails_require_complete(history):
     assert check(history, "--since", "HEAD~1", "--require-complete")[0] == 1
 
 
+def test_unknown_field_is_accepted_by_the_printed_setting(history):
+    history.git("remote", "add", "origin", "https://git.example/fleet.git")
+    history.commit({"a/api.yaml": POD, "app.yaml": make_application("a", "a")})
+    history.commit({"app.yaml": make_application("a", "a") + "  newFeature: true\n"})
+    status, report = check(history, "--require-complete")
+    (message,) = (item["message"] for item in report["notices"] if "newFeature" in item["message"])
+    assert status == 1
+    history.commit({".qoslint.yaml": message.split("`")[1]})
+    assert check(history, "--require-complete")[0] == 0
+    gate = ("--require-complete", "--since", "HEAD~2")
+    assert check(history, *gate)[0] == 0
+    assert check(history, *gate, "--config-from", "HEAD~2")[0] == 1
+
+
 def test_fingerprint_of_a_shared_line_is_the_same_in_partial_runs(history):
     overlays = {
         f"overlays/{name}/kustomization.yaml": f"resources: [../../base]\nnamespace: {name}\n"

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
+from functools import cached_property
+from itertools import product
 
 from qoslint.core.findings import FindingKey, Severity
 from qoslint.diff.matching import pair_clusters
@@ -53,7 +55,7 @@ def list_new_groups(
 ) -> list[bool]:
     """Return, for each finding, whether the base revision lacks one of its occurrences.
 
-    Each occurrence at the base excuses only one of the same or a lower severity, so a second copy
+    Each occurrence at the base matches only one of the same or a lower severity, so a second copy
     of an old finding is new.
     """
     base, head = compared.base, compared.head
@@ -62,21 +64,20 @@ def list_new_groups(
         for before, after in pair_clusters(base.clusters, head.clusters)
         if before and after
     }
-    excuses = _Excuses()
+    known = _BaseOccurrences(compared)
     for group in base_groups:
         for key, violation in _index_occurrences(group, base).items():
-            excuses.add(replace(key, cluster=renames.get(key.cluster, key.cluster)), violation)
-
-    # Exact matches go first, so that a copy cannot use the excuse of its original.
+            known.add(replace(key, cluster=renames.get(key.cluster, key.cluster)), violation)
+    # Exact matches go first, so that a copy cannot be mistaken for its moved original.
     unmatched: list[tuple[int, FindingKey, Violation]] = []
     for number, group in enumerate(groups):
         for key, violation in _index_occurrences(group, head).items():
-            if not excuses.take(key, violation.severity):
+            if not known.take(key, violation.severity):
                 unmatched.append((number, key, violation))
     is_new = [False] * len(groups)
     for number, key, violation in unmatched:
-        keys = _iter_keys_before_move(key, violation, excuses, compared)
-        is_new[number] |= not any(excuses.take(old, violation.severity) for old in keys)
+        if not known.take_moved(key, violation):
+            is_new[number] = True
     return is_new
 
 
@@ -87,16 +88,17 @@ def _index_occurrences(
     return {build_finding_key(violation, state.documents): violation for violation in ordered}
 
 
-class _Excuses:
+class _BaseOccurrences:
     """The severities of the occurrences at the base revision that nothing has matched yet."""
 
-    def __init__(self) -> None:
+    def __init__(self, compared: ComparedRevisions) -> None:
+        self._compared = compared
         self._severities: dict[FindingKey, list[Severity]] = defaultdict(list)
-        self.clusters = {""}
+        self._clusters = {""}
 
     def add(self, key: FindingKey, violation: Violation) -> None:
         self._severities[key].append(violation.severity)
-        self.clusters.add(key.cluster)
+        self._clusters.add(key.cluster)
 
     def take(self, key: FindingKey, severity: Severity) -> bool:
         sufficient = [item for item in self._severities.get(key, ()) if item >= severity]
@@ -104,20 +106,30 @@ class _Excuses:
             self._severities[key].remove(min(sufficient))
         return bool(sufficient)
 
+    def take_moved(self, key: FindingKey, violation: Violation) -> bool:
+        """Try the keys that an occurrence had before a move. Paths name variants, and objects."""
+        owner = violation.ref.object
+        document = self._compared.head.documents.get((owner.source, owner.document))
+        file = document.source.path if document else violation.location.file
+        labels = dict.fromkeys((key.object, self._compared.files.translate_name(key.object, file)))
+        # Unreadable input has no cluster at a base revision whose clusters are inferred.
+        clusters = self._clusters if self._is_new_to_variant(file, key) else {key.cluster, ""}
+        return any(
+            self.take(replace(key, object=label, cluster=cluster), violation.severity)
+            for label, cluster in product(labels, sorted(clusters))
+        )
 
-def _iter_keys_before_move(
-    key: FindingKey, violation: Violation, excuses: _Excuses, compared: ComparedRevisions
-) -> Iterator[FindingKey]:
-    """Yield the keys that an occurrence may have had. Paths name some objects, and variants."""
-    head, owner = compared.head, violation.ref.object
-    document = head.documents.get((owner.source, owner.document))
-    file = document.source.path if document else violation.location.file
-    labels = dict.fromkeys((key.object, compared.files.translate_name(key.object, file)))
-    # Unreadable input has no cluster at a base revision whose clusters are inferred.
-    clusters = {key.cluster, ""}
-    deployed = {item.cluster.name for item in head.all_clusters if item.cluster.variant is None}
-    if key.cluster not in deployed:
-        clusters = excuses.clusters
-    for label in labels:
-        for cluster in sorted(clusters):
-            yield replace(key, object=label, cluster=cluster)
+    def _is_new_to_variant(self, file: str, key: FindingKey) -> bool:
+        for item in self._compared.head.all_clusters:
+            if item.cluster.name == key.cluster and item.cluster.variant is None:
+                return False
+        return (file, key.cluster) not in self._placed_files
+
+    @cached_property
+    def _placed_files(self) -> set[tuple[str, str]]:
+        """Each file of the base revision, with each cluster or variant that has its objects."""
+        return {
+            (obj.document.source.path, item.cluster.name)
+            for item in self._compared.base.all_clusters
+            for obj in item.cluster.objects
+        }

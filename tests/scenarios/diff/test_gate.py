@@ -74,6 +74,14 @@ def test_change_inside_path_reports_pods_outside_it(history):
     assert error["at"]["file"] == "apps/api.yaml"
 
 
+def test_error_that_one_variant_loses_is_still_new_in_another(history):
+    pods = {"dev/api.yaml": POD, "prod/api.yaml": POD}
+    history.commit({**pods, "dev/caps.yaml": TIGHT, "prod/caps.yaml": LOOSE})
+    history.commit({"dev/caps.yaml": LOOSE, "prod/caps.yaml": TIGHT})
+    (error,) = list_errors(history, "--since", "HEAD~1")
+    assert error["at"]["file"] == "prod/api.yaml"
+
+
 def test_error_of_either_parent_is_not_new_during_a_merge(history):
     history.commit({"api.yaml": POD})
     history.git("checkout", "--quiet", "-b", "other")

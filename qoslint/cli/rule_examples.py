@@ -76,9 +76,8 @@ def _check_change_example(example: RuleExample, plugins: PluginRegistry) -> Repo
             RevisionInput(name, _load_example_config(project, plugins), project.paths)
             for name, project in zip(names, (base, head), strict=True)
         )
-        return check_change(
-            Revisions([RevisionPair(base_input, head_input)]), "", Needs()
-        ).result.report
+        revisions = Revisions([RevisionPair(base_input, head_input)])
+        return check_change(revisions, "", Needs()).result.report
 
 
 class ExampleFixResult(NamedTuple):

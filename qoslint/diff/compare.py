@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Literal
 
@@ -36,7 +36,6 @@ from qoslint.k8s.admission.resize import (
 )
 from qoslint.k8s.api.pod import Pod
 
-_RESIZABLE_FIELDS = ("resources",)
 ROLLING_KINDS = ("Deployment", "StatefulSet", "DaemonSet")
 
 
@@ -98,26 +97,12 @@ def _get_resources(pod: Pod) -> object:
     return pod.resources and pod.resources.to_nanos(), tuple(containers)
 
 
-def _strip_resources(spec: Fields) -> Mapping[str, object]:
-    return dict(_iter_non_resource_fields(spec))
-
-
-def _iter_non_resource_fields(spec: Fields) -> Iterator[tuple[str, object]]:
-    for key, value in spec.items():
-        if key in CONTAINER_LISTS:
-            yield (
-                key,
-                [
-                    {
-                        name: item
-                        for name, item in as_mapping(container).items()
-                        if name not in _RESIZABLE_FIELDS
-                    }
-                    for container in as_list(value)
-                ],
-            )
-        elif key not in _RESIZABLE_FIELDS:
-            yield key, value
+def _strip_resources(parent: Fields) -> Fields:
+    """Return a pod spec or a container without the fields that a resize can change."""
+    stripped = {key: value for key, value in parent.items() if key != "resources"}
+    for key in stripped.keys() & CONTAINER_LISTS:
+        stripped[key] = [_strip_resources(as_mapping(item)) for item in as_list(parent[key])]
+    return stripped
 
 
 def compare_clusters(

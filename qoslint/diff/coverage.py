@@ -8,7 +8,7 @@ and nodes of prod. Deleting `apps/web` too is an ordinary removal.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
@@ -63,7 +63,7 @@ def find_lost_workloads(
             elif before and _is_deployed(before):
                 removed.append(before)
     if removed:
-        yield from _find_remains(removed, added, head, head_entry_points)
+        yield from _find_undeployed(removed, added, head, head_entry_points)
 
 
 def find_lost_objects(
@@ -75,10 +75,9 @@ def find_lost_objects(
 
     `locate` returns where the head still declares an object of the base, if it does.
     """
-    remains: dict[Hashable, KubeObject] = {}
-    for item in head:
-        for obj in item.cluster.objects:
-            remains[obj.kind, obj.origin_file] = remains[obj.kind, "", obj.name] = obj
+    head_objects = [obj for item in head for obj in item.cluster.objects]
+    by_file = {(obj.kind, obj.origin_file): obj for obj in head_objects}
+    names = {(obj.kind, obj.name) for obj in head_objects}
     for before, after in pair_alike(base, head):
         if before is None:
             continue
@@ -95,23 +94,23 @@ def find_lost_objects(
             if (obj.kind, name) in kept or (obj.kind, obj.origin_file) in kept:
                 continue
             loss = CoverageLoss(truncate_label(f"{obj.kind} {name}"), obj, old.name, None, new.name)
-            same_file = remains.get((obj.kind, obj.origin_file))
+            same_file = by_file.get((obj.kind, obj.origin_file))
             if same_file and is_scope_object(obj) and old.variant is None:
                 yield replace(loss, after=same_file, entry_point=obj.route.file)
-            elif same_file or (obj.kind, "", obj.name) in remains:
+            elif same_file or (obj.kind, obj.name) in names:
                 continue
             elif (is_scope_object(obj) or obj in workloads) and (location := locate(obj)):
                 yield replace(loss, location=location)
 
 
-def _find_remains(
+def _find_undeployed(
     removed: Iterable[EvaluatedWorkload],
     added: Iterable[EvaluatedWorkload],
     head: Sequence[EvaluatedCluster],
     head_entry_points: Container[str],
 ) -> Iterator[CoverageLoss]:
     """Yield the removed workloads whose manifests are still in the repository."""
-    standalone = {item.cluster.name for item in head if item.cluster.variant is not None}
+    standalone = {item.cluster.name for item in head if _is_standalone(item)}
     orphans = [item for item in added if item.cluster in standalone]
     orphans_by_name = {_get_name(item): item for item in orphans}
     # A chart that nothing deploys gets another release name.
@@ -131,17 +130,16 @@ def _find_remains(
 def pair_alike(
     base: Sequence[EvaluatedCluster], head: Sequence[EvaluatedCluster]
 ) -> Iterator[ClusterPair]:
-    """Pair the clusters, without mistaking the standalone remains of one for its new name."""
+    """Pair the clusters, but never a cluster with the variant that its targets fall back to."""
     for before, after in pair_clusters(base, head):
-        if (
-            before
-            and after
-            and before.cluster.variant is None
-            and after.cluster.variant is not None
-        ):
+        if before and after and _is_standalone(after) and not _is_standalone(before):
             yield from (ClusterPair(before, None), ClusterPair(None, after))
         else:
             yield ClusterPair(before, after)
+
+
+def _is_standalone(evaluated: EvaluatedCluster) -> bool:
+    return evaluated.cluster.variant is not None
 
 
 def _is_unknown(evaluated: EvaluatedWorkload) -> bool:

@@ -376,9 +376,8 @@ def _build_request(chart: Path, jobs: Sequence[_Job]) -> HelmRequest:
     for job in jobs:
         maps = []
         for path, content in job.string_maps:
-            maps.append(
-                {"path": path, "chart": subcharts.setdefault(content, f"m{len(subcharts)}")}
-            )
+            name = subcharts.setdefault(content, f"m{len(subcharts)}")
+            maps.append({"path": path, "chart": name})
         data.append({"json": job.data, "maps": maps})
     for content, name in subcharts.items():
         (chart / "charts" / name).mkdir(parents=True)

@@ -45,9 +45,9 @@ class NodeSample(NamedTuple):
     @property
     def daemons(self) -> int | None:
         """Bytes in use outside pods; None if the summary omits the node's memory."""
-        return (
-            None if self.working_set is None else max(0, self.working_set - self.pods_working_set)
-        )
+        if self.working_set is None:
+            return None
+        return max(0, self.working_set - self.pods_working_set)
 
     def contains(self, usage: MeasuredUsage) -> bool:
         """Return whether the measurement is from this summary."""

@@ -23,17 +23,21 @@ _LIKE_BEST_EFFORT = "so it is evicted like a BestEffort pod"
 def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     """Warn about the main container, and note other ones. QOS106 covers zeros that matter."""
     pod = workload.pod
-    if pod is None or pod.qos is not QOSClass.BURSTABLE or workload.is_changed_by_operator:
+    if pod is None or pod.qos is not QOSClass.BURSTABLE or pod.is_critical:
         return
     unsized = [item for item in pod.list_unsized_containers() if _is_editable(workload, pod, item)]
+    if workload.is_changed_by_operator or not _lacks_request(pod, unsized):
+        return
+    zeros, _ = find_significant_zeros(pod.evaluation)
+    if not zeros:
+        yield from _report_unsized(pod, unsized)
+
+
+def _lacks_request(pod: PodView, unsized: list[ContainerView]) -> bool:
     pod_level = pod.effective.pod.resources
-    if pod.is_critical or not (unsized or pod_level):
-        return
-    evaluation = pod.evaluation
-    is_covered = not unsized or (pod_level is not None and MEMORY in pod_level.requests)
-    if (is_covered and not evaluation.requests_no_memory) or find_significant_zeros(evaluation)[0]:
-        return
-    yield from _report_unsized(pod, unsized)
+    if pod_level is None:
+        return bool(unsized)
+    return pod.evaluation.requests_no_memory or (bool(unsized) and MEMORY not in pod_level.requests)
 
 
 def _is_editable(workload: WorkloadView, pod: PodView, container: ContainerView) -> bool:

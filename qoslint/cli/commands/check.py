@@ -204,7 +204,7 @@ def _check_change(
     from qoslint.project.change.gate import check_change
     from qoslint.project.change.revisions import RevisionArguments, check_out_revisions
 
-    request = RevisionArguments(
+    arguments = RevisionArguments(
         options.overrides,
         since or "HEAD",
         until,
@@ -216,7 +216,7 @@ def _check_change(
     cluster = options.cluster or ""
     with show_progress():
         # The checkouts last until the command ends, because reports read files from them.
-        checkouts = check_out_revisions(request, load_plugins())
+        checkouts = check_out_revisions(arguments, load_plugins())
         revisions = click.get_current_context().with_resource(checkouts)
         head = revisions.pairs[0].head
         options.check_baseline_option(head.own_config or head.config)

@@ -45,9 +45,9 @@ def list_new_gaps(
 
 def select_coverage_losses(base: ProjectState, head: ProjectState) -> Iterator[CoverageLoss]:
     """Yield the objects that `head` checks less, if they are selected at either revision."""
-    entry_points = {route.file for route in head.discovery.plan.graph.routes}
-    # A target that is skipped or fails may still deploy its inputs.
     plan = head.discovery.plan
+    entry_points = {route.file for route in plan.graph.routes}
+    # A target that is skipped or fails may still deploy its inputs.
     unloaded = {
         file for item in plan.targets if item.summary or item.reason for file in item.inputs
     }
@@ -56,10 +56,9 @@ def select_coverage_losses(base: ProjectState, head: ProjectState) -> Iterator[C
         file = obj.origin_file
         text = None if obj.is_rendered and file in unloaded else head.read_text(file)
         for document in parse_valid_documents(file, text or ""):
-            if any(
-                item.kind == obj.kind and item.name in obj.name for item in iter_objects(document)
-            ):
-                return Location(file, locate_field(document, ("kind",), FieldPart.ENTRY)[0])
+            for item in iter_objects(document):
+                if item.kind == obj.kind and item.name in obj.name:  # Kustomize adds affixes.
+                    return Location(file, locate_field(document, ("kind",), FieldPart.ENTRY)[0])
         return None
 
     selected = {obj for item in (*base.clusters, *head.clusters) for obj in item.cluster.objects}
@@ -200,7 +199,7 @@ def _iter_gaps(state: ProjectState) -> Iterator[tuple[Hashable, str]]:
         if group.kind in ("object", "pod"):
             for name in group.names:
                 yield (group.cause, name), f"{name} ({group.cause})"
-    tool_files = set(files["needs another tool"])
+    tool_files = set(discovery.tool_files)
     for notice in state.notices:
         if notice.kind is NoticeKind.UNCHECKED and notice.file not in tool_files:
             for subject in notice.subjects or [notice.message]:

@@ -89,9 +89,8 @@ def _find_change(before: RevisionLoader, after: RevisionLoader) -> Change:
         _index_objects(revision, _iter_changed(revision, change)) for revision in (before, after)
     )
     footprints = set(_iter_differences(*objects))
-    if any(
-        _build_selector(revision).reader.extent >= Extent.CLUSTER for revision in (before, after)
-    ):
+    extent = max(_build_selector(revision).reader.extent for revision in (before, after))
+    if extent >= Extent.CLUSTER:
         footprints = {_widen_to_clusters(footprints, targets, after)}
     return replace(change, footprints=frozenset(footprints))
 
@@ -158,11 +157,10 @@ def _widen_to_clusters(
 def _load_targets(revision: RevisionLoader, changed: frozenset[tuple[str, Route]]) -> bool:
     """Load the changed targets, and those that relate pods. Return whether there were any."""
     request, needed = revision.request, []
+    reads_clusters = request.reads(Extent.CLUSTER, ())
     for target, summary in revision.discovery.plan.skipped:
         # Only its output can tell whether a rule reads the whole cluster because of this target.
-        may_widen = request.reads(Extent.CLUSTER, [summary]) and not request.reads(
-            Extent.CLUSTER, ()
-        )
+        may_widen = not reads_clusters and request.reads(Extent.CLUSTER, [summary])
         if may_widen or (target.name, target.route) in changed:
             needed.append(target)
     if needed:

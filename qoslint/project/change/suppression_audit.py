@@ -33,7 +33,7 @@ from qoslint.engine.suppression.matching import ScopedSuppression
 from qoslint.project.check import CheckResult, RuleRun
 from qoslint.project.state import ProjectState
 from qoslint.source.document import Document
-from qoslint.source.locations import DocumentIndex, locate_refs
+from qoslint.source.locations import locate_refs
 
 
 @dataclass(frozen=True)
@@ -42,7 +42,7 @@ class AuditedChange:
 
     base_name: str
     base_config: Config
-    base_state: ProjectState | None
+    base_state: ProjectState
     head_config: Config
     head_state: ProjectState
     head_run: RuleRun
@@ -50,14 +50,9 @@ class AuditedChange:
     """Whether the change touches a span of a file of the head revision."""
 
     @cached_property
-    def documents(self) -> DocumentIndex:
-        """The documents of the head revision."""
-        return self.head_state.documents
-
-    @cached_property
     def base_texts(self) -> frozenset[str]:
         """The text of each document of the base revision."""
-        documents = self.base_state.documents.values() if self.base_state else ()
+        documents = self.base_state.documents.values()
         return frozenset(item.text for item in documents if isinstance(item, Document))
 
 
@@ -97,7 +92,7 @@ def _describe_inline_suppressions(change: AuditedChange) -> Iterator[CheckSubjec
             if scoped.form is not SuppressionForm.EXCEPTION:
                 hidden[scoped].append(violation)
     refs = [scoped.origin for scoped in hidden if isinstance(scoped.origin, FieldRef)]
-    locations = locate_refs(refs, change.documents)
+    locations = locate_refs(refs, change.head_state.documents)
 
     # One line can name several rules, and be rendered for several clusters.
     by_line: dict[tuple[Location, str, str], list[ScopedSuppression]] = defaultdict(list)
@@ -110,7 +105,7 @@ def _describe_inline_suppressions(change: AuditedChange) -> Iterator[CheckSubjec
 
     for (location, _, _), group in by_line.items():
         violations = [violation for scoped in group for violation in hidden[scoped]]
-        findings = build_findings(group_violations(violations), change.documents)
+        findings = build_findings(group_violations(violations), change.head_state.documents)
         first = group[0]
         new = NewSuppression(
             f"this {first.form} suppresses",
@@ -125,7 +120,7 @@ def _is_changed(location: Location, ref: FieldRef, change: AuditedChange) -> boo
     if location.exact:
         return change.touches(location.file, location.span)
     # A template can assemble a suppression that is on no line. Its whole object stands in for it.
-    document = change.documents[ref.object.source, ref.object.document]
+    document = change.head_state.documents[ref.object.source, ref.object.document]
     return not isinstance(document, Document) or document.text not in change.base_texts
 
 
@@ -170,9 +165,9 @@ def _add_findings(
     result: CheckResult, rule: Rule, subjects: list[CheckSubject], change: AuditedChange
 ) -> CheckResult:
     """Run `rule` on `subjects`, and merge its findings and their files into `result`."""
-    locate = partial(locate_refs, documents=change.documents)
+    locate = partial(locate_refs, documents=change.head_state.documents)
     run = run_checks((rule,), lambda _: subjects, locate)
-    findings = build_findings(group_violations(run.violations), change.documents)
+    findings = build_findings(group_violations(run.violations), change.head_state.documents)
     texts = dict(result.texts)
     for finding in findings:
         if (text := change.head_state.read_text(finding.location.file)) is not None:

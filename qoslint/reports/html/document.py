@@ -1,4 +1,4 @@
-"""The workloads and nodes of the HTML report (`reports/html/static/types/d/ts`)."""
+"""The workloads and nodes of the HTML report (`reports/html/static/types.d.ts`)."""
 
 from __future__ import annotations
 

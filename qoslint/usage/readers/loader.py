@@ -94,17 +94,13 @@ def _detect_format(file: ConfigFile) -> _UsageFormat:
     for usage_format in _FORMATS:
         if usage_format.key in keys:
             return usage_format
-    descriptions = list(
-        dict.fromkeys(
-            [*(usage_format.description for usage_format in _FORMATS), _KUBECTL_TOP_DESCRIPTION]
-        )
-    )
+    descriptions = dict.fromkeys(usage_format.description for usage_format in _FORMATS)
     suggestions = (
         format_suggestion_sentence(key, ["usage", "scans", "data"]) for key in list(keys)[:10]
     )
     raise ConfigError(
-        f"{file.name}:1: unknown usage format; expected {', '.join(descriptions[:-1])} or "
-        f"{descriptions[-1]}.{next(filter(None, suggestions), '')}"
+        f"{file.name}:1: unknown usage format; expected {', '.join(descriptions)} or "
+        f"{_KUBECTL_TOP_DESCRIPTION}.{next(filter(None, suggestions), '')}"
     )
 
 
@@ -236,10 +232,8 @@ def _suggest_namespace(
     for cluster in clusters:
         measured = by_cluster[cluster.cluster.name].usages
         for workload in cluster.workloads:
-            if (
-                not workload.stated_namespace
-                and (owner := build_pod_owner(workload)) not in measured
-            ):
+            owner = build_pod_owner(workload)
+            if not workload.stated_namespace and owner not in measured:
                 clusters_by_owner.setdefault(owner, []).append(cluster.cluster.name)
     if not clusters_by_owner:
         return

@@ -8,7 +8,8 @@ from qoslint.cli.check_options import CheckOptions
 from qoslint.cli.output import write_output
 from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr
-from qoslint.core.findings import NoticeKind
+from qoslint.config.loader import Config
+from qoslint.core.findings import NoticeKind, Report
 from qoslint.core.text import format_count
 from qoslint.fixing.draft import FixResult, fix
 from qoslint.fixing.resizing.text import describe_resizes
@@ -33,10 +34,7 @@ def run_fixes(project: Project, options: CheckOptions) -> CheckResult:
             apply_rewrite(tree, rewrite)
     lines = list(_explain_unfixed(result))
     if options.dry_run and result.resized:  # No report follows that would say why nothing changes.
-        sources = {*project.config.snapshots, *project.config.usage}
-        for notice in result.initial.report.notices:
-            if notice.file in sources and notice.kind is not NoticeKind.ASSUMPTION:
-                lines.append(f"{notice.file}: {notice.message}")
+        lines += _describe_unused_usage(result.initial.report, project.config)
     if not options.dry_run:
         lines += (
             f"fixed {format_location(item.location)}: {item.rule} {item.field}"
@@ -64,6 +62,14 @@ def _explain_unfixed(result: FixResult) -> Iterator[str]:
     others = [item for item in result.remaining.report.findings if not item.is_resizable]
     if count := len(others) - len(result.skipped):
         yield f"No automatic fix for {format_count(count, 'finding')}."
+
+
+def _describe_unused_usage(report: Report, config: Config) -> Iterator[str]:
+    with_cluster = (argument.partition("=")[2] for argument in config.usage)
+    files = {*config.snapshots, *config.usage, *with_cluster}
+    for notice in report.notices:
+        if notice.file in files and notice.kind is not NoticeKind.ASSUMPTION:
+            yield f"{notice.file}: {notice.message}"
 
 
 def _count_fixes(result: FixResult) -> str:

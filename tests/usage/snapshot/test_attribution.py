@@ -72,6 +72,12 @@ def test_dry_run_says_why_nothing_changes(project, qoslint):
     assert "qoslint snapshot --cluster NAME" in result.stderr
 
 
+def test_dry_run_names_unmatched_usage_of_one_cluster(project, qoslint):
+    project.write({"a.txt": "usage: {shop/Deployment/wbe: {memory: 1Gi}}"})
+    result = qoslint("check", "--fix", "--unsafe-fixes", "--dry-run", "--usage=prod=a.txt")
+    assert "a.txt: Ignored the usage" in result.stderr
+
+
 def test_unnamed_usage_applies_to_its_only_match(check):
     files = {DEFAULT: snapshot(FULL), "envs/dev/web.yaml": deployment("api", memory(1000, 1000))}
     assert check(files)[0] == {("QOS508", "prod")}

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Generic, NamedTuple, TypeAlias, TypeVar
+from typing import Generic, NamedTuple, NoReturn, TypeAlias, TypeVar
 
 from qoslint.core.fields import Fields, as_mapping, get_str
 from qoslint.core.findings import FieldPart, Notice
@@ -24,6 +24,15 @@ _MAX_DIRECTORY_DEPTH = 16
 _ANY_NAMESPACE = "*"
 
 _Item = TypeVar("_Item")
+
+
+class UnresolvedTargetError(Exception):
+    """A GitOps object cannot be resolved to a render target."""
+
+    def __init__(self, unresolved: UnresolvedTarget) -> None:
+        """Store the description of the failure."""
+        super().__init__(unresolved.message)
+        self.unresolved = unresolved
 
 
 def format_title(kind: str, namespace: str | None, name: str) -> str:
@@ -129,6 +138,17 @@ class GitOpsObject(NamedTuple):
         return UnresolvedTarget(
             self.title, file, line, message, remote, parent_file=parent_file, field=field
         )
+
+    def reject(
+        self, message: str, *path: str | int, remote: RemoteDependency | None = None
+    ) -> NoReturn:
+        """Raise UnresolvedTargetError, pointing at the field `path`."""
+        raise UnresolvedTargetError(self.build_unresolved(message, *path, remote=remote))
+
+    def reject_missing_path(self, missing: str, message: str, *path: str | int) -> NoReturn:
+        """Raise UnresolvedTargetError for a file or directory that the field `path` names."""
+        unresolved = self.build_unresolved(message, *path)
+        raise UnresolvedTargetError(unresolved._replace(missing_paths=(missing,)))
 
     def build_layer(self, *path: str | int) -> ValuesLayer:
         """Return the Helm values in a field."""

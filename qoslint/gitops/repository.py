@@ -215,15 +215,6 @@ def parse_remote_urls(git_config: str) -> tuple[str, ...]:
     return tuple(dict.fromkeys(urls))
 
 
-class UnresolvedTargetError(Exception):
-    """A GitOps object cannot be resolved to a render target."""
-
-    def __init__(self, unresolved: UnresolvedTarget) -> None:
-        """Store the description of the failure."""
-        super().__init__(unresolved.message)
-        self.unresolved = unresolved
-
-
 class ReferencedPath(NamedTuple):
     """A path in a source repository that a GitOps object refers to."""
 

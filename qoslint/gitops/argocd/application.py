@@ -14,16 +14,11 @@ from qoslint.gitops.argocd.clusters import PLACEHOLDER_VALUE, is_hub
 from qoslint.gitops.globs import has_wildcard
 from qoslint.gitops.objects import (
     GitOpsObject,
+    UnresolvedTargetError,
     apply_merge_patch,
     format_title,
 )
-from qoslint.gitops.repository import (
-    LocalRepository,
-    ReferencedPath,
-    ScanBudget,
-    SourceRoots,
-    UnresolvedTargetError,
-)
+from qoslint.gitops.repository import LocalRepository, ReferencedPath, ScanBudget, SourceRoots
 from qoslint.render.records import ArgoCluster, ValuesLayer
 from qoslint.render.target import UnresolvedTarget
 from qoslint.source.document import RemoteDependency, load_yaml

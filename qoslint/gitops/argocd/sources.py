@@ -52,13 +52,12 @@ from qoslint.gitops.globs import (
     has_wildcard,
 )
 from qoslint.gitops.known_fields import report_unknown_fields
-from qoslint.gitops.objects import TargetResolution
+from qoslint.gitops.objects import TargetResolution, UnresolvedTargetError
 from qoslint.gitops.repository import (
     PIPE_ADVICE,
     REMOTES_ADVICE,
     LimitError,
     LocalRepository,
-    UnresolvedTargetError,
     find_patch_origins,
     find_vendored_chart,
     format_vendoring_advice,

@@ -14,7 +14,6 @@ from qoslint.gitops.flux.references import (
     find_remote_source,
     find_source_url,
     parse_source_ref,
-    reject_object,
 )
 from qoslint.gitops.globs import get_literal_prefix, has_wildcard
 from qoslint.gitops.objects import (
@@ -59,7 +58,7 @@ def resolve_source_path(
             points at `field_path` of `owner`.
     """
     if not source_ref.kind or not source_ref.name:
-        reject_object(owner, "sourceRef needs a kind and a name", *field_path)
+        owner.reject("sourceRef needs a kind and a name", *field_path)
     if source_ref.kind == "ExternalArtifact":
         return _resolve_artifact_path(source_ref, path, owner, context, *field_path)
     root = _resolve_source_root(source_ref, owner, context, *field_path)
@@ -74,8 +73,7 @@ def _resolve_source_root(
     root = context.sources.find_root(url, remote) if source_ref.kind in _FILE_SOURCE_KINDS else None
     if root is None:
         title = source_ref.title if url == source_ref.title else f"{source_ref.title} ({url})"
-        reject_object(
-            owner,
+        owner.reject(
             f"{title} is not this repository; {format_remedy(remote, REMOTES_ADVICE)}",
             *field_path,
             remote=RemoteDependency(normalize_repo_url(url), source=remote),
@@ -92,8 +90,7 @@ def _resolve_artifact_path(
 ) -> str:
     definition = context.artifacts.find(source_ref.name, source_ref.namespace, owner)
     if definition is None:
-        reject_object(
-            owner,
+        owner.reject(
             f"no ArtifactGenerator in the repository produces {source_ref.title}; {PIPE_ADVICE}",
             *field_path,
             remote=RemoteDependency(source_ref.title),
@@ -101,8 +98,7 @@ def _resolve_artifact_path(
     generator, artifact = definition
     copies = list(_iter_copy_operations(generator, artifact))
     if not copies:
-        reject_object(
-            owner,
+        owner.reject(
             f"{generator.title} builds {source_ref.title} with an unsupported copy rule; "
             f"{PIPE_ADVICE}",
             *field_path,
@@ -110,7 +106,7 @@ def _resolve_artifact_path(
     relative_path = secure_join(path)
     directory = _find_copied_directory(copies, relative_path, owner, context, field_path)
     if directory is None:
-        reject_object(owner, f"'{path}' does not exist in {source_ref.title}", *field_path)
+        owner.reject(f"'{path}' does not exist in {source_ref.title}", *field_path)
     return directory
 
 
@@ -140,8 +136,7 @@ def _find_copied_directory(
         if (len(bases) > 1 and _has_parent_reference(directory, context.repository)) or not (
             copy.is_exact or _find_kustomization(directory, context.repository)
         ):
-            reject_object(
-                owner,
+            owner.reject(
                 f"the artifact rearranges the files around '{directory}', which is not supported; "
                 f"{PIPE_ADVICE}",
                 *field_path,

@@ -44,18 +44,12 @@ from qoslint.gitops.flux.references import (
     find_source_url,
     find_version_field,
     parse_source_ref,
-    reject_missing_path,
-    reject_object,
 )
 from qoslint.gitops.objects import (
     GitOpsObject,
-)
-from qoslint.gitops.repository import (
-    ReferencedPath,
     UnresolvedTargetError,
-    find_vendored_chart,
-    format_vendoring_advice,
 )
+from qoslint.gitops.repository import ReferencedPath, find_vendored_chart, format_vendoring_advice
 from qoslint.remote.references import RemoteChart, build_flux_source
 from qoslint.render.helm.values import merge_maps
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
@@ -95,7 +89,7 @@ def _collect_release_values(obj: GitOpsObject, context: FluxContext) -> ReleaseV
     notices: list[Notice] = []
     for number, entry in enumerate(as_list(spec.get("valuesFrom"))):
         if number == _MAX_VALUES_REFERENCES:
-            reject_object(obj, f"valuesFrom has more than {number} entries", "spec", "valuesFrom")
+            obj.reject(f"valuesFrom has more than {number} entries", "spec", "valuesFrom")
         reference = as_mapping(entry)
         data_object = find_data_object(
             get_str(reference, "kind"), get_str(reference, "name"), obj, context
@@ -287,7 +281,7 @@ def _resolve_target(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
     spec = as_mapping(get_field(obj.data, "spec"))
     chart_ref = _find_chart_ref(obj, context)
     if chart_ref is None:
-        reject_object(obj, "spec.chart is not set, and spec.chartRef was not found", "spec")
+        obj.reject("spec.chart is not set, and spec.chartRef was not found", "spec")
     directory = _resolve_chart_directory(obj, chart_ref, context)
     chart_files = tuple(_iter_values_files(obj, chart_ref, directory, context))
     values = _collect_release_values(obj, context)
@@ -402,8 +396,8 @@ def _resolve_chart_directory(
         chart_ref.source, chart_ref.chart, obj, context, *field_path
     )
     if not context.repository.is_file(f"{directory}/Chart.yaml" if directory else "Chart.yaml"):
-        reject_missing_path(
-            obj, directory, f"directory '{chart_ref.chart}' has no Chart.yaml", *field_path
+        obj.reject_missing_path(
+            directory, f"directory '{chart_ref.chart}' has no Chart.yaml", *field_path
         )
     rules = find_ignore_rules(chart_ref.source, chart_ref.owner, context)
     templates = context.repository.list_files(secure_join(directory, "templates"))
@@ -411,7 +405,7 @@ def _resolve_chart_directory(
     for file in (secure_join(directory, "Chart.yaml"), *templates):
         if file.endswith((".yaml", ".yml")) and rules.is_ignored(file, context):
             message = f"the chart contains '{file}', which {chart_ref.source.title} ignores"
-            reject_object(obj, message, *field_path)
+            obj.reject(message, *field_path)
     return directory
 
 
@@ -429,7 +423,7 @@ def _iter_values_files(
         if content is not None:
             yield ValuesLayer(path, content)
         elif not chart_ref.ignore_missing_files:
-            reject_missing_path(obj, path, f"values file '{file}' does not exist", *field_path)
+            obj.reject_missing_path(path, f"values file '{file}' does not exist", *field_path)
 
 
 def _resolve_registry_chart(
@@ -446,8 +440,7 @@ def _resolve_registry_chart(
     if directory is None:
         version_suffix = f", version {version}" if version else ""
         title = f"{chart_ref.source.title}, {known_url}" if known_url else chart_ref.source.title
-        reject_object(
-            obj,
+        obj.reject(
             f"chart {name} ({title}{version_suffix}) is not in the repository; "
             f"{format_vendoring_advice(chart, context.repository)}",
             *field_path,

@@ -26,15 +26,10 @@ from qoslint.gitops.flux.references import (
     find_source,
     find_version_field,
     parse_source_ref,
-    reject_object,
 )
 from qoslint.gitops.flux.substitution import is_variable_name
-from qoslint.gitops.objects import GitOpsObject
-from qoslint.gitops.repository import (
-    ReferencedPath,
-    UnresolvedTargetError,
-    find_patch_origins,
-)
+from qoslint.gitops.objects import GitOpsObject, UnresolvedTargetError
+from qoslint.gitops.repository import ReferencedPath, find_patch_origins
 from qoslint.render.kustomize.inputs import collect_build_inputs
 from qoslint.render.records import Overlay
 from qoslint.render.target import RenderTarget
@@ -100,7 +95,7 @@ def resolve_kustomization(
     path = get_str(spec, "path")
     directory = artifacts.resolve_source_path(source_ref, path, obj, context, "spec", "sourceRef")
     if "${" in path:
-        reject_object(obj, f"path '{path}' contains a variable that is not in Git", "spec", "path")
+        obj.reject(f"path '{path}' contains a variable that is not in Git", "spec", "path")
     source = find_source(source_ref, obj, context.objects)
     if not context.repository.is_directory(directory):
         missing = obj.build_unresolved(f"directory '{path}' does not exist", "spec", "path")
@@ -122,7 +117,7 @@ def resolve_kustomization(
     for file in collect_build_inputs(directory, context.kustomizations, additions).files:
         if rules.is_ignored(file, context):
             message = f"the build needs '{file}', which {source_ref.title} ignores"
-            reject_object(obj, message, "spec", "path")
+            obj.reject(message, "spec", "path")
     if source and get_field(source.data, "spec", "include"):
         obj = obj._replace(assumption=f"The files that {source.title} includes are missing")
     origins = find_patch_origins(obj, ("spec",), context.repository)
@@ -218,7 +213,7 @@ def _collect_variables(obj: GitOpsObject, spec: Fields, context: FluxContext) ->
     for name in variables:
         if not is_variable_name(name):
             message = f"Flux rejects the postBuild variable name '{name}'"
-            reject_object(obj, message, "spec", "postBuild")
+            obj.reject(message, "spec", "postBuild")
     always = get_str(post_build, "substituteStrategy") == "Always"
     if not variables and not always and not missing:
         return PostBuildVariables(None)

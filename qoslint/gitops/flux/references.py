@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import NamedTuple, NoReturn
+from typing import NamedTuple
 
 from qoslint.core.fields import Fields, as_list, as_string_map, get_field, get_str, iter_mappings
 from qoslint.core.span import FieldPath
@@ -18,14 +18,13 @@ from qoslint.gitops.repository import (
     LocalRepository,
     ScanBudget,
     SourceRoots,
-    UnresolvedTargetError,
     report_revision_mismatch,
 )
 from qoslint.remote.references import build_flux_source, find_flux_ref_field
 from qoslint.render.kustomize.inputs import KustomizationLoader
 from qoslint.render.secrets import is_encrypted_value, read_data_entries
 from qoslint.render.target import UnresolvedTarget
-from qoslint.source.document import LocationQuery, RemoteDependency
+from qoslint.source.document import LocationQuery
 from qoslint.source.remote import RemoteSource, strip_credentials
 
 SOURCE_GROUP = "source.toolkit.fluxcd.io"
@@ -118,21 +117,6 @@ def check_source_revision(
             declared = (get_str(ref, key) for key in ("commit", "name", "semver", "tag", "branch"))
             name = next(filter(None, declared), "")
             yield from report_revision_mismatch(source, ("spec", "ref"), name, context.repository)
-
-
-def reject_object(
-    owner: GitOpsObject, message: str, *path: str | int, remote: RemoteDependency | None = None
-) -> NoReturn:
-    """Raise UnresolvedTargetError, pointing at the field `path` of `owner`."""
-    raise UnresolvedTargetError(owner.build_unresolved(message, *path, remote=remote))
-
-
-def reject_missing_path(
-    owner: GitOpsObject, missing: str, message: str, *path: str | int
-) -> NoReturn:
-    """Raise UnresolvedTargetError for a file or directory that the field `path` names."""
-    unresolved = owner.build_unresolved(message, *path)
-    raise UnresolvedTargetError(unresolved._replace(missing_paths=(missing,)))
 
 
 class DataObject(NamedTuple):

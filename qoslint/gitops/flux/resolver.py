@@ -21,6 +21,7 @@ from qoslint.gitops.objects import (
     GitOpsObject,
     ProximityIndex,
     TargetResolution,
+    UnresolvedTargetError,
     build_object_key,
     iter_gitops_objects,
 )
@@ -29,7 +30,6 @@ from qoslint.gitops.repository import (
     LocalRepository,
     ReferencedPath,
     ScanBudget,
-    UnresolvedTargetError,
     limit_targets,
     resolve_source_roots,
 )

@@ -7,7 +7,6 @@ import re
 from collections.abc import Iterator, Sequence
 
 from qoslint.core.fields import as_list, as_mapping, get_field, get_str, is_true, iter_strings
-from qoslint.gitops.flux.references import reject_object
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.gitops.releases.file_names import FLEET_FILES
 from qoslint.gitops.releases.release import (
@@ -98,12 +97,12 @@ def _resolve_options(
     ):
         overlay = None
     if overlay is None and _get_text(options, "kustomize", "dir"):
-        reject_object(owner, "kustomize.dir has no kustomization.yaml", "kustomize", "dir")
+        owner.reject("kustomize.dir has no kustomization.yaml", "kustomize", "dir")
     if chart is None:
         if name := _get_text(options, "helm", "chart"):
-            reject_object(owner, f"directory '{name}' has no Chart.yaml", "helm", "chart")
+            owner.reject(f"directory '{name}' has no Chart.yaml", "helm", "chart")
         if _get_option(options, "yaml", "overlays"):
-            reject_object(owner, f"yaml.overlays is not supported; {COMMAND_ADVICE}", "yaml")
+            owner.reject(f"yaml.overlays is not supported; {COMMAND_ADVICE}", "yaml")
         if overlay is not None:
             yield owner.build_target(Overlay(overlay))._replace(namespace=namespace or None)
         elif not owner.assumption or not _has_custom_sources(owner):
@@ -111,9 +110,7 @@ def _resolve_options(
             yield owner.build_target(spec)._replace(namespace=namespace or None)
         return
     if overlay is not None:
-        reject_object(
-            owner, f"Kustomize on top of a chart is not supported; {COMMAND_ADVICE}", "kustomize"
-        )
+        owner.reject(f"Kustomize on top of a chart is not supported; {COMMAND_ADVICE}", "kustomize")
     # Fleet prefixes the default name with that of the GitRepo, which is usually not in Git.
     default_name = re.sub(r"[^a-z0-9]+", "-", directory.lower())[-53:].strip("-") or "bundle"
     release = Release(
@@ -142,7 +139,7 @@ def _select_manifests(owner: GitOpsObject, repository: LocalRepository) -> Direc
     for file in repository.list_files(directory):
         parent, name = posixpath.split(file.removeprefix(posixpath.join(directory, "")))
         if name == ".fleetignore":
-            reject_object(owner, f".fleetignore is not supported; {COMMAND_ADVICE}")
+            owner.reject(f".fleetignore is not supported; {COMMAND_ADVICE}")
         if parent and name in (*FLEET_FILES, "Chart.yaml", "kustomization.yaml"):
             excluded.add(parent)
     return DirectorySpec(directory, recurse=True, skipped=frozenset(excluded))

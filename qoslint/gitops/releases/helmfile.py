@@ -28,9 +28,8 @@ from qoslint.core.fields import (
 from qoslint.core.findings import Notice
 from qoslint.core.span import get_at_path
 from qoslint.core.text import join_truncated
-from qoslint.gitops.flux.references import reject_missing_path, reject_object
 from qoslint.gitops.known_fields import report_unknown_fields
-from qoslint.gitops.objects import GitOpsObject, TargetResolution
+from qoslint.gitops.objects import GitOpsObject, TargetResolution, UnresolvedTargetError
 from qoslint.gitops.releases.file_names import EXEC_FETCH_COMMAND, HELMFILE
 from qoslint.gitops.releases.helmfile_build import (
     DEFAULT_ENVIRONMENT,
@@ -57,12 +56,7 @@ from qoslint.gitops.releases.release import (
     resolve_path,
     resolve_release,
 )
-from qoslint.gitops.repository import (
-    LimitError,
-    LocalRepository,
-    ScanBudget,
-    UnresolvedTargetError,
-)
+from qoslint.gitops.repository import LimitError, LocalRepository, ScanBudget
 from qoslint.remote.references import RemoteChart
 from qoslint.render.records import HelmParameter, ValuesLayer
 from qoslint.render.secrets import UNKNOWN_VALUE
@@ -307,12 +301,12 @@ class HelmfileResolver:
     ) -> Iterator[TargetResolution]:
         entry = merge_parts(parts)
         for field in filter(fields.get, _EVALUATED_FIELDS):
-            reject_object(entry, f"{field} is not supported; {_EXEC_ADVICE}", field)
+            entry.reject(f"{field} is not supported; {_EXEC_ADVICE}", field)
         for field in filter(fields.get, _REWRITING_FIELDS):
-            reject_object(entry, f"{field} is not supported; {COMMAND_ADVICE}", field)
+            entry.reject(f"{field} is not supported; {COMMAND_ADVICE}", field)
         if chart is None:
             message = f"'{get_str(fields, 'chart')}' is not a chart directory in the repository"
-            reject_object(entry, message, "chart")
+            entry.reject(message, "chart")
         release = Release(
             get_str(fields, "name"),
             namespace,
@@ -362,19 +356,19 @@ class HelmfileResolver:
             else:
                 advice = COMMAND_ADVICE if self._program else _EXEC_ADVICE
                 message = f"values file '{file}' is not plain YAML; {advice}"
-                reject_object(part, message, "values", index)
+                part.reject(message, "values", index)
 
     def _find_values_file(self, entry: GitOpsObject, name: str, index: int) -> str | None:
         """Return the file that an item of `values` names, or None if it may be missing and is."""
         files = self._glob(entry.file, get_str(entry.data, "valuesPathPrefix") + name)
         if len(files) > 1:
             message = f"'{name}' matches several files, which helmfile rejects"
-            reject_object(entry, message, "values", index)
+            entry.reject(message, "values", index)
         if files:
             return files[0]
         if get_str(entry.data, "missingFileHandler") in ("", "Error"):
             message = f"values file '{name}' is not in the repository"
-            reject_missing_path(entry, resolve_path(entry, name) or name, message, "values", index)
+            entry.reject_missing_path(resolve_path(entry, name) or name, message, "values", index)
         return None
 
     def _iter_parameters(self, parts: Sequence[GitOpsObject]) -> Iterator[HelmParameter]:

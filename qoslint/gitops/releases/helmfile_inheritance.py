@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from qoslint.core.fields import Fields, as_list, get_field, get_str, iter_mappings, iter_strings
-from qoslint.gitops.flux.references import reject_object
 from qoslint.gitops.objects import GitOpsObject
 from qoslint.gitops.releases.release import get_child
 
@@ -39,7 +38,7 @@ def list_inherited_parts(
         name = get_str(reference, "template")
         template = get_child(owners.get("templates", entry), "templates", name)
         if not template.data or len(parts) > _MAX_PARTS:
-            reject_object(entry, f"template '{name}' does not exist or inherits itself", "inherit")
+            entry.reject(f"template '{name}' does not exist or inherits itself", "inherit")
         omitted = omitted.union(iter_strings(get_field(reference, "except")))
         fields = {key: value for key, value in template.data.items() if key not in omitted}
         parts.append(template._replace(data=fields))

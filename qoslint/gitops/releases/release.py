@@ -9,11 +9,9 @@ from typing import NamedTuple
 from qoslint.core.fields import as_mapping
 from qoslint.core.findings import Location, Notice
 from qoslint.core.span import FieldPath, Position, Span, get_at_path
-from qoslint.gitops.flux.references import reject_missing_path
-from qoslint.gitops.objects import GitOpsObject, TargetResolution
+from qoslint.gitops.objects import GitOpsObject, TargetResolution, UnresolvedTargetError
 from qoslint.gitops.repository import (
     LocalRepository,
-    UnresolvedTargetError,
     find_vendored_chart,
     format_vendoring_advice,
     resolve_source_roots,
@@ -59,8 +57,8 @@ def read_values_file(
     """Read a file relative to the owner's, or raise UnresolvedTargetError at `field`."""
     path = resolve_path(owner, name)
     if path is None or (text := repository.read(path)) is None:
-        reject_missing_path(
-            owner, path or name, f"values file '{name}' is not in the repository", *field
+        owner.reject_missing_path(
+            path or name, f"values file '{name}' is not in the repository", *field
         )
     return ValuesLayer(path, text)
 

@@ -137,14 +137,14 @@ class Revisions(NamedTuple):
     config_from: str = ""
 
 
-def _split_range(request: RevisionArguments) -> RevisionArguments:
+def _split_range(arguments: RevisionArguments) -> RevisionArguments:
     """Split `A..B` or `A...B` into base and head. As in Git, an omitted side is HEAD."""
-    base, dots, head = request.base.partition("..")
+    base, dots, head = arguments.base.partition("..")
     if not dots:
-        return request
-    if request.head is not None:
-        raise UsageError(f"the range {request.base!r} cannot be followed by another revision")
-    return request._replace(base=base or "HEAD", head=head.removeprefix(".") or "HEAD")
+        return arguments
+    if arguments.head is not None:
+        raise UsageError(f"the range {arguments.base!r} cannot be followed by another revision")
+    return arguments._replace(base=base or "HEAD", head=head.removeprefix(".") or "HEAD")
 
 
 @dataclass(frozen=True, slots=True)
@@ -157,9 +157,9 @@ class _Checkout:
 
 @dataclass(frozen=True, slots=True)
 class _Checkouts:
-    """The revisions of a request. `paths` and `context` are relative to `root`, the work tree."""
+    """The revisions to compare. `paths` and `context` are relative to `root`, the work tree."""
 
-    request: RevisionArguments
+    arguments: RevisionArguments
     root: Path
     paths: tuple[str, ...]
     context: tuple[str, ...]
@@ -172,11 +172,13 @@ class _Checkouts:
     @property
     def argument_root(self) -> Path:
         """The directory that --config and --baseline are read from: the index or working tree."""
-        return self.head.tree.root if self.request.staged else self.root
+        return self.head.tree.root if self.arguments.staged else self.root
 
 
 @contextmanager
-def check_out_revisions(request: RevisionArguments, plugins: PluginRegistry) -> Iterator[Revisions]:
+def check_out_revisions(
+    arguments: RevisionArguments, plugins: PluginRegistry
+) -> Iterator[Revisions]:
     """Yield the revisions to compare. Temporary files are removed on exit.
 
     Raises:
@@ -184,7 +186,7 @@ def check_out_revisions(request: RevisionArguments, plugins: PluginRegistry) -> 
         ConfigError: The configuration that the head is checked with is invalid.
     """
     with ExitStack() as stack:
-        checkouts = _open_checkouts(_split_range(request), stack)
+        checkouts = _open_checkouts(_split_range(arguments), stack)
         _extract_config_inputs(checkouts)
         _validate_paths(checkouts)
         pairs = [_load_pair(base, checkouts, plugins) for base in checkouts.bases]
@@ -197,47 +199,47 @@ def check_out_revisions(request: RevisionArguments, plugins: PluginRegistry) -> 
         pairs[0] = RevisionPair(base, _replace_notices(head, (*head.config.notices, *notices)))
         # What equals one parent's configuration is not an edit of this change.
         edited = [pair for pair in own_pairs if pair] if all(own_pairs) else []
-        yield Revisions(pairs, edited, request.config_from or "")
+        yield Revisions(pairs, edited, arguments.config_from or "")
 
 
 def _replace_notices(revision: RevisionInput, notices: tuple[Notice, ...]) -> RevisionInput:
     return revision._replace(config=revision.config._replace(notices=notices))
 
 
-def _open_checkouts(request: RevisionArguments, stack: ExitStack) -> _Checkouts:
-    requested = request.paths or (".",)
+def _open_checkouts(arguments: RevisionArguments, stack: ExitStack) -> _Checkouts:
+    requested = arguments.paths or (".",)
     root = _find_repository(requested[0])
     paths = _make_relative(requested, root)
-    context, _ = split_context(request.context, root)
+    context, _ = split_context(arguments.context, root)
     git = find_git(root)
     copies = RevisionCopies(
         git,
         stack,
-        from_work_tree=request.head is None,
-        is_complete=_needs_all_files(request),
+        from_work_tree=arguments.head is None,
+        is_complete=_needs_all_files(arguments),
         context=context,
     )
 
     def check_out(commit: Commit) -> _Checkout:
         return _Checkout(ComparedRevision(commit.name, commit.id), copies.open_commit(commit))
 
-    *base_commits, head_commit = _resolve_commits(git, request)
+    *base_commits, head_commit = _resolve_commits(git, arguments)
     bases = tuple(map(check_out, base_commits))
-    if request.head or request.staged:
+    if arguments.head or arguments.staged:
         head = check_out(head_commit)
     else:
         head = _Checkout(WORK_TREE, copies.open_work_tree())
     trusted = None
-    if request.config_from:
-        trusted = check_out(resolve_revision(git, request.config_from))
-    return _Checkouts(request, root, paths, context, copies, bases, head, trusted)
+    if arguments.config_from:
+        trusted = check_out(resolve_revision(git, arguments.config_from))
+    return _Checkouts(arguments, root, paths, context, copies, bases, head, trusted)
 
 
 def _extract_config_inputs(checkouts: _Checkouts) -> None:
     """Write the files that loading the configuration opens. Manifests are read from memory."""
-    request = checkouts.request
+    arguments = checkouts.arguments
     paths = list(checkouts.paths)
-    for file in filter(None, (request.config_file, request.baseline)):
+    for file in filter(None, (arguments.config_file, arguments.baseline)):
         paths.append(format_relative_path(file, checkouts.root))
     for path in checkouts.paths:
         for directory in (path, *iter_parents(path), ""):
@@ -254,14 +256,14 @@ def _extract_config_inputs(checkouts: _Checkouts) -> None:
 
 def _may_name_other_paths(checkouts: _Checkouts) -> bool:
     """Return whether an option, or the config file of any revision, may refer to more files."""
-    request = checkouts.request
-    if checkouts.context or any(map(request.options.get, _OPTIONS_WITH_PATHS)):
+    arguments = checkouts.arguments
+    if checkouts.context or any(map(arguments.options.get, _OPTIONS_WITH_PATHS)):
         return True
     for root in (checkouts.root, *(tree.root for tree in checkouts.copies.trees)):
         paths = _list_existing(checkouts.paths, root)
         if len(paths) < len(checkouts.paths):
             return True  # Which config file applies then depends on the role of the revision.
-        name = request.config_file
+        name = arguments.config_file
         if name:
             name = _map_into_checkout(name, checkouts.root, root)
         try:
@@ -279,7 +281,7 @@ def _validate_paths(checkouts: _Checkouts) -> None:
     for path in (*checkouts.paths, *checkouts.context):
         if not any(os.path.lexists(root / path) for root in roots):
             raise UsageError(f"'{path}' does not exist in either revision")
-    if needs_chart_directory(checkouts.request.options):
+    if needs_chart_directory(checkouts.arguments.options):
         chart_files = [f"{path}/Chart.yaml" for path in checkouts.paths]
         if not any(is_regular_file(root, file) for root in roots for file in chart_files):
             raise UsageError("--values, --set and --release-namespace require a chart directory")
@@ -304,9 +306,9 @@ def _load_pair(base: _Checkout, checkouts: _Checkouts, plugins: PluginRegistry) 
 
 def _load_base(base: _Checkout, checkouts: _Checkouts, plugins: PluginRegistry) -> RevisionInput:
     """Load a base with its own configuration, even if --config or --baseline names the file."""
-    config_file, root = checkouts.request.config_file, base.tree.root
+    config_file, root = checkouts.arguments.config_file, base.tree.root
     # An untracked config file applies to all revisions.
-    is_tracked = bool(checkouts.request.baseline)
+    is_tracked = bool(checkouts.arguments.baseline)
     if config_file:
         is_tracked = os.path.lexists(_map_into_checkout(config_file, checkouts.root, root))
     revision = _load_revision(base, base if is_tracked else None, checkouts, plugins)
@@ -329,7 +331,7 @@ def _fall_back_to_head_config(
     if not checkouts.trusted:
         return pair
     offline = head.config.rendering.fetch._replace(enabled=False, locked=False)
-    renderer = checkouts.request.options.get("renderer") or "auto"
+    renderer = checkouts.arguments.options.get("renderer") or "auto"
     return _limit_permissions(pair, RenderOptions(renderer, fetch=offline))
 
 
@@ -407,28 +409,28 @@ def _validate_config(checkout: _Checkout, checkouts: _Checkouts, plugins: Plugin
     select_rules(config.rules, config.plugins.rule_packs)
 
 
-def _needs_all_files(request: RevisionArguments) -> bool:
+def _needs_all_files(arguments: RevisionArguments) -> bool:
     """Return whether files with any suffix matter, because the configuration may name them."""
-    if request.config_from or request.options.get("allow_exec"):
+    if arguments.config_from or arguments.options.get("allow_exec"):
         return True
     try:
-        file = find_project(request.paths, request.config_file).file
+        file = find_project(arguments.paths, arguments.config_file).file
     except QoslintError:
         return True
     return file is not None and "commands" in as_mapping(file.data)
 
 
-def _resolve_commits(git: Git, request: RevisionArguments) -> tuple[Commit, ...]:
+def _resolve_commits(git: Git, arguments: RevisionArguments) -> tuple[Commit, ...]:
     """Return the base commits, and then the head. HEAD stands for the working tree."""
-    if request.staged:
+    if arguments.staged:
         require_no_conflicts(git)
         merged = find_commit(git, "MERGE_HEAD")
         return resolve_head(git), *([Commit("MERGE_HEAD", merged)] if merged else []), INDEX
-    base = resolve_revision(git, request.base)
-    head_name = request.head or "HEAD"
+    base = resolve_revision(git, arguments.base)
+    head_name = arguments.head or "HEAD"
     head = base if base.name == head_name else resolve_revision(git, head_name)
-    if not request.exact:
-        base = find_merge_base(git, base, head, request.no_merge_base_hint)
+    if not arguments.exact:
+        base = find_merge_base(git, base, head, arguments.no_merge_base_hint)
     return base, head
 
 
@@ -487,19 +489,19 @@ def _load_revision(
     plugins: PluginRegistry,
 ) -> RevisionInput:
     """Load the config and baseline for a checkout, from `config_from` if that is set."""
-    request, revision, tree = checkouts.request, checkout.revision, checkout.tree
+    arguments, revision, tree = checkouts.arguments, checkout.revision, checkout.tree
     config_root = config_from.tree.root if config_from else None
     existing_paths = _list_existing(checkouts.paths, tree.root)
     context = tuple(path for path in checkouts.context if os.path.lexists(tree.root / path))
     try:
         project = _locate_config(checkouts, config_root, existing_paths or [str(tree.root)])
-        _, external = split_context(request.context, checkouts.root)
+        _, external = split_context(arguments.context, checkouts.root)
         project = project._replace(context_paths=context, external_context=external)
-        config = configure(project, plugins, request.options, checkouts.root, config_root)
-        if request.baseline:
+        config = configure(project, plugins, arguments.options, checkouts.root, config_root)
+        if arguments.baseline:
             settings = config.rules._replace(
-                baseline=_load_baseline(request.baseline, checkouts, config_root),
-                baseline_file=format_relative_path(request.baseline, checkouts.root),
+                baseline=_load_baseline(arguments.baseline, checkouts, config_root),
+                baseline_file=format_relative_path(arguments.baseline, checkouts.root),
             )
             config = config._replace(rules=settings)
         else:
@@ -515,8 +517,8 @@ def _report_missing_config(checkouts: _Checkouts) -> Iterator[Notice]:
     if trusted is None:
         return
     for file, effect in (
-        (checkouts.request.config_file, "using the default configuration"),
-        (checkouts.request.baseline, "using no baseline"),
+        (checkouts.arguments.config_file, "using the default configuration"),
+        (checkouts.arguments.baseline, "using no baseline"),
     ):
         if file and not os.path.lexists(_map_into_checkout(file, root, trusted.tree.root)):
             yield Notice(f"'{file}' does not exist at {trusted.revision.label}; {effect}.")
@@ -526,7 +528,7 @@ def _locate_config(
     checkouts: _Checkouts, config_root: Path | None, existing_paths: list[str]
 ) -> ProjectInputs:
     """Locate a revision's paths and config file, which may come from `config_root`."""
-    argument = checkouts.request.config_file
+    argument = checkouts.arguments.config_file
     if config_root is None and argument is None:
         return find_project(existing_paths)
     project = find_project(existing_paths, search=False)

@@ -28,6 +28,8 @@ from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.core.fields import as_list, as_mapping, get_field, get_str, is_true
 from qoslint.core.findings import FieldPart, FieldRef, ObjectId
+from qoslint.diff.coverage import pair_alike
+from qoslint.diff.matching import ClusterPair, pair_workloads
 from qoslint.discovery.result import Discovery
 from qoslint.k8s.api.priority import SYSTEM_PRIORITY_CLASSES
 from qoslint.render.records import ChartSpec
@@ -244,14 +246,14 @@ def _may_have_key(obj: KubeObject, key: str) -> bool:
 
 
 def find_broken_references(
-    base: ReferenceReader, head: ReferenceReader, base_names: Mapping[str, str]
+    base: ReferenceReader, head: ReferenceReader
 ) -> Iterator[BrokenReference]:
-    """Yield the references that a change breaks. `base_names` maps head to base cluster names."""
+    """Yield the references that a change breaks."""
     references = list(head.iter_references())
     unsatisfied = [item for item in references if item.provider is None and "${" not in item.name]
     if not unsatisfied:
         return
-    history = _History(base.iter_references(), references, base_names)
+    history = _History(base.iter_references(), references, pair_alike(base.clusters, head.clusters))
     # A target that no longer renders may still define the object, and is reported itself.
     failed = {target.name for target in head.discovery.plan.unrendered}
     failed -= {target.name for target in base.discovery.plan.unrendered}
@@ -264,12 +266,19 @@ def find_broken_references(
 
 
 class _History:
-    """The references of both revisions, indexed under the cluster names of the base."""
+    """The references of both revisions, indexed under the names that the base uses."""
 
     def __init__(
-        self, base: Iterable[Reference], head: Iterable[Reference], base_names: Mapping[str, str]
+        self, base: Iterable[Reference], head: Iterable[Reference], clusters: Iterable[ClusterPair]
     ) -> None:
-        self._base_names = base_names
+        self._base_clusters: dict[str, str] = {}
+        self._base_labels: dict[EvaluatedWorkload | None, str] = {}
+        for pair in clusters:
+            if pair.before and pair.after:
+                self._base_clusters[pair.after.cluster.name] = pair.before.cluster.name
+            for before, after, _ in pair_workloads(pair):
+                if before and after:
+                    self._base_labels[after] = before.label
         self._by_user: dict[tuple[str, str, str], dict[str, Reference]] = defaultdict(dict)
         self._satisfied: dict[tuple[str, str, str], Reference] = {}
         for item in base:
@@ -278,18 +287,23 @@ class _History:
                 self._satisfied[item.cluster, item.kind, item.name] = item
         self._kept: set[tuple[str, str, str, str]] = set()
         for item in head:
-            cluster = base_names.get(item.cluster, "")
-            self._kept.add((cluster, item.kind, item.user, item.name))
+            cluster, user = self._find_base_names(item)
+            self._kept.add((cluster, item.kind, user, item.name))
             if item.provider:
                 self._satisfied.pop((cluster, item.kind, item.name), None)
 
     def find_predecessor(self, after: Reference) -> Reference | None:
         """Return the same reference, another to the same removed name, or the one it replaces."""
-        cluster = self._base_names.get(after.cluster, "")
-        own = self._by_user[cluster, after.kind, after.user]
+        cluster, user = self._find_base_names(after)
+        own = self._by_user[cluster, after.kind, user]
         if same := own.get(after.name) or self._satisfied.get((cluster, after.kind, after.name)):
             return same
         for name, before in own.items():
-            if (cluster, after.kind, after.user, name) not in self._kept:
+            if (cluster, after.kind, user, name) not in self._kept:
                 return before
         return None
+
+    def _find_base_names(self, item: Reference) -> tuple[str, str]:
+        """Return the cluster and user of a reference of the head, as they were before a rename."""
+        cluster = self._base_clusters.get(item.cluster, "")
+        return cluster, self._base_labels.get(item.evaluated, item.user)

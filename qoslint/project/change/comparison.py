@@ -11,7 +11,7 @@ from qoslint.config.overrides import Options
 from qoslint.core.fields import Fields, as_mapping, as_str
 from qoslint.core.findings import Coverage, FieldRef, Location, Notice
 from qoslint.diff.compare import compare_clusters
-from qoslint.diff.coverage import CoverageLoss, pair_alike
+from qoslint.diff.coverage import CoverageLoss
 from qoslint.diff.impact import ChangeSet, group_by_cause, iter_comparison_refs
 from qoslint.diff.records import ChartBump, Comparison, RevisionRef, RevisionSide, WorkloadChange
 from qoslint.diff.references import BrokenReference, ReferenceReader, find_broken_references
@@ -69,14 +69,7 @@ class ComparedRevisions:
 
     def _iter_broken_references(self) -> Iterator[BrokenReference]:
         base, head = self.base, self.head
-        base_names = {
-            after.cluster.name: before.cluster.name
-            for before, after in pair_alike(base.all_clusters, head.all_clusters)
-            if before and after
-        }
-        for item in find_broken_references(
-            _read_references(base), _read_references(head), base_names
-        ):
+        for item in find_broken_references(_read_references(base), _read_references(head)):
             user, provider = item.after.ref.object, item.before.provider
             is_removed_here = provider is not None and head.selector.paths.contains(provider.file)
             document = head.documents[user.source, user.document]

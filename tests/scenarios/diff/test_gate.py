@@ -61,6 +61,14 @@ def test_renamed_class_is_one_error_that_names_its_user(history):
     assert finding["objects"] == ["Pod shop/api"]
 
 
+def test_workload_that_changes_its_namespace_keeps_its_references(history):
+    pod = POD + "  priorityClassName: high\n"
+    history.commit({"class.yaml": CLASS, "api.yaml": pod})
+    history.commit({"api.yaml": pod.replace("high", "hihg").replace("shop", "store")})
+    (finding,) = list_errors(history, "--since", "HEAD~1")
+    assert finding["rule"] == "QOS010"
+
+
 def test_class_that_was_never_here_may_exist_elsewhere(history):
     history.commit({"api.yaml": POD})
     history.commit({"api.yaml": POD + "  priorityClassName: high\n"})

@@ -145,9 +145,19 @@ def _test_in_new_environment(session: nox.Session, python: Path, resolution: str
 @nox.session
 def slow(session: nox.Session) -> None:
     """Run the slow tests, with real renderers, hooks and servers."""
+    # An extra worker uses the time in which others wait for servers and time limits. By default,
+    # files with few tests would run last, and some of those take longest.
+    scheduling = (f"--numprocesses={(os.cpu_count() or 1) + 1}", "--no-loadscope-reorder")
     session.run(
-        "pytest", "-q", "-m", "slow and not corpus", *session.posargs, env=_install_tools(session)
+        *("pytest", "-q", "-m", "slow and not corpus", *scheduling, *session.posargs),
+        env=_install_tools(session),
     )
+
+
+@nox.session(default=False)
+def tools(session: nox.Session) -> None:
+    """Install the programs that the slow tests use, without running the tests."""
+    _install_tools(session)
 
 
 @nox.session(default=False)

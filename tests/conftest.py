@@ -4,6 +4,7 @@ import gc
 import itertools
 import os
 import subprocess
+import sys
 import textwrap
 from pathlib import Path
 
@@ -12,10 +13,11 @@ from hypothesis import settings
 
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
+from qoslint.project import plugin_loader
 from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.request import Request, Selection
-from qoslint.render.helm.renderers import find_helm_renderer
+from qoslint.render.helm import renderers
 from qoslint.render.records import HelmRenderer
 from qoslint.source.git_metadata import CI_REVISION_VARIABLES
 
@@ -34,6 +36,33 @@ _SCRUBBED_VARIABLES = (
     *("QOSLINT_CACHE_DIR", "QOSLINT_CONFINEMENT", "QOSLINT_DEBUG"),
 )
 _CACHE_IDS = itertools.count()
+
+
+def _remember(patch, module, name, known_calls):
+    """Make a function answer the given tuples of arguments from one real call each."""
+    function = getattr(module, name)
+    results = {arguments: function(*arguments) for arguments in known_calls}
+
+    def call(*arguments):
+        return results[arguments] if arguments in results else function(*arguments)
+
+    patch.setattr(module, name, call)
+
+
+@pytest.fixture(scope="session", autouse=True)
+def inspect_installation_once():
+    """Spare in-process runs the probes of this environment, whose packages do not change."""
+    directories = [(Path(entry),) for entry in sys.path]
+    helm = (renderers.find_embedded_command(), Path("/"))
+    with pytest.MonkeyPatch.context() as patch:
+        _remember(patch, plugin_loader, "_may_have_plugin", directories)
+        _remember(patch, renderers, "_query_embedded_version", [helm] if helm[0] else [])
+        yield
+
+
+def pytest_collection_finish():
+    """Exempt the modules and the collected tests from garbage collection."""
+    gc.freeze()
 
 
 @pytest.fixture(autouse=True)
@@ -91,6 +120,6 @@ def repository(tmp_path):
 @pytest.fixture(scope="session")
 def embedded_helm():
     """The renderer that uses the Helm SDK, unless QOSLINT_RENDERER_PATH has a helm."""
-    renderer = find_helm_renderer("auto", Path("/nowhere"))
+    renderer = renderers.find_helm_renderer("auto", Path("/nowhere"))
     assert isinstance(renderer, HelmRenderer)
     return renderer

@@ -72,3 +72,9 @@ def test_session_shows_real_output(page, block, tmp_path, monkeypatch):
         page.write_text(page.read_text("utf-8").replace(block, transcript), "utf-8")
     else:
         assert block == transcript
+
+
+def test_ci_runs_every_default_session():
+    sessions = re.findall(r"@nox.session\ndef (\w+)", (ROOT / "noxfile.py").read_text("utf-8"))
+    named = re.findall(r"nox -s ([a-z ]+)", (ROOT / ".ci/run").read_text("utf-8"))
+    assert set(" ".join(named).split()) >= set(sessions) > {"slow"}

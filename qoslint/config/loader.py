@@ -275,7 +275,7 @@ def _validate_and_add_kinds(
             )
         else:
             table.update(build_kind_registry([single]).table)
-    return plugins._replace(kinds=KindRegistry(table)), notices
+    return (plugins._replace(kinds=KindRegistry(table)) if entries else plugins), notices
 
 
 def _parse_commands(file: ConfigFile, clusters: Sequence[ClusterSpec]) -> Iterator[RenderTarget]:

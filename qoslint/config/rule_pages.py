@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
-from functools import cache, lru_cache
+from functools import cache, cached_property, lru_cache
 from importlib.resources.abc import Traversable
 from pathlib import Path
 from types import MappingProxyType
@@ -183,12 +183,12 @@ def _extract_diff_side(prefix: str, lines: list[str]) -> str:
 BUILT_IN_CHECKS = "qoslint.checks"
 """The package of the built-in checks, which pages of any rule pack may use."""
 
-_USUAL_PAGE_BYTES = 16 << 10
 _MAX_PAGE_BYTES = 1 << 20
 
 _FILE_NAME = re.compile(r"(?P<code>[A-Z]+[0-9]{3})-(?P<name>[a-z0-9-]+)\.md")
 _PAGE = re.compile(r"---\n(?P<front>.*?\n)---\n(?P<body>.*)", re.DOTALL)
-_SECTION = re.compile(r"^## (?P<title>.+)$", re.MULTILINE)
+# A pattern that starts with a literal is searched much faster than one that starts with `^`.
+_SECTION = re.compile(r"## (?<=^## )(?P<title>.+)$", re.MULTILINE)
 _EXAMPLE = re.compile(r"^### (?P<title>.+)$", re.MULTILINE)
 # An unclosed fence extends to the end of its section, which avoids costly backtracking.
 _FENCE = re.compile(r"^```(?P<info>[^\n]*)\n(?P<text>.*?)(?:^```$|\Z)", re.MULTILINE | re.DOTALL)
@@ -315,7 +315,7 @@ class RulePage(NamedTuple):
         return self.line + self.text.count("\n", 0, offset)
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class RulePack:
     """A directory of rule pages and the package of their checks."""
 
@@ -343,10 +343,16 @@ class RulePack:
 
     def read_pages(self) -> Iterator[RulePage]:
         """Internal: yield the pages sorted by file name; raise PluginError for an invalid one."""
-        for file in self.list_files():
-            page = read_page(file, self.package)
-            prefix = max(filter(page.code.startswith, self.help_urls), key=len, default="")
-            yield page._replace(help_url=self.help_urls.get(prefix, ""))
+        return iter(self._parsed_pages)
+
+    @cached_property
+    def _parsed_pages(self) -> tuple[RulePage, ...]:
+        pages = (read_page(file, self.package) for file in self.list_files())
+        return tuple(page._replace(help_url=self._find_help_url(page.code)) for page in pages)
+
+    def _find_help_url(self, code: str) -> str:
+        prefix = max(filter(code.startswith, self.help_urls), key=len, default="")
+        return self.help_urls.get(prefix, "")
 
 
 def _split_at_headings(
@@ -403,9 +409,7 @@ def _read_bounded(file: Traversable) -> str:
     if not file.is_file():
         raise ValueError("not a regular file")
     with file.open("rb") as stream:
-        content = stream.read(_USUAL_PAGE_BYTES)  # read(n) allocates n bytes up front.
-        if len(content) == _USUAL_PAGE_BYTES:
-            content += stream.read(_MAX_PAGE_BYTES)
+        content = stream.read(_MAX_PAGE_BYTES + 1)
     if len(content) > _MAX_PAGE_BYTES:
         raise ValueError(f"it is larger than {_MAX_PAGE_BYTES >> 20} MiB")
     return content.decode("utf-8").replace("\r\n", "\n")

@@ -22,6 +22,7 @@ EXHAUSTION_MESSAGES = {
 
 _MAX_WORD_LENGTH = 64
 _MAX_CANDIDATES = 200
+_MAX_COMPARISONS = 10
 _MIN_PART_LENGTH = 4
 
 
@@ -59,14 +60,15 @@ def find_closest_match(word: str, known: Iterable[str]) -> str | None:
     """Return the known word most similar to `word`, or None if none is close.
 
     Comparison takes quadratic time and the input is untrusted, so the word length and the number of
-    candidates are limited.
+    candidates are limited, and only those with the most letters in common are compared in full.
     """
     if len(word) > _MAX_WORD_LENGTH:
         return None
-    candidates = sorted(known, key=lambda candidate: abs(len(candidate) - len(word)))[
-        :_MAX_CANDIDATES
-    ]
-    matches = difflib.get_close_matches(word, candidates, n=1)
+    candidates = [candidate for candidate in known if len(candidate) <= 3 * len(word)]
+    candidates.sort(key=lambda candidate: abs(len(candidate) - len(word)))
+    del candidates[_MAX_CANDIDATES:]
+    candidates.sort(key=lambda other: -difflib.SequenceMatcher(a=other, b=word).quick_ratio())
+    matches = difflib.get_close_matches(word, candidates[:_MAX_COMPARISONS], n=1)
     return matches[0] if matches else None
 
 

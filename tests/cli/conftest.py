@@ -2,6 +2,7 @@
 
 import contextlib
 import io
+import os
 import resource
 import subprocess
 import sys
@@ -49,25 +50,30 @@ def qoslint(tmp_path, qoslint_process):
     The command runs in this process, unless it needs further options of `subprocess.run`.
     """
 
-    def run(*arguments, cwd=tmp_path, input="", **kwargs):
+    def run(*arguments, cwd=tmp_path, input="", env=None, **kwargs):
         if kwargs:
-            return qoslint_process(*arguments, cwd=cwd, input=input or None, **kwargs)
-        stdin, stdout, stderr = (
-            io.TextIOWrapper(
-                io.BytesIO(text.encode()), "utf-8", "backslashreplace", write_through=True
-            )
-            for text in (input, "", "")
-        )
-        argv = ["qoslint", *map(str, arguments)]
-        with (
-            contextlib.chdir(cwd),
-            mock.patch.multiple(sys, argv=argv, stdin=stdin, stdout=stdout, stderr=stderr),
-        ):
-            status = run_command(argv[1:])
-        output = (stream.buffer.getvalue().decode() for stream in (stdout, stderr))
-        return subprocess.CompletedProcess(argv, status, *output)
+            return qoslint_process(*arguments, cwd=cwd, input=input or None, env=env, **kwargs)
+        return run_in_process(*arguments, cwd=cwd, input=input, env=env)
 
     return run
+
+
+def run_in_process(*arguments, cwd, input="", env=None, stderr=subprocess.PIPE):
+    """Run qoslint in this process. The options and the result are those of `subprocess.run`."""
+    stdin, stdout, errors = (
+        io.TextIOWrapper(io.BytesIO(text.encode()), "utf-8", "backslashreplace", write_through=True)
+        for text in (input, "", "")
+    )
+    stderr = stdout if stderr == subprocess.STDOUT else errors
+    argv = ["qoslint", *map(str, arguments)]
+    with (
+        contextlib.chdir(cwd),
+        contextlib.nullcontext() if env is None else mock.patch.dict(os.environ, env, clear=True),
+        mock.patch.multiple(sys, argv=argv, stdin=stdin, stdout=stdout, stderr=stderr),
+    ):
+        status = run_command(argv[1:])
+    output = (stream.buffer.getvalue().decode() for stream in (stdout, errors))
+    return subprocess.CompletedProcess(argv, status, *output)
 
 
 @pytest.fixture

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import json
 import subprocess
-import sys
 
 import pytest
 
 from qoslint.core.escaping import escape_markdown
+from tests.cli.conftest import run_in_process
 from tests.cluster.mutation.builders import manifest, workload
 from tests.remote.download.manifests import chart_files, pod
 
@@ -163,12 +163,9 @@ def test_coverage_takes_three_lines_after_the_answer(command, qoslint, repositor
             "e.yaml": pod("e") + "  runtimeClassName: kata\n",
         }
     )
-    output = subprocess.check_output(
-        [sys.executable, "-m", "qoslint", *command.split()],
-        cwd=repository.root,
-        stderr=subprocess.STDOUT,
-        text=True,
-    ).lower()
+    result = run_in_process(*command.split(), cwd=repository.root, stderr=subprocess.STDOUT)
+    assert result.returncode == 0
+    output = result.stdout.lower()
     lines = output.splitlines()[-4:-1] if command == "check" else output.splitlines()[-3:]
     assert output.count("not checked:") == 3
     assert "subscription shop/p (pods not in git)" in lines[0]

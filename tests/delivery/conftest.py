@@ -95,6 +95,7 @@ class ActionRunner:
                 "GITHUB_SHA": self.event.get("sha", ""),
                 "GITHUB_WORKSPACE": str(self.workspace),
                 "QOSLINT_RENDERER_PATH": os.environ["QOSLINT_RENDERER_PATH"],
+                "PIP_COMPILE": "false",  # It would take most of the time of an installation.
                 "RUNNER_TEMP": str(self.temp),
             },
             stdout=subprocess.PIPE,

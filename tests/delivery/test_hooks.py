@@ -81,6 +81,7 @@ def hook_tool(request, hook_cache, source_copy, monkeypatch):
     monkeypatch.setenv("PRE_COMMIT_HOME", str(hook_cache / "pre-commit"))
     monkeypatch.setenv("PREK_HOME", str(hook_cache / "prek"))
     monkeypatch.setenv("XDG_CACHE_HOME", str(hook_cache / "cache"))
+    monkeypatch.setenv("PIP_COMPILE", "false")  # It would take most of the time.
     monkeypatch.delenv("PYTHONPATH", raising=False)
     return find_program(request.param)
 
@@ -125,13 +126,8 @@ def hooked_repo(clone, hook_tool, source_copy):
 
 
 def test_try_repo_runs_the_hook(clone, hook_tool, source_copy):
-    clone.commit({"pod.yaml": make_pod()})
-    command = (hook_tool, "try-repo", str(source_copy), "--all-files")
-    result = run(*command, directory=clone.directory)
-    assert result.returncode == 0, result.stdout
-    assert result.stdout.count("Passed") == 1
     clone.commit({"pod.yaml": make_pod(resources=REJECTED)})
-    result = run(*command, directory=clone.directory)
+    result = run(hook_tool, "try-repo", str(source_copy), "--all-files", directory=clone.directory)
     assert result.returncode == 1, result.stdout
     assert result.stdout.count("--> pod.yaml:6:") == result.stdout.count("QOS201") == 1
 

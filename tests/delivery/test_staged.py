@@ -3,9 +3,10 @@
 import os
 import shutil
 import subprocess
-import sys
 
 import pytest
+
+from tests.cli.conftest import run_in_process
 
 pytestmark = pytest.mark.slow
 
@@ -40,14 +41,11 @@ def run_check(clone):
     """Return a function that runs `qoslint check` and gives (exit status, output)."""
 
     def run(*arguments, **environment):
-        result = subprocess.run(
-            [sys.executable, "-m", "qoslint", "check", "--format", "concise", *arguments],
+        result = run_in_process(
+            *("check", "--format", "concise", *arguments),
             cwd=clone.directory,
             env={**os.environ, **environment},
-            stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
-            encoding="utf-8",
-            check=False,
         )
         return result.returncode, result.stdout
 

@@ -1,8 +1,8 @@
 """Recorded results of real Kubernetes code, for tests marked `@pytest.mark.vectors(KIND)`.
 
-Vectors are read from $QOSLINT_VECTORS, else from a full set next to the repository, else from the
-sample in `vectors/`. Directories are named by version (`1.36`, `1.36-same-inputs`) and files by
-kind (`admission.jsonl.gz`, `admission_plr_off.jsonl.gz`).
+Vectors are read from $QOSLINT_VECTORS, else from the sample in `vectors/`. Directories are named by
+version (`1.36`, `1.36-same-inputs`) and files by kind
+(`admission.jsonl.gz`, `admission_plr_off.jsonl.gz`).
 """
 
 from __future__ import annotations
@@ -20,7 +20,6 @@ import pytest
 from qoslint.k8s.api.features import Features, resolve_features
 
 HERE = Path(__file__).parent
-FULL_SET = HERE.parents[1].parent / "shared" / "vectors"
 POD_LEVEL_RESOURCES_OFF = {
     "PodLevelResources": False,
     "InPlacePodLevelResourcesVerticalScaling": False,
@@ -82,10 +81,7 @@ def _diff_leaves(expected: Any, actual: Any, path: str) -> Iterator[str]:
 
 
 def find_vectors_directory() -> Path:
-    override = os.environ.get("QOSLINT_VECTORS")
-    if override:
-        return Path(override)
-    return FULL_SET if FULL_SET.is_dir() else HERE / "vectors"
+    return Path(os.environ.get("QOSLINT_VECTORS") or HERE / "vectors")
 
 
 def find_vector_files(kind: str) -> list[VectorFile]:

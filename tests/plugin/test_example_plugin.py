@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 import qoslint
-from qoslint.core.package_data import find_data_dir
+from tests.cli.commands.test_rule_pack_examples import PASSING_EXAMPLE, make_page
 
 pytestmark = pytest.mark.slow
 
@@ -148,6 +148,16 @@ def test_plugin_rule_examples_pass(run):
     assert "FAILED" not in result.stdout
 
 
-def test_builtin_rule_examples_pass_with_plugin(run):
-    result = run("test", find_data_dir("rules"))
+def test_plugin_rules_do_not_affect_examples_of_another_pack(run, repository):
+    example = PASSING_EXAMPLE.replace("ACME101", "DEMO101").replace(
+        "  name: bare\n", "  name: bare\n  labels: {acme.example/tier: critical}\n"
+    )
+    repository.write(
+        {
+            "pack/DEMO101-bare.md": make_page(example),
+            "bare.yaml": example.split("```")[1].removeprefix("yaml"),
+        }
+    )
+    assert "ACME101" in run("check", "bare.yaml").stdout
+    result = run("test", "pack")
     assert (result.returncode, result.stderr) == (0, "")

@@ -56,8 +56,8 @@ def test_guide_lists_only_members_that_exist():
 
 
 @pytest.mark.slow
-def test_example_passes_strict_mypy(tmp_path):
-    command = [sys.executable, "-m", "mypy", "--strict", "--cache-dir", tmp_path, EXAMPLE]
+def test_example_passes_strict_mypy():
+    command = [sys.executable, "-m", "mypy", "--strict", EXAMPLE]
     result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stdout
 

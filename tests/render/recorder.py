@@ -52,21 +52,26 @@ def find_strace():
     program = shutil.which("strace")
     if program is None:
         return None
-    probe = subprocess.run([program, "-f", "true"], capture_output=True, check=False)
+    probe = subprocess.run(
+        [program, "-f", "--seccomp-bpf", "true"], capture_output=True, check=False
+    )
     return program if probe.returncode == 0 else None
 
 
-def record_check(method, root, scratch, paths=()):
-    """Record `qoslint check`, run with an empty PATH and an unreachable proxy."""
+def record_check(root, scratch, paths=()):
+    """Record `qoslint check`, run with an empty PATH and an unreachable proxy.
+
+    Without strace, an audit hook records the Python process only.
+    """
+    strace = find_strace()
     record = scratch / "record"
     record.touch()
     temporary = scratch / "tmp"
     home = scratch / "home"
     for directory in (temporary, home):
         directory.mkdir()
-    command = [sys.executable, "-m", "qoslint"]
-    if method == "strace":
-        command = [find_strace(), "-f", "-qq", "-s", "4096", "-e", f"trace={SYSCALLS}"]
+    if strace:
+        command = [strace, "-f", "--seccomp-bpf", "-qq", "-s", "4096", "-e", f"trace={SYSCALLS}"]
         command = [*command, "-o", record, sys.executable, "-m", "qoslint"]
     else:
         command = [sys.executable, "-c", _AUDIT_SCRIPT, record]
@@ -89,7 +94,7 @@ def record_check(method, root, scratch, paths=()):
             "CANARY": "canary-of-the-environment",
         },
     )
-    parse_log = _parse_strace_log if method == "strace" else _parse_audit_log
+    parse_log = _parse_strace_log if strace else _parse_audit_log
     report = json.loads(process.stdout) if process.returncode in (0, 1) else {}
     leftovers = sorted(path.name for path in temporary.iterdir())
     assert leftovers == [], leftovers

@@ -8,9 +8,11 @@ import gzip
 import io
 import json
 import os
+import struct
 import sys
 import sysconfig
 import tarfile
+import zlib
 from pathlib import Path
 
 import pytest
@@ -68,6 +70,19 @@ def make_archive(*members, extra=b""):
                 tar.addfile(member)
     text = buffer.getvalue().rstrip(b"\0")
     return gzip.compress(text + bytes(-len(text) % 512) + extra + bytes(1024), mtime=0)
+
+
+def make_gzip_bomb(mebibytes):
+    """Repeat one compressed block, because compressing all the zeros would delay collection."""
+    zeros = bytes(1 << 20)
+    compressor = zlib.compressobj(wbits=-zlib.MAX_WBITS)
+    block = compressor.compress(zeros) + compressor.flush(zlib.Z_FULL_FLUSH)
+    checksum = 0
+    for _ in range(mebibytes):
+        checksum = zlib.crc32(zeros, checksum)
+    header = gzip.compress(b"", mtime=0)[:10]
+    trailer = struct.pack("<II", checksum, mebibytes << 20)
+    return header + block * mebibytes + compressor.flush() + trailer
 
 
 def make_chart_with_archive(content, values=DISABLING_VALUES):
@@ -157,7 +172,7 @@ REJECTED_CASES = {
         "cannot copy chart",
     ),
     "gzip-bomb": (
-        make_chart_with_archive(gzip.compress(bytes(200 << 20))),
+        make_chart_with_archive(make_gzip_bomb(mebibytes=200)),
         "chart is larger than 100 MiB",
     ),
     # Templates
@@ -315,11 +330,9 @@ def write_case(root, case, files, outside):
             path.write_bytes(content)
 
 
-@pytest.fixture(scope="module", params=["strace", "audit"])
-def recorded(request, tmp_path_factory):
+@pytest.fixture(scope="module")
+def recorded(tmp_path_factory):
     """One recorded run over all cases, with its root and scratch directories."""
-    if request.param == "strace" and recorder.find_strace() is None:
-        pytest.skip("strace is not installed, or may not trace here")
     base = tmp_path_factory.mktemp("hostile")
     root, outside = base / "root", base / "outside/canary.yaml"
     outside.parent.mkdir()
@@ -354,7 +367,7 @@ def recorded(request, tmp_path_factory):
     before = sorted(base.rglob("*"))
     scratch = tmp_path_factory.mktemp("scratch")
     # Name the cases, because the failure of an undeployed target is otherwise no finding.
-    run = recorder.record_check(request.param, root, scratch, (".", *REJECTED_CASES))
+    run = recorder.record_check(root, scratch, (".", *REJECTED_CASES))
     assert sorted(base.rglob("*")) == before
     return run, root, scratch
 

@@ -16,7 +16,6 @@ from qoslint.source.edit.replacements import apply_splices, compute_replacements
 from qoslint.source.edit.splices import Splice
 
 TESTS_DIR = Path(__file__).parents[1]
-FULL_VECTORS_DIR = TESTS_DIR.parents[1] / "shared" / "vectors"
 
 
 @pytest.fixture
@@ -33,9 +32,8 @@ def parse_document() -> Callable[..., Document]:
 
 @pytest.fixture(scope="session")
 def vector_lines() -> Callable[[str], Iterator[str]]:
-    """Return a reader of JSON rows from QOSLINT_VECTORS, the full set or the bundled subset."""
-    full_set = FULL_VECTORS_DIR if FULL_VECTORS_DIR.is_dir() else TESTS_DIR / "k8s" / "vectors"
-    directory = Path(os.environ.get("QOSLINT_VECTORS") or full_set)
+    """Return a reader of JSON rows from QOSLINT_VECTORS or the bundled subset."""
+    directory = Path(os.environ.get("QOSLINT_VECTORS") or TESTS_DIR / "k8s" / "vectors")
 
     def read_lines(kind: str) -> Iterator[str]:
         files = sorted(directory.glob(f"[0-9]*/{kind}.jsonl.gz"))

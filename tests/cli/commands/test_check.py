@@ -232,6 +232,7 @@ def test_broken_pipe_is_not_an_error(repository):
         ("- <&-", "qoslint: standard input is closed\n"),
     ],
 )
+@pytest.mark.slow
 def test_unusable_stream_is_reported_without_traceback(repository, redirection, expected_stderr):
     repository.write({"a.yaml": CLEAN_POD})
     result = subprocess.run(

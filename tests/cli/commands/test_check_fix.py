@@ -230,6 +230,7 @@ class TestUnusualInput:
         assert result.stderr.endswith("1000 findings fixed in 1 file.\n")
         assert app.read_text("utf-8").count("500Mi") == 1_000
 
+    @pytest.mark.slow
     def test_conflicting_fixes_are_applied_in_successive_passes(self, qoslint, app):
         aliased = POD.replace("500m ", "&m 500m ").replace("2 gib", "2Gi") + (
             "    - {name: b, image: x, resources: {limits: {memory: *m}}}\n"

@@ -6,6 +6,9 @@ import subprocess
 import sys
 
 import pytest
+from click.testing import CliRunner
+
+from qoslint.cli.main import cli
 
 pytestmark = pytest.mark.slow
 
@@ -13,7 +16,7 @@ MAIN = "import sys; sys.argv[0] = 'qoslint'; from qoslint.cli.main import main; 
 
 
 @pytest.fixture
-def complete(tmp_path):
+def complete():
     """Return a function that lists the (type, value) completions of its last argument."""
 
     def run(*words):
@@ -22,15 +25,7 @@ def complete(tmp_path):
             "COMP_CWORD": str(len(words)),
             "_QOSLINT_COMPLETE": "bash_complete",
         }
-        command = [sys.executable, "-c", MAIN]
-        result = subprocess.run(
-            command,
-            cwd=tmp_path,
-            env={**os.environ, **environment},
-            capture_output=True,
-            text=True,
-            check=False,
-        )
+        result = CliRunner().invoke(cli, prog_name="qoslint", env=environment)
         assert result.stderr == ""
         return [tuple(line.split(",", 1)) for line in result.stdout.splitlines()]
 

@@ -201,11 +201,14 @@ def test_repetitive_page_is_parsed_in_linear_time(run_examples, piece):
     assert result.returncode in (1, 2)
 
 
-@pytest.mark.slow
-def test_recognizes_installed_pack_directory(qoslint, tmp_path):
+def test_recognizes_installed_pack_directory(qoslint, monkeypatch):
+    # tests/test_rule_examples.py runs the examples themselves.
+    monkeypatch.setattr(
+        "qoslint.cli.commands.test.verify_examples", lambda page, *_: [(page.check, [])]
+    )
     result = qoslint("test", find_data_dir("rules"))
     assert result.returncode == 0
-    assert len(re.findall(r"^QOS\d+-", result.stdout, re.MULTILINE)) == len(
+    assert len(re.findall(r"(?m)^QOS\d+-.*\n  ok +qoslint\.checks\.", result.stdout)) == len(
         list(Path(find_data_dir("rules")).glob("*.md"))
     )
 

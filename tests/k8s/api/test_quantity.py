@@ -147,6 +147,7 @@ def test_a_float_is_read_without_loss_down_to_a_billionth(value):
     assert abs(quantity.nanos) >= abs(exact)
 
 
+@pytest.mark.slow
 @given(st.text(max_size=30))
 def test_any_text_is_a_quantity_or_a_quantity_error(text):
     with contextlib.suppress(QuantityError):

@@ -132,7 +132,7 @@ def load_pages(packs: Iterable[RulePack]) -> Iterator[RulePage]:
     """Yield all pages sorted by code; raise PluginError for a duplicate code."""
     by_code: dict[str, tuple[RulePage, RulePack]] = {}
     for pack in packs:
-        for page in pack.read_pages():
+        for page in pack.parsed_pages:
             if page.code in by_code:
                 other, other_pack = by_code[page.code]
                 raise PluginError(

@@ -64,9 +64,8 @@ def find_closest_match(word: str, known: Iterable[str]) -> str | None:
     """
     if len(word) > _MAX_WORD_LENGTH:
         return None
-    candidates = [candidate for candidate in known if len(candidate) <= 3 * len(word)]
-    candidates.sort(key=lambda candidate: abs(len(candidate) - len(word)))
-    del candidates[_MAX_CANDIDATES:]
+    short = (other for other in known if len(other) <= 3 * len(word))
+    candidates = sorted(short, key=lambda other: abs(len(other) - len(word)))[:_MAX_CANDIDATES]
     candidates.sort(key=lambda other: -difflib.SequenceMatcher(a=other, b=word).quick_ratio())
     matches = difflib.get_close_matches(word, candidates[:_MAX_COMPARISONS], n=1)
     return matches[0] if matches else None

@@ -1,8 +1,11 @@
 """Typo correction."""
 
+from difflib import SequenceMatcher
+from unittest import mock
+
 import pytest
 
-from qoslint.core.errors import correct_typo
+from qoslint.core.errors import correct_typo, find_closest_match
 
 KNOWN = ("system-cluster-critical", "system-node-critical", "team-high", "team-10", "prod.web")
 
@@ -37,3 +40,12 @@ def test_ambiguous_typo_is_not_corrected():
 
 def test_known_name_is_not_a_typo():
     assert correct_typo("team-high", ("team-high",)) is None
+
+
+def test_closest_match_compares_few_of_many_similar_names():
+    known = [f"{'x' * 50}-{number}" for number in range(100, 300)]
+    with mock.patch.object(
+        SequenceMatcher, "ratio", autospec=True, side_effect=SequenceMatcher.ratio
+    ) as ratio:
+        assert find_closest_match(f"{'x' * 50}_287", known) == f"{'x' * 50}-287"
+    assert ratio.call_count <= 10

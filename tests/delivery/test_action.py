@@ -183,12 +183,13 @@ def test_splits_paths_on_whitespace_or_newlines(runner, workspace, paths, expect
     assert "".join(sorted(set(re.findall(r"Pod shop/([abcd]) ", result.log)))) == expected
 
 
-@pytest.mark.parametrize("value", ["$(touch pwned)", "`touch pwned`", "; touch pwned", "*\n$(x)"])
 @pytest.mark.parametrize(
     "name",
     ["paths", "args", "config", "baseline", "fail_on", "since", "sarif", "annotations", "summary"],
 )
-def test_inputs_cannot_inject_shell_commands(runner, workspace, name, value):
+def test_inputs_cannot_inject_shell_commands(runner, workspace, name):
+    """The value runs a command if a script contains it, whether it is quoted there or not."""
+    value = "$(touch pwned) `touch pwned`; touch pwned '; touch pwned; ' *\n$(x)"
     write_files(workspace, {"pod.yaml": GOOD})
     result = runner.run(**{name: value})
     assert not [*workspace.rglob("pwned")]

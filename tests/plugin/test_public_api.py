@@ -86,7 +86,7 @@ def test_guide_policy_needs_no_code(repository):
 def test_longest_prefix_selects_the_help_url():
     def list_urls(**urls):
         pack = plugin.RulePack("acme", EXAMPLE / "rules", help_urls=urls)
-        return [page.help_url for page in pack.read_pages()]
+        return [page.help_url for page in pack.parsed_pages]
 
     assert list_urls(ACME="general", ACME102="specific") == [
         "general",

@@ -48,7 +48,7 @@ def command(directory: str, package: str | None, output: Output) -> int:
     codes = {page.code for page in load_pages(plugins.rule_packs)}
     results = [
         _ExampleResult(file=page.file, title=title, failures=list(failures))
-        for page in pack.read_pages()
+        for page in pack.parsed_pages
         for title, failures in verify_examples(page, codes, plugins)
     ]
     output.print(results, _render_results)

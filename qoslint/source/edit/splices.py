@@ -251,9 +251,8 @@ def _find_renames(data: Mapping[str, object], changes: ChangeTree) -> dict[str, 
         str(key): build_new_value(change) for key, change in changes.items() if key not in data
     }
     renames = {}
-    for old in changes:
-        if changes[old] is not DELETE or not isinstance(old, str) or old not in data:
-            continue
+    deleted = [str(key) for key, change in changes.items() if change is DELETE and key in data]
+    for old in deleted:
         new = next((key for key in added if is_json_equal(added[key], data[old])), None)
         if new is not None:
             renames[old] = new

@@ -48,4 +48,4 @@ def test_closest_match_compares_few_of_many_similar_names():
         SequenceMatcher, "ratio", autospec=True, side_effect=SequenceMatcher.ratio
     ) as ratio:
         assert find_closest_match(f"{'x' * 50}_287", known) == f"{'x' * 50}-287"
-    assert ratio.call_count <= 10
+    assert ratio.call_count < len(known) / 4

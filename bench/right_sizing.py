@@ -69,8 +69,6 @@ def parse_summary(summary: str) -> tuple[set[tuple[str, str]], dict[tuple[str, s
     for section in summary.split("\n\n"):
         if table := re.search(r"(?m)^Resized in (.*) \(", section):
             resized.update((table[1], name) for name in re.findall(r"(?m)^(\S+ \S+) \[", section))
-        elif section.startswith("These share"):
-            resized.update(pair[::-1] for pair in re.findall(r"(?m)^  (.*) in (.*)$", section))
         elif heading := re.search(r"(?m)^Held back, because (.*):$", section):
             for name, clusters in re.findall(r"(?m)^  (\S+ \S+?)(?: \[.*)?: .* in (.*)$", section):
                 for cluster in re.split(", | and ", clusters):
@@ -112,8 +110,10 @@ def main() -> None:
         for key, evaluated in before.workloads.items():
             pair = evaluated, after.workloads[key]
             old, new = (dict(iter_leaf_values((), item.workload.object.data)) for item in pair)
+            obj = evaluated.workload.object
+            is_listed = key[:2] in resized or f"\n  {obj.kind} {obj.name} of " in result.stderr
             for path in old | new:
-                if old.get(path) != new.get(path) and key[:2] not in resized:
+                if old.get(path) != new.get(path) and not is_listed:
                     unannounced.add(key[:2])
                 if old.get(path) != new.get(path) and "resources" not in str(path).lower():
                     others[format_field_path(path)] += 1

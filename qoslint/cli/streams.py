@@ -14,10 +14,10 @@ from qoslint.core.escaping import escape_ci_commands, escape_hidden
 def print_stderr(line: str) -> None:
     """Print a line to stderr, escaping control characters and CI commands.
 
-    A terminal gets it wrapped at spaces. Write errors are ignored.
+    A terminal gets it wrapped at spaces, unless it is indented. Write errors are ignored.
     """
     text = escape_hidden(line)
-    if sys.stderr is not None and sys.stderr.isatty():
+    if sys.stderr is not None and sys.stderr.isatty() and not text.startswith(" "):
         width = shutil.get_terminal_size().columns
         text = textwrap.fill(
             text, width, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False

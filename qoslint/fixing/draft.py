@@ -7,17 +7,16 @@ from dataclasses import dataclass, replace
 from functools import cache
 from itertools import chain
 
-from qoslint.analysis.side_effects import ClusterSizes
 from qoslint.config.rule_pages import RuleTrait
 from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError
 from qoslint.core.findings import Finding
 from qoslint.engine.fixes import apply_fixes
-from qoslint.fixing.resizing.bounds import SizeBounds
+from qoslint.fixing.resizing.bounds import ProjectSizes, SizeBounds
 from qoslint.fixing.resizing.planning import ResizePlanner, list_killed, merge_suggestions
 from qoslint.fixing.resizing.snippets import build_snippets
-from qoslint.fixing.resizing.summary import ResizeSummary, summarize_resizes
-from qoslint.fixing.resizing.verification import verify_resizes
+from qoslint.fixing.resizing.summary import ResizePass, ResizeSummary, summarize_resizes
+from qoslint.fixing.resizing.verification import ResizeTrials
 from qoslint.fixing.source_fixes import plan_fixes
 from qoslint.project.check import CheckResult, build_report, load_measured_requests, run_rules
 from qoslint.project.helm_values import build_field_sources
@@ -28,6 +27,7 @@ from qoslint.source.edit.fields import SourceFiles
 from qoslint.source.edit.rewrite import FileRewrite, prepare_rewrite
 from qoslint.source.paths import PathSet
 from qoslint.source.worktree import WorkTree
+from qoslint.targets.field_sources import get_document_target
 from qoslint.targets.shared_renders import SharedRenders
 from qoslint.usage.guards import is_generated
 
@@ -146,14 +146,29 @@ def _apply_safe_fixes(draft: _Draft) -> tuple[tuple[Finding, ...], Mapping[Findi
 
 
 def _resize_containers(draft: _Draft, *, downsize: bool) -> ResizeSummary:
+    """Repeat if lowering: an edit can free a shared line, or raise it above a sharer's need."""
+    passes = []
+    for _ in range(_MAX_PASSES if downsize else 1):
+        state = draft.state
+        passes.append(_run_resize_pass(draft, downsize=downsize))
+        if draft.state is state:
+            break
+    return summarize_resizes(passes, ProjectSizes(draft.state))
+
+
+def _run_resize_pass(draft: _Draft, *, downsize: bool) -> ResizePass:
     """Plan the edits that the findings suggest, try them, and keep those that work."""
-    before, files = _index_sizes(draft.state), SourceFiles(draft.read_text)
+    before, files = ProjectSizes(draft.state), SourceFiles(draft.read_text)
     requests, _ = load_measured_requests(draft.state.with_cluster(""))
+
+    unseen_readers = _index_unseen_readers(draft.state)
 
     @cache
     def explain_uneditable(file: str) -> str:
         if not draft.editable.contains(file):
             return f"{file} is outside the paths being checked"
+        if file in unseen_readers:
+            return f"{unseen_readers[file]} reads {file} too, but could not be rendered"
         return f"{file} is generated" if is_generated(files.read_text(file)) else ""
 
     proposals = merge_suggestions(chain.from_iterable(draft.run.baseline_match.new), requests)
@@ -165,17 +180,21 @@ def _resize_containers(draft: _Draft, *, downsize: bool) -> ResizeSummary:
         build_field_sources(draft.state, files, lambda file: not explain_uneditable(file)),
         explain_uneditable,
     )
-    resizes = planner.plan(proposals, downsize=downsize)
-    texts = verify_resizes(
-        resizes, planner, files, lambda texts: _index_sizes(draft.try_edits(texts))
-    )
+    trials = ResizeTrials(planner, files, lambda texts: ProjectSizes(draft.try_edits(texts)))
+    texts = trials.verify(planner.plan(proposals, downsize=downsize))
     snippets = build_snippets(proposals, planner, files)
     if texts:
         draft.apply_edits(texts)
-    after = _index_sizes(draft.state)
-    return summarize_resizes(before, after, requests, proposals, planner.skipped, snippets)
+    return ResizePass(proposals, planner, snippets)
 
 
-def _index_sizes(state: ProjectState) -> ClusterSizes:
-    """Include the clusters that --cluster leaves out, because an edit may reach them too."""
-    return ClusterSizes(state.with_cluster("").clusters)
+def _index_unseen_readers(state: ProjectState) -> dict[str, str]:
+    """Return, by file, a target without output, whose change by an edit would go unseen."""
+    rendered = {
+        target.id for target in map(get_document_target, state.documents.values()) if target
+    }
+    readers = {}
+    for target in state.discovery.plan.unrendered:
+        if target.definition and target.definition.id not in rendered:
+            readers.update(dict.fromkeys(set(target.inputs) - set(target.files), target.name))
+    return readers

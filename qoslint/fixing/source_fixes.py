@@ -27,7 +27,7 @@ Rerender: TypeAlias = Callable[[Mapping[str, str]], DocumentIndex]
 """A function that loads the project again with new texts for some files."""
 
 _MAX_RENDERS = 20
-_VALUE_CARRIERS = frozenset({*DEPLOYING_KINDS, "ConfigMap", "Secret"})
+VALUE_CARRIERS = frozenset({*DEPLOYING_KINDS, "ConfigMap", "Secret"})
 """Kinds that pass values and patches on to other objects, and so change along with them."""
 
 
@@ -127,7 +127,7 @@ def _is_confirmed(findings: Sequence[Finding], before: DocumentIndex, after: Doc
         _has_only_edits(document, after[key], edits[key])
         for key, document in before.items()
         if isinstance(document, Document)
-        and (edits[key] or get_kind(document.data) not in _VALUE_CARRIERS)
+        and (edits[key] or get_kind(document.data) not in VALUE_CARRIERS)
     )
 
 

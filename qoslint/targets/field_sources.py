@@ -127,18 +127,23 @@ class FieldSources:
     def _find_copied_values(self, query: LocationQuery, target: RenderTarget) -> SourceField | None:
         """Find a release's own values in those of the chart that declares it, as an app of apps.
 
-        They are a mapping under the release's name, which the rendered values contain.
+        They are a mapping under the release's name, which the rendered values contain. A release
+        that has none yet gets one under the key that the others use.
         """
         depth = next((n for n, step in enumerate(query.path, 1) if step in _VALUES_KEYS), 0)
         if not depth or not isinstance(target.spec, ChartSpec):
             return None
-        values = as_mapping(parse_if_text(get_at_path(query.data, query.path[:depth])))
+        source, name = query.document.source, get_resource_id(query.data).name
         for layer in reversed(self._list_layers(target.spec)):
             own = None if layer.document else parse_if_text(_get_nested(layer.text, layer.path))
-            for path, mapping in _iter_named_mappings(own, get_resource_id(query.data).name):
-                if mapping and all(values.get(key) == value for key, value in mapping.items()):
-                    field = enter_layer(self._files, layer, (*path, *query.path[depth:]))
-                    return field if isinstance(field, SourceField) else None
+            path = _find_copy(own, query.data, query.path[:depth])
+            if not path and (entries := list(_iter_named_mappings(own, name))):
+                siblings = (item for item in self._documents.values() if item.source is source)
+                copies = (_find_copy(own, item.data, query.path[:depth]) for item in siblings)
+                path = next(((*entries[-1][0], copy[-1]) for copy in copies if copy), ())
+            if path:
+                field = enter_layer(self._files, layer, (*path, *query.path[depth:]))
+                return field if isinstance(field, SourceField) else None
         return None
 
     def _translate_to_chart(self, query: LocationQuery) -> LocationQuery | None:
@@ -368,6 +373,15 @@ def _find_source_path(application: object, target: RenderTarget) -> FieldPath:
 
 def _list_found(field: SourceField | None) -> list[SourceField]:
     return [field] if field else []
+
+
+def _find_copy(values: object, release: object, values_path: FieldPath) -> FieldPath:
+    """Return the path of the mapping in `values` that a rendered release has in its own, or ()."""
+    rendered = as_mapping(parse_if_text(get_at_path(release, values_path)))
+    for path, mapping in _iter_named_mappings(values, get_resource_id(release).name):
+        if mapping and all(rendered.get(key) == value for key, value in mapping.items()):
+            return path
+    return ()
 
 
 def _iter_named_mappings(

@@ -69,6 +69,9 @@ class ProjectWorkloads:
             names = join_truncated(cluster.name for cluster in unnamed)
             alone = f"Ignored the policies and nodes, which may not be those of {names}"
             problem = f"{problem}, and the policies and nodes" if problem else alone
+            # Charts need a version before the clusters are known, and there is no better guess.
+            if any(cluster.features.version == snapshot.version for cluster in unnamed):
+                problem += f", but assumed its Kubernetes version, {snapshot.version}"
         return kept, [Notice(f"{problem}; {_REMEDY}.", snapshot.file.name)] if problem else []
 
 

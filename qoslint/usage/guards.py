@@ -17,9 +17,10 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.manifests.heaps import HeapLimit, iter_heap_limits
 from qoslint.cluster.manifests.objects import iter_authored_containers
-from qoslint.core.fields import Fields, as_list, get_str
+from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str
 from qoslint.core.measurements import MeasuredRange, UsageResource
 from qoslint.k8s.api.qos import QOSClass
 
@@ -33,6 +34,7 @@ _MIN_HEAP_SAVING_PERCENT = 25
 OOM_KILLED = "it was OOM-killed"
 _AUTOSCALED = "an autoscaler's utilization target depends on the request"
 _CACHE = "the rest of the usage is page cache, which the kernel reclaims"
+_JVM = re.compile(r"(?<![a-z])(?:java|jvm|jdk|jre|openjdk)(?![a-z])|-Xm[sx]", re.IGNORECASE)
 _HEADER = re.compile(r"(?:[ \t]*+(?:#.*+|---.*+)?\r?\n){0,50}")
 _GENERATED = re.compile(
     r"do not (?:edit|modify)|@generated|auto-?generated|automatically generated"
@@ -75,6 +77,7 @@ class Amounts(NamedTuple):
 class Guards:
     """The guards for one resource of a container, or of a whole pod if `container` is None."""
 
+    cluster: Cluster
     evaluated: EvaluatedWorkload
     container: str | None
     resource: UsageResource
@@ -169,8 +172,11 @@ class Guards:
         if self.resource is not UsageResource.MEMORY or wanted.request >= current.request:
             return wanted, reason
         least, moves_limit = wanted.request, wanted.limit < current.limit
-        for container in self._iter_containers():
-            for heap in iter_heap_limits(container):
+        for container in map(self._resolve_env, self._iter_containers()):
+            heaps = list(iter_heap_limits(container))
+            if not heaps and _JVM.search(str(container)):
+                return current, "it may run a JVM, whose maximum heap is not declared"
+            for heap in heaps:
                 if (needed := self._measure_heap(heap, moves_limit=moves_limit)) > least:
                     least, reason = needed, f"its declared heap must fit ({heap.setting})"
         least = self.resource.round_up(least)
@@ -187,9 +193,20 @@ class Guards:
             return self.current.request  # It is a share of the node's memory.
         if not moves_limit:
             return heap.resolve_bytes(limit) + peak
-        outside = limit - heap.resolve_bytes(limit)
+        # The heap shrinks with the limit, and the peak may be inside or outside of it.
+        smaller_part = min(heap.resolve_bytes(limit), limit - heap.resolve_bytes(limit))
         # Only a soft limit, such as GOMEMLIMIT, can be the whole memory limit.
-        return peak * limit // outside if outside > 0 else 0
+        return peak * limit // smaller_part if smaller_part > 0 else 0
+
+    def _resolve_env(self, container: Fields) -> Fields:
+        """Add the variables that `envFrom` takes from ConfigMaps in Git."""
+        env = list(as_list(container.get("env")))
+        for source in as_list(container.get("envFrom")):
+            for obj in self.cluster.list_objects("ConfigMap", self.evaluated.namespace):
+                if obj.name == get_field(source, "configMapRef", "name"):
+                    data = as_mapping(obj.data.get("data"))
+                    env += [{"name": name, "value": value} for name, value in data.items()]
+        return {**container, "env": env}
 
     def _would_end_guarantee(self, wanted: Amounts) -> bool:
         effective, (request, limit) = self.evaluated.effective, self.current

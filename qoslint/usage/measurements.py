@@ -111,29 +111,9 @@ def match_measurements(
     only if every running container was measured. Measurements that match only `others`, such as the
     workloads of another cluster, are skipped without a notice.
     """
-    owners = PodOwnerIndex(workloads)
-    by_owner, unknown, notices = _assign_usages(usages, owners, PodOwnerIndex(others))
-    for owner, own in by_owner.items():
-        notices += _report_unknown_containers(owner, own)
-    notices += _report_unknown_pods(owners, unknown)
-
-    # A summary without any pod of these workloads is from another cluster.
-    matched = list(chain.from_iterable(by_owner.values()))
-    own_nodes = tuple(node for node in nodes if any(map(node.contains, matched)))
-    return _merge_measurements(by_owner)._replace(notices=tuple(notices), nodes=own_nodes)
-
-
-class _Assignment(NamedTuple):
-    by_owner: dict[PodOwner, list[MeasuredUsage]]
-    unknown: list[MeasuredUsage]
-    """The first measurement of each name that matches no workload."""
-    ambiguous: list[MeasurementNotice]
-
-
-def _assign_usages(
-    usages: Iterable[MeasuredUsage], owners: PodOwnerIndex, other_owners: PodOwnerIndex
-) -> _Assignment:
-    result = _Assignment({}, [], [])
+    owners, other_owners = PodOwnerIndex(workloads), PodOwnerIndex(others)
+    by_owner: dict[PodOwner, list[MeasuredUsage]] = {}
+    unknown, notices = [], []
     # A pod has a measurement per container and resource, but is looked up and reported once.
     candidates_by_name: dict[tuple[str | None, str, str], list[PodOwner]] = {}
     for usage in usages:
@@ -142,12 +122,19 @@ def _assign_usages(
         if candidates is None:
             candidates = candidates_by_name[name] = find_owners(owners, usage)
             if len(candidates) > 1:
-                result.ambiguous.append(_report_ambiguous(usage, candidates))
+                notices.append(_report_ambiguous(usage, candidates))
             elif not candidates and not find_owners(other_owners, usage):
-                result.unknown.append(usage)
+                unknown.append(usage)
         if len(candidates) == 1:
-            result.by_owner.setdefault(candidates[0], []).append(usage)
-    return result
+            by_owner.setdefault(candidates[0], []).append(usage)
+    for owner, own in by_owner.items():
+        notices += _report_unknown_containers(owner, own)
+    notices += _report_unknown_pods(owners, unknown)
+
+    # A summary without any pod of these workloads is from another cluster.
+    matched = list(chain.from_iterable(by_owner.values()))
+    own_nodes = tuple(node for node in nodes if any(map(node.contains, matched)))
+    return _merge_measurements(by_owner)._replace(notices=tuple(notices), nodes=own_nodes)
 
 
 def _merge_measurements(
@@ -281,17 +268,12 @@ def _find_oom_limit(intervals: Iterable[MeasuredRange]) -> int | None:
 
 def _report_ambiguous(usage: MeasuredUsage, candidates: list[PodOwner]) -> MeasurementNotice:
     labels = [owner.label for owner in candidates]
-    if len(set(labels)) == 1:
-        return MeasurementNotice(
-            f"Ignored the usage of {usage.label}: it matches {len(labels)} workloads in different "
-            "API groups.",
-            usage.ref,
-        )
     named = join_truncated(labels, limit=_MAX_LISTED)
+    problem = f"{named}. List it by workload kind and name in a usage file"
+    if len(set(labels)) == 1:
+        problem = f"{len(labels)} workloads in different API groups"
     return MeasurementNotice(
-        f"Ignored the usage of {usage.label}: it matches {named}. List it by workload kind and "
-        "name in a usage file.",
-        usage.ref,
+        f"Ignored the usage of {usage.label}: it matches {problem}.", usage.ref
     )
 
 

@@ -19,15 +19,16 @@ from dataclasses import dataclass
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.pod_evaluation import PodEvaluation
-from qoslint.cluster.admission.pod_names import build_pod_owner
+from qoslint.cluster.admission.pod_names import PodOwner, build_pod_owner
 from qoslint.cluster.admission.wording import format_resource_name
+from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.core.findings import OBJECT, FieldRef, Problem, SuggestedSize
 from qoslint.core.measurements import MeasuredRange, UsageResource
 from qoslint.core.span import FieldPath
 from qoslint.core.text import join_with_and
 from qoslint.k8s.api.pod import MEMORY, Pod, ResourceList, Resources
 from qoslint.k8s.api.pod_resources import compute_eviction_requests, pod_requests
-from qoslint.usage.guards import OOM_RISK_PERCENT, Amounts, Guards
+from qoslint.usage.guards import Amounts, Guards
 from qoslint.usage.measurements import ClusterMeasurements
 
 SIZED_RESOURCES = (UsageResource.MEMORY, UsageResource.CPU)
@@ -43,6 +44,7 @@ class MeasuredRequest:
     Amounts are bytes or millicores, after admission. A missing request or limit is 0.
     """
 
+    cluster: Cluster
     evaluated: EvaluatedWorkload
     container: str | None
     """None if the request or the measurement is for the whole pod."""
@@ -63,17 +65,14 @@ class MeasuredRequest:
     def guards(self) -> Guards:
         """The guards for a change of the amounts."""
         current = Amounts(self.request, self.limit)
-        return Guards(self.evaluated, self.container, self.resource, current, self.usage)
+        return Guards(
+            self.cluster, self.evaluated, self.container, self.resource, current, self.usage
+        )
 
     @property
     def subject(self) -> str:
         """The start of a message, with `OBJECT` for the workload's name."""
         return f"Container {self.container!r} of {OBJECT}" if self.container else OBJECT
-
-    @property
-    def is_near_limit(self) -> bool:
-        """Whether the peak, including page cache, is above 90% of the limit."""
-        return self.usage.peak * 100 > self.limit * OOM_RISK_PERCENT > 0
 
     @property
     def is_killed_at_limit(self) -> bool:
@@ -156,12 +155,17 @@ class MeasuredRequest:
         if is_underused and self.request - fitting >= max(1, min_saving):
             size = self.fit_request()
             advice = f"A request of {self.format_amount(fitting)} would fit, but {size.refusal}."
+            if size.is_change:
+                advice = (
+                    f"{self.describe_size(size)} If others share this line, override it only for "
+                    f"{OBJECT} in {self.evaluated.cluster}."
+                )
             yield Problem(
                 self.ref("requests"),
                 f"{self.subject} requests {self.format_amount(self.request)} of "
                 f"{format_resource_name(self.resource)} but needs only "
                 f"{self.format_amount(max(1, highest))}.",
-                help=self.describe_size(size) if size.is_change else advice,
+                help=advice,
                 size=size,
             )
 
@@ -199,46 +203,42 @@ def iter_measured_requests(
     for evaluation, workloads in cluster.evaluations:
         for evaluated in workloads:
             if not evaluated.workload.operator_changes:
-                measured_pod = _MeasuredPod(evaluated, evaluation, measurements, headroom)
+                owner = build_pod_owner(evaluated)
+                pod = _MeasuredPod(
+                    cluster.cluster, evaluated, owner, evaluation, measurements, headroom
+                )
                 for resource in SIZED_RESOURCES:
-                    yield from measured_pod.pair_requests(resource)
+                    yield from pod.pair_requests(resource)
 
 
+@dataclass(frozen=True)
 class _MeasuredPod:
-    def __init__(
-        self,
-        evaluated: EvaluatedWorkload,
-        evaluation: PodEvaluation,
-        measurements: ClusterMeasurements,
-        headroom: int,
-    ) -> None:
-        self._evaluated = evaluated
-        self._evaluation = evaluation
-        self._measurements = measurements
-        self._headroom = headroom
-        self._owner = build_pod_owner(evaluated)
-        self._pod = evaluation.effective.pod
-        # An unknown sidecar adds to both the usage and the request of the pod.
-        self._is_total_known = not evaluation.effective.injection.unknown
+    cluster: Cluster
+    evaluated: EvaluatedWorkload
+    owner: PodOwner
+    evaluation: PodEvaluation
+    measurements: ClusterMeasurements
+    headroom: int
 
     def pair_requests(self, resource: UsageResource) -> list[MeasuredRequest]:
         """Pair each measured container, or else the whole pod, with its usage."""
-        pod = self._pod
-        pod_usage = self._measurements.pods.get((self._owner, resource))
+        pod = self.evaluation.effective.pod
+        pod_usage = self.measurements.pods.get((self.owner, resource))
         if pod_usage is None:
             return []
         if pod.resources is not None and resource in pod.resources.requests:
             return [self._pair(None, (), pod.resources, resource, pod_usage)]
         pairs = []
         for path, container in pod.containers_with_paths():
-            if usage := self._measurements.containers.get((self._owner, container.name, resource)):
+            if usage := self.measurements.containers.get((self.owner, container.name, resource)):
                 pairs.append(self._pair(container.name, path, container.resources, resource, usage))
-        if pairs or not self._is_total_known:
+        # An unknown sidecar adds to both the usage and the request of the pod.
+        if pairs or self.evaluation.effective.injection.unknown:
             return pairs
-        if len(self._owner.running) == 1 and not pod.overhead:
+        if len(self.owner.running) == 1 and not pod.overhead:
             only = pod.containers[0]
             return [self._pair(only.name, ("containers", 0), only.resources, resource, pod_usage)]
-        total = Resources(requests=pod_requests(pod, self._evaluation.features))
+        total = Resources(requests=pod_requests(pod, self.evaluation.features))
         return [self._pair(None, None, total, resource, pod_usage)]
 
     def _pair(
@@ -252,19 +252,21 @@ class _MeasuredPod:
         request = get_amount(resources.requests, resource)
         is_above_request = resource is UsageResource.MEMORY and usage.peak > request
         return MeasuredRequest(
-            self._evaluated,
+            self.cluster,
+            self.evaluated,
             container,
             path,
             resource,
             request,
             get_amount(resources.limits, resource),
             usage,
-            self._headroom,
-            is_init=container in self._owner.completed,
+            self.headroom,
+            is_init=container in self.owner.completed,
             risks_eviction=is_above_request and self._is_pod_above_request(),
         )
 
     def _is_pod_above_request(self) -> bool:
-        total = compute_eviction_requests(self._pod, self._evaluation.features)[MEMORY]
-        usage = self._measurements.pods[self._owner, UsageResource.MEMORY]
-        return self._is_total_known and usage.peak > total.value()
+        effective = self.evaluation.effective
+        total = compute_eviction_requests(effective.pod, self.evaluation.features)[MEMORY]
+        usage = self.measurements.pods[self.owner, UsageResource.MEMORY]
+        return not effective.injection.unknown and usage.peak > total.value()

@@ -33,6 +33,11 @@ def autoscaler(resource, container=None, **target):
     return f"---\n{json.dumps(obj)}\n"
 
 
+def env_from(**data):
+    config_map = json.dumps(build_object("ConfigMap", "settings", data=data))
+    return f"          envFrom: [{{configMapRef: {{name: settings}}}}]\n---\n{config_map}\n"
+
+
 class Case(NamedTuple):
     resources: str
     usage: dict
@@ -70,6 +75,10 @@ LIVE = {"autoscalers": {"shop/Deployment/web": ["cpu"]}}
         (LARGE, {"usage": {**PEAK, "oomKills": 2}}, "it was OOM-killed"),
         (LARGE, {"suffix": env("-Xmx1500m")}, "heap must fit (-Xmx1500m)"),
         (LARGE, {"suffix": env("-XX:MaxRAMPercentage=80")}, "heap must fit"),
+        (LARGE, {"suffix": env("-XX:MaxRAMPercentage=20")}, "heap must fit"),
+        (LARGE, {"suffix": env("-Xmx$(HEAP)", "HEAP_OPTS")}, "may run a JVM"),
+        (LARGE, {"suffix": "          command: [java, -jar, app.jar]\n"}, "may run a JVM"),
+        (LARGE._replace(suffix=env_from(A="b")), {"suffix": env_from(A="-Xmx2g")}, "heap must fit"),
         (LARGE, {"suffix": env("1500MiB", "GOMEMLIMIT")}, "heap must fit"),
         (Case(memory(2000, 4000), PEAK), {"suffix": env("-Xmx3g")}, "heap must fit"),
         (LARGE, {"suffix": autoscaler("memory")}, "utilization target"),

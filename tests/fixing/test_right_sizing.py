@@ -194,6 +194,32 @@ def test_other_container_of_a_refused_pod_is_resized(resize):
     assert changed == {"web.yaml": files["web.yaml"].replace("10Mi", "464Mi")}
 
 
+def with_alias(kind, **spec):
+    """Return a List in which another object has the memory request of shop/web."""
+    web = json.dumps(load_yaml(deployment("web", "{requests: {memory: ANCHOR}}")))
+    other = json.dumps(build_object(kind, "other", spec=spec))
+    text = f"apiVersion: v1\nkind: List\nitems:\n  - {web}\n  - {other}\n"
+    return {"all.yaml": text.replace('"ANCHOR"', "&size 1Gi").replace('"ALIAS"', "*size")}
+
+
+@pytest.mark.parametrize(
+    ("field", "peak", "is_edited"),
+    [("memory", "2Gi", True), ("memory", "100Mi", False), ("storage", "2Gi", False)],
+)
+def test_other_users_of_an_anchor_are_protected_or_named(resize, field, peak, is_edited):
+    files = with_alias("Database", requests={field: "ALIAS"})
+    changed, output = resize(files, {"shop/web": {**PEAK, "memory": peak}}, "--downsize")
+    assert bool(changed) == is_edited
+    assert f"requests.{field}" in output
+    assert "add this" not in output
+
+
+def test_wide_table_has_names_on_their_own_lines(resize):
+    name = "long-" * 6 + "name"
+    _, output = resize({"web.yaml": deployment(name, memory(100, 900))}, {f"shop/{name}": PEAK})
+    assert f"\nDeployment shop/{name} [app]\n  memory  100Mi/900Mi  464Mi/900Mi" in output
+
+
 def overlays(base, prod_patch=None):
     files = {
         "base/web.yaml": deployment("web", base),
@@ -230,6 +256,20 @@ class TestKustomize:
         changed, output = resize(overlays(memory(2000)), {"dev/web": PEAK}, "--downsize", *paths)
         assert not changed
         assert "shared with Deployment prod/web" in output
+
+    @pytest.mark.parametrize(("base", "prod"), [(2000, "900Mi"), (100, "80Mi")])
+    def test_one_run_is_enough(self, resize, base, prod):
+        # Either prod stops reading the base, or dev raises the base far above prod's need.
+        files = overlays(memory(base), "- {op: replace, path: /spec/replicas, value: 6}\n")
+        usage = {"dev/web": PEAK, "prod/web": {**PEAK, "memory": prod}}
+        assert list(resize(files, usage, "--downsize")[0]) == ["base/web.yaml", PROD]
+
+    def test_base_of_an_overlay_that_does_not_build_is_not_edited(self, resize):
+        files = overlays(memory(2000), "- {op: replace, path: /no/such/field, value: 1}\n")
+        changed, output = resize(files, {"dev/web": PEAK}, "--downsize", "--fail-on=never")
+        assert not changed
+        assert "overlays/prod reads base/web.yaml too" in output
+        assert "add this to overlays/dev/kustomization.yaml" in output
 
     def test_sharer_stays_guaranteed(self, resize):
         patch = deployment("web", "{requests: {memory: 420Mi}}")
@@ -370,21 +410,25 @@ class TestHelm:
         changed, _ = resize({**REMOTES, **chart(), "a.yaml": app}, {"shop/a": PEAK})
         assert changed == {"a.yaml": app.replace("100Mi", "464Mi")}
 
-    def test_own_values_are_preferred_to_shared_ones(self, resize):
+    @pytest.mark.parametrize("failing_tier", ["none", "b"])
+    def test_own_values_are_preferred_to_shared_ones(self, resize, failing_tier):
         files = {**REMOTES, **chart(), "web/common.yaml": ADDED.replace("464", "100")}
+        failure = '{{ if eq .Values.tier "%s" }}{{ fail "no" }}{{ end }}'
+        files["web/templates/fail.yaml"] = failure % failing_tier
         for name in "ab":
             helm = ("path: web", "helm:", f"  valueFiles: [common.yaml, {name}.yaml]")
             files[f"{name}.yaml"] = application(URL, "HEAD", *helm, name=name)
             files[f"web/{name}.yaml"] = f"tier: {name}\n"
-        assert resize(files, {"shop/a": PEAK})[0] == {"web/a.yaml": f"tier: a\n{ADDED}"}
+        changed, _ = resize(files, {"shop/a": PEAK}, "--fail-on=never")
+        assert changed == {"web/a.yaml": f"tier: a\n{ADDED}"}
 
-    def test_values_that_an_app_of_apps_passes_on(self, resize):
-        inline = ("  values: |", "    shared: x", "    {{- toYaml .values | nindent 8 }}")
+    @pytest.mark.parametrize("own", ["    values:\n      tier: x\n", ""])
+    def test_values_that_an_app_of_apps_passes_on(self, resize, own):
+        copy = "    {{- with .values }}{{ toYaml . | nindent 8 }}{{ end }}"
+        inline = ("  values: |", "    shared: x", copy)
         helm = ("path: web", "helm:", *inline)
         app = application(URL, "HEAD", *helm, name="{{ .name }}")
-        values = (
-            "apps:\n  - name: b\n    values: {tier: x}\n  - name: a\n    values:\n      tier: x\n"
-        )
+        values = f"apps:\n  - name: b\n    values: {{tier: x}}\n  - name: a\n{own}"
         files = {
             **REMOTES,
             **chart(),
@@ -393,7 +437,25 @@ class TestHelm:
             "apps/values.yaml": values,
         }
         changed, _ = resize(files, {"shop/a": PEAK})
-        assert changed == {"apps/values.yaml": values + textwrap.indent(ADDED, " " * 6)}
+        added = ("" if own else "    values:\n") + textwrap.indent(ADDED, " " * 6)
+        assert changed == {"apps/values.yaml": values + added}
+
+    def test_amount_that_another_edit_raises_is_not_pinned(self, resize):
+        shared = "{requests: {cpu: 10m, memory: 100Mi}}"
+        values = f"resources: {shared}\napp: {{resources: {memory(200)}}}\n"
+        files = chart("{{ merge .Values.app.resources .Values.resources | toJson }}", values)
+        changed, _ = resize(files, {"shop/web": {**PEAK, "cpu": "100m"}})
+        assert changed["web/values.yaml"] == values.replace("200Mi", "464Mi").replace("10m", "120m")
+
+    def test_raise_that_harms_the_same_release_is_not_printed(self, resize):
+        files = chart(values="app: {resources: {requests: {cpu: 10m}}}\n")
+        files["web/templates/db.yaml"] = deployment("db", "{{ toJson .Values.app.resources }}")
+        autoscalers = {"shop/Deployment/db": ["cpu"]}
+        usage = {"shop/web": {"cpu": "100m"}, "shop/db": {"cpu": "5m"}}
+        changed, output = resize(files, usage, autoscalers=autoscalers)
+        assert not changed
+        assert "threshold of the autoscaler" in output
+        assert "add this" not in output
 
     def test_printed_post_renderer_works(self, resize, repository):
         files = {**REMOTES, **chart("{{ dict | toJson }}")}

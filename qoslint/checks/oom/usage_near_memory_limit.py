@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.plugin import MEMORY, Problem, Severity
+from qoslint.usage.guards import OOM_RISK_PERCENT
 from qoslint.usage.sizing import MeasuredRequest
 
 
@@ -13,7 +14,7 @@ def check_usage(measured: MeasuredRequest) -> Iterator[Problem]:
     if measured.resource != MEMORY or not measured.limit:
         return
     peak, limit = measured.usage.peak, measured.limit
-    if measured.is_near_limit and not measured.is_killed_at_limit:
+    if peak * 100 > limit * OOM_RISK_PERCENT and not measured.is_killed_at_limit:
         is_cache = not measured.guards.risks_oom_kill
         resident = measured.format_amount(measured.guards.need)
         effect = f"but only {resident} is resident" if is_cache else "and risks an OOM kill"

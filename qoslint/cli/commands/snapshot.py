@@ -125,6 +125,8 @@ def command(
     write_output(format_snapshot(collected.data), output)
     for note in collected.notes:
         print_stderr(f"qoslint: {note}")
+    if cluster and not (kube_context or kubeconfig or previous):
+        print_stderr(f"qoslint: Assuming the current context is {cluster}; see --kube-context.")
     if output != "-":
         print_stderr(f"Wrote {output}: {_describe_contents(collected.data)}.")
         if previous is None:

@@ -1,18 +1,68 @@
-"""The guards' verdict on every container, including those that only share an edited line."""
+"""The guards' verdict on everything that an edit reaches, even if it only shares the line."""
 
 from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from typing import NamedTuple
 
 from qoslint.analysis.quotas import iter_vpa_targets
 from qoslint.analysis.side_effects import ClusterSizes, WorkloadKey
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.core.findings import FieldRef
 from qoslint.core.measurements import UsageResource
+from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
+from qoslint.fixing.source_fixes import VALUE_CARRIERS
 from qoslint.k8s.api.pod import Resources
+from qoslint.k8s.api.quantity import QuantityError, parse_quantity
+from qoslint.project.state import ProjectState
+from qoslint.render.parsing import get_kind, get_resource_id
+from qoslint.source.document import Document
 from qoslint.usage.guards import Amounts, is_autoscaled
 from qoslint.usage.sizing import SIZED_RESOURCES, MeasuredRequest, get_amount, iter_resources
+
+_PROGRAM_INPUTS = frozenset({"command", "args", "env"})
+
+
+class ProjectSizes(ClusterSizes):
+    """The workloads and documents of all clusters: an edit reaches beyond --cluster."""
+
+    def __init__(self, state: ProjectState) -> None:
+        """Index the workloads."""
+        super().__init__(state.with_cluster("").clusters)
+        self.documents = state.documents
+
+
+class OtherChange(NamedTuple):
+    """A changed field that is not an amount of a resized pod, as through an alias."""
+
+    document: Document
+    path: FieldPath
+    value: object
+
+    @property
+    def label(self) -> str:
+        """The object's kind and name, and the target or file that has it."""
+        identity, source = get_resource_id(self.document.data), self.document.source
+        origin = source.rendered.target if source.rendered else source.path
+        place = source.route.destination or source.route.variant
+        return f"{identity.kind} {identity.name} of {origin}" + (f" in {place}" if place else "")
+
+    @property
+    def field(self) -> str:
+        """The end of the path, such as `requests.storage`."""
+        return format_field_path(self.path[-2:])
+
+    @property
+    def is_harmful(self) -> bool:
+        """Whether a quantity changes, except for more CPU or memory, or a program's own setting."""
+        with suppress(QuantityError):
+            values = get_at_path(self.document.data, self.path), self.value
+            old, new = (parse_quantity(str(value)).nanos for value in values)
+            is_raise = self.path[-1] in SIZED_RESOURCES and new >= old
+            return not is_raise and _PROGRAM_INPUTS.isdisjoint(self.path)
+        return False
 
 
 class SizeBounds:
@@ -20,15 +70,13 @@ class SizeBounds:
 
     def __init__(
         self,
-        sizes: ClusterSizes,
+        sizes: ProjectSizes,
         requests: Iterable[MeasuredRequest],
         exempt: Iterable[MeasuredRequest],
     ) -> None:
         """Only `requests` can be lowered, except the `exempt` ones, whose finding is suppressed."""
         self.sizes = sizes
-        self._measured = {
-            (item.evaluated, item.container, item.resource): item for item in requests
-        }
+        self.measured = {(item.evaluated, item.container, item.resource): item for item in requests}
         self._exempt = set(exempt)
         self._vpa_targets = {
             item.cluster.name: set(iter_vpa_targets(item.whole or item)) for item in sizes.clusters
@@ -63,6 +111,26 @@ class SizeBounds:
                     breaches[key] = f"it would also {breach} of {evaluated.label}"
         return breaches
 
+    def iter_other_changes(self, after: ProjectSizes) -> Iterator[OtherChange]:
+        """Yield the changes that `find_breaches` cannot see. Checksums in metadata are omitted."""
+        amounts = set()
+        for key in self.sizes.workloads:
+            if self.sizes.get_resources(key) != after.get_resources(key):
+                for _, ref, _ in self.iter_minimums(key):
+                    source, number, root = ref.object
+                    amounts.add((source, number, *root, *ref.path))
+        for name, old in self.sizes.documents.items():
+            new = after.documents.get(name)
+            if not (isinstance(old, Document) and isinstance(new, Document)):
+                continue
+            if old.data == new.data or get_kind(old.data) in VALUE_CARRIERS:
+                continue
+            for path, value in walk_fields(new.data):
+                if isinstance(value, dict | list) or value == get_at_path(old.data, path):
+                    continue
+                if "metadata" not in path and (*name, *path) not in amounts:
+                    yield OtherChange(old, path, value)
+
     def _iter_breaches(
         self, evaluated: EvaluatedWorkload, name: str | None, old: Resources, new: Resources
     ) -> Iterator[str]:
@@ -91,7 +159,7 @@ class SizeBounds:
         old: Resources,
     ) -> Amounts:
         current = Amounts(get_amount(old.requests, resource), get_amount(old.limits, resource))
-        measured = self._measured.get((evaluated, name, resource))
+        measured = self.measured.get((evaluated, name, resource))
         if measured is None or measured in self._exempt:
             return current
         size = measured.fit_request()
@@ -100,6 +168,6 @@ class SizeBounds:
     def _is_autoscaled(
         self, evaluated: EvaluatedWorkload, name: str | None, resource: UsageResource
     ) -> bool:
-        measured = self._measured.get((evaluated, name, resource))
+        measured = self.measured.get((evaluated, name, resource))
         is_live = measured is not None and bool(measured.usage.evidence.is_autoscaled)
         return is_live or is_autoscaled(evaluated, name, resource)

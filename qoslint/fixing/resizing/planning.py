@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
+from itertools import chain
 from operator import attrgetter
 from typing import NamedTuple, TypeAlias
 
@@ -24,7 +25,7 @@ from qoslint.core.span import get_at_path
 from qoslint.engine.runner import Violation
 from qoslint.fixing.resizing.bounds import SizeBounds
 from qoslint.render.records import Overlay
-from qoslint.source.document import LocationQuery
+from qoslint.source.document import Document, LocationQuery
 from qoslint.source.edit.fields import SourceField
 from qoslint.targets.field_sources import FieldSources, get_document_target
 from qoslint.usage.guards import OOM_KILLED, Amounts
@@ -66,30 +67,13 @@ class Proposal:
         return amounts
 
 
-class Refusal(NamedTuple):
-    """The reason why a proposal is not applied."""
-
-    reason: str
-    needs_snippet: bool = False
-    """Whether the amounts are right, and only the place to write them is missing."""
-
-
-class Neighbor(NamedTuple):
-    """Another amount of a resized container, as it is rendered before the edit."""
-
-    measured: MeasuredRequest
-    section: str
-    resource: str
-    text: str
-
-
 @dataclass(frozen=True, eq=False)
 class Resize:
     """Proposals that share source fields, and the text to write to each field."""
 
     proposals: tuple[Proposal, ...]
     values: Mapping[SourceField, str]
-    neighbors: Mapping[SourceField, Neighbor]
+    neighbors: Mapping[SourceField, LocationQuery]
     """The containers' other amounts, for a chart that drops its defaults once any is set."""
 
 
@@ -141,7 +125,10 @@ class ResizePlanner:
     ) -> None:
         """Edit only the files for which `explain_uneditable` gives no reason."""
         self.bounds = bounds
-        self.skipped: dict[Proposal, Refusal] = {}
+        self.skipped: dict[Proposal, str] = {}
+        """The reason why each proposal is not applied."""
+        self.unplaced: list[Proposal] = []
+        """The skipped proposals whose amounts are right, and only lack a place to be written."""
         self._sources = sources
         self._explain_uneditable = explain_uneditable
 
@@ -150,7 +137,7 @@ class ResizePlanner:
         allowed = []
         for proposal in proposals:
             if reason := self._explain_refusal(proposal, downsize=downsize):
-                self.skipped[proposal] = Refusal(reason)
+                self.skipped[proposal] = reason
             else:
                 allowed.append(proposal)
         fields = self._find_fields(allowed)
@@ -162,22 +149,24 @@ class ResizePlanner:
         fields = {item: fields[item] for item in fields if item not in self.skipped}
         return [_build_resize(group, fields, amounts) for group in _group_connected(fields)]
 
-    def is_safe_as_snippet(self, proposal: Proposal) -> bool:
-        """Return whether writing it by hand leaves the target's other containers enough."""
-        if not proposal.is_reduction:
-            return True
-        amounts = proposal.list_amounts()
-        found = self._sources.find(amounts)
-        for query, amount in amounts.items():
-            target = get_document_target(query.document)
-            if target and isinstance(target.spec, Overlay):
-                return True  # A patch selects one container, unlike a Helm value.
-            for source in found[query]:
-                for need in self._needs.get(source, ()):
-                    document = need.evaluated.workload.object.document
-                    if need.amount > amount and get_document_target(document) == target:
-                        return False
-        return True
+    def refuse(self, proposal: Proposal, reason: str, harmed: Iterable[Document] = ()) -> None:
+        """Skip a proposal. It gets a snippet if that spares the objects that its edit harms."""
+        self.skipped[proposal] = reason
+        if self.is_safe_as_snippet(proposal, harmed):
+            self.unplaced.append(proposal)
+
+    def is_safe_as_snippet(self, proposal: Proposal, harmed: Iterable[Document] = ()) -> bool:
+        """Return whether writing it by hand spares `harmed`, and leaves other containers enough."""
+        own, others = proposal.measured.evaluated.workload.object.document, list(harmed)
+        target = get_document_target(own)
+        if target and isinstance(target.spec, Overlay):  # A patch selects one container.
+            return not any(document is own for document in others)
+        amounts = proposal.list_amounts() if proposal.is_reduction else {}
+        for query, sources in self._sources.find(amounts).items():
+            for need in chain(*(self._needs.get(source, ()) for source in sources)):
+                if need.amount > amounts[query]:
+                    others.append(need.evaluated.workload.object.document)
+        return all(get_document_target(document) != target for document in others)
 
     def find_read_fields(self, keys: Iterable[WorkloadKey]) -> dict[WorkloadKey, set[SourceField]]:
         """Return the source fields that can set the amounts of some workloads."""
@@ -217,8 +206,9 @@ class ResizePlanner:
                     by_query[query] = found[query][reasons.index("")]
                 else:
                     reason = next(iter(reasons), "found no Helm value, patch or manifest to edit")
-                    self.skipped[proposal] = Refusal(reason, needs_snippet=True)
-            if proposal not in self.skipped:
+                    self.refuse(proposal, reason)
+                    break
+            else:
                 fields[proposal] = by_query
         return fields
 
@@ -238,7 +228,7 @@ class ResizePlanner:
             if amounts[source] >= proposal.measured.request:
                 user = largest_users.get(source, "another container")
                 reason = f"the value is shared with {user}, which may need all of it"
-                self.skipped[proposal] = Refusal(reason, needs_snippet=True)
+                self.refuse(proposal, reason)
 
     @cached_property
     def _needs(self) -> dict[SourceField, list[_Need]]:
@@ -266,11 +256,11 @@ def _build_resize(
     group: Sequence[Proposal], fields: _ProposalFields, amounts: Mapping[SourceField, int]
 ) -> Resize:
     values: dict[SourceField, str] = {}
-    neighbors: dict[SourceField, Neighbor] = {}
+    neighbors: dict[SourceField, LocationQuery] = {}
     for proposal in group:
         for query, source in fields[proposal].items():
             values[source] = proposal.measured.resource.format_amount(amounts[source])
-            neighbors.update(_iter_neighbors(proposal.measured, query, source))
+            neighbors.update(_iter_neighbors(query, source))
     return Resize(tuple(group), values, neighbors)
 
 
@@ -292,12 +282,12 @@ def _group_connected(fields: _ProposalFields) -> Iterator[list[Proposal]]:
 
 
 def _iter_neighbors(
-    measured: MeasuredRequest, query: LocationQuery, source: SourceField
-) -> Iterator[tuple[SourceField, Neighbor]]:
+    query: LocationQuery, source: SourceField
+) -> Iterator[tuple[SourceField, LocationQuery]]:
     """Yield the rendered amounts around a field, placed around its source in the same way."""
     if source.path is None or source.path[-2:] != query.path[-2:]:
         return
     for section in RESOURCE_LISTS:
-        for name, value in as_mapping(get_at_path(query.data, (*query.path[:-2], section))).items():
+        for name in as_mapping(get_at_path(query.data, (*query.path[:-2], section))):
             field = replace(source, path=(*source.path[:-2], section, name))
-            yield field, Neighbor(measured, section, name, str(value))
+            yield field, query._replace(path=(*query.path[:-2], section, name))

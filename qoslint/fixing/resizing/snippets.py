@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from typing import NamedTuple
 
 from qoslint.core.fields import as_mapping, get_str
@@ -12,6 +13,7 @@ from qoslint.core.findings import Location
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.fixing.resizing.planning import Proposal, ResizePlanner
+from qoslint.fixing.resizing.verification import NO_EFFECT
 from qoslint.render.parsing import get_resource_id
 from qoslint.render.records import Overlay
 from qoslint.render.target import RenderTarget
@@ -40,10 +42,9 @@ def build_snippets(
 ) -> dict[Proposal, Snippet]:
     """Return a snippet for each proposal that lacks a place. Those of one container share one."""
     groups: dict[object, list[Proposal]] = {}
-    for proposal, refusal in planner.skipped.items():
-        if refusal.needs_snippet and planner.is_safe_as_snippet(proposal):
-            key = proposal.measured.evaluated, proposal.measured.container
-            groups.setdefault(key, []).append(proposal)
+    for proposal in planner.unplaced:
+        key = proposal.measured.evaluated, proposal.measured.container
+        groups.setdefault(key, []).append(proposal)
     # A snippet replaces the whole block, and must not undo the container's other edits.
     for proposal in proposals:
         group = groups.get((proposal.measured.evaluated, proposal.measured.container))
@@ -58,6 +59,8 @@ def build_snippets(
         for proposal in group:
             for query, amount in proposal.list_amounts().items():
                 texts[query] = proposal.measured.resource.format_amount(amount)
+                if planner.skipped.get(proposal) == NO_EFFECT:  # That value was already tried.
+                    locations[query] = replace(locations[query], values_key=())
         with suppress(UnsafeEditError):  # A name with control characters cannot be printed.
             snippets.update(dict.fromkeys(group, _build_snippet(texts, locations, files)))
     return snippets
@@ -86,7 +89,7 @@ def _build_snippet(
             }
             if location.values_key[-2:] == first.path[-2:]:
                 values = {location.values_key[:-2]: block}
-            place = f"the Helm values of {target.name} in {file}"
+            place = f"the Helm values of {target.name} alone, which {file} declares"
             return Snippet(place, tuple(_format_values(values)))
         if target.deployer == "HelmRelease":
             patch = _format_patch(block_query, block, get_resource_id(first.data).name)

@@ -2,16 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from typing import NamedTuple
 
-from qoslint.analysis.side_effects import ClusterSizes
+from qoslint.analysis.side_effects import WorkloadKey
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.core.measurements import MeasuredRange, UsageResource
-from qoslint.fixing.resizing.planning import Proposal, Refusal
+from qoslint.fixing.resizing.bounds import OtherChange, ProjectSizes
+from qoslint.fixing.resizing.planning import Proposal, ResizePlanner
 from qoslint.fixing.resizing.snippets import Snippet
 from qoslint.usage.guards import Amounts
-from qoslint.usage.sizing import SIZED_RESOURCES, MeasuredRequest, get_amount
+from qoslint.usage.sizing import SIZED_RESOURCES, get_amount
+
+
+class ResizePass(NamedTuple):
+    """One round of planning and verifying edits."""
+
+    proposals: Sequence[Proposal]
+    planner: ResizePlanner
+    snippets: Mapping[Proposal, Snippet]
 
 
 @dataclass(frozen=True)
@@ -33,8 +43,7 @@ class ResizeSummary:
     """The changes, and the reasons against the proposals that were not applied in full."""
 
     changes: tuple[ResizedAmounts, ...]
-    unknown: tuple[EvaluatedWorkload, ...]
-    """The workloads that share an edited line, but whose admitted pod is unknown."""
+    others: tuple[OtherChange, ...]
     refusals: Mapping[Proposal, str]
     snippets: Mapping[Proposal, Snippet]
     totals: Mapping[str, Mapping[UsageResource, int]]
@@ -46,30 +55,30 @@ class ResizeSummary:
         return len({(item.evaluated, item.container) for item in self.changes})
 
 
-def summarize_resizes(
-    before: ClusterSizes,
-    after: ClusterSizes,
-    requests: Iterable[MeasuredRequest],
-    proposals: Sequence[Proposal],
-    skipped: Mapping[Proposal, Refusal],
-    snippets: Mapping[Proposal, Snippet],
-) -> ResizeSummary:
-    """Compare the resources of every container."""
-    by_key = {(item.evaluated, item.container, item.resource): item for item in requests}
-    applied = {proposal.measured for proposal in proposals if proposal not in skipped}
-    changes, unknown = [], []
+def summarize_resizes(passes: Sequence[ResizePass], after: ProjectSizes) -> ResizeSummary:
+    """Compare the resources of every container. A later pass replaces the reasons of an earlier."""
+    applied = set()
+    reasons: dict[tuple[WorkloadKey, str | None, UsageResource], tuple[Proposal, str]] = {}
+    for proposals, planner, _ in passes:
+        for proposal in proposals:
+            item = proposal.measured
+            subject = planner.bounds.sizes.keys[item.evaluated], item.container, item.resource
+            reasons[subject] = proposal, planner.skipped.get(proposal, proposal.objection)
+            if proposal not in planner.skipped:
+                applied.add(subject)
+    bounds = passes[0].planner.bounds
+    before, changes = bounds.sizes, []
     for key, evaluated in before.workloads.items():
-        new_blocks, edited = after.get_resources(key), after.workloads.get(key, evaluated)
-        if not new_blocks and edited.workload.pod_spec != evaluated.workload.pod_spec:
-            unknown.append(evaluated)
+        new_blocks = after.get_resources(key)
         for name, block in before.get_resources(key).items():
             for resource in SIZED_RESOURCES:
                 old, new = (
                     Amounts(get_amount(item.requests, resource), get_amount(item.limits, resource))
                     for item in (block, new_blocks.get(name, block))
                 )
-                measured = by_key.get((evaluated, name, resource))
-                usage, is_shared = measured.usage if measured else None, measured not in applied
+                measured = bounds.measured.get((evaluated, name, resource))
+                usage = measured.usage if measured else None
+                is_shared = (key, name, resource) not in applied
                 if old != new:
                     changes.append(
                         ResizedAmounts(evaluated, name, resource, old, new, usage, is_shared)
@@ -80,6 +89,6 @@ def summarize_resizes(
             resource: after.sum_requests(cluster, resource) - before.sum_requests(cluster, resource)
             for resource in SIZED_RESOURCES
         }
-    refusals = {proposal: proposal.objection for proposal in proposals if proposal.objection}
-    refusals.update((proposal, refusal.reason) for proposal, refusal in skipped.items())
-    return ResizeSummary(tuple(changes), tuple(unknown), refusals, snippets, totals)
+    refusals = {proposal: reason for proposal, reason in reasons.values() if reason}
+    others = tuple(bounds.iter_other_changes(after))
+    return ResizeSummary(tuple(changes), others, refusals, passes[-1].snippets, totals)

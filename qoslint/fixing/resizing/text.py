@@ -15,8 +15,8 @@ from qoslint.fixing.resizing.summary import ResizedAmounts, ResizeSummary
 from qoslint.output.console import Table, render
 from qoslint.usage.sizing import MEBIBYTE, round_up
 
-_COLUMNS = ("CONTAINER", "", "BEFORE", "AFTER", "PEAK", "KILLS", "DAYS")
-_MAX_NAME_WIDTH = 30
+_COLUMNS = ("", "BEFORE", "AFTER", "PEAK", "KILLS", "DAYS")
+_MAX_WIDTH = 80
 _UNKNOWN = "?"
 _GIBIBYTE = 2**30
 
@@ -32,9 +32,10 @@ def describe_resizes(summary: ResizeSummary) -> Iterator[str]:
         cpu, memory = totals[UsageResource.CPU], totals[UsageResource.MEMORY]
         yield f"Requests of all replicas: CPU {_format_cores(cpu)}, memory {_format_bytes(memory)}."
         yield ""
-    if summary.unknown:
-        yield "These share an edited line too, but their pods could not be evaluated:"
-        yield from (f"  {item.label} in {item.cluster}" for item in summary.unknown)
+    if summary.others:
+        yield "The edited lines also change:"
+        for label, others in groupby(summary.others, attrgetter("label")):
+            yield f"  {label}: {join_with_and(sorted({item.field for item in others}))}"
         yield ""
     by_reason: dict[str, list[Proposal]] = {}
     for proposal, reason in summary.refusals.items():
@@ -54,17 +55,17 @@ def describe_resizes(summary: ResizeSummary) -> Iterator[str]:
 
 
 def _build_table(changes: Sequence[ResizedAmounts]) -> Table:
-    """Name each container once, and on a line of its own if the name would widen the table."""
+    """Name each container once, on a line of its own if the table would be too wide."""
     rows: list[list[str]] = []
-    headings = {}
+    names = {}
     for (evaluated, container), own in groupby(changes, attrgetter("evaluated", "container")):
-        name = _format_container(evaluated, container)
-        if len(name) > _MAX_NAME_WIDTH:
-            headings[len(rows)], name = name, ""
-        for item in own:
-            rows.append([name, *_build_cells(item)])
-            name = ""
-    return Table(_COLUMNS, rows, headings=headings)
+        names[len(rows)] = _format_container(evaluated, container)
+        rows += map(_build_cells, own)
+    named_rows = [[names.get(index, ""), *row] for index, row in enumerate(rows)]
+    table = Table(("CONTAINER", *_COLUMNS), named_rows)
+    if table.measure_width() <= _MAX_WIDTH:
+        return table
+    return Table(_COLUMNS, rows, indent=2, headings=names)
 
 
 def _build_cells(item: ResizedAmounts) -> list[str]:

@@ -8,49 +8,35 @@ chart stops rendering, the resizes are halved until the cause is found.
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from itertools import chain
 from typing import TypeAlias
 
 from qoslint.analysis.side_effects import ClusterSizes, WorkloadKey, find_side_effects
-from qoslint.fixing.resizing.planning import Proposal, Refusal, Resize, ResizePlanner
+from qoslint.core.span import get_at_path
+from qoslint.fixing.resizing.bounds import ProjectSizes
+from qoslint.fixing.resizing.planning import Proposal, Resize, ResizePlanner
 from qoslint.k8s.api.pod import Resources
+from qoslint.source.document import Document
 from qoslint.source.edit.changes import UnsafeEditError
 from qoslint.source.edit.fields import SourceField, SourceFiles
-from qoslint.usage.sizing import MeasuredRequest, get_amount
+from qoslint.usage.sizing import get_amount
 
-Readmit: TypeAlias = Callable[[Mapping[str, str]], ClusterSizes]
+Readmit: TypeAlias = Callable[[Mapping[str, str]], ProjectSizes]
 """A function that loads the project again with new texts for some files."""
 
 _LOGGER = logging.getLogger(__name__)
 _MAX_TRIALS = 40
-_UNSAFE = Refusal(
-    "the text is unsafe to edit (for example a tag, folded scalar or SOPS)", needs_snippet=True
-)
-_NO_EFFECT = Refusal("rendering again did not give the new amount", needs_snippet=True)
-_TOO_MANY = Refusal(
-    "there are too many edits to verify; fix fewer paths at once", needs_snippet=True
-)
+_UNSAFE = "the text is unsafe to edit (for example a tag, folded scalar or SOPS)"
+NO_EFFECT = "rendering again did not give the new amount"
+_TOO_MANY = "there are too many edits to verify; fix fewer paths at once"
 
 
-def verify_resizes(
-    resizes: Sequence[Resize], planner: ResizePlanner, files: SourceFiles, readmit: Readmit
-) -> Mapping[str, str]:
-    """Return the texts by file, with the resizes that have their effect and harm no workload.
-
-    The others are added to `planner.skipped`.
-    """
-    trials = _Trials(planner, files, readmit)
-    batches = [trials.keep_editable(resizes)]
-    while batches:
-        if batch := batches.pop():
-            batches += reversed(trials.try_batch(batch))
-    return trials.texts
-
-
-class _Trials:
+class ResizeTrials:
     """The resizes that were accepted or refused so far."""
 
     def __init__(self, planner: ResizePlanner, files: SourceFiles, readmit: Readmit) -> None:
+        """Record the refused resizes in `planner`."""
         self._planner = planner
         self._before = planner.bounds.sizes
         self._files = files
@@ -59,19 +45,23 @@ class _Trials:
         self._accepted: list[Resize] = []
         self._completed: set[Resize] = set()
         """The resizes that also write their neighbors."""
-        self.texts: Mapping[str, str] = {}
+        self._texts: Mapping[str, str] = {}
 
-    def keep_editable(self, resizes: Sequence[Resize]) -> list[Resize]:
+    def verify(self, resizes: list[Resize]) -> Mapping[str, str]:
+        """Return the texts by file, with the resizes that have their effect and harm nothing."""
+        batches = [self._keep_editable(resizes)]
+        while batches:
+            if batch := batches.pop():
+                batches += reversed(self._try_batch(batch))
+        return self._texts
+
+    def _keep_editable(self, resizes: list[Resize]) -> list[Resize]:
         """Refuse the resizes that cannot be written. Each check parses the files, so bisect."""
         if self._apply(resizes) is not None:
-            return list(resizes)
-        if len(resizes) == 1:
-            self._refuse(resizes, _UNSAFE)
-            return []
-        middle = len(resizes) // 2
-        return self.keep_editable(resizes[:middle]) + self.keep_editable(resizes[middle:])
+            return resizes
+        return list(chain(*map(self._keep_editable, self._halve(resizes, _UNSAFE))))
 
-    def try_batch(self, batch: list[Resize]) -> list[list[Resize]]:
+    def _try_batch(self, batch: list[Resize]) -> list[list[Resize]]:
         """Try a batch on top of the accepted resizes, and return the batches to try instead."""
         if self._count == _MAX_TRIALS:
             self._refuse(batch, _TOO_MANY)
@@ -81,33 +71,42 @@ class _Trials:
             return self._halve(batch, _UNSAFE)
         self._count += 1
         after = self._readmit(texts)
-        if incomplete := self._find_incomplete(batch, after):
-            self._completed.update(incomplete)
+        if incomplete := {item for item in batch if _drops_defaults(item, after)} - self._completed:
+            self._completed |= incomplete
             return [batch]
         effects = find_side_effects(self._before, after, self._planner.bounds.find_breaches(after))
         culprits, suspects = self._assign_blame(batch, effects, after)
+        workloads = self._before.workloads
+        harmed = [workloads[key].workload.object.document for key in effects if key in workloads]
         _LOGGER.debug("tried %d resizes: %s", len(batch), {*effects.values(), *culprits.values()})
         if culprits or suspects:
-            for resize, refusal in culprits.items():
-                self._refuse([resize], refusal)
+            for resize, reason in culprits.items():
+                self._refuse([resize], reason, harmed)
             rest = [item for item in batch if item not in culprits and item not in suspects]
             postponed = [item for item in batch if item in suspects and item not in culprits]
             return [rest, postponed]
         if effects:
-            return self._halve(batch, Refusal(next(iter(effects.values())), needs_snippet=True))
+            return self._halve(batch, next(iter(effects.values())), harmed)
+        for change in self._planner.bounds.iter_other_changes(after):
+            if change.is_harmful:
+                reason = f"it would also change {change.field} of {change.label}"
+                return self._halve(batch, reason, [change.document])
         self._accepted += batch
-        self.texts = texts
+        self._texts = texts
         return []
 
-    def _halve(self, batch: list[Resize], refusal: Refusal) -> list[list[Resize]]:
+    def _halve(
+        self, batch: list[Resize], reason: str, harmed: Sequence[Document] = ()
+    ) -> list[list[Resize]]:
         if len(batch) > 1:
             return [batch[: len(batch) // 2], batch[len(batch) // 2 :]]
-        self._refuse(batch, refusal)
+        self._refuse(batch, reason, harmed)
         return []
 
-    def _refuse(self, resizes: Iterable[Resize], refusal: Refusal) -> None:
-        for resize in resizes:
-            self._planner.skipped.update(dict.fromkeys(resize.proposals, refusal))
+    def _refuse(self, batch: list[Resize], reason: str, harmed: Sequence[Document] = ()) -> None:
+        for resize in batch:
+            for proposal in resize.proposals:
+                self._planner.refuse(proposal, reason, harmed)
 
     def _apply(self, resizes: Sequence[Resize]) -> dict[str, str] | None:
         values: dict[SourceField, str] = {}
@@ -115,30 +114,16 @@ class _Trials:
             if resize in self._completed:
                 for field, neighbor in resize.neighbors.items():
                     if self._files.get_value(field) is None:
-                        values.setdefault(field, neighbor.text)
+                        values.setdefault(field, str(get_at_path(neighbor.data, neighbor.path)))
             values.update(resize.values)
         try:
             return self._files.set_values(values)
         except UnsafeEditError:
             return None
 
-    def _find_incomplete(self, batch: Sequence[Resize], after: ClusterSizes) -> list[Resize]:
-        """Return the resizes whose new keys replaced a whole block of defaults."""
-        written = {field for resize in (*self._accepted, *batch) for field in resize.values}
-        incomplete = []
-        for resize in batch:
-            for field, (measured, section, resource, _) in resize.neighbors.items():
-                if resize in self._completed or field in written or self._files.get_value(field):
-                    continue
-                old = self._get_block(self._before, measured).to_nanos()
-                new = self._get_block(after, measured).to_nanos()
-                if old.get((section, resource)) != new.get((section, resource)):
-                    incomplete.append(resize)
-        return incomplete
-
     def _assign_blame(
         self, batch: Sequence[Resize], effects: Mapping[WorkloadKey, str], after: ClusterSizes
-    ) -> tuple[dict[Resize, Refusal], set[Resize]]:
+    ) -> tuple[dict[Resize, str], set[Resize]]:
         """Return the resizes that failed, with the reason, and those to postpone.
 
         Of several resizes of one harmed workload, all but the first are postponed.
@@ -152,8 +137,8 @@ class _Trials:
                     continue  # Any edit of the same release or overlay may have broken it.
                 if key in effects:
                     by_harmed.setdefault(key, set()).add(resize)
-                elif not _has_effect(proposal, self._get_block(after, proposal.measured)):
-                    culprits[resize] = _NO_EFFECT
+                elif not _has_effect(proposal, after.get_resources(key)):
+                    culprits[resize] = NO_EFFECT
         harmed = [key for key in effects if key in after.workloads]
         for key, fields in self._planner.find_read_fields(harmed).items():
             for resize in batch:
@@ -165,19 +150,23 @@ class _Trials:
             first, *others = sorted(resizes, key=batch.index)
             suspects.update(others)
             if not others:
-                owners = {self._before.keys[item.measured.evaluated] for item in first.proposals}
-                # A narrower source would spare a workload that only shares the line.
-                culprits[first] = Refusal(effects[key], needs_snippet=key not in owners)
+                culprits[first] = effects[key]
         return culprits, suspects
 
-    def _get_block(self, sizes: ClusterSizes, measured: MeasuredRequest) -> Resources:
-        blocks = sizes.get_resources(self._before.keys[measured.evaluated])
-        return blocks.get(measured.container, Resources())
+
+def _drops_defaults(resize: Resize, after: ProjectSizes) -> bool:
+    """Return whether the new keys replaced a whole block of defaults."""
+    for document, path, _ in resize.neighbors.values():
+        edited = after.documents.get((document.source.id, document.number))
+        if isinstance(edited, Document) and get_at_path(edited.data, path) is None:
+            return True
+    return False
 
 
-def _has_effect(proposal: Proposal, block: Resources) -> bool:
+def _has_effect(proposal: Proposal, blocks: Mapping[str | None, Resources]) -> bool:
     """Return whether the amounts changed to those proposed, or to a sharer's larger need."""
     measured, size = proposal.measured, proposal.size
+    block = blocks.get(measured.container, Resources())
     request = get_amount(block.requests, measured.resource)
     limit = get_amount(block.limits, measured.resource)
     is_changed = (request, limit) != (measured.request, measured.limit)

@@ -27,7 +27,9 @@ def parse_scans(file: ConfigFile) -> Iterator[MeasuredUsage | MeasurementNotice]
     _check_strategy(file)
     clusters: dict[str, None] = {}
     unmeasured: list[FieldPath] = []
-    for index, scan in enumerate(_require_list(file, ("scans",))):
+    if not isinstance(file.data["scans"], list):
+        raise file.field_error(("scans",), "must be a list")
+    for index, scan in enumerate(file.data["scans"]):
         path: FieldPath = ("scans", index)
         obj = _require_mapping(file, (*path, "object")) if isinstance(scan, dict) else {}
         namespace, kind, name, container = (
@@ -104,13 +106,6 @@ def _parse_recommendation(
         return field, parse_amount(value, resource)
     except AmountError as error:
         raise file.field_error(field, str(error)) from error
-
-
-def _require_list(file: ConfigFile, path: FieldPath) -> Json:
-    value = file.get_value(path)
-    if not isinstance(value, list):
-        raise file.field_error(path, "must be a list")
-    return value
 
 
 def _require_mapping(file: ConfigFile, path: FieldPath) -> Json:

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
-from typing import NamedTuple
 
 from qoslint.cluster.admission.pod_names import POD_KIND
 from qoslint.config.amounts import AmountError, parse_amount
@@ -32,21 +31,11 @@ _MEBI = 2**20
 _MAX_LINES = 100_000
 
 
-class _TableLine(NamedTuple):
-    number: int
-    """The 0-based line index."""
-    words: list[str]
-
-
 def is_table(text: str) -> bool:
     """Return whether the text starts like `kubectl top` output."""
-    line = next(_split_table(text), None)
-    if line is None:
-        return False
-    return _CPU in line.words or (
-        len(line.words) in _HEADERS_BY_WIDTH
-        and _ROW.fullmatch(" ".join(line.words[-2:])) is not None
-    )
+    _, words = next(_split_table(text), (0, list[str]()))
+    is_row = len(words) in _HEADERS_BY_WIDTH and _ROW.fullmatch(" ".join(words[-2:])) is not None
+    return is_row or _CPU in words
 
 
 def parse_table(name: str, text: str) -> Iterator[MeasuredUsage]:
@@ -55,46 +44,46 @@ def parse_table(name: str, text: str) -> Iterator[MeasuredUsage]:
     The field path of each measurement is its 0-based line index.
     """
     columns: tuple[str, ...] | None = None
-    for line in _split_table(text):
-        if line.number > _MAX_LINES:
+    for number, words in _split_table(text):
+        if number > _MAX_LINES:
             raise ConfigError(
                 f"{name}: the table has more than {_MAX_LINES:,} lines; split it by namespace"
             )
         if columns is None:
-            if _CPU in line.words:
-                columns = _parse_header(name, line)
+            if _CPU in words:
+                columns = _parse_header(name, number, words)
                 continue
-            columns = _HEADERS_BY_WIDTH[len(line.words)]
-        if all(word.strip("_") == "" for word in line.words):
+            columns = _HEADERS_BY_WIDTH[len(words)]
+        if all(word.strip("_") == "" for word in words):
             return  # --sum: only the totals follow
-        if len(line.words) != len(columns):
+        if len(words) != len(columns):
             raise ConfigError(
-                f"{name}:{line.number + 1}: the line has {len(line.words)} columns, but the "
+                f"{name}:{number + 1}: the line has {len(words)} columns, but the "
                 f"header has {len(columns)}"
             )
-        yield from _parse_row(name, line, dict(zip(columns, line.words, strict=True)))
+        yield from _parse_row(name, number, dict(zip(columns, words, strict=True)))
 
 
-def _parse_header(name: str, line: _TableLine) -> tuple[str, ...]:
-    columns = tuple(line.words)
+def _parse_header(name: str, number: int, words: list[str]) -> tuple[str, ...]:
+    columns = tuple(words)
     without_swap = columns[:-1] if columns[-1] == _SWAP else columns
     if without_swap not in _HEADERS:
         raise ConfigError(
-            f"{name}:{line.number + 1}: the columns must be those of "
+            f"{name}:{number + 1}: the columns must be those of "
             f"`kubectl top pod --containers`, {' '.join(_HEADERS[1])}, not "
             f"{' '.join(columns)[:200]}"
         )
     return columns
 
 
-def _parse_row(name: str, line: _TableLine, row: Mapping[str, str]) -> Iterator[MeasuredUsage]:
+def _parse_row(name: str, number: int, row: Mapping[str, str]) -> Iterator[MeasuredUsage]:
     pod, container = (row[_POD], row[_NAME]) if _POD in row else (row[_NAME], None)
-    ref = FieldRef(ObjectId(name, 0, ()), (line.number,))
+    ref = FieldRef(ObjectId(name, 0, ()), (number,))
     for resource, column in ((UsageResource.CPU, _CPU), (UsageResource.MEMORY, _MEMORY)):
         try:
             lo = hi = parse_amount(row[column], resource)
         except AmountError as error:
-            message = f"{name}:{line.number + 1}: {column} {error}"
+            message = f"{name}:{number + 1}: {column} {error}"
             raise ConfigError(message) from error
         if resource is UsageResource.MEMORY and _MEBIBYTES.fullmatch(row[column]):
             hi += _MEBI - 1
@@ -111,9 +100,8 @@ def _parse_row(name: str, line: _TableLine, row: Mapping[str, str]) -> Iterator[
         )
 
 
-def _split_table(text: str) -> Iterator[_TableLine]:
+def _split_table(text: str) -> Iterator[tuple[int, list[str]]]:
     for number, line in enumerate(text.split("\n")):
         # A valid line is no longer than five Kubernetes names.
-        words = line[:2000].split()
-        if words:
-            yield _TableLine(number, words)
+        if words := line[:2000].split():
+            yield number, words

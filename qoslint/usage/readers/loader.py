@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.pod_names import PodOwner, PodOwnerIndex, build_pod_owner
 from qoslint.config.file import ConfigFile, parse_config_text, read_input_text
 from qoslint.config.snapshot import Snapshot
 from qoslint.core.errors import ConfigError, format_suggestion_sentence
+from qoslint.core.fields import as_mapping
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.measurements import MeasuredUsage
-from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
 from qoslint.core.text import format_count, join_truncated
 from qoslint.usage.attribution import ProjectWorkloads, report_unused_snapshots
@@ -44,23 +44,17 @@ class UsageFile(NamedTuple):
         return Notice(unused.message, self.name, self.find_line(unused.ref.path))
 
 
-class _UsageFormat(NamedTuple):
-    """A YAML or JSON usage format."""
-
-    key: str
-    """The top-level key that identifies the format."""
-    description: str
-    parse: Callable[[ConfigFile], Iterable[MeasuredUsage | MeasurementNotice | NodeSample]]
-
-
-_FORMATS = (
-    _UsageFormat("usage", "a qoslint usage file (YAML with `usage`)", native.parse_entries),
-    _UsageFormat("data", "a Prometheus query response", prometheus.parse_response),
-    _UsageFormat("status", "a Prometheus query response", prometheus.parse_response),
-    _UsageFormat("scans", "KRR JSON (krr simple -f json)", krr.parse_scans),
-    _UsageFormat("pods", "a kubelet /stats/summary", stats_summary.parse_summary),
-)
-_KUBECTL_TOP_DESCRIPTION = "`kubectl top pod --containers` output"
+_Parser: TypeAlias = Callable[
+    [ConfigFile], Iterable[MeasuredUsage | MeasurementNotice | NodeSample]
+]
+_PARSERS: Mapping[str, _Parser] = {
+    "usage": native.parse_entries,
+    "data": prometheus.parse_response,
+    "status": prometheus.parse_response,
+    "scans": krr.parse_scans,
+    "pods": stats_summary.parse_summary,
+}
+"""The YAML and JSON formats, by the top-level key that identifies each."""
 
 
 def read_usage(path: Path, name: str) -> UsageFile:
@@ -78,7 +72,7 @@ def parse_usage(text: str, name: str) -> UsageFile:
         usages = tuple(kubectl_top.parse_table(name, text))
         return UsageFile(name, usages, (), _find_table_line)
     file = parse_config_text(text, Path(), name, "")
-    entries = tuple(_detect_format(file).parse(file))
+    entries = tuple(_choose_parser(file)(file))
     return UsageFile(
         name,
         tuple(entry for entry in entries if isinstance(entry, MeasuredUsage)),
@@ -88,19 +82,18 @@ def parse_usage(text: str, name: str) -> UsageFile:
     )
 
 
-def _detect_format(file: ConfigFile) -> _UsageFormat:
-    data: Json = file.data
-    keys = data if isinstance(data, dict) else {}
-    for usage_format in _FORMATS:
-        if usage_format.key in keys:
-            return usage_format
-    descriptions = dict.fromkeys(usage_format.description for usage_format in _FORMATS)
+def _choose_parser(file: ConfigFile) -> _Parser:
+    keys = as_mapping(file.data)
+    for key, parser in _PARSERS.items():
+        if key in keys:
+            return parser
     suggestions = (
         format_suggestion_sentence(key, ["usage", "scans", "data"]) for key in list(keys)[:10]
     )
     raise ConfigError(
-        f"{file.name}:1: unknown usage format; expected {', '.join(descriptions)} or "
-        f"{_KUBECTL_TOP_DESCRIPTION}.{next(filter(None, suggestions), '')}"
+        f"{file.name}:1: unknown usage format; expected a qoslint usage file (YAML with `usage`), "
+        "a Prometheus query response, KRR JSON (krr simple -f json), a kubelet /stats/summary or "
+        f"`kubectl top pod --containers` output.{next(filter(None, suggestions), '')}"
     )
 
 
@@ -149,7 +142,11 @@ def load_usage(
     for cluster in clusters:
         own_files = [usage_files[name] for name in targets if cluster.cluster.name in targets[name]]
         usages = [usage for file in own_files for usage in file.usages]
-        usages += _select_owned(snapshot_usages.get(cluster.cluster.snapshot, ()), owners[cluster])
+        index = PodOwnerIndex(owners[cluster])  # A cluster runs much that a repository lacks.
+        live = snapshot_usages.get(cluster.cluster.snapshot, ())
+        usages += [
+            item for item in live if index.find_by_workload(item.namespace, item.kind, item.name)
+        ]
         nodes = [node for file in own_files for node in file.nodes]
         joined = match_measurements(usages, owners[cluster], workloads.owners, nodes)
         by_cluster[cluster.cluster.name] = joined
@@ -195,14 +192,6 @@ def _read_arguments(
             message = f"{ambiguous}; name its cluster with --usage NAME={argument}."
             notices.append(Notice(message, argument, kind=NoticeKind.UNCHECKED))
     return files, targets, notices
-
-
-def _select_owned(
-    usages: Iterable[MeasuredUsage], owners: Iterable[PodOwner]
-) -> list[MeasuredUsage]:
-    """Keep the usage of `owners`. A cluster runs much that a repository lacks."""
-    index = PodOwnerIndex(owners)
-    return [item for item in usages if index.find_by_workload(item.namespace, item.kind, item.name)]
 
 
 def _report_unmeasured(

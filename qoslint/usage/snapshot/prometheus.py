@@ -51,11 +51,7 @@ class Prometheus:
         Raises:
             SnapshotError: The query fails.
         """
-        matchers = (
-            f'namespace="{namespace}"',
-            _CONTAINERS,
-            self.selector.strip("{} "),
-        )
+        matchers = (f'namespace="{namespace}"', _CONTAINERS, self.selector.strip("{} "))
         query = expression.replace("WINDOW", window)
         response = self._send(query.replace("LABELS", ",".join(filter(None, matchers))))
         values = []

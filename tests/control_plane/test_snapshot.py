@@ -242,7 +242,7 @@ def test_evidence_decides_what_is_resized(take_snapshot, repository, qoslint):
     assert (scaled["days"], scaled["oomKills"]) == (8, 0)
 
     output = qoslint("check", "--fix", "--unsafe-fixes", "--downsize").stderr
-    resized = re.findall(r"(?m)^Deployment shop/(\w+) \[app] +(\w+) +\S+ +(\S+)", output)
+    resized = re.findall(r"(?m)^Deployment shop/(\w+) \[app]\s+(\w+) +\S+ +(\S+)", output)
     assert resized == [("killed", "cpu", "120m/-"), ("scaled", "memory", "144Mi/144Mi")]
     for reason, container in (
         ("it was OOM-killed", "killed [app]: memory"),

@@ -283,7 +283,7 @@ class UnreadValueSearch:
             return LocationQuery(document, paths[-1])
         if parameter.location:
             return self._locate_line(parameter.location.file, parameter.location.span.start.line)
-        return self._locate_line(*(target.declaration or (target.file, target.line)))
+        return self._locate_line(*target.declared_at)
 
     @cached_property
     def _declarations(self) -> Mapping[object, Document]:
@@ -321,6 +321,6 @@ def _report_failure(release: _Release, keys: Iterable[FieldPath]) -> Notice:
     return Notice(
         f"{release.status.name} is assumed to read {names} (QOS711): "
         "it does not render with other values, or is too complex to analyze.",
-        *(release.target.declaration or (release.target.file, release.target.line)),
+        *release.target.declared_at,
         kind=NoticeKind.ASSUMPTION,
     )

@@ -139,6 +139,11 @@ class RenderTarget(NamedTuple):
         return isinstance(self.spec, ChartSpec) and not (self.deployer or self.is_configured)
 
     @property
+    def declared_at(self) -> FileLine:
+        """The line at which it is declared, in a file that can be edited."""
+        return self.declaration or FileLine(self.file, self.line)
+
+    @property
     def values_documents(self) -> list[Document]:
         """The documents that hold its Helm values, and are the output of another target."""
         layers = self.spec.layers if isinstance(self.spec, ChartSpec) else ()

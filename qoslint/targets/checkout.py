@@ -223,7 +223,7 @@ class Checkout:
             pairs = [*self._iter_references(target)][::-1]
             self._references[target.id] = target, {split_mount(path)[0]: at for path, at in pairs}
         references = dict(self._references[target.id][1])
-        default = target.declaration or FileLine(target.file, target.line)
+        default = target.declared_at
         if at_version and target.version_field:
             version = locate_query(target.version_field)
             default = FileLine(version.file, version.span.start.line)

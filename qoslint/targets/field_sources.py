@@ -319,7 +319,7 @@ class FieldSources:
         self, target: RenderTarget, key: FieldPath
     ) -> list[SourceField | LocationQuery | None]:
         """Return the key in the inline values of a release, which it may not have yet."""
-        root = self._files.find_document(*(target.declaration or (target.file, target.line)))
+        root = self._files.find_document(*target.declared_at)
         data = self._files.get_value(root)
         kind = get_str(data, "kind")
         path: FieldPath

@@ -49,7 +49,7 @@ def iter_patch_fields(
         names |= {strip_affixes(name, files.get_value(k)) for name in names for k in kustomizations}
     lists = [files.descend(root, (key,)) for root in kustomizations for key in _PATCH_LISTS]
     if origin := target.spec.addition_origins.get("patches"):
-        declaration = files.find_document(*(target.declaration or (target.file, target.line)))
+        declaration = files.find_document(*target.declared_at)
         lists.append(files.descend(declaration, origin.root))
     for entries in filter(None, lists):
         for selector, patch in _iter_patches(entries, files):

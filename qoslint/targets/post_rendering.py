@@ -133,7 +133,7 @@ def _locate_expression(
             if (match := unescaped.search(text)) and not _is_exempt(text):
                 message = f"{error}. Write `$${{` if it is not a Flux variable"
                 return RenderError(message, file, text.count("\n", 0, match.start()) + 1)
-    file, line = target.declaration or (target.file, target.line)
+    file, line = target.declared_at
     return RenderError(str(error), file, line)
 
 

@@ -25,7 +25,7 @@ from qoslint.discovery.graph import DeploymentGraph, FailedInputs, is_sample
 from qoslint.discovery.result import RenderBatch
 from qoslint.remote.references import is_fetchable
 from qoslint.render.errors import RenderError
-from qoslint.render.kustomize.kustomization import InputRole
+from qoslint.render.kustomize.kustomization import PATCH_FIELDS, InputRole
 from qoslint.render.parsing import ParsedFile, UnreadReason
 from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.render.target import CommandSpec, RenderResult, RenderTarget, UnresolvedTarget
@@ -48,14 +48,7 @@ _BROKEN_FILE = re.compile(
     re.IGNORECASE,
 )
 """Matches the message of a syntax error, a duplicate object or a missing local file."""
-_PATCH_FIELDS = (
-    "components",
-    "patches",
-    "patchesJson6902",
-    "patchesStrategicMerge",
-    "replacements",
-    "transformers",
-)
+_MODIFYING_FIELDS = (*PATCH_FIELDS, "components", "replacements", "transformers")
 
 
 def is_broken_file(message: str) -> bool:
@@ -107,7 +100,7 @@ def _has_patches(target: RenderTarget, checkout: Checkout) -> bool:
         return False
     kustomizations = checkout.find_inputs(target.spec).kustomizations.values()
     contents = (target.spec.additions, *(item.data for item in kustomizations))
-    return any(get_field(content, key) for content in contents for key in _PATCH_FIELDS)
+    return any(get_field(content, key) for content in contents for key in _MODIFYING_FIELDS)
 
 
 @dataclass(frozen=True)

@@ -7,18 +7,17 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Mapping
-from functools import cache
 from itertools import islice
-from typing import Any, NamedTuple, TypeAlias
+from typing import NamedTuple, TypeAlias
 
-from qoslint.core.fields import as_list
+from qoslint.core.fields import as_list, as_mapping, get_field, get_str
+from qoslint.render.kustomize.kustomization import PATCH_FIELDS
 from qoslint.render.kustomize.references import Kustomizations, iter_components, iter_included_files
 from qoslint.source.document import Document, Source, parse_documents
 from qoslint.source.paths import join_path
 
 _RESOURCES = re.compile(r"\bresources\b")
 _LITERAL = re.compile(r"[\w.-]*+")
-_PATCH_FIELDS = ("patches", "patchesJson6902", "patchesStrategicMerge")
 _MAX_NAME_LENGTH = 253
 _MAX_TARGETS = 100_000
 
@@ -42,16 +41,10 @@ def find_patched_objects(
 ) -> frozenset[PatchedObject]:
     """Return the objects targeted by a patch that mentions `resources`.
 
-    `read` returns the text of a file, or None if it
-    is unreadable.
+    `read` returns the text of a file, or None if it is unreadable.
     """
-
-    @cache
-    def parse_targets(text: str) -> frozenset[_KindAndName]:
-        return frozenset(_parse_patch_targets(text))
-
     by_directory = {
-        directory: frozenset(_iter_patch_targets(directory, content, parse_targets, read))
+        directory: frozenset(_iter_patch_targets(directory, content, read))
         for directory, content in kustomizations.items()
     }
     return frozenset(islice(_iter_patched_objects(kustomizations, by_directory), _MAX_TARGETS))
@@ -70,12 +63,9 @@ def _iter_patched_objects(
 
 
 def _iter_patch_targets(
-    directory: str,
-    content: Mapping[str, object],
-    parse_targets: Callable[[str], frozenset[_KindAndName]],
-    read: Callable[[str], str | None],
+    directory: str, content: Mapping[str, object], read: Callable[[str], str | None]
 ) -> Iterator[_KindAndName]:
-    for key in _PATCH_FIELDS:
+    for key in PATCH_FIELDS:
         for item in as_list(content.get(key)):
             target, text = _read_patch(directory, item, read)
             if text is None or not _RESOURCES.search(text):
@@ -83,7 +73,7 @@ def _iter_patch_targets(
             if target:
                 yield _as_literal(target.get("kind")), _as_literal(target.get("name"))
             else:
-                yield from parse_targets(text)
+                yield from _parse_patch_targets(text)
 
 
 def _read_patch(
@@ -92,22 +82,18 @@ def _read_patch(
     """Return a patch's `target` (empty if it has none) and its text."""
     if isinstance(item, str):
         return {}, item if "\n" in item else read(join_path(directory, item))
-    if not isinstance(item, dict):
-        return {}, None
-    target = item.get("target")
-    selector: dict[str, Any] = target if isinstance(target, dict) else {}
-    path, inline = item.get("path"), item.get("patch")
-    if isinstance(path, str):
-        return selector, read(join_path(directory, path))
-    return selector, inline if isinstance(inline, str) else None
+    target = as_mapping(get_field(item, "target"))
+    if path := get_str(item, "path"):
+        return target, read(join_path(directory, path))
+    return target, get_str(item, "patch")
 
 
 def _parse_patch_targets(text: str) -> Iterator[_KindAndName]:
-    for item in parse_documents(Source("patch", "patch", text)):
-        data = item.data if isinstance(item, Document) else None
-        metadata = data.get("metadata") if isinstance(data, dict) else None
-        if isinstance(data, dict) and isinstance(metadata, dict):
-            yield _as_literal(data.get("kind")), _as_literal(metadata.get("name"))
+    for document in parse_documents(Source("patch", "patch", text)):
+        data = document.data if isinstance(document, Document) else None
+        metadata = get_field(data, "metadata")
+        if isinstance(metadata, dict):
+            yield _as_literal(get_field(data, "kind")), _as_literal(metadata.get("name"))
 
 
 def _as_literal(value: object) -> str:

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator
 
 from qoslint.core.fields import as_list, as_mapping, get_field, get_str
 from qoslint.core.span import FieldPath, get_at_path
+from qoslint.render.kustomize.kustomization import PATCH_FIELDS
 from qoslint.render.parsing import get_resource_id
 from qoslint.render.records import Overlay
 from qoslint.render.target import RenderTarget
@@ -19,8 +20,6 @@ from qoslint.source.edit.fields import NewItem, SourceField, SourceFiles
 from qoslint.source.paths import join_path
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
-_PATCH_LISTS = ("patchesStrategicMerge", "patches", "patchesJson6902")
-"""In the order in which Kustomize applies them."""
 _MERGED_API_VERSIONS = ("v1", "apps/v1", "batch/v1")
 """For other kinds Kustomize knows no merge keys, so a patch would replace the whole list."""
 
@@ -47,7 +46,7 @@ def iter_patch_fields(
     names = {identity.name}
     for _ in kustomizations:  # Their order is not known, and each may rename the object.
         names |= {strip_affixes(name, files.get_value(k)) for name in names for k in kustomizations}
-    lists = [files.descend(root, (key,)) for root in kustomizations for key in _PATCH_LISTS]
+    lists = [files.descend(root, (key,)) for root in kustomizations for key in PATCH_FIELDS]
     if origin := target.spec.addition_origins.get("patches"):
         declaration = files.find_document(*target.declared_at)
         lists.append(files.descend(declaration, origin.root))

@@ -95,6 +95,8 @@ _PATH_LIST_FIELDS = {
     "crds": InputRole.TRANSFORMER_CONFIG,
     "configurations": InputRole.TRANSFORMER_CONFIG,
 }
+PATCH_FIELDS = ("patchesStrategicMerge", "patches", "patchesJson6902")
+"""In the order in which Kustomize applies them."""
 PLUGIN_FIELDS = ("generators", "transformers", "validators")
 _MAPPING_SYNTAX = re.compile(r"[{\n]|:\s")
 """YAML cannot spell an object without one of these."""

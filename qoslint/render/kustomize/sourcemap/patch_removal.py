@@ -18,11 +18,10 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from qoslint.core.fields import as_list, as_mapping, get_str
 from qoslint.core.span import get_at_path
+from qoslint.render.kustomize.kustomization import PATCH_FIELDS
 from qoslint.render.kustomize.sourcemap.leaves import InputLeaf
 from qoslint.source.paths import join_path
 
-_PATCH_FIELDS = ("patchesJson6902", "patches", "patchesStrategicMerge")
-"""In the reverse of the order in which Kustomize applies them."""
 _POD_FIELDS = frozenset({"containers", "initContainers"})
 
 
@@ -42,7 +41,7 @@ def remove_patches(
     texts: dict[str, str] = {}
     for file, data in kustomizations.items():
         content = dict(as_mapping(data))
-        for field in _PATCH_FIELDS:
+        for field in reversed(PATCH_FIELDS):
             entries = list(as_list(content.get(field)))
             for index, entry in reversed([*enumerate(entries)]):
                 name = entry if isinstance(entry, str) else get_str(entry, "path")

@@ -37,6 +37,7 @@ from qoslint.source.paths import is_under_any
 from qoslint.source.remote import is_mounted
 from qoslint.targets.location_cache import CachedSourceMap
 from qoslint.targets.patches import iter_patch_fields
+from qoslint.targets.source_maps import find_copied_layer
 
 _MAX_RELATIVES = 4
 _MAX_NAME_DEPTH = 3
@@ -346,15 +347,10 @@ def enter_layer(
         start = get_line_span(files.read_text(layer.file), layer.line).start
         template = files.find_at(layer.file, start)
         return template and files.descend(template, key)
-    if layer.document is None:
-        return files.descend(files.find_document(layer.file, layer.line), (*layer.path, *key))
-    # A ConfigMap generator copies a values file verbatim.
-    values = get_at_path(layer.document.data, layer.path)
-    rendered = layer.document.source.rendered
-    for file in rendered.inputs if rendered and isinstance(values, str) else ():
-        if files.read_text(file) == values:
-            return files.descend(files.find_document(file), key)
-    return LocationQuery(layer.document, (*layer.path, *key))
+    layer = find_copied_layer(layer, files.read_text)
+    if layer.document:
+        return LocationQuery(layer.document, (*layer.path, *key))
+    return files.descend(files.find_document(layer.file, layer.line), (*layer.path, *key))
 
 
 def get_document_target(document: Document | InvalidDocument) -> RenderTarget | None:

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
 from typing import NamedTuple
 
-from qoslint.core.findings import FieldPart, Location
+from qoslint.core.findings import FieldPart, Location, SourceTextLookup
 from qoslint.core.parallel import map_parallel
 from qoslint.core.span import FILE_START, FieldPath, get_at_path, get_line_span
 from qoslint.render.helm.sourcemap.locations import HelmFieldOrigin, trace_charts
@@ -121,25 +121,27 @@ class ChartSourceMap:
 
 
 def follow_layer(
-    layer: ValuesLayer,
-    key: FieldPath,
-    read_text: Callable[[str], str | None],
-    part: FieldPart = FieldPart.ENTRY,
+    layer: ValuesLayer, key: FieldPath, read_text: SourceTextLookup
 ) -> Location | LocationQuery:
     """Return the location of a key in a layer or, if the layer was rendered, the query for it."""
     if layer.is_generated:
         span = get_line_span(read_text(layer.file) or "", layer.line)
         return Location(layer.file, span, exact=False)
-    if layer.document is None:
-        return locate_key_in_layers([layer], key, part)[1]
-    rendered = layer.document.source.rendered
-    assert rendered is not None, "a layer has a document only if it was rendered"
-    values = get_at_path(layer.document.data, layer.path)
-    # A ConfigMap generator copies a values file verbatim.
-    for file in rendered.inputs if isinstance(values, str) else ():
-        if (text := read_text(file)) and text == values:
-            return locate_key_in_layers([ValuesLayer(file, text)], key, part)[1]
-    return LocationQuery(layer.document, (*layer.path, *key), part)
+    layer = find_copied_layer(layer, read_text)
+    if layer.document:
+        return LocationQuery(layer.document, (*layer.path, *key))
+    return locate_key_in_layers([layer], key, FieldPart.ENTRY)[1]
+
+
+def find_copied_layer(layer: ValuesLayer, read_text: SourceTextLookup) -> ValuesLayer:
+    """Return the values file that a ConfigMap generator copied into a layer, or else the layer."""
+    if layer.document and (rendered := layer.document.source.rendered):
+        values = get_at_path(layer.document.data, layer.path)
+        if values and isinstance(values, str):
+            for file in rendered.inputs:
+                if read_text(file) == values:
+                    return ValuesLayer(file, values)
+    return layer
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -120,11 +120,6 @@ class Discovery(NamedTuple):
         return self._replace(assumptions=(*self.assumptions, *notices))
 
     @property
-    def file_count(self) -> int:
-        """The number of files, read or not."""
-        return len(self.files)
-
-    @property
     def notices(self) -> tuple[Notice, ...]:
         """Notices about assumptions and unchecked input."""
         return (

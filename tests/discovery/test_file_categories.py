@@ -244,9 +244,9 @@ def test_every_file_is_counted_once(repository):
     assert (
         len(set(list_categorized_files(discovery)))
         == len(list_categorized_files(discovery))
-        == discovery.file_count
+        == len(discovery.files)
     )
-    assert discovery.file_count == count_files(repository.root)
+    assert len(discovery.files) == count_files(repository.root)
 
 
 @pytest.mark.usefixtures("unrendered")
@@ -265,9 +265,9 @@ def test_every_corpus_file_is_counted_once(corpus):
     assert (
         len(set(list_categorized_files(discovery)))
         == len(list_categorized_files(discovery))
-        == discovery.file_count
+        == len(discovery.files)
     )
-    assert discovery.file_count == count_files(corpus.root)
+    assert len(discovery.files) == count_files(corpus.root)
 
 
 def test_unsupported_tools_produce_notices(repository, deployment):

@@ -156,8 +156,8 @@ def test_deeply_nested_files_are_counted_but_not_read(repository):
     discovery = repository.discover()
     assert discovery.read == ("a/" * 128 + "a.yaml",)
     assert len(discovery.not_understood["nested more than 128 directories deep"]) == 2
-    assert discovery.file_count == 4
-    assert repository.discover("a/" * 129 + "a.yaml").file_count == 1
+    assert len(discovery.files) == 4
+    assert len(repository.discover("a/" * 129 + "a.yaml").files) == 1
 
 
 SCAN_SCRIPT = """

@@ -47,7 +47,7 @@ def compute_coverage(
     unassigned = _find_unassigned_files(workload_items, clusters)
     pods = Counter(get_pod_status(item) for item in workloads if not item.workload.is_unmodeled)
     return Coverage(
-        files=discovery.file_count,
+        files=len(discovery.files),
         read=len(discovery.read),
         skipped={reason: len(paths) for reason, paths in discovery.skipped.items()},
         not_understood={reason: len(paths) for reason, paths in discovery.not_understood.items()},

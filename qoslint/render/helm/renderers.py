@@ -252,16 +252,14 @@ FIRST_UNSUPPORTED_VERSION = (5,)
 _EMBEDDED_VERSION_PREFIX = "4."
 
 
-def find_helm_renderer(
-    mode: RendererMode, root: Path, search_path: str | None = None, version: str = ""
-) -> HelmRenderer:
+def find_helm_renderer(mode: RendererMode, root: Path, version: str = "") -> HelmRenderer:
     """Return the Helm on the PATH, or else the embedded one, or raise RendererUnavailableError.
 
-    Executables inside `root`, the linted repository, are never used. `search_path` overrides PATH.
-    If `version` is set, other versions are skipped.
+    Executables inside `root`, the linted repository, are never used. If `version` is set, other
+    versions are skipped.
     """
     reasons = []
-    executables = () if mode == "embedded" else find_helm_executables(root, search_path)
+    executables = () if mode == "embedded" else find_helm_executables(root)
     for candidate in executables:
         if isinstance(candidate, RejectedProgram):
             reasons.append(str(candidate))
@@ -279,12 +277,9 @@ def find_helm_renderer(
     raise RendererUnavailableError(f"{name} is not available: {reason}")
 
 
-def find_helm_executables(
-    root: Path, search_path: str | None = None
-) -> Iterator[HelmRenderer | RejectedProgram]:
+def find_helm_executables(root: Path) -> Iterator[HelmRenderer | RejectedProgram]:
     """Yield a renderer, or the reason it is unusable, for each `helm` on PATH."""
-    search_path = get_search_path() if search_path is None else search_path
-    for candidate in find_on_path("helm", root, search_path):
+    for candidate in find_on_path("helm", root, get_search_path()):
         if isinstance(candidate, RejectedProgram):
             yield candidate
         else:

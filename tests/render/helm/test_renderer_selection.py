@@ -1,7 +1,9 @@
 """Selection and invocation of the Helm renderer."""
 
+import os
 import sys
 from pathlib import Path
+from unittest import mock
 
 import pytest
 
@@ -12,6 +14,11 @@ from qoslint.render.records import ChartSpec, HelmRenderer
 from tests.render.conftest import get_unavailable_reason, write_files
 
 NOWHERE = Path("/nowhere")
+
+
+def find_renderer_in(mode, root, search_path, version=""):
+    with mock.patch.dict(os.environ, QOSLINT_RENDERER_PATH=search_path):
+        return find_helm_renderer(mode, root, version)
 
 
 def write_fake_helm(directory: Path, version: str) -> Path:
@@ -34,19 +41,19 @@ def write_fake_helm(directory: Path, version: str) -> Path:
 )
 def test_path_is_preferred_unless_another_version_is_pinned(tmp_path, pin, expected):
     write_fake_helm(tmp_path, "4.9.9")
-    assert find_helm_renderer("auto", NOWHERE, str(tmp_path), pin)[:2] == expected
+    assert find_renderer_in("auto", NOWHERE, str(tmp_path), pin)[:2] == expected
 
 
 def test_path_binary_is_used_on_request_or_without_sdk(tmp_path, monkeypatch):
     path = write_fake_helm(tmp_path, "3.14.0")
     expected = HelmRenderer("path", "3.14.0", (str(path),))
-    assert find_helm_renderer("path", NOWHERE, str(tmp_path)) == expected
+    assert find_renderer_in("path", NOWHERE, str(tmp_path)) == expected
     monkeypatch.setattr(renderers, "find_spec", lambda name: None)
-    assert find_helm_renderer("auto", NOWHERE, str(tmp_path)) == expected
-    assert get_unavailable_reason(find_helm_renderer, "embedded", NOWHERE, str(tmp_path)) == (
+    assert find_renderer_in("auto", NOWHERE, str(tmp_path)) == expected
+    assert get_unavailable_reason(find_renderer_in, "embedded", NOWHERE, str(tmp_path)) == (
         "Helm is not available: helm-python-sdk is not installed"
     )
-    assert get_unavailable_reason(find_helm_renderer, "auto", NOWHERE, "") == (
+    assert get_unavailable_reason(find_renderer_in, "auto", NOWHERE, "") == (
         "Helm is not available: there is no helm on the PATH"
     )
 
@@ -56,7 +63,7 @@ def test_unloadable_library_is_reported(tmp_path, monkeypatch):
     write_files(package, {"__init__.py": "", "_native.py": "raise OSError('no library')\n"})
     command = (*renderers.find_embedded_command()[:-1], str(tmp_path))
     monkeypatch.setattr(renderers, "find_embedded_command", lambda: command)
-    assert get_unavailable_reason(find_helm_renderer, "embedded", NOWHERE) == (
+    assert get_unavailable_reason(find_renderer_in, "embedded", NOWHERE) == (
         "Helm is not available: helm-python-sdk cannot be loaded on this platform"
     )
 
@@ -64,7 +71,7 @@ def test_unloadable_library_is_reported(tmp_path, monkeypatch):
 @pytest.mark.parametrize("version", ["3.13.9", "5.0.0", "2.17.0"])
 def test_unsupported_version_is_rejected(version, tmp_path):
     path = write_fake_helm(tmp_path, version)
-    assert get_unavailable_reason(find_helm_renderer, "path", NOWHERE, str(tmp_path)) == (
+    assert get_unavailable_reason(find_renderer_in, "path", NOWHERE, str(tmp_path)) == (
         f"Helm is not available: {path} is Helm {version}, but 3.14 to 4.x is required"
     )
 
@@ -74,18 +81,18 @@ def test_binary_inside_repository_is_not_run(tmp_path):
     inner = write_fake_helm(root / "bin", "4.0.0")
     reason = "is inside the checked repository and is never run"
     assert (
-        get_unavailable_reason(find_helm_renderer, "path", root, f"{root}/bin:bin::.")
+        get_unavailable_reason(find_renderer_in, "path", root, f"{root}/bin:bin::.")
         == f"Helm is not available: {inner} {reason}"
     )
     outside.mkdir()
     (outside / "helm").symlink_to(inner)
     assert (
-        get_unavailable_reason(find_helm_renderer, "path", root, str(outside))
+        get_unavailable_reason(find_renderer_in, "path", root, str(outside))
         == f"Helm is not available: {outside}/helm {reason}"
     )
     (outside / "helm").unlink()
     write_fake_helm(outside, "4.0.0")
-    renderer = find_helm_renderer("path", root, f"{root}/bin:{outside}")
+    renderer = find_renderer_in("path", root, f"{root}/bin:{outside}")
     assert renderer == HelmRenderer("path", "4.0.0", (f"{outside}/helm",))
 
 

@@ -25,7 +25,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from qoslint.core.findings import FieldPart, Location
-from qoslint.core.process import DEFAULT_LIMITS, ProcessLimits
+from qoslint.core.process import DEFAULT_LIMITS
 from qoslint.core.span import FILE_START, FieldPath, get_at_path
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize import documents as kustomize_documents
@@ -124,7 +124,6 @@ def locate_overlay_fields(
     built: BuiltOverlay,
     fields: Sequence[LocationQuery],
     renderer: KustomizeRenderer,
-    limits: ProcessLimits = DEFAULT_LIMITS,
 ) -> Sequence[Location]:
     """Return the location to edit for each field, relative to the checkout.
 
@@ -140,8 +139,9 @@ def locate_overlay_fields(
     culprits: dict[LocationQuery, Location] = {}
     if ambiguous or dropped:
         with BuildSandbox(checkout, overlay, inputs) as sandbox:
-            rebuild = partial(_rebuild, sandbox, sources, renderer=renderer, limits=limits)
-            culprits.update(sources.blame_patches(dropped, rebuild) if dropped else ())
+            rebuild = partial(_rebuild, sandbox, overlay, renderer)
+            if dropped:
+                culprits.update(sources.blame_patches(dropped, rebuild))
             search = LeafSearch(
                 sources.leaves, documents, lambda new: rebuild(insert_sentinels(sources.texts, new))
             )
@@ -151,16 +151,12 @@ def locate_overlay_fields(
 
 
 def _rebuild(
-    sandbox: BuildSandbox,
-    sources: _BuildSources,
-    texts: dict[str, str],
-    renderer: KustomizeRenderer,
-    limits: ProcessLimits,
+    sandbox: BuildSandbox, overlay: Overlay, renderer: KustomizeRenderer, texts: dict[str, str]
 ) -> list[str] | None:
     additions = texts.pop(ADDITIONS_FILE, None)
-    sandbox.write(texts, sources.overlay.additions if additions is None else json.loads(additions))
+    sandbox.write(texts, overlay.additions if additions is None else json.loads(additions))
     try:
-        output = run_build(sandbox, sources.overlay, renderer, limits)
+        output = run_build(sandbox, overlay, renderer, DEFAULT_LIMITS)
     except RenderError:
         return None
     return [document.text for document in kustomize_documents.split_build_output(output.text)]

@@ -7,7 +7,9 @@ from __future__ import annotations
 
 import difflib
 import errno
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
+
+from qoslint.core.text import join_truncated
 
 EXHAUSTION_MESSAGES = {
     **dict.fromkeys(
@@ -122,6 +124,13 @@ def format_suggestion(word: str, known: Iterable[str]) -> str:
     """Return the clause ", did you mean 'x'?", or "" if no known word is close."""
     match = find_closest_match(word, known)
     return f", did you mean {match!r}?" if match else ""
+
+
+def require_known(noun: str, name: str | None, known: Collection[str]) -> None:
+    """Raise UsageError with a suggestion, or else the choices, if a given name is not known."""
+    if name is not None and name not in known:
+        choices = f"; choose from {join_truncated(sorted(known))}" if known else ""
+        raise UsageError(f"unknown {noun} {name!r}{format_suggestion(name, known) or choices}")
 
 
 def format_suggestion_sentence(word: str, known: Iterable[str]) -> str:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import shlex
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Generic, TypeAlias, TypeVar, Unpack
@@ -31,9 +31,8 @@ from qoslint.config.overrides import (
     load_configured_baseline,
     needs_chart_directory,
 )
-from qoslint.core.errors import UsageError, format_suggestion
+from qoslint.core.errors import UsageError, require_known
 from qoslint.core.findings import Coverage, Notice
-from qoslint.core.text import join_truncated
 from qoslint.k8s.kubelet.thresholds import Signal
 from qoslint.project.check import CheckResult, check_state
 from qoslint.project.fetching import Fetcher, FetchMode, FetchResult
@@ -183,7 +182,7 @@ class Project:
         names = {name.lower(): name for name in QOS_VALUES}
         classes = [names.get(name.lower(), name) for name in qos.split(",")] if qos else QOS_VALUES
         for name in classes:
-            _require_known("QoS class", name, QOS_VALUES)
+            require_known("QoS class", name, QOS_VALUES)
         clusters = self._select_clusters(cluster, namespace)
         measured = self._load_usage()
         rows = iter_pod_rows(clusters, requirements, measured.for_cluster)
@@ -348,11 +347,11 @@ class Project:
         self, name: str | None, namespace: str | None = None
     ) -> Sequence[EvaluatedCluster]:
         """Return the named cluster, or all, after checking that `namespace` exists there."""
-        _require_known("cluster", name, self.state.cluster_names)
+        require_known("cluster", name, self.state.cluster_names)
         clusters = [item for item in self.state.clusters if name in (None, item.cluster.name)]
         if namespace is not None:
             known = {entry.name for item in clusters for entry in iter_namespaces(item)}
-            _require_known("namespace", namespace, known)
+            require_known("namespace", namespace, known)
         return clusters
 
     def _keep_matches_on_node(self, matches: _Matches, workload: str) -> _Matches:
@@ -400,12 +399,6 @@ class Project:
         return Result(document, self.state.coverage, (*self.state.notices, *notices))
 
 
-def _require_known(noun: str, name: str | None, known: Collection[str]) -> None:
-    if name is not None and name not in known:
-        choices = f"; choose from {join_truncated(sorted(known))}" if known else ""
-        raise UsageError(f"unknown {noun} {name!r}{format_suggestion(name, known) or choices}")
-
-
 def _parse_scenario(scenario: str) -> str | None:
     """Validate a scenario and return the workload that leaks in it, if any."""
     kind, _, workload = scenario.partition(":")
@@ -423,7 +416,7 @@ def _build_query(
 ) -> tuple[RankingQuery, tuple[Notice, ...]]:
     from qoslint.eviction.node_ranking import RankingQuery
 
-    _require_known("signal", signal, SIGNALS)
+    require_known("signal", signal, SIGNALS)
     name = _parse_scenario(scenario)
     leaking = tuple(workload for workload, _ in find_workload(name, clusters)) if name else ()
     return RankingQuery(Signal(signal), scenario, leaking, measured.by_cluster), measured.notices

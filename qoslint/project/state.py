@@ -17,7 +17,7 @@ from qoslint.cluster.admission.summary import compute_coverage
 from qoslint.cluster.assembly.cluster import report_missing_namespaces
 from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.config.loader import Config
-from qoslint.core.errors import UsageError, format_suggestion
+from qoslint.core.errors import require_known
 from qoslint.core.findings import Coverage, Notice, NoticeKind
 from qoslint.core.text import join_truncated
 from qoslint.discovery.result import Discovery
@@ -138,13 +138,9 @@ class ProjectState:
 
     def require_selected_cluster(self) -> None:
         """Raise UsageError if the selection names a cluster that does not exist."""
-        router, name = self.selector.router, self.selection.cluster
-        known = {*self.cluster_names, *map(router.name_cluster, self.discovery.plan.graph.evidence)}
-        if name not in known and not self.selector.has_cluster(""):
-            hint = (
-                format_suggestion(name, known) or f"; choose from {join_truncated(sorted(known))}"
-            )
-            raise UsageError(f"unknown cluster {name!r}{hint}")
+        if not self.selector.has_cluster(""):
+            stated = map(self.selector.router.name_cluster, self.discovery.plan.graph.evidence)
+            require_known("cluster", self.selection.cluster, {*self.cluster_names, *stated})
 
     def read_text(self, file: str) -> str | None:
         """Return the text of a file, or None if it is unreadable or binary."""

@@ -14,8 +14,7 @@ For the charts of a collection, see `project.footprint`.
 from __future__ import annotations
 
 import logging
-from dataclasses import dataclass, replace
-from functools import cached_property
+from dataclasses import dataclass
 
 from qoslint.cluster.manifests.kinds import SCOPE_KINDS
 from qoslint.core.progress import stage
@@ -85,30 +84,24 @@ class _Demand:
     """The words of the variant of each standalone document."""
     context_paths: PathSet
     has_priority_class: bool
+    has_operator_pods: bool
+    """Whether an operator builds pods in the namespaces of the selection."""
 
     def is_context(self, target: TargetStatus, summary: TargetSummary) -> bool:
         """Return whether a skipped target may change the results for the selected objects."""
         if self.context_paths.contains_any(target.files):
             return True
-        reader = self.reader
         if not self._can_reach(target, summary):
             return False
         if self.footprint.is_cluster_wide:
             return True
-        # What a rule finds because of this target, it reports there or at a PriorityClass.
+        # A Job that can preempt other pods is reported at itself or at its PriorityClass.
         if self.has_priority_class and self.request.reads(Extent.CLUSTER, [summary]):
             return True
-        if not self._has_operator_pods:  # Only those depend on what the keywords mark.
+        if not self.has_operator_pods:  # No other pod depends on an operator's settings.
             summary = summary._replace(keywords=frozenset())
-        other = reader.read_target(target, summary)
+        other = self.reader.read_target(target, summary)
         return other.is_cluster_wide or self.footprint.shares_namespace(other)
-
-    @cached_property
-    def _has_operator_pods(self) -> bool:
-        """Whether an operator builds pods in the namespaces of the selection."""
-        footprints = map(self.reader.read_document, self.reader.iter_operator_objects())
-        selection = replace(self.footprint, is_independent_chart=False)  # It includes its own.
-        return any(map(selection.shares_namespace, footprints))
 
     def _can_reach(self, target: TargetStatus, summary: TargetSummary) -> bool:
         """Return whether the objects of a target may apply in a cluster of the selection."""
@@ -155,5 +148,6 @@ def _build_demand(selector: Selector, request: Request) -> _Demand:
         Footprint(frozenset(clusters), frozenset(namespaces), is_cluster_wide, has_only_charts),
         variants,
         collect_context_paths(request.config),
-        any(reader.has_kind(document, "PriorityClass") for document in selected.documents),
+        any(reader.has_any_kind(document, ["PriorityClass"]) for document in selected.documents),
+        reader.has_operator_pods(frozenset(namespaces)),
     )

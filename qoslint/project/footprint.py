@@ -7,15 +7,12 @@ Only a rule that reads whole namespaces makes their pods depend on each other.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import cached_property
 
 from qoslint.cluster.assembly.assignment import ClusterRouter
-from qoslint.cluster.assembly.spec import (
-    build_kind_filter,
-    list_mutator_kinds,
-)
+from qoslint.cluster.assembly.spec import build_kind_filter, list_mutator_kinds
 from qoslint.cluster.manifests.autoscalers import VPA_KIND
 from qoslint.cluster.manifests.kinds import SCOPE_KINDS
 from qoslint.cluster.manifests.objects import iter_objects
@@ -52,12 +49,16 @@ class Footprint:
             own, others = own - _CHART_NAMESPACES, others - _CHART_NAMESPACES
             if not own or not others:
                 return False
-        return ANY in own or ANY in others or not own.isdisjoint(others)
+        return _may_overlap(own, others)
 
     def affects(self, other: Footprint) -> bool:
         """Return whether a change with this footprint can alter the results in `other`."""
         is_same_cluster = ANY in self.clusters or not self.clusters.isdisjoint(other.clusters)
         return is_same_cluster and (self.is_cluster_wide or self.shares_namespace(other))
+
+
+def _may_overlap(namespaces: frozenset[str], others: frozenset[str]) -> bool:
+    return ANY in namespaces or ANY in others or not namespaces.isdisjoint(others)
 
 
 def collect_context_paths(config: Config) -> PathSet:
@@ -92,7 +93,7 @@ class FootprintReader:
             self._footprints[key] = self._build(summary, source.route, source.rendered)
         return self._footprints[key]
 
-    def has_kind(self, document: Document, *kinds: str) -> bool:
+    def has_any_kind(self, document: Document, kinds: Iterable[str]) -> bool:
         """Return whether a document may have an object of one of the kinds."""
         return summarize_document(document, self._keywords).has_any_kind(kinds)
 
@@ -106,15 +107,18 @@ class FootprintReader:
         has_operator_settings = bool(summary.keywords & self._operator_keywords)
         return has_operator_settings or summary.has_any_kind(wide_kinds)
 
-    def iter_operator_objects(self) -> Iterator[Document]:
-        """Yield the loaded documents whose pods may depend on the settings of an operator."""
+    def has_operator_pods(self, namespaces: frozenset[str]) -> bool:
+        """Return whether an operator builds the pods of a loaded object in the namespaces."""
         kinds = self._request.config.plugins.kinds
-        names = {name for (_, name), kind in kinds.table.items() if kind.roles}
+        modeled = {key for key, kind in kinds.table.items() if kind.roles}
+        names = {name for _, name in modeled}
         for document in self._discovery.documents:
-            if self.has_kind(document, *names):
-                found = (kinds.find(obj.group, obj.kind) for obj in iter_objects(document))
-                if any(kind and kind.roles for kind in found):
-                    yield document
+            if not self.has_any_kind(document, names):
+                continue
+            is_modeled = any((obj.group, obj.kind) in modeled for obj in iter_objects(document))
+            if is_modeled and _may_overlap(namespaces, self.read_document(document).namespaces):
+                return True
+        return False
 
     def read_target(self, target: TargetStatus, summary: TargetSummary) -> Footprint:
         """Return the footprint of a skipped target."""

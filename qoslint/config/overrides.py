@@ -105,7 +105,7 @@ def configure(
         fetch=override_fetch(config.rendering.fetch, options, root),
         exclude=(*config.rendering.exclude, *_parse_exclude(options, root)),
     )
-    if has_chart_values(options):
+    if _has_chart_values(options):
         environment = _build_environment(options, root)
         rendering = rendering._replace(charts=dict.fromkeys(find_charts(inputs), (environment,)))
         if environment.values and (url := options.get("chart_url")):
@@ -130,7 +130,7 @@ def configure(
     return config._replace(
         file=inputs.file and config.file,
         directory=None if _is_isolated(inputs, options) else inputs.directory,
-        is_release=has_chart_values(options),
+        is_release=_has_chart_values(options),
         rendering=rendering,
         rules=_select_rules(config, options),
         usage=tuple(map(str, options.get("usage", ()))),
@@ -153,7 +153,7 @@ def _read_default_snapshots(
     inputs: ProjectInputs, options: Options, origin: Path | None
 ) -> tuple[list[Snapshot], list[Notice]]:
     # Nothing says in which cluster the release of --values runs.
-    if options.get("isolated") or has_chart_values(options):
+    if options.get("isolated") or _has_chart_values(options):
         return [], []
     return read_default_snapshots(origin or inputs.root, inputs.directory or ".")
 
@@ -161,7 +161,7 @@ def _read_default_snapshots(
 def _is_isolated(inputs: ProjectInputs, options: Options) -> bool:
     # The release that --values describes is in no configured cluster, so none supplies context.
     has_clusters = inputs.file is not None and "clusters" in inputs.file.data
-    return options.get("isolated", False) or (has_clusters and has_chart_values(options))
+    return options.get("isolated", False) or (has_clusters and _has_chart_values(options))
 
 
 def override_fetch(fetch: FetchOptions, options: Options, root: Path) -> FetchOptions:
@@ -193,14 +193,14 @@ def _check_option_types(options: Options) -> None:
             raise TypeError(f"option {name!r} must be a list of strings")
 
 
-def has_chart_values(options: Options) -> bool:
+def _has_chart_values(options: Options) -> bool:
     """Return whether the options describe a Helm release."""
     return bool(options.get("values") or options.get("set") or options.get("release_namespace"))
 
 
 def needs_chart_directory(options: Options) -> bool:
     """Return whether the options describe a Helm release, but not its chart."""
-    return has_chart_values(options) and not options.get("chart_url")
+    return _has_chart_values(options) and not options.get("chart_url")
 
 
 def extract_chart_url(
@@ -240,12 +240,12 @@ def _override_file(
 ) -> ConfigFile | None:
     """Apply the options that affect how the rest of the config file is parsed."""
     version = options.get("kube_version")
-    if not (version or has_snapshot or has_chart_values(options)):
+    if not (version or has_snapshot or _has_chart_values(options)):
         return inputs.file
     file = inputs.file or ConfigFile(inputs.root, "<options>", "", "", {})
     file.validate("config")
     data = dict(file.data)
-    if has_chart_values(options):
+    if _has_chart_values(options):
         # As with `helm template`, the release belongs to none of the configured clusters.
         data.pop("charts", None)
         data.pop("commands", None)

@@ -52,8 +52,11 @@ from qoslint.targets.shared_renders import SharedRenders
 
 _REPOSITORY_FACTS = ("files", "remotes", "origins", "revisions", "argo_clusters")
 _REPOSITORY_FUNCTIONS = (
-    *("read", "list_mount", "may_be_unlisted"),
-    *("has_argocd_option", "find_plugin_commands"),
+    "read",
+    "list_mount",
+    "may_be_unlisted",
+    "has_argocd_option",
+    "find_plugin_commands",
 )
 """With the facts, all fields of `LocalRepository` that can differ between two revisions."""
 

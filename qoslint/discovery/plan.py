@@ -32,7 +32,7 @@ from qoslint.source.remote import RemoteSource
 
 
 class TargetStatus(NamedTuple):
-    """A target, and what came of rendering it."""
+    """A target, and the outcome of rendering it."""
 
     name: str
     route: Route

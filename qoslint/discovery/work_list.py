@@ -170,7 +170,7 @@ class WorkList:
         return self._overlay_inputs
 
     def start_from(self, base: WorkList, plain: Mapping[str, ParsedFile]) -> bool:
-        """Skip the rounds that another revision ran, unless a deployer differs. Return if so.
+        """Skip the rounds that another revision ran, or return False if a deployer differs.
 
         This repeats only the last round of `base`. If that finds the same GitOps objects, they
         deploy the same targets, and `render_all` continues from there.

@@ -49,8 +49,9 @@ class RenderContext(NamedTuple):
                 target, FileLine(location.file, 1), at_version=at_version
             )
             span = get_line_span(self.checkout.read_text(file) or "", line)
-            key, cause = location.values_key, location.cause
-            location = Location(file, span, False, location.file, key, cause)
+            location = replace(
+                location, file=file, span=span, exact=False, remote_file=location.file
+            )
         return replace(location, file=self.tree.resolve(location.file) or location.file)
 
     def relocate_notice(self, target: RenderTarget, notice: Notice) -> Notice:

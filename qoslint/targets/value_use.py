@@ -189,14 +189,17 @@ class ValueUseFinder:
         )
 
 
+def _decode_unread_key(data: CachedJson) -> UnreadKey:
+    key, name, suggestions, alternatives, *flags = data
+    suggested, others = tuple(map(tuple, suggestions)), tuple(map(tuple, alternatives))
+    return UnreadKey(tuple(key), tuple(name), suggested, others, *flags)
+
+
 def _decode_use(data: CachedJson) -> ValueUse:
     defaults, unread, inactive, failed = data
     return ValueUse(
         [ChartDefaults(file, tuple(prefix)) for file, prefix in defaults],
-        [
-            UnreadKey(tuple(key), tuple(name), (*map(tuple, free),), (*map(tuple, taken),), *flags)
-            for key, name, free, taken, *flags in unread
-        ],
+        [_decode_unread_key(item) for item in unread],
         [tuple(key) for key in inactive],
         [tuple(key) for key in failed],
     )

@@ -14,6 +14,7 @@ from qoslint.cluster.manifests.kinds import KindRegistry, WorkloadKind
 from qoslint.cluster.manifests.objects import KubeObject, iter_objects
 from qoslint.cluster.manifests.workloads import KUSTOMIZED, PATCHED, Workload, extract_workloads
 from qoslint.core.fields import as_str
+from qoslint.discovery.layout import RepositoryLayout
 from qoslint.discovery.patches import PatchedObject
 from qoslint.discovery.plan import Plan
 from qoslint.discovery.result import Discovery
@@ -127,17 +128,17 @@ class Inventory:
         ordered = sorted(discovery.documents, key=_document_sort_key)
         self._kinds = kinds
         self._interner = interner = ValueInterner()
+        plan = discovery.plan
         all_items = [
             InventoryItem(
                 obj,
-                tuple(_add_kustomize_tags(extract_workloads(obj, kinds), discovery)),
+                tuple(_add_kustomize_tags(extract_workloads(obj, kinds), plan.layout)),
                 interner,
                 kinds.find(obj.group, obj.kind),
-                renamed=not obj.is_rendered
-                and obj.file in discovery.plan.layout.references.renamed,
+                renamed=not obj.is_rendered and obj.file in plan.layout.references.renamed,
             )
             for source, documents in groupby(ordered, attrgetter("source"))
-            for obj in _iter_marked_objects(source, documents, discovery.plan)
+            for obj in _iter_marked_objects(source, documents, plan)
         ]
         self.items = tuple(item for item in all_items if item.is_relevant)
         self.non_workloads = tuple(item.object for item in all_items if not item.workloads)
@@ -145,11 +146,11 @@ class Inventory:
         for obj in (item.object for item in all_items):
             by_kind.setdefault((obj.group, obj.kind), []).append(obj)
         self.by_kind = {key: tuple(group) for key, group in by_kind.items()}
-        self.kustomize_namespaces = discovery.plan.layout.namespaces
-        self.graph = discovery.plan.graph
-        self.targets = discovery.plan.targets
-        self.failed_routes = discovery.plan.failed_routes
-        self.detected_variants = discovery.plan.detected_variants
+        self.kustomize_namespaces = plan.layout.namespaces
+        self.graph = plan.graph
+        self.targets = plan.targets
+        self.failed_routes = plan.failed_routes
+        self.detected_variants = plan.detected_variants
         self._files = [item.object.file for item in self.items]
 
     def build_item(self, obj: KubeObject) -> InventoryItem:
@@ -186,19 +187,21 @@ def _document_sort_key(document: Document) -> tuple[str, str, int]:
     return document.source.path, document.source.id, document.number
 
 
-def _add_kustomize_tags(workloads: Iterable[Workload], discovery: Discovery) -> Iterator[Workload]:
+def _add_kustomize_tags(
+    workloads: Iterable[Workload], layout: RepositoryLayout
+) -> Iterator[Workload]:
     for workload in workloads:
         obj = workload.object
-        if obj.is_rendered or obj.file not in discovery.plan.layout.references.applied:
+        if obj.is_rendered or obj.file not in layout.references.applied:
             yield workload
             continue
-        tags = (KUSTOMIZED, PATCHED) if _is_patched(obj, discovery) else (KUSTOMIZED,)
+        tags = (KUSTOMIZED, PATCHED) if _is_patched(obj, layout) else (KUSTOMIZED,)
         yield replace(workload, tags=(*workload.tags, *tags))
 
 
-def _is_patched(obj: KubeObject, discovery: Discovery) -> bool:
+def _is_patched(obj: KubeObject, layout: RepositoryLayout) -> bool:
     return any(
-        PatchedObject(obj.file, kind, name) in discovery.plan.layout.patched
+        PatchedObject(obj.file, kind, name) in layout.patched
         for kind in (obj.kind, "")
         for name in (obj.name, "")
     )

@@ -159,14 +159,13 @@ def index_horizontal_autoscalers(
     """Group horizontal autoscalers by the workload that they scale."""
     by_target: dict[ScaleTarget, list[HorizontalAutoscaler]] = {}
     for obj in objects:
-        scaler = parse_horizontal_autoscaler(obj)
-        by_target.setdefault((obj.namespace or default_namespace, *scaler.target), []).append(
-            scaler
-        )
+        scaler = _parse_horizontal_autoscaler(obj)
+        target = (obj.namespace or default_namespace, *scaler.target)
+        by_target.setdefault(target, []).append(scaler)
     return by_target
 
 
-def parse_horizontal_autoscaler(obj: KubeObject) -> HorizontalAutoscaler:
+def _parse_horizontal_autoscaler(obj: KubeObject) -> HorizontalAutoscaler:
     """Parse an object of one of `SCALER_KINDS`, treating fields of the wrong type as missing."""
     fields = _REPLICA_FIELDS[obj.group, obj.kind]
     spec = as_mapping(obj.data.get("spec"))

@@ -28,6 +28,7 @@ def find_main_container(workload: Workload) -> int:
     words = f"-{workload.object.name}-"
 
     def measure_likeness(name: str) -> tuple[bool, bool, int]:
-        return words.endswith(f"-{name}-"), name == chart, len(name) * (f"-{name}-" in words)
+        shared_length = len(name) if f"-{name}-" in words else 0
+        return words.endswith(f"-{name}-"), name == chart, shared_length
 
     return names.index(max(names, key=measure_likeness))

@@ -277,7 +277,7 @@ class _Suggester:
             elif is_same_component(name, other):
                 alternatives.append(occupant)
         has_own_templates = scope in self._own_charts and has_manifests(chart)
-        return UnreadKey(key, name, (*suggestions,), (*alternatives,), has_own_templates)
+        return UnreadKey(key, name, tuple(suggestions), tuple(alternatives), has_own_templates)
 
     def _find_occupant(self, name: FieldPath, destination: FieldPath) -> FieldPath | None:
         """Return the user's key that moving `name` would overwrite or be overridden by, if any."""

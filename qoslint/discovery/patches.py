@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Mapping
+from functools import lru_cache
 from itertools import islice
 from typing import NamedTuple, TypeAlias
 
@@ -88,12 +89,15 @@ def _read_patch(
     return target, get_str(item, "patch")
 
 
-def _parse_patch_targets(text: str) -> Iterator[_KindAndName]:
+@lru_cache(maxsize=1024)  # Many kustomizations can name one patch.
+def _parse_patch_targets(text: str) -> frozenset[_KindAndName]:
+    targets = set()
     for document in parse_documents(Source("patch", "patch", text)):
         data = document.data if isinstance(document, Document) else None
         metadata = get_field(data, "metadata")
         if isinstance(metadata, dict):
-            yield _as_literal(get_field(data, "kind")), _as_literal(metadata.get("name"))
+            targets.add((_as_literal(get_field(data, "kind")), _as_literal(metadata.get("name"))))
+    return frozenset(targets)
 
 
 def _as_literal(value: object) -> str:

@@ -63,7 +63,7 @@ def test_unloadable_library_is_reported(tmp_path, monkeypatch):
     write_files(package, {"__init__.py": "", "_native.py": "raise OSError('no library')\n"})
     command = (*renderers.find_embedded_command()[:-1], str(tmp_path))
     monkeypatch.setattr(renderers, "find_embedded_command", lambda: command)
-    assert get_unavailable_reason(find_renderer_in, "embedded", NOWHERE) == (
+    assert get_unavailable_reason(find_helm_renderer, "embedded", NOWHERE) == (
         "Helm is not available: helm-python-sdk cannot be loaded on this platform"
     )
 

@@ -18,10 +18,7 @@ from functools import cache
 from itertools import islice
 from typing import NamedTuple
 
-from qoslint.analysis.expectations.context import (
-    NodePressure,
-    PlacementContext,
-)
+from qoslint.analysis.expectations.context import NodePressure, PlacementContext
 from qoslint.analysis.expectations.counterexamples import PairUsages, find_pair_usages
 from qoslint.analysis.expectations.protected import can_exceed_request
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster

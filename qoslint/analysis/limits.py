@@ -8,13 +8,8 @@ from typing import NamedTuple
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import explain_unknown_rank
 from qoslint.cluster.admission.pod_evaluation import PodEvaluation
-from qoslint.cluster.admission.wording import (
-    describe_container,
-    format_resource_name,
-)
-from qoslint.cluster.nodes.fit import (
-    select_fitting,
-)
+from qoslint.cluster.admission.wording import describe_container, format_resource_name
+from qoslint.cluster.nodes.fit import select_fitting
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.eviction.population import (
     NodePod,

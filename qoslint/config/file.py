@@ -18,11 +18,7 @@ from qoslint.core.errors import ConfigError
 from qoslint.core.findings import FieldPart, FieldRef, Location, ObjectId
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, Position, Span, format_field_path
-from qoslint.source.document import (
-    Document,
-    InvalidDocument,
-    parse_all_documents,
-)
+from qoslint.source.document import Document, InvalidDocument, parse_all_documents
 from qoslint.source.encoding import NotTextError, decode_text
 from qoslint.source.locations import DocumentIndex, locate_field, locate_refs
 from qoslint.source.worktree import UnreadableFileError, WorkTree

@@ -32,12 +32,7 @@ from qoslint.config.rules import RuleSettings, parse_rules
 from qoslint.config.snapshot import Snapshot, SnapshotReader
 from qoslint.core.errors import format_suggestion
 from qoslint.core.fields import as_list, as_mapping
-from qoslint.core.findings import (
-    FieldRef,
-    Location,
-    Notice,
-    NoticeKind,
-)
+from qoslint.core.findings import FieldRef, Location, Notice, NoticeKind
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.gitops.destinations import normalize_destination

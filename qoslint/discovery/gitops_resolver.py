@@ -21,12 +21,7 @@ from qoslint.gitops.flux.kustomization import KUSTOMIZATION_GROUP
 from qoslint.gitops.flux.references import iter_data_references
 from qoslint.gitops.flux.resolver import resolve_flux_targets
 from qoslint.gitops.go_templates import GoTemplateEngine
-from qoslint.gitops.objects import (
-    DATA_KINDS,
-    GITOPS_KINDS,
-    GitOpsObject,
-    TargetResolution,
-)
+from qoslint.gitops.objects import DATA_KINDS, GITOPS_KINDS, GitOpsObject, TargetResolution
 from qoslint.gitops.releases.file_names import FLEET_FILES
 from qoslint.gitops.releases.fleet import resolve_bundle
 from qoslint.gitops.releases.helmfile import HelmfileResolver

@@ -18,11 +18,7 @@ from qoslint.discovery.plan import Plan, TargetStatus
 from qoslint.gitops.objects import DEPLOYING_KINDS, is_deploying_object
 from qoslint.render.parsing import ParsedFile, UnreadReason, get_kind
 from qoslint.render.target import RenderResult, UnresolvedTarget
-from qoslint.source.document import (
-    Document,
-    InvalidDocument,
-    SkippedDocument,
-)
+from qoslint.source.document import Document, InvalidDocument, SkippedDocument
 from qoslint.source.remote import RemoteSource, strip_mounts
 from qoslint.source.worktree import SkipReason
 

@@ -27,12 +27,7 @@ from qoslint.core.measurements import UsageResource
 from qoslint.core.text import join_with_and
 from qoslint.eviction.observed_pods import observe_population
 from qoslint.eviction.population import Population
-from qoslint.eviction.ranking import (
-    BystanderAnalysis,
-    Ranking,
-    analyze_bystanders,
-    build_ranking,
-)
+from qoslint.eviction.ranking import BystanderAnalysis, Ranking, analyze_bystanders, build_ranking
 from qoslint.eviction.usage import (
     CandidateSet,
     SignalPressure,

@@ -13,11 +13,7 @@ from qoslint.git.process import Git, run_git
 from qoslint.git.revisions import INDEX, Commit, WorktreeFiles, iter_staged_changes, resolve_head
 from qoslint.source.paths import iter_parents
 from qoslint.source.templates import TEMPLATE_SUFFIXES
-from qoslint.source.worktree import (
-    KUSTOMIZATION_FILE_NAMES,
-    MAX_DIRECTORY_DEPTH,
-    MAX_FILE_BYTES,
-)
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, MAX_DIRECTORY_DEPTH, MAX_FILE_BYTES
 
 _RELEVANT_SUFFIXES = (
     *(".yaml", ".yml", ".json", ".tgz", ".lock"),

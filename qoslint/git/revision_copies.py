@@ -11,10 +11,7 @@ from functools import cached_property
 from itertools import repeat
 
 from qoslint.git.blobs import BlobReader
-from qoslint.git.copy_directory import (
-    MAX_IN_MEMORY_BYTES,
-    create_copy_directory,
-)
+from qoslint.git.copy_directory import MAX_IN_MEMORY_BYTES, create_copy_directory
 from qoslint.git.listing import (
     MAX_REVISION_BYTES,
     RevisionListing,

@@ -19,10 +19,7 @@ from qoslint.engine.deduplication import build_findings, group_violations
 from qoslint.engine.kinds import Filter
 from qoslint.engine.locations import add_line_keys, annotate_stdin_findings
 from qoslint.engine.registry import Rule
-from qoslint.engine.runner import (
-    Violation,
-    run_checks,
-)
+from qoslint.engine.runner import Violation, run_checks
 from qoslint.engine.subjects import ChangeInput, CheckInput
 from qoslint.engine.suppression.baseline import (
     BaselineMatch,

@@ -9,10 +9,7 @@ from functools import cached_property
 from itertools import chain
 
 from qoslint.cluster.admission.assumptions import report_assumptions
-from qoslint.cluster.admission.cluster_evaluation import (
-    EvaluatedCluster,
-    restrict_cluster,
-)
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, restrict_cluster
 from qoslint.cluster.admission.summary import compute_coverage
 from qoslint.cluster.assembly.cluster import report_missing_namespaces
 from qoslint.cluster.assembly.inventory import Inventory

@@ -14,12 +14,7 @@ from qoslint.core.span import FieldPath, LineIndex, Position, Span
 from qoslint.source.document import Document, InvalidDocument, LocationQuery, SourceMap
 from qoslint.source.json_text import mask_surrogates
 from qoslint.source.loader import YamlError, read_events
-from qoslint.source.nodes import (
-    MappingEntry,
-    YamlNode,
-    get_effective_entries,
-    read_nodes,
-)
+from qoslint.source.nodes import MappingEntry, YamlNode, get_effective_entries, read_nodes
 
 
 class _FieldNode(NamedTuple):

@@ -11,12 +11,7 @@ from qoslint.core.cache import Cache, CachedJson
 from qoslint.core.findings import FieldPart, Location
 from qoslint.core.span import FILE_START, Position, Span
 from qoslint.render.target import RenderResult, RenderTarget
-from qoslint.source.document import (
-    Document,
-    InvalidDocument,
-    LocationQuery,
-    SourceMap,
-)
+from qoslint.source.document import Document, InvalidDocument, LocationQuery, SourceMap
 from qoslint.targets.shared_renders import RenderKey
 
 _Precision: TypeAlias = Literal["exact", "likely"]

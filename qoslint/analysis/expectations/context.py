@@ -15,10 +15,7 @@ from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload, explain_unknown_rank
 from qoslint.cluster.assembly.expectations import ExpectedCondition
 from qoslint.cluster.manifests.selectors import PodSelector
-from qoslint.cluster.nodes.fit import (
-    Requests,
-    find_excesses,
-)
+from qoslint.cluster.nodes.fit import Requests, find_excesses
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.eviction.population import (
     NodePod,

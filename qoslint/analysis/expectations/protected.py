@@ -45,10 +45,7 @@ from qoslint.cluster.assembly.expectations import ExpectProtected
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.findings import OBJECT
 from qoslint.core.text import join_truncated
-from qoslint.eviction.population import (
-    NodePod,
-    get_allocatable,
-)
+from qoslint.eviction.population import NodePod, get_allocatable
 from qoslint.eviction.usage import EvictionCandidate, PressureRange
 from qoslint.k8s.api.pod import MEMORY, is_critical_pod
 from qoslint.k8s.api.quantity import NANOS_PER_UNIT, ZERO, QuantityFormat, new_quantity

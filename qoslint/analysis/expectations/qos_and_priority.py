@@ -18,10 +18,7 @@ from qoslint.cluster.admission.effective_pod import (
     explain_unknown_rank,
 )
 from qoslint.cluster.admission.pod_evaluation import find_default_sources
-from qoslint.cluster.admission.wording import (
-    describe_container,
-    describe_obstacles,
-)
+from qoslint.cluster.admission.wording import describe_container, describe_obstacles
 from qoslint.cluster.assembly.expectations import ExpectPriority
 from qoslint.cluster.manifests.workloads import UNKNOWN_KIND
 from qoslint.core.findings import OBJECT, FieldPart, RelatedField

@@ -4,10 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from qoslint.cluster.admission.rejections import (
-    WorkloadRejection,
-    classify_rejection,
-)
+from qoslint.cluster.admission.rejections import WorkloadRejection, classify_rejection
 from qoslint.cluster.assembly.cluster import list_priority_class_names
 from qoslint.cluster.assembly.scopes import NamespaceScope
 from qoslint.cluster.manifests.kinds import GapExtent, ModelGap

@@ -15,11 +15,7 @@ from qoslint.engine.deduplication import ViolationGroups, build_findings, group_
 from qoslint.engine.kinds import SUPPRESSION_CHECK
 from qoslint.engine.locations import find_comment_anchors
 from qoslint.engine.registry import Rule, import_check
-from qoslint.engine.runner import (
-    RefLocator,
-    Violation,
-    run_checks,
-)
+from qoslint.engine.runner import RefLocator, Violation, run_checks
 from qoslint.engine.subjects import AffectedObject, CheckSubject
 from qoslint.engine.suppression.coverage import ScanCoverage
 from qoslint.engine.suppression.matching import ScopedSuppression, match_suppressions

@@ -92,6 +92,8 @@ def configure(
         ConfigError: A config file is invalid.
     """
     _check_option_types(options)
+    if options.get("chart_url") and not options.get("values"):
+        raise UsageError("chart_url requires a file in values")
     snapshot = _read_snapshot_option(options.get("snapshot"), root, origin)
     defaults, problems = _read_default_snapshots(inputs, options, origin)
     file = _override_file(inputs, options, has_snapshot=bool(snapshot or defaults))
@@ -108,7 +110,7 @@ def configure(
     if _has_chart_values(options):
         environment = _build_environment(options, root)
         rendering = rendering._replace(charts=dict.fromkeys(find_charts(inputs), (environment,)))
-        if environment.values and (url := options.get("chart_url")):
+        if url := options.get("chart_url"):
             release = RemoteRelease(_parse_chart_argument(url), environment)
             rendering = rendering._replace(remote_releases=(release,))
     if nodes := options.get("nodes"):

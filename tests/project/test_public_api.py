@@ -61,6 +61,11 @@ def test_rejects_misused_keywords(tmp_path, options, message):
         qoslint.load(tmp_path, **options)
 
 
+def test_rejects_a_remote_chart_without_values(tmp_path):
+    with pytest.raises(qoslint.QoslintError, match="chart_url requires"):
+        qoslint.load(tmp_path, chart_url="https://charts.example/web", set=["replicas=2"])
+
+
 @pytest.mark.slow
 def test_diff_accepts_ranges(repository):
     root = repository.write({"pod.yaml": POD}).commit().root

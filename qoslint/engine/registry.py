@@ -81,7 +81,7 @@ def import_check(page: RulePage) -> Check:
         raise PluginError(
             f"{page.file}: check {page.check} cannot be imported: {type(error).__name__}: {error}"
         ) from error
-    kinds = [kind for kind in CHECK_KINDS if hasattr(module, kind.name)]
+    kinds = [kind for kind in CHECK_KINDS if kind.name in module.__dict__]
     if len(kinds) != 1:
         defined = " and ".join(kind.name for kind in kinds) or "none"
         raise PluginError(

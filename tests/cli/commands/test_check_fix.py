@@ -220,6 +220,7 @@ class TestUnusualInput:
         assert "\\u202e" in result.stdout
         assert "\u202e" not in result.stdout
 
+    @pytest.mark.slow
     def test_thousands_of_fixes_in_one_document_are_made(self, qoslint, app):
         containers = "".join(
             f"    - {{name: c{n}, image: x, resources: {{requests: {{memory: 500m}}}}}}\n"

@@ -269,6 +269,7 @@ def race_eviction_and_oom(initial_free, per_second, threshold):
 
 
 @pytest.mark.parametrize("grace", [0, 5, 10, 25])
+@pytest.mark.slow
 def test_eviction_precedes_oom_up_to_safe_growth_rate(grace):
     threshold = make_threshold(Signal.MEMORY, "100Ki", grace)
     rate = compute_max_safe_growth(threshold, GI, compute_max_grace_period(make_config(threshold)))

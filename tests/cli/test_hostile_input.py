@@ -138,8 +138,8 @@ HOSTILE_MANIFESTS = {
 }
 
 
-def run_check(qoslint_process, *arguments):
-    result = qoslint_process("check", "--format", "json", *arguments)
+def run_check(run, *arguments):
+    result = run("check", "--format", "json", *arguments)
     assert result.returncode in (0, 1), result.stderr
     assert result.stderr == ""
     report = json.loads(result.stdout)
@@ -164,21 +164,19 @@ def test_hostile_file_does_not_affect_others(qoslint_process, repository, name):
 
 
 @pytest.mark.parametrize("format_name", ["text", "json", "sarif"])
-def test_control_characters_in_names_are_escaped(qoslint_process, repository, format_name):
+def test_control_characters_in_names_are_escaped(qoslint, repository, format_name):
     repository.write({"neighbour.yaml": NEIGHBOR})
     (repository.root / "hostile\x1b[2J.yaml").write_text(HOSTILE_MANIFESTS["ansi"], "utf-8")
-    result = qoslint_process("check", "--format", format_name)
+    result = qoslint("check", "--format", format_name)
     assert result.returncode in (0, 1)
     assert not {"\x1b", "\x07", "\u202e"} & set(result.stdout)
 
 
-def test_invalid_document_does_not_hide_others_in_file(qoslint_process, repository):
+def test_invalid_document_does_not_hide_others_in_file(qoslint, repository):
     repository.write({"neighbour.yaml": NEIGHBOR})
     (repository.root / "hostile.yaml").write_text(BROKEN_MIDDLE_DOCUMENT, "utf-8")
     findings = [
-        item
-        for item in run_check(qoslint_process)["findings"]
-        if item["at"]["file"] == "hostile.yaml"
+        item for item in run_check(qoslint)["findings"] if item["at"]["file"] == "hostile.yaml"
     ]
     assert {"Pod default/one", "Pod default/three"} <= {
         n for item in findings for n in item["objects"]
@@ -206,12 +204,12 @@ def test_non_text_file_is_counted_by_reason(qoslint_process, repository, content
     assert {**coverage["skipped"], **coverage["notUnderstood"]} == {reason: 1}
 
 
-def test_utf_16_is_read_or_reported(qoslint_process, repository):
+def test_utf_16_is_read_or_reported(qoslint, repository):
     repository.write({"neighbour.yaml": NEIGHBOR})
     (repository.root / "hostile.yaml").write_bytes(
         NEIGHBOR.replace("neighbour", "wide").encode("utf-16")
     )
-    report = run_check(qoslint_process)
+    report = run_check(qoslint)
     names = {name for item in report["findings"] for name in item["objects"]}
     assert "Pod default/wide" in names or report["coverage"]["notUnderstood"]
 
@@ -240,16 +238,16 @@ def test_external_symlinks_and_fifos_are_not_read(qoslint_process, repository, t
 
 
 @pytest.mark.skipif(os.geteuid() == 0, reason="root can read every file")
-def test_an_unreadable_file_is_counted(qoslint_process, repository):
+def test_an_unreadable_file_is_counted(qoslint, repository):
     repository.write({"neighbour.yaml": NEIGHBOR, "hostile.yaml": NEIGHBOR})
     (repository.root / "hostile.yaml").chmod(0)
-    assert run_check(qoslint_process)["coverage"]["notUnderstood"] == {"not readable": 1}
+    assert run_check(qoslint)["coverage"]["notUnderstood"] == {"not readable": 1}
 
 
-def test_facts_escapes_control_characters(qoslint_process, repository):
+def test_facts_escapes_control_characters(qoslint, repository):
     name = r'"a\x9b31m\u202e\x7f\e[2J"'
     repository.write({"a.yaml": make_pod("{containers: [{name: c, image: x}]}", name)})
-    result = qoslint_process("facts")
+    result = qoslint("facts")
     assert result.returncode == 0
     assert not {"\x9b", "\u202e", "\x7f", "\x1b"} & set(result.stdout)
     (cluster,) = json.loads(result.stdout)["clusters"]
@@ -290,7 +288,7 @@ def test_exception_matching_is_not_quadratic(qoslint_process, repository):
 )
 @pytest.mark.parametrize("directory", ["outside", "outside/of-another"])
 def test_rejects_file_argument_symlinked_outside_repository(
-    qoslint_process, repository, tmp_path_factory, arguments, directory
+    qoslint, repository, tmp_path_factory, arguments, directory
 ):
     outside = tmp_path_factory.mktemp("any") / directory
     outside.mkdir(parents=True)
@@ -299,7 +297,7 @@ def test_rejects_file_argument_symlinked_outside_repository(
     (outside / "file.yaml").write_text("secret: hunter2\n", "utf-8")
     repository.write({"pod.yaml": NEIGHBOR, ".git/HEAD": "ref: refs/heads/main\n"})
     (repository.root / "ci").symlink_to(outside)
-    result = qoslint_process("check", *arguments, "pod.yaml")
+    result = qoslint("check", *arguments, "pod.yaml")
     assert result.returncode == 2
     assert "points outside the repository" in result.stderr
     assert "secret" not in result.stderr

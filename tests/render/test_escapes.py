@@ -185,7 +185,7 @@ def canaries(tmp_path_factory):
         HTTPServer(("127.0.0.1", 0), Handler) as server,
         subprocess.Popen(["cat"], stdin=subprocess.PIPE, env={"TOKEN": SECRET}) as process,
     ):
-        threading.Thread(target=server.serve_forever).start()
+        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
         yield SimpleNamespace(
             file=str(file),
             url=f"http://127.0.0.1:{server.server_port}/canary.json",

@@ -59,12 +59,14 @@ def find_problems(log):
     yield from (f"two results at {location}" for location, count in locations.items() if count > 1)
 
 
-def run_multitool(text, directory):
-    """Return the IDs of the Multitool rules, including GitHub's, that the log violates."""
-    log_file, result_file = directory / "qoslint.sarif", directory / "verdict.sarif"
-    log_file.write_bytes(text)
+def run_multitool(texts, directory):
+    """Return the IDs of the Multitool rules, including GitHub's, that any of the logs violates."""
+    log_files = [directory / f"qoslint-{number}.sarif" for number in range(len(texts))]
+    for log_file, text in zip(log_files, texts, strict=True):
+        log_file.write_bytes(text)
+    result_file = directory / "verdict.sarif"
     # The exit status is always 0; violations are in the output log.
-    command = [MULTITOOL, "validate", log_file, "--rule-kind", "Sarif;Ghas", "-o", result_file]
+    command = [MULTITOOL, "validate", *log_files, "--rule-kind", "Sarif;Ghas", "-o", result_file]
     subprocess.run([*command, "--level", "Error;Warning;Note"], check=True, capture_output=True)
     [run] = json.loads(result_file.read_text("utf-8-sig"))["runs"]
     assert run["invocations"][0]["executionSuccessful"]
@@ -108,22 +110,16 @@ def test_corpus_log_is_valid(corpus_log):
 
 @needs_multitool
 @pytest.mark.slow
-def test_multitool_accepts_full_log(report, texts, tmp_path):
-    assert run_multitool(render_report("sarif", report, texts).encode(), tmp_path) <= IGNORED_RULES
-
-
-@needs_multitool
-@pytest.mark.parametrize("name", EXAMPLES)
-@pytest.mark.slow
-def test_multitool_accepts_example_log(name, example_log, tmp_path):
-    assert run_multitool(example_log(name), tmp_path) <= IGNORED_RULES
+def test_multitool_accepts_full_and_example_logs(report, texts, example_log, tmp_path):
+    logs = [render_report("sarif", report, texts).encode(), *map(example_log, EXAMPLES)]
+    assert run_multitool(logs, tmp_path) <= IGNORED_RULES
 
 
 @needs_multitool
 @needs_corpus
 @pytest.mark.corpus
 def test_multitool_accepts_corpus_log(corpus_log, tmp_path):
-    assert run_multitool(corpus_log, tmp_path) <= IGNORED_RULES
+    assert run_multitool([corpus_log], tmp_path) <= IGNORED_RULES
 
 
 @needs_multitool
@@ -131,7 +127,8 @@ def test_multitool_accepts_corpus_log(corpus_log, tmp_path):
 def test_multitool_detects_invalid_log(report, texts, tmp_path):
     log = json.loads(render_report("sarif", report, texts))
     del log["runs"][0]["results"][0]["locations"]
-    assert not run_multitool(json.dumps(log).encode(), tmp_path) <= IGNORED_RULES
+    logs = [render_report("sarif", report, texts).encode(), json.dumps(log).encode()]
+    assert not run_multitool(logs, tmp_path) <= IGNORED_RULES
 
 
 @pytest.mark.slow

@@ -228,8 +228,8 @@ def decode_cache_entry(data: CachedJson, read: TextReader) -> RenderOutput:
 
 
 def _decode_notice(data: CachedJson) -> Notice:
-    message, file, line, kind, subjects = data
-    return Notice(message, file, line, NoticeKind(kind), tuple(subjects))
+    message, file, line, kind, subjects, unknown_field = data
+    return Notice(message, file, line, NoticeKind(kind), tuple(subjects), unknown_field)
 
 
 def _encode_error(error: RenderError) -> object:

@@ -55,6 +55,7 @@ commands: [{run: [cat, k.yaml], file: k.yaml}]
 kinds: [{groups: [example.com], kinds: [Cache]}]
 helmVersion: 4.2.3
 snapshot: live.yaml
+ignoreFields: [Application.spec.future]
 """
 EXPECTED_OUTPUT = """\
 # Effective configuration. Paths are relative to ROOT. File: deploy/.qoslint.yaml.
@@ -66,6 +67,7 @@ headroom: 15 # default
 revisions: [main] # deploy/.qoslint.yaml:30
 fetch: {timeout: 5} # deploy/.qoslint.yaml:31
 exclude: [/deploy/old] # deploy/.qoslint.yaml:29
+ignoreFields: [Application.spec.future] # deploy/.qoslint.yaml:36
 commands: [{run: [cat, k.yaml], file: deploy/k.yaml, directory: deploy}] # deploy/.qoslint.yaml:32
 clusters: # deploy/.qoslint.yaml:4
   - name: prod # deploy/.qoslint.yaml:5

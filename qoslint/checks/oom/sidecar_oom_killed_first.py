@@ -31,14 +31,11 @@ def check_pod(pod: PodView, options: RuleOptions) -> Iterator[Problem]:
     if not pairs:
         return
     worst, best = max(pairs, key=lambda pair: pair[0].score - pair[1].score)
-    current = worst.container.requests.get(MEMORY, "not set")
     yield Problem(
         worst.container.ref("resources", "requests", MEMORY),
         f"Sidecar {worst.container.name!r} of {OBJECT} has oom_score_adj {worst.score} on "
         f"node {worst.node}, so it can be OOM-killed before "
         f"{best.container.name!r} ({best.score}).",
-        help=f"Raise the sidecar's memory request (currently {current}), or make the pod "
-        "Guaranteed.",
     )
 
 

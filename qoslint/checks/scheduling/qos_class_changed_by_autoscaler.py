@@ -97,7 +97,7 @@ def _check_qos_change(
             f"requests.{_describe_in_place_fallback(autoscaler)}",
             related,
             Severity.NOTE,
-            help="Set requests in the pod template.",
+            help="Set CPU and memory requests in the pod template.",
         )
     for container, policy in resized:
         if evaluation.qos is QOSClass.GUARANTEED and _can_request_below_limit(container, policy):

@@ -42,11 +42,6 @@ class JvmSize(NamedTuple):
         """The display name of the field."""
         return format_field_path(self.path)
 
-    def split_binary_suffix(self) -> tuple[str, str] | None:
-        """Return `("4", "g")` for `4Gi`, or None if the size has no Kubernetes suffix."""
-        match = BINARY_QUANTITY.fullmatch(self.text)
-        return (match[1], match[2].lower()) if match else None
-
 
 def find_jvm_sizes(obj: KubeObject, kind: WorkloadKind) -> Iterator[JvmSize]:
     """Yield the JVM memory sizes at the paths that the object's kind defines."""

@@ -1,7 +1,4 @@
-"""Doing what the help says gives the intended pod, and causes no other warning.
-
-The rules about measured usage are followed with `--fix` in `tests/fixing`.
-"""
+"""Doing what the help says gives the intended pod, and causes no other warning."""
 
 import re
 from typing import NamedTuple
@@ -9,7 +6,9 @@ from typing import NamedTuple
 import pytest
 
 import qoslint
+from qoslint.config.rules import load_pages
 from qoslint.core.findings import Severity
+from qoslint.project.plugin_loader import load_builtin_plugins
 
 
 def container(name, resources="{}", fields=""):
@@ -36,13 +35,41 @@ def app(resources, fields="", **options):
     return deployment(container("app", resources, fields), **options)
 
 
-def beside(kind, spec, version="v1"):
-    metadata = "{name: a, namespace: shop}"
+def beside(kind, spec, version="v1", name="a"):
+    metadata = f"{{name: {name}, namespace: shop}}"
     return f"---\napiVersion: {version}\nkind: {kind}\nmetadata: {metadata}\nspec: {spec}\n"
 
 
-def limit_range(fields, kind="Container"):
-    return beside("LimitRange", f"{{limits: [{{type: {kind}, {fields}}}]}}")
+def limit_range(fields, kind="Container", name="a"):
+    return beside("LimitRange", f"{{limits: [{{type: {kind}, {fields}}}]}}", name=name)
+
+
+def vertical_autoscaler(policy=""):
+    policies = f"{{containerPolicies: [{{containerName: app, {policy}}}]}}"
+    spec = f"{{targetRef: {TARGET}, resourcePolicy: {policies}}}"
+    return beside("VerticalPodAutoscaler", spec, "autoscaling.k8s.io/v1")
+
+
+def spark_application(memory):
+    spec = f"{{type: Scala, driver: {{cores: 1, memory: {memory}}}, executor: {{memory: 1g}}}}"
+    return beside("SparkApplication", spec, "sparkoperator.k8s.io/v1beta2")
+
+
+def above_other_workload(resources, metadata=""):
+    """Return a workload of high priority, beside a Guaranteed one of default priority."""
+    return (
+        app(resources, spec="priorityClassName: high", metadata=metadata)
+        + "---\n{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: high}, "
+        + "value: 1000}\n---"
+        + app(EQUAL, name="batch")
+    )
+
+
+def snapshot(measurement):
+    return (
+        "{snapshotVersion: 1, date: '2026-03-02', kubernetes: '1.36', "
+        f"usage: {{shop/Deployment/web/app: {measurement}}}}}"
+    )
 
 
 TARGET = "{apiVersion: apps/v1, kind: Deployment, name: web}"
@@ -59,6 +86,19 @@ PROXY_SIZES = (
     f"{PROXY}-memory-request: 32Mi, {PROXY}-memory-limit: 32Mi"
 )
 GUARANTEED = "Guaranteed app 1/1 1Gi/1Gi"
+SMALL = "{requests: {cpu: 100m, memory: 256Mi}, limits: {cpu: 200m, memory: 512Mi}}"
+PROXY_RESOURCES = "{requests: {memory: 32Mi}, limits: {memory: 64Mi}}"
+SECOND_DEFAULT = limit_range("default: {memory: 2Gi}", name="b")
+SPARK_PODS = (
+    "Burstable spark-kubernetes-driver 1/0 {0}/{0}, "
+    "Burstable spark-kubernetes-executor 1/0 1408Mi/1408Mi"
+)
+RECOMMENDATION = """
+strategy: {name: simple}
+scans:
+  - object: {namespace: shop, kind: Deployment, name: web, container: app}
+    recommended: {requests: {memory: {value: 734003200}}}
+"""
 
 
 class Case(NamedTuple):
@@ -68,8 +108,10 @@ class Case(NamedTuple):
     """A pattern for the help. The edit can refer to its groups."""
     edit: tuple[str, str]
     pod: str
-    """The class, and each container with its CPU and memory as request/limit."""
+    """For each pod, its class, and each container with its CPU and memory as request/limit."""
     config: str = "{}"
+    usage: str = ""
+    """A snapshot or a usage file."""
 
 
 CASES = [
@@ -182,6 +224,39 @@ CASES = [
         "Burstable app 0/0 1Gi/1Gi",
     ),
     Case(
+        "QOS204",
+        app("{}") + limit_range("default: {memory: 1Gi}") + SECOND_DEFAULT,
+        "Keep a namespace's defaults in one LimitRange",
+        (SECOND_DEFAULT, ""),
+        "Burstable app 0/0 1Gi/1Gi",
+    ),
+    Case(
+        "QOS204",
+        app("{}")
+        + limit_range("min: {memory: 1Gi}")
+        + limit_range("default: {memory: 64Mi}", name="b"),
+        "within the bounds of all its LimitRanges",
+        ("64Mi", "1Gi"),
+        "Burstable app 0/0 1Gi/1Gi",
+    ),
+    Case(
+        "QOS205",
+        app("{}") + limit_range("default: {memory: 64Mi}"),
+        "Set requests and limits explicitly",
+        (
+            "resources: {}",
+            "resources: {requests: {cpu: 1, memory: 1Gi}, limits: {cpu: 1, memory: 1Gi}}",
+        ),
+        GUARANTEED,
+    ),
+    Case(
+        "QOS206",
+        app("{}") + limit_range("max: {memory: 8Gi}"),
+        r"Set `(\w+)` and `(\w+)` explicitly",
+        ("max:", r"\1: {memory: 2Gi}, \2: {memory: 1Gi}, max:"),
+        "Burstable app 0/0 1Gi/2Gi",
+    ),
+    Case(
         "QOS207",
         app("{limits: {memory: 2Gi}}") + limit_range("max: {memory: 1Gi}", "Pod"),
         "Adjust the pod's memory: .* limits total (2Gi)",
@@ -208,6 +283,65 @@ CASES = [
         r"Did you mean '(\w+)'",
         ("memroy", r"\1"),
         "Burstable app 0/0 1Gi/0",
+    ),
+    Case(
+        "QOS214",
+        app("{}") + limit_range("default: {memory: 2Gi}, max: {memory: 1Gi}"),
+        "a value that the message allows",
+        ("2Gi", "1Gi"),
+        "Burstable app 0/0 1Gi/1Gi",
+    ),
+    Case(
+        "QOS307",
+        app(SMALL, spec="priorityClassName: system-cluster-critical").replace(
+            "shop", "kube-system"
+        ),
+        "set equal CPU and memory requests and limits",
+        (SMALL, EQUAL),
+        GUARANTEED,
+        NODES,
+    ),
+    Case(
+        "QOS401",
+        above_other_workload(SMALL, "annotations: {qoslint.dev/expect-outlives: name=batch}"),
+        "Set its requests equal to its limits",
+        ("cpu: 100m, memory: 256Mi", "cpu: 200m, memory: 512Mi"),
+        f"{GUARANTEED}, Guaranteed app 200m/200m 512Mi/512Mi",
+        NODES,
+    ),
+    Case(
+        "QOS402",
+        above_other_workload(SMALL),
+        "Raise the memory request to the limit",
+        ("256Mi", "512Mi"),
+        f"{GUARANTEED}, Burstable app 100m/200m 512Mi/512Mi",
+        NODES,
+    ),
+    Case(
+        "QOS412",
+        app(SMALL),
+        r"Set the memory request to (\w+) and limit to (\w+)\.",
+        ("256Mi(.*)512Mi", r"\1\\g<1>\2"),
+        "Burstable app 100m/200m 528Mi/592Mi",
+        usage=snapshot("{memory: 450Mi}"),
+    ),
+    Case(
+        "QOS414",
+        app(SMALL),
+        r"Set the CPU request to (\w+) and limit to (\w+)\.",
+        ("100m(.*)200m", r"\1\\g<1>\2"),
+        "Burstable app 220m/250m 256Mi/512Mi",
+        usage=snapshot("{cpu: 190m}"),
+    ),
+    Case(
+        "QOS501",
+        deployment(
+            container("web", "{limits: {memory: 4Gi}}"), container("envoy", PROXY_RESOURCES)
+        ),
+        r"an init container with `(restartPolicy: Always)`",
+        (r", ({name: envoy, )(.*)\]", r"]\n      initContainers: [\\1\1, \\2]"),
+        "Burstable envoy 0/0 32Mi/64Mi web 0/0 4Gi/4Gi",
+        NODES,
     ),
     Case(
         "QOS503",
@@ -243,6 +377,40 @@ CASES = [
         "Burstable app 0/0 4Gi/4Gi",
     ),
     Case(
+        "QOS508",
+        app(EQUAL),
+        r"Set the memory request and limit to (\w+)\.",
+        ("1Gi", r"\1"),
+        "Guaranteed app 1/1 1408Mi/1408Mi",
+        usage=snapshot("{memory: 1000Mi}"),
+    ),
+    Case(
+        "QOS509",
+        app(SMALL),
+        r"Set the memory limit to (\w+)\.",
+        ("512Mi", r"\1"),
+        "Burstable app 100m/200m 256Mi/672Mi",
+        usage=snapshot("{memory: 200Mi, oomKilled: '2026-03-01', oomLimit: 512Mi}"),
+    ),
+    Case(
+        "QOS510",
+        app(SMALL),
+        r"Set the memory request and limit to (\w+)\.",
+        ("(256|512)Mi", r"\1"),
+        "Burstable app 100m/200m 704Mi/704Mi",
+        usage=RECOMMENDATION,
+    ),
+    Case(
+        "QOS608",
+        app("{limits: {cpu: 1500m, memory: 1Gi}}"),
+        "whole number of cores",
+        ("1500m", "1"),
+        GUARANTEED,
+        NODES.replace(
+            "}}", "}, kubelet: {cpuManagerPolicy: static, kubeReserved: {cpu: '1', memory: 1Gi}}}"
+        ),
+    ),
+    Case(
         "QOS701",
         app("{limits: {memory: 512m}}"),
         r"Did you mean (\w+)",
@@ -276,6 +444,28 @@ CASES = [
         r"Did you mean (\w+)",
         ("1500", r"\1"),
         "Burstable app 1500m/0 1Gi/0",
+    ),
+    Case(
+        "QOS706",
+        "{apiVersion: v1, kind: Pod, metadata: {name: web}, "
+        f"spec: {{containers: [{container('app', MEMORY)}]}}, status: {{qosClass: Guaranteed}}}}",
+        "Remove `status`, and set requests and limits",
+        (MEMORY + "}]}, status: {qosClass: Guaranteed}", EQUAL + "}]}"),
+        GUARANTEED,
+    ),
+    Case(
+        "QOS707",
+        spark_application("512Mi"),
+        r"Use (\w+)\.$",
+        ("512Mi", r"\1"),
+        SPARK_PODS.format("896Mi"),
+    ),
+    Case(
+        "QOS707",
+        spark_application("1.5Gi"),
+        r"Use (\w+)\.$",
+        ("1.5Gi", r"\1"),
+        SPARK_PODS.format("1920Mi"),
     ),
     Case(
         "QOS708",
@@ -321,6 +511,29 @@ CASES = [
         "Burstable app 0/0 1Gi/0",
     ),
     Case(
+        "QOS804",
+        app("{}")
+        + limit_range("defaultRequest: {memory: 1Gi}")
+        + beside("ResourceQuota", "{hard: {pods: 9}, scopes: [NotBestEffort]}"),
+        "Set resources .* in the pod template",
+        ("resources: {}", f"resources: {MEMORY}"),
+        "Burstable app 0/0 1Gi/0",
+    ),
+    Case(
+        "QOS806",
+        app(EQUAL) + vertical_autoscaler("controlledValues: RequestsOnly"),
+        r"Use `controlledValues: (\w+)`",
+        ("RequestsOnly", r"\1"),
+        GUARANTEED,
+    ),
+    Case(
+        "QOS806",
+        app("{}") + vertical_autoscaler(),
+        "Set CPU and memory requests in the pod template",
+        ("resources: {}", "resources: {requests: {cpu: 1, memory: 1Gi}}"),
+        "Burstable app 1/0 1Gi/0",
+    ),
+    Case(
         "QOS810",
         deployment(container("web", MEMORY), container("proxy", MEMORY)) + AUTOSCALER,
         r"Set requests\.(\w+) on each container",
@@ -338,9 +551,20 @@ CASES = [
 ]
 
 
-def check_and_describe(repository):
+FOLLOWED_SEPARATELY = {"QOS009", "QOS217", "QOS711", "QOS907"}
+NOT_ABOUT_RESOURCES = {
+    *(1, 2, 3, 4, 5, 6, 7, 8, 10),  # what a change does
+    *(152, 211, 215, 216),  # what is known about the cluster
+    *(301, 302, 303, 305, 306, 308, 310, 311, 313),  # priority
+    *(409, 601, 602, 603, 604, 605, 606, 609),  # the kubelet's configuration
+    *(901, 902, 903, 904, 905, 911),  # qoslint's input
+}
+"""The default rules whose advice is not to edit a request or a limit."""
+
+
+def check_and_describe(repository, **options):
     """Return the report and a description of each admitted pod."""
-    project = qoslint.load(repository.root)
+    project = qoslint.load(repository.root, **options)
     pods = []
     for cluster in project.state.clusters:
         for evaluated in (item for item in cluster.workloads if item.admitted):
@@ -361,19 +585,101 @@ def get_help(report, rule):
 
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case.rule)
 def test_advice_gives_the_intended_pod(repository, case):
-    report = repository.write({"app.yaml": case.manifest, ".qoslint.yaml": case.config}).check()
+    repository.write({"app.yaml": case.manifest, ".qoslint.yaml": case.config})
+    options = {}
+    if case.usage:
+        repository.write({"measured.yaml": case.usage})
+        path = str(repository.root / "measured.yaml")
+        options = {"snapshot": path} if "snapshotVersion" in case.usage else {"usage": [path]}
+    report, _ = check_and_describe(repository, **options)
     advice = re.search(case.advice, get_help(report, case.rule))
     assert advice, get_help(report, case.rule)
     old, new = case.edit
     pattern = old if "(" in old else re.escape(old)
     edited = re.sub(pattern, advice.expand(new), case.manifest, flags=re.DOTALL)
-    report, pods = check_and_describe(repository.write({"app.yaml": edited}))
-    assert pods == [case.pod]
+    report, pods = check_and_describe(repository.write({"app.yaml": edited}), **options)
+    assert ", ".join(pods) == case.pod
     assert not [
         item.message
         for item in report.findings
         if item.rule == case.rule or item.severity > Severity.NOTE
     ]
+
+
+def test_every_default_rule_about_resources_is_followed():
+    default = {
+        page.code
+        for page in load_pages(load_builtin_plugins().rule_packs)
+        if page.preset == "default"
+    }
+    followed = {case.rule for case in CASES} | FOLLOWED_SEPARATELY
+    assert default - followed == {f"QOS{number:03}" for number in NOT_ABOUT_RESOURCES}
+
+
+def test_advice_restores_a_limit_that_a_change_lowered(history):
+    files = {
+        "app.yaml": app("{limits: {memory: 2Gi}}"),
+        "qoslint-snapshot.yaml": snapshot("{memory: 700Mi}"),
+    }
+    history.commit(files).commit({"app.yaml": app("{limits: {memory: 512Mi}}")})
+    advice = re.search(
+        r"(?s)QOS009.*Set the memory limit to (\w+)",
+        history.run("check", "--since", "HEAD~1").stdout,
+    )
+    history.commit({"app.yaml": app(f"{{limits: {{memory: {advice[1]}}}}}")})
+    assert history.status("check", "--since", "HEAD~2", "--fail-on", "warning") == 0
+    assert check_and_describe(history.repository)[1] == ["Burstable app 0/0 912Mi/912Mi"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("rule", "values", "advice", "edit"),
+    [
+        (
+            "QOS217",
+            "app: {resources: {requests: {cpu: 2}, limits: {cpu: 1, memory: 1Gi}}}",
+            "Lower the request",
+            ("cpu: 2", "cpu: 1"),
+        ),
+        (
+            "QOS711",
+            f"ap: {{resources: {EQUAL}}}",
+            r"did you mean `(\w+)\.resources`",
+            ("ap:", r"\1:"),
+        ),
+        (
+            "QOS907",
+            "app: {resources: {requests: {cpu: 2}, limits: {cpu: 1, memory: 1Gi}}}",
+            "Lower the request",
+            ("cpu: 2", "cpu: 1"),
+        ),
+    ],
+)
+def test_advice_about_values_gives_the_intended_pod(repository, rule, values, advice, edit):
+    chart = {
+        "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+        "web/values.yaml": "app: {resources: {}}",
+        "web/templates/app.yaml": app("{{ toJson .Values.app.resources }} "),
+    }
+    release = (
+        "{chart: {spec: {chart: web, sourceRef: {kind: HelmRepository, name: a}}}, values: {%s}}"
+    )
+    files = {
+        "QOS217": {"values.yaml": values},
+        "QOS711": {**chart, "web/values-prod.yaml": values},
+        "QOS907": {
+            "app.yaml": beside("HelmRelease", release % values, "helm.toolkit.fluxcd.io/v2")
+        },
+    }[rule]
+    report = repository.write(files).check()
+    message = next(item.message for item in report.findings if item.rule == rule)
+    match = re.search(advice, f"{message} {get_help(report, rule)}")
+    edited = values.replace(edit[0], match.expand(edit[1]))
+    for name in files:
+        (repository.root / name).unlink()
+    report, pods = check_and_describe(repository.write({**chart, "web/values-prod.yaml": edited}))
+    assert pods == [GUARANTEED]
+    assert all(item.is_chart_default for item in report.findings)
 
 
 @pytest.mark.slow

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import posixpath
 import re
+import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -34,6 +35,7 @@ from qoslint.remote.references import RemoteChart, parse_chart_url
 from qoslint.render.options import ChartEnvironment, RemoteRelease, RendererMode
 from qoslint.render.records import HelmParameter
 from qoslint.source.exclusion import rebase_pattern
+from qoslint.source.remote import strip_credentials
 
 PRESETS = ("default", "pedantic")
 _MIRROR_URL = re.compile(r"(?:https?|oci)://[^@]+|ssh://.+")
@@ -177,6 +179,9 @@ def override_fetch(fetch: FetchOptions, options: Options, root: Path) -> FetchOp
     # Fetched sources are inputs, so --no-cache must not hide them.
     with suppress(UsageError):
         cache = resolve_cache_dir({**options, "no_cache": False}, root)
+    if url := options.get("chart_url"):
+        chart = [strip_credentials(url), *(f"--values={file}" for file in options["values"])]
+        fetch = fetch._replace(lock_command=f"{fetch.lock_command} {shlex.join(chart)}")
     return fetch._replace(
         enabled=options.get("fetch", False),
         locked=options.get("locked", False),

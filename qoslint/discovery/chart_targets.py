@@ -62,7 +62,7 @@ def resolve_remote_releases(
         if directory is None and not declaration:
             if chart.source and (failure := options.mounts.errors.get(chart.source.id)):
                 raise UsageError(f"cannot fetch {chart.source.title}: {failure.message}")
-            if not (options.fetch.enabled or options.fetch.locked):
+            if not (options.mounts.install or options.fetch.locked):
                 raise UsageError(f"chart {chart.name} is not in the cache; pass --fetch")
         spec = ChartSpec(
             directory or "", _derive_release_name(chart.name), "default", options.kubernetes(file)

@@ -26,6 +26,8 @@ from qoslint.discovery.failures import downgrade_failures
 from qoslint.discovery.result import has_deploying_object
 from qoslint.discovery.values_files import ChartMatcher, ValuesFile, name_variant
 from qoslint.discovery.variants import DEFAULT_VARIANT, ENVIRONMENT_WORD
+from qoslint.render.errors import RenderError
+from qoslint.render.helm.values import merge_layers
 from qoslint.render.options import RenderOptions
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.target import RenderResult, RenderTarget
@@ -33,6 +35,7 @@ from qoslint.source.encoding import is_sops_encrypted
 from qoslint.targets.checkout import Checkout
 
 _VALUES_FILE = re.compile(r"values[-.](?!schema\.)[^/]+\.ya?ml")
+_TEMPLATE_SYNTAX = re.compile(r"\{[{%]|[$%]\{|<%")
 _CI_VALUES_FILE = re.compile(r"ci/[^/]+-values\.ya?ml")
 """The files that chart-testing installs a chart with."""
 
@@ -86,8 +89,9 @@ class StandaloneCharts:
             yield default
         # If every render fails, the failure with the defaults stands for all.
         if working or not default.errors:
-            # A values file may be meant to be combined with others, so its failure is no error.
-            yield from map(downgrade_failures, alternatives)
+            # A values file may be meant to be combined with others, but it must parse.
+            for result in alternatives:
+                yield result if _has_invalid_values(result) else downgrade_failures(result)
 
     def report_skipped_values(self) -> Iterator[Notice]:
         """Yield notices for the values files that `render` left out."""
@@ -226,3 +230,14 @@ def _is_base(
     if len(environments) > 1:
         return True
     return any(has_deploying_object(file) for result in variants for file in result.parsed_files)
+
+
+def _has_invalid_values(result: RenderResult) -> bool:
+    """Return whether a values file has a syntax error, and is no template for another tool."""
+    spec = result.target.spec
+    layers = spec.layers if result.errors and isinstance(spec, ChartSpec) else ()
+    try:
+        merge_layers([item for item in layers if not _TEMPLATE_SYNTAX.search(item.text)])
+    except RenderError:
+        return True
+    return False

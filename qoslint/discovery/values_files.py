@@ -35,6 +35,8 @@ _VALUES_DIRECTORY = re.compile(
 _OTHER_PURPOSE = re.compile(
     r"(?:^|/)(?:crds|\.github/workflows)/|(?:example|sample|schema|secret)[^/]*$"
 )
+_TEST_CASE = re.compile(r"(?:^|/)test/(?:[^/]+/){3}")
+"""Matches a path so far below `test` that this is a test suite, and not an environment."""
 _CHART_TESTS = "ci/"
 """The directory in a chart with the values that chart-testing installs it with."""
 _SUFFIX = re.compile(r"(?:\.(?:template|tmpl|tpl))?\.ya?ml$")
@@ -182,7 +184,8 @@ def _find_variant(path: str, chart: str) -> tuple[str, bool]:
     if environments:
         # `prod/eu.yaml` and `prod/us.yaml` are two releases.
         steps = [*others, stem]
-        return "-".join(filter(None, steps[steps.index(environments[0]) :])), True
+        variant = "-".join(filter(None, steps[steps.index(environments[0]) :]))
+        return variant, not _TEST_CASE.search(path)
     if others == directories:
         return stem or "-".join(others), not directories
     is_nested = directories[-1] in others

@@ -77,7 +77,7 @@ class Fetcher:
         self._store = SourceStore(options.directory, options.mirrors)
         lock = read_lock(tree, skip_invalid=mode == "update" or options.skip_invalid_lock)
         if lock is None and options.locked:
-            raise UsageError(f"{LOCK_FILE} does not exist; run `qoslint fetch --lock`")
+            raise UsageError(f"{LOCK_FILE} does not exist; run `{options.lock_command}`")
         self._previous = lock or {}
         """All entries of the lock file, by source id."""
         trusted = () if mode == "update" else options.trusted_lock
@@ -160,7 +160,7 @@ class Fetcher:
         if urls and self._options.locked:
             raise UsageError(
                 f"{LOCK_FILE} is stale: it {problem} {join_truncated(urls)}; "
-                "run `qoslint fetch --lock`"
+                f"run `{self._options.lock_command}`"
             )
 
     def _install(self, package: RendererPackage) -> str:

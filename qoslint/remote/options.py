@@ -16,6 +16,8 @@ class FetchOptions(NamedTuple):
     enabled: bool = False
     """Whether to use the network. The configuration cannot set this."""
     locked: bool = False
+    lock_command: str = "qoslint fetch --lock"
+    """The command that locks the sources of this run, for messages."""
     skip_invalid_lock: bool = False
     trusted_lock: tuple[ResolvedSource, ...] | None = None
     """The only lock entries that a fetch honors, or None to honor all."""

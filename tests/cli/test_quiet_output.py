@@ -37,6 +37,22 @@ def test_many_errors_of_one_object_in_one_file_are_one_list(qoslint, repository)
     assert "10 errors" in output
 
 
+def test_same_error_of_many_objects_is_one_list(qoslint, repository):
+    removed = (
+        "{apiVersion: extensions/v1beta1, kind: Deployment, metadata: {name: NAME}, "
+        "spec: {template: {spec: {containers: [{name: a, image: a}]}}}}"
+    )
+    files = {f"{n}.yaml": removed.replace("NAME", f"p{n}") for n in range(9)}
+    repository.write(files | {"z.yaml": pod("z", REJECTED)})
+    repeats, other, summary = qoslint("check").stdout.split("\n\n")
+    assert repeats.startswith(
+        "error QOS213 The API server rejects each of these workloads: no matches"
+    )
+    assert "and 6 more (list: -v)\n  help: Migrate it to an API version" in repeats
+    assert other.startswith("error QOS201")
+    assert "10 errors" in summary
+
+
 def test_error_precedes_one_list_of_repeats(qoslint, repository):
     repository.write(
         {f"{n:02}.yaml": pod(f"p{n}") for n in range(30)} | {"z.yaml": pod("z", REJECTED)}

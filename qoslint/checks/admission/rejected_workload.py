@@ -21,10 +21,12 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     rejections = drop_defaulted_request_rejections(workload.evaluated)
     by_field = {item.path: item for item in rejections if item.reason is RejectionReason.OTHER}
     for path, rejection in by_field.items():
-        yield replace(workload.report_rejection(rejection), help=_suggest_resource(path))
+        yield replace(workload.report_rejection(rejection), help=_suggest_fix(path))
 
 
-def _suggest_resource(path: FieldPath) -> str:
+def _suggest_fix(path: FieldPath) -> str:
+    if path == ("apiVersion",):
+        return "Migrate it to an API version that `kubectl api-resources` lists."
     if len(path) < 2 or path[-2] not in ("requests", "limits") or path[-1] in COMPUTE_RESOURCES:
         return ""
     match = find_closest_match(str(path[-1]).lower(), COMPUTE_RESOURCES)

@@ -13,7 +13,6 @@ _SEVERITY: Mapping[object, Severity | None] = {
     UnreadReason.UNSUPPORTED: Severity.WARNING,
 }
 """Severity by kind of render failure; None means the rule's default."""
-_UNSUPPORTED_HELP = "Fix the cause, or pipe the rendered manifests to `qoslint check -`."
 _SYNTAX_HELP = "Check the indentation, quotes and brackets on this line and the lines above it."
 
 
@@ -27,12 +26,8 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
     subject = "the output of this template" if is_template else "this document"
     if document.reason in _SEVERITY:
         period = "" if document.message.endswith(("!", "?")) else "."
-        advice = _UNSUPPORTED_HELP if document.reason is UnreadReason.UNSUPPORTED else ""
-        if document.remote:
-            advice = "Use a version that exists, or publish it first."
-        yield Problem(
-            ref, document.message + period, severity=_SEVERITY[document.reason], help=advice
-        )
+        severity = _SEVERITY[document.reason]
+        yield Problem(ref, document.message + period, severity=severity, help=_get_help(document))
     elif document.reason is UnreadReason.NO_RENDERER:
         advice = "Run `qoslint doctor` to see the available renderers."
         yield Problem(ref, f"{document.message}.", help=advice, group_key=document.message)
@@ -46,3 +41,14 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
         yield Problem(ref, message, severity=Severity.WARNING)
     elif document.reason is None:
         yield Problem(ref, f"Cannot parse {subject}: {document.message}.", help=_SYNTAX_HELP)
+
+
+def _get_help(failure: InvalidDocument) -> str:
+    if failure.remote:
+        return "Use a version that exists, or publish it first."
+    if failure.reason is UnreadReason.UNSUPPORTED:
+        return "Fix the cause, or pipe the rendered manifests to `qoslint check -`."
+    files = failure.source.rendered.inputs if failure.source.rendered else ()
+    if len(files) == 1 and "/templates/" in f"/{files[0]}":
+        return "Fix the template, or supply the values that it needs with -f, --set or `charts`."
+    return ""

@@ -21,6 +21,9 @@ def check_unread_value(value: UnreadValue) -> Iterator[Problem]:
         message += ": Helm ignores this null and keeps the dependency's default."
         yield Problem(value.ref, message, help=_NULL_HELP)
         return
+    if value.key[:-1] in value.suggestions:
+        yield Problem(value.ref, f"{message}; the chart reads its content one level higher.")
+        return
     if value.suggestions:
         yield Problem(value.ref, f"{message}; did you mean {_join_keys(value.suggestions)}?")
         return

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.analysis.declared_objects import DeclaredObject
 from qoslint.cluster.manifests.quantities import AuthoredQuantity
-from qoslint.plugin import OBJECT, FieldPart, Problem, Quantity, RuleOptions
+from qoslint.plugin import MEMORY, OBJECT, FieldPart, FieldPath, Problem, Quantity, RuleOptions
 
 _PER_CONTAINER_FIELDS = frozenset({"requests", "limits", "default", "defaultRequest", "min"})
 """Fields that size one container. A quota or `max` of 1,000 cores is plausible."""
@@ -19,18 +19,25 @@ def check_declared(declared: DeclaredObject, options: RuleOptions) -> Iterator[P
         if authored.path[-2] not in _PER_CONTAINER_FIELDS:
             continue
         quantity = authored.quantity
-        # QOS708 covers binary suffixes.
         if (
-            quantity
-            and quantity.nanos >= cores.nanos
-            and not str(authored.value).strip().endswith("i")
+            not quantity
+            or quantity.nanos < cores.nanos
+            or _has_memory_to_match(declared, authored.path, quantity)
         ):
+            continue
+        if not str(authored.value).strip().endswith("i"):  # QOS708 covers binary suffixes.
             yield Problem(
                 declared.ref(*authored.path, part=FieldPart.VALUE),
                 f"{authored.field} of {OBJECT} is {authored.value}, which "
                 f"is {quantity.value():,} cores.",
                 help=_suggest_fix(authored),
             )
+
+
+def _has_memory_to_match(declared: DeclaredObject, path: FieldPath, cores: Quantity) -> bool:
+    """Return whether the same list has a gigabyte per core, as for a whole accelerator node."""
+    sizes = (item.quantity for item in declared.bytes if item.path == (*path[:-1], MEMORY))
+    return any(size and size.value() >= cores.value() * 10**9 for size in sizes)
 
 
 def _suggest_fix(authored: AuthoredQuantity) -> str:

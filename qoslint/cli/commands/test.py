@@ -39,8 +39,8 @@ def command(directory: str, package: str | None, output: Output) -> int:
     Built-in rules and the workload kinds of installed plugins also apply; other rule packs do not.
     Exits with 1 if an example fails.
     """
-    if not Path(directory).is_dir():
-        raise UsageError(f"{directory!r} is not a directory")
+    if not any(Path(directory).glob("*-*.md")):
+        raise UsageError(f"{directory!r} is not a directory of rule pages, named CODE-name.md")
     all_plugins = load_plugins()
     pack = _load_pack(Path(directory), package, all_plugins)
     validate_pack(pack)

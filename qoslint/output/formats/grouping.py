@@ -8,13 +8,13 @@ Thirty BestEffort pods are one thing to do, and thirty excerpts would bury the e
       help: Give each container a memory request close to its actual usage.
 
 Findings that differ only in their object share a title, and those in one file of a Helm release
-share an entry. Other findings of the rule keep their own message. Errors are listed only if one
-object has many in one file, like a kustomization whose resources are all missing.
+share an entry. Other findings of the rule keep their own message. Errors are listed only if many
+objects have the same one, like a removed API version, or if one object has many in one file.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
@@ -36,7 +36,7 @@ _MAX_FULL_ITEMS = 4
 """The number of findings and lists after which notes are shortened."""
 _MAX_KEYS = 12
 _MAX_FULL_ERRORS = 4
-"""The number of errors of one rule, file and object that are each shown with an excerpt."""
+"""The number of errors that are alike and still each shown with an excerpt."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,22 +65,17 @@ def group_findings(report: Report, *, fold_notes: bool = True) -> list[Finding |
 
     `fold_notes` reduces the notes of a long report to a title and the names of their objects.
     """
-    errors: dict[tuple[object, ...], list[Finding]] = defaultdict(list)
+    errors = []
     by_rule: dict[tuple[Severity, str], list[Finding]] = defaultdict(list)
     chart_defaults = []
     for finding in prepare_findings_by_severity(report):
         if finding.severity is Severity.ERROR:
-            errors[finding.rule, finding.location.file, finding.objects].append(finding)
+            errors.append(finding)
         elif finding.is_chart_default:
             chart_defaults.append(finding)
         else:
             by_rule[finding.severity, finding.rule].append(finding)
-    items: list[Finding | FindingGroup] = []
-    for findings in errors.values():
-        if len(findings) > _MAX_FULL_ERRORS:
-            items.append(_list_messages(findings, report))
-        else:
-            items += findings
+    items = list(_group_errors(errors, report))
     for findings in by_rule.values():
         items += _group_repeats(findings, report)
     if chart_defaults:
@@ -90,11 +85,25 @@ def group_findings(report: Report, *, fold_notes: bool = True) -> list[Finding |
     return list(_shorten_lists(items))
 
 
+def _group_errors(errors: Sequence[Finding], report: Report) -> Iterator[Finding | FindingGroup]:
+    wordings = Counter(_get_wording(finding, report) for finding in errors)
+    groups: dict[object, list[Finding]] = defaultdict(list)
+    for finding in errors:
+        wording = _get_wording(finding, report)
+        place = (finding.rule, finding.location.file, finding.objects)
+        groups[wording if wordings[wording] > _MAX_FULL_ERRORS else place].append(finding)
+    for key, findings in groups.items():
+        if len(findings) <= _MAX_FULL_ERRORS:
+            yield from findings
+        else:
+            yield (_list_objects if key in wordings else _list_messages)(findings, report)
+
+
 def _group_repeats(findings: Sequence[Finding], report: Report) -> Iterator[Finding | FindingGroup]:
     """Yield a list for the wording that most findings share, and one for the others."""
     by_wording: dict[tuple[str, str], list[Finding]] = defaultdict(list)
     for finding in findings:
-        by_wording[_get_template(finding), _get_advice(finding, report)].append(finding)
+        by_wording[_get_wording(finding, report)].append(finding)
     alike = max(by_wording.values(), key=len)
     if len(alike) > 1 and 2 * len(alike) >= len(findings):
         yield _list_objects(alike, report)
@@ -104,6 +113,10 @@ def _group_repeats(findings: Sequence[Finding], report: Report) -> Iterator[Find
         yield _list_messages(findings, report)
     else:
         yield from findings
+
+
+def _get_wording(finding: Finding, report: Report) -> tuple[str, str]:
+    return _get_template(finding), _get_advice(finding, report)
 
 
 def _get_template(finding: Finding) -> str:

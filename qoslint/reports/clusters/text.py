@@ -11,7 +11,7 @@ from qoslint.output.console import Block, Column, Table, join, render, styled
 from qoslint.reports.clusters.document import ClusterEntry, ClustersDocument, TargetEntry
 
 _COLUMNS = (
-    *(Column(header, "right") for header in ("WORKLOADS", "RENDERED", "UNCHECKED")),
+    *(Column(header, "right") for header in ("WORKLOADS", "TARGETS", "INCOMPLETE")),
     Column("EVIDENCE", shrink=1),
 )
 
@@ -38,15 +38,15 @@ def render_cluster_names(names: Sequence[str], _: Style) -> str:
 
 
 def _build_row(cluster: ClusterEntry) -> list[str]:
-    rendered = sum(target["rendered"] for target in cluster["targets"])
-    counts = cluster["workloads"], rendered, len(cluster["targets"]) - rendered
+    incomplete = sum(not target["rendered"] for target in cluster["targets"])
+    counts = cluster["workloads"], len(cluster["targets"]), incomplete
     return [cluster["name"], *map(str, counts), cluster["evidence"]]
 
 
 def _iter_gaps(document: ClustersDocument) -> Iterator[Block]:
     targets = (target for cluster in document["clusters"] for target in cluster["targets"])
     if names := {target["name"] for target in targets if not target["rendered"]}:
-        yield join(styled("Unchecked: ", "strong"), join_truncated(sorted(names)))
+        yield join(styled("Not fully rendered: ", "strong"), join_truncated(sorted(names)))
 
 
 def _iter_details(document: ClustersDocument) -> Iterator[Block]:
@@ -58,9 +58,5 @@ def _iter_section(title: str, targets: Sequence[TargetEntry]) -> Iterator[Block]
     if targets:
         yield from ("", styled(title, "strong"))
     for target in targets:
-        failure = (
-            ()
-            if target["reason"] is None
-            else (styled(" unchecked: ", "warning"), target["reason"])
-        )
+        failure = (": ", styled(target["reason"], "warning")) if target["reason"] else ()
         yield join("- ", target["name"], *failure)

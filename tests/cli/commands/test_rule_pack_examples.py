@@ -221,13 +221,13 @@ def test_rejects_code_of_built_in_rule(qoslint, tmp_path):
     assert "the rule packs 'qoslint' and 'pack' both define rule QOS103: " in result.stderr
 
 
-@pytest.mark.parametrize("directory", ["nowhere", "file.md"])
-def test_rejects_non_directory(qoslint, tmp_path, directory):
+@pytest.mark.parametrize("directory", ["nowhere", "file.md", "."])
+def test_rejects_a_path_without_rule_pages(qoslint, tmp_path, directory):
     (tmp_path / "file.md").touch()
     result = qoslint("test", directory)
     assert (result.returncode, result.stderr) == (
         2,
-        f"qoslint: {directory!r} is not a directory\n",
+        f"qoslint: {directory!r} is not a directory of rule pages, named CODE-name.md\n",
     )
 
 

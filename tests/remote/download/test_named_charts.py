@@ -38,6 +38,15 @@ def test_one_command_names_the_key_without_effect(project, registry):
     assert project.findings("QOS", *arguments) == []
 
 
+def test_the_command_that_locked_asks_for_locks_a_chart_argument(project, server):
+    server.add_chart("web", "1.0.0", chart())
+    project.write({"web.yaml": SIZED})
+    arguments = ("check", "--locked", f"{server.url}/web:1.0.0", "-f", "web.yaml")
+    command = " ".join(project.run(*arguments).stderr.split()).split("`")[1]
+    assert project.run(*command.split()[1:]).returncode == 0
+    assert project.run(*arguments, "--require-complete").returncode == 0
+
+
 def test_a_chart_argument_that_cannot_be_fetched_stops_the_run(project):
     project.write({"web.yaml": SIZED})
     result = project.run("check", "--fetch", "https://127.0.0.1:1/web:1.0.0", "-f", "web.yaml")

@@ -107,6 +107,12 @@ def test_equal_nested_mappings_are_compared_quickly():
         ("web.resources", "db.resources resources", "resources"),
         ("web.resources", "server.resources", "server.resources"),
         ("web.resources", "db.resources cache.resources", ""),
+        ("searchCnSpec.resources", "searchBeSpec.resources searchFeSpec.resources", ""),
+        (
+            "searchSever.resources",
+            "searchServer.resources searchDb.resources",
+            "searchServer.resources",
+        ),
     ],
 )
 def test_suggestions(name, effective, expected):

@@ -383,6 +383,16 @@ def test_moving_a_wrappers_value_as_suggested_sets_the_limit(
     assert pod["memoryLimit"] == "2Gi"
 
 
+def test_sections_that_belong_beside_the_key_are_not_named_by_their_parent(repository, check):
+    template = POD.replace(
+        "toJson .Values.server.resources", 'dict "limits" .Values.limits | toJson'
+    )
+    files = chart(template=template, values="{server: {}, limits: {memory: 1Gi}}")
+    repository.write(files | {"web/values-prod.yaml": MISPLACED})
+    [message] = list_messages(check())
+    assert message.endswith("the chart reads its content one level higher.")
+
+
 SET = "server:\n  resources: {limits: {memory: 3Gi}}\n"
 SIDECAR = SET + textwrap.indent(nest("proxy:", MISPLACED), "  ")
 
@@ -393,6 +403,14 @@ SIDECAR = SET + textwrap.indent(nest("proxy:", MISPLACED), "  ")
         (chart() | {"web/values-prod.yaml": SIDECAR}, "Remove it."),
         (chart(values=SIDECAR), "Read it in a template, or remove it."),
         (wrapper(nest("db:", SIDECAR)), "Remove it."),
+        (
+            chart(
+                template=POD.replace("server.resources", "metrics.resources"),
+                values="{server: {}, metrics: {}}",
+            )
+            | {"web/values-prod.yaml": SET.replace("server", "metrics") + MISPLACED},
+            "Remove it.",
+        ),
         (
             wrapper(nest("db:", SET + MISPLACED)),
             "Remove it, and check the amounts in `db.server.resources`, which is set.",

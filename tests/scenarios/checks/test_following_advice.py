@@ -678,8 +678,8 @@ def test_advice_about_values_gives_the_intended_pod(repository, rule, values, ad
     for name in files:
         (repository.root / name).unlink()
     report, pods = check_and_describe(repository.write({**chart, "web/values-prod.yaml": edited}))
-    assert pods == [GUARANTEED]
-    assert all(item.is_chart_default for item in report.findings)
+    assert pods[-1] == GUARANTEED  # after the pod with the default values
+    assert all(item.severity is Severity.NOTE for item in report.findings)
 
 
 @pytest.mark.slow

@@ -397,16 +397,16 @@ def test_clusters_command(run_command):
     plugin = app("c", "a", "name: east", "plugin: {name: vault}")
     files = {**FLEET, "argo/c.yaml": plugin, "old/pod.yaml": pod("old")}
     assert run_command("clusters", files).splitlines()[:8] == [
-        "CLUSTER  WORKLOADS  RENDERED  UNCHECKED  EVIDENCE",
-        "east             1         1          1  destination of Application argocd/a",
-        "west             1         1          0  destination of Application argocd/b",
+        "CLUSTER  WORKLOADS  TARGETS  INCOMPLETE  EVIDENCE",
+        "east             1        2           1  destination of Application argocd/a",
+        "west             1        1           0  destination of Application argocd/b",
         "",
-        "VARIANT     WORKLOADS  RENDERED  UNCHECKED  EVIDENCE",
-        "standalone          1         0          0  no cluster is stated",
+        "VARIANT     WORKLOADS  TARGETS  INCOMPLETE  EVIDENCE",
+        "standalone          1        0           0  no cluster is stated",
         "",
-        "Unchecked: Application argocd/c",
+        "Not fully rendered: Application argocd/c",
     ]
-    assert "- Application argocd/c unchecked: " in run_command("clusters", files, "-v")
+    assert "- Application argocd/c: " in run_command("clusters", files, "-v")
     document = json.loads(run_command("clusters", files, "-o", "json"))
     assert not [*validate_json(document, "clusters")]
     assert "plugin" in document["clusters"][0]["targets"][1]["reason"]

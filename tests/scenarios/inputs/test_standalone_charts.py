@@ -176,3 +176,26 @@ def test_values_that_no_local_chart_reads_are_a_gap(repository, file):
     values = "master:\n  resources:\n    limits: {memory: 1Gi}\n"
     [group] = repository.write({**chart(), file: values}).check().coverage.unchecked
     assert group.names == (file,)
+
+
+@pytest.mark.parametrize(
+    ("values", "severity"),
+    [("resources: {limits: {cpu: 1}\n", "error"), ("tag: {{ tag }}-x\n", "warning")],
+    ids=["syntax error", "template"],
+)
+def test_values_file_that_does_not_parse(repository, values, severity):
+    repository.write({**chart(), "deploy/web/values-prod.yaml": values})
+    [finding] = repository.check().findings
+    assert (finding.rule, str(finding.severity)) == ("QOS901", severity)
+
+
+def test_missing_value_is_not_blamed_on_the_template_alone(repository):
+    repository.write(chart(image='{{ fail "no tag" }}'))
+    [finding] = repository.check().findings
+    assert "supply the values that it needs with -f" in finding.help
+
+
+def test_values_of_a_test_suite_are_no_environment(repository):
+    repository.write({**chart(), "test/v1/cases/upgrade/values.yaml": LIMIT % "2Gi"})
+    assert list_pods(repository) == {"default web 1Gi"}
+    assert "Its chart is unclear" in join_notices(repository.check())

@@ -21,6 +21,7 @@ from qoslint.core.span import FieldPath, get_at_path, walk_fields
 from qoslint.render.helm.charts import ChartTree, parse_dependencies
 from qoslint.render.helm.rendering import collect_templates
 from qoslint.render.helm.resource_settings import (
+    RESOURCE_SECTIONS,
     find_block,
     is_preset_key,
     is_priority_key,
@@ -37,7 +38,7 @@ from qoslint.render.helm.sourcemap.references import (
 )
 from qoslint.render.helm.sourcemap.trials import TrialOutput, TrialTask
 from qoslint.render.helm.value_use.data_flow import ValueReads
-from qoslint.render.helm.value_use.suggestions import is_same_component, suggest_keys
+from qoslint.render.helm.value_use.suggestions import is_meant_for, suggest_keys
 from qoslint.render.helm.values import HelmValues, is_dependency_enabled, load_chart_defaults
 from qoslint.render.records import RenderedTemplate
 
@@ -269,12 +270,14 @@ class _Suggester:
             siblings = [other for other in candidates if other[: len(block)] == block]
             candidates = siblings or candidates
 
+        main_charts = [chart] if has_manifests(chart) else chart.subcharts
+        chart_names = [item.name for item in main_charts]
         suggestions, alternatives = [], []
         for other in suggest_keys(key, name, candidates, is_declared=key in self._declared):
             occupant = self._find_occupant(name, other)
             if occupant is None:
                 suggestions.append(other)
-            elif is_same_component(name, other):
+            elif is_meant_for(name[len(scope) :], other[len(scope) :], chart_names):
                 alternatives.append(occupant)
         has_own_templates = scope in self._own_charts and has_manifests(chart)
         return UnreadKey(key, name, tuple(suggestions), tuple(alternatives), has_own_templates)
@@ -318,7 +321,7 @@ def _iter_read_settings(reads: ValueReads, merged: HelmValues) -> Iterator[Field
     found = {item[-1] for item in reads.named if is_resources_key(item) or is_priority_key(item)}
     names = sorted(found)[:_MAX_SUGGESTED_KEYS]
     for parent, value in [((), merged), *walk_fields(merged)]:
-        if isinstance(value, dict):
+        if isinstance(value, dict) and not any(step in RESOURCE_SECTIONS for step in parent):
             for name in names:
                 key = (*parent, name)
                 if not value.get(name) and reads.count_named_steps(key) == len(key):

@@ -59,7 +59,15 @@ def suggest_keys(
     return sorted(suggestions, key=str)[:_MAX_SUGGESTIONS]
 
 
-def is_same_component(key: FieldPath, other: FieldPath) -> bool:
+def is_meant_for(key: FieldPath, other: FieldPath, chart_names: Collection[str]) -> bool:
+    """Return whether two keys of a chart size the same thing. The top level is its main one."""
+    if _get_component(key):
+        return _is_same_component(key, other)
+    main = {*_MAIN_COMPONENTS, *_get_component(tuple(chart_names))}
+    return main.issuperset(_get_component(other))
+
+
+def _is_same_component(key: FieldPath, other: FieldPath) -> bool:
     """Return whether `key` names nothing that `other` does not: it only omits or misspells."""
     return all(_match_step(step, _get_component(other)) for step in _get_component(key))
 
@@ -67,7 +75,7 @@ def is_same_component(key: FieldPath, other: FieldPath) -> bool:
 def _is_related(key: FieldPath, other: FieldPath) -> bool:
     """Return whether the components differ only in spelling and by added or omitted levels."""
     shorter, longer = sorted((key, other), key=lambda item: len(_get_component(item)))
-    return is_same_component(shorter, longer)
+    return _is_same_component(shorter, longer)
 
 
 def _is_same_kind(key: FieldPath, other: FieldPath) -> bool:
@@ -104,16 +112,23 @@ def _rank(key: FieldPath, other: FieldPath) -> tuple[float, ...]:
     common = sum(_match_step(step, other_steps) for step in steps)
     name, other_name = (str(find_block(item)[-1]) for item in (key, other))
     is_main = not _MAIN_COMPONENTS.isdisjoint(other_steps)
-    return common, -len(other_steps), is_main, SequenceMatcher(None, name, other_name).ratio()
+    return common, -len(other_steps), is_main, _compare(name, other_name)
 
 
 def _match_step(step: str, others: Collection[str]) -> float:
-    """Return 1 for an equal step, less for a misspelled one or a common word, and otherwise 0."""
+    """Return 1 for an equal step, less for a misspelled one or an added word, and otherwise 0."""
     best = 0.0
     for other in others:
-        similarity = SequenceMatcher(None, step.replace(" ", ""), other.replace(" ", "")).ratio()
-        if similarity >= _MIN_SIMILARITY:
-            best = max(best, similarity)
-        elif not set(step.split()).isdisjoint(other.split()):
-            best = max(best, _MIN_SIMILARITY / 2)
+        words, other_words = step.split(), other.split()
+        # `dbReadSpec` is no misspelling of `dbWriteSpec`, however long the common words are.
+        own = "".join(word for word in words if word not in other_words)
+        foreign = "".join(word for word in other_words if word not in words)
+        if own and foreign and _compare(own, foreign) < _MIN_SIMILARITY:
+            continue
+        similarity = _compare("".join(words), "".join(other_words))
+        best = max(best, similarity if similarity >= _MIN_SIMILARITY else _MIN_SIMILARITY / 2)
     return best
+
+
+def _compare(text: str, other: str) -> float:
+    return SequenceMatcher(None, text, other).ratio()

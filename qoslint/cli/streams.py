@@ -9,6 +9,7 @@ import textwrap
 import click
 
 from qoslint.core.escaping import escape_ci_commands, escape_hidden
+from qoslint.core.style import UNBREAKABLE
 
 
 def print_stderr(line: str) -> None:
@@ -19,9 +20,10 @@ def print_stderr(line: str) -> None:
     text = escape_hidden(line)
     if sys.stderr is not None and sys.stderr.isatty() and not text.startswith(" "):
         width = shutil.get_terminal_size().columns
+        text = UNBREAKABLE.sub(lambda word: word[0].replace(" ", "\0"), text)
         text = textwrap.fill(
             text, width, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False
-        )
+        ).replace("\0", " ")
     with contextlib.suppress(OSError):
         click.echo(escape_ci_commands(text), err=True)
 

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
+
+UNBREAKABLE = re.compile(r"(?:`(?:qoslint |--)[^`]*`|\S)+")
+"""Matches what wrapping keeps on one line: a word, or a quoted command or option."""
 
 
 @dataclass(frozen=True, slots=True)

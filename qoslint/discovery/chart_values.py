@@ -22,12 +22,10 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from qoslint.core.fields import Fields
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.text import join_truncated
-from qoslint.discovery.failures import downgrade_failures
+from qoslint.discovery.failures import downgrade_failures, is_broken_file
 from qoslint.discovery.result import has_deploying_object
 from qoslint.discovery.values_files import ChartMatcher, ValuesFile, name_variant
 from qoslint.discovery.variants import DEFAULT_VARIANT, ENVIRONMENT_WORD
-from qoslint.render.errors import RenderError
-from qoslint.render.helm.values import merge_layers
 from qoslint.render.options import RenderOptions
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.target import RenderResult, RenderTarget
@@ -234,10 +232,6 @@ def _is_base(
 
 def _has_invalid_values(result: RenderResult) -> bool:
     """Return whether a values file has a syntax error, and is no template for another tool."""
-    spec = result.target.spec
-    layers = spec.layers if result.errors and isinstance(spec, ChartSpec) else ()
-    try:
-        merge_layers([item for item in layers if not _TEMPLATE_SYNTAX.search(item.text)])
-    except RenderError:
-        return True
-    return False
+    layers = result.target.spec.layers if isinstance(result.target.spec, ChartSpec) else ()
+    plain = {item.file for item in layers if not _TEMPLATE_SYNTAX.search(item.text)}
+    return any(item.file in plain and is_broken_file(item.message) for item in result.errors)

@@ -15,10 +15,11 @@ from dataclasses import dataclass, field
 from functools import cache
 from typing import TYPE_CHECKING, Literal, TypeAlias
 
+from rich.cells import cell_len
 from rich.text import Text
 
 from qoslint.core.escaping import escape_hidden
-from qoslint.core.style import Style
+from qoslint.core.style import UNBREAKABLE, Style
 from qoslint.output.shortening import shorten_names
 
 if TYPE_CHECKING:
@@ -135,7 +136,7 @@ def _lay_out(block: Block, style: Style) -> Iterable[Text]:
     if isinstance(block, str | Text):
         line = _to_text(block)
         if style.is_terminal and not line.no_wrap and line.cell_len > style.width:
-            return _wrap(line, _get_console(style.width))
+            return _wrap(line, style.width)
         return [line]
     return (
         Text.assemble(*((segment.text, segment.style or "") for segment in segments))
@@ -143,12 +144,17 @@ def _lay_out(block: Block, style: Style) -> Iterable[Text]:
     )
 
 
-def _wrap(line: Text, console: Console) -> Iterator[Text]:
+def _wrap(line: Text, width: int) -> Iterator[Text]:
+    """Break between words. A longer word or command is left whole, so that it can be copied."""
     prefix = _HANGING_INDENT.match(line.plain)
     indent = prefix.end() if prefix else 0
-    parts = line[indent:].wrap(console, max(console.width - indent, _MIN_WIDTH))
-    for index, part in enumerate(parts):
-        yield Text.assemble(" " * indent if index else line[:indent], part)
+    starts = [indent]
+    for word in UNBREAKABLE.finditer(line.plain, indent):
+        is_full = cell_len(line.plain[starts[-1] : word.end()]) > max(width - indent, _MIN_WIDTH)
+        if is_full and word.start() > starts[-1]:
+            starts.append(word.start())
+    for index, part in enumerate(line.divide(starts[1:])):
+        yield Text.assemble(" " * indent if index else "", part)
 
 
 def _lay_out_table(table: Table, style: Style) -> Iterator[Text]:

@@ -44,6 +44,17 @@ def test_prose_wraps_at_words_with_a_hanging_indent() -> None:
     assert render([join(line, wrap=False)], terminal(20)) == f"{line}\n"
 
 
+@pytest.mark.parametrize(
+    "copied", ["`qoslint check web -f values.yaml`", "deploy/charts/web/values.yaml"]
+)
+def test_commands_and_paths_are_never_broken(copied: str) -> None:
+    assert render([f"  help: Use {copied} now."], terminal(24)).splitlines() == [
+        "  help: Use",
+        f"        {copied}",
+        "        now.",
+    ]
+
+
 def test_text_is_escaped_and_never_markup() -> None:
     name = "[red]:smile:\x1b[2J\n"
     text = render([name, join(name), Table([""], [[name]])], Style(has_color=True))

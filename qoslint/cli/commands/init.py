@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from pathlib import Path
 
 import click
@@ -57,8 +56,6 @@ def command(directory: str | None, options: Options, write: bool, schema: bool) 
         text = generate_config(config, path)
     if not write:
         write_output(text)
-        if project.file is None and sys.stdout.isatty():
-            print_stderr(f"qoslint: add --write to save this as {CONFIG_FILE_NAME}")
         return 0
     _create_file(target, f"{_SCHEMA_COMMENT}\n{text}")
     print_stderr(f"qoslint: wrote {target}")

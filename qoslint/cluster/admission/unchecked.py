@@ -58,8 +58,8 @@ _FILE_REMEDIES: Mapping[str, str] = {
     UnreadReason.RAW_INPUT: "Make its target render",
     UnreadReason.CHART_TEMPLATE: "Use it in a chart that renders",
     UnreadReason.NO_CHART: (
-        "Run `qoslint check --fetch REPOSITORY_URL/CHART:VERSION -f {file}`, "
-        "add that `url` to `charts`"
+        "Run `qoslint check --fetch REPOSITORY_URL/CHART:VERSION -f {file}` "
+        "(a chart's directory works too), list it under `charts`"
     ),
 }
 

@@ -8,7 +8,7 @@ from qoslint.core.escaping import sanitize_text
 from qoslint.core.style import Style
 from qoslint.core.text import join_truncated
 from qoslint.output.console import Block, Column, Table, join, render, styled
-from qoslint.reports.clusters.document import ClusterEntry, ClustersDocument, TargetEntry
+from qoslint.reports.clusters.document import ClusterEntry, ClustersDocument
 
 _COLUMNS = (
     *(Column(header, "right") for header in ("WORKLOADS", "TARGETS", "INCOMPLETE")),
@@ -51,12 +51,8 @@ def _iter_gaps(document: ClustersDocument) -> Iterator[Block]:
 
 def _iter_details(document: ClustersDocument) -> Iterator[Block]:
     for cluster in document["clusters"]:
-        yield from _iter_section(cluster["name"], cluster["targets"])
-
-
-def _iter_section(title: str, targets: Sequence[TargetEntry]) -> Iterator[Block]:
-    if targets:
-        yield from ("", styled(title, "strong"))
-    for target in targets:
-        failure = (": ", styled(target["reason"], "warning")) if target["reason"] else ()
-        yield join("- ", target["name"], *failure)
+        if cluster["targets"]:
+            yield from ("", styled(cluster["name"], "strong"))
+        for target in cluster["targets"]:
+            failure = (": ", styled(target["reason"], "warning")) if target["reason"] else ()
+            yield join("- ", target["name"], *failure)

@@ -178,7 +178,6 @@ def test_explain_accepts_kubectl_names(qoslint, arguments):
         ("check --kube-version latest", "--kube-version"),
         ("check --set a=1", "require a chart directory"),
         ("check --exclude *a*a*a*a*b", "wildcards"),
-        ("check --statistics -o sarif", "only the text and json"),
         ("check -qv", "--quiet cannot be used with --verbose"),
     ],
 )

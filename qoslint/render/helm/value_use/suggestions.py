@@ -112,7 +112,7 @@ def _rank(key: FieldPath, other: FieldPath) -> tuple[float, ...]:
     common = sum(_match_step(step, other_steps) for step in steps)
     name, other_name = (str(find_block(item)[-1]) for item in (key, other))
     is_main = not _MAIN_COMPONENTS.isdisjoint(other_steps)
-    return common, -len(other_steps), is_main, _compare(name, other_name)
+    return common, -len(other_steps), is_main, SequenceMatcher(None, name, other_name).ratio()
 
 
 def _match_step(step: str, others: Collection[str]) -> float:
@@ -123,12 +123,8 @@ def _match_step(step: str, others: Collection[str]) -> float:
         # `dbReadSpec` is no misspelling of `dbWriteSpec`, however long the common words are.
         own = "".join(word for word in words if word not in other_words)
         foreign = "".join(word for word in other_words if word not in words)
-        if own and foreign and _compare(own, foreign) < _MIN_SIMILARITY:
+        if own and foreign and SequenceMatcher(None, own, foreign).ratio() < _MIN_SIMILARITY:
             continue
-        similarity = _compare("".join(words), "".join(other_words))
+        similarity = SequenceMatcher(None, "".join(words), "".join(other_words)).ratio()
         best = max(best, similarity if similarity >= _MIN_SIMILARITY else _MIN_SIMILARITY / 2)
     return best
-
-
-def _compare(text: str, other: str) -> float:
-    return SequenceMatcher(None, text, other).ratio()

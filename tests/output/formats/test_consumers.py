@@ -333,7 +333,8 @@ def test_markdown_shows_100_most_severe_findings(report, texts):
 
 def test_markdown_always_fits_a_comment(report, texts):
     findings = tuple(
-        make_finding(number, Severity.ERROR, message="<" * 3000) for number in range(1, 100)
+        make_finding(number, Severity.ERROR, message="<" * (3000 + number))
+        for number in range(1, 100)
     )
     notices = tuple(Notice("&" * 3000) for _ in range(100))
     printed = render_report("markdown", replace(report, findings=findings, notices=notices), texts)

@@ -96,7 +96,13 @@ def test_source_text_is_read_once(report):
     text = "x: y\n" * 20_000
     spans = [Span(Position(n, 1), Position(n, 2)) for n in range(1, 1001)]
     findings = tuple(
-        Finding("QOS901", Severity.ERROR, "m", Location("big.yaml", span), objects=(str(span),))
+        Finding(
+            "QOS901",
+            Severity.ERROR,
+            str(span.start),
+            Location("big.yaml", span),
+            objects=(str(span),),
+        )
         for span in spans
     )
     calls = []

@@ -234,7 +234,7 @@ def _confirm_errors(
     # a path that is missing here.
     has_other_content = any(item.deployer == "GitRepository" for item in unresolved)
     for item in unresolved:
-        # A syntax error needs no deployment to confirm it, but a path may be meant for elsewhere.
+        # A path that is missing here may be meant for elsewhere, unless the object is deployed.
         is_certain = not item.missing_paths or bool(graph.find_clusters(item.route))
         if is_certain and item.route.file not in uncertain_files and not has_other_content:
             yield item

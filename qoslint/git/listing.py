@@ -18,15 +18,16 @@ from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, MAX_DIRECTORY_DEPT
 _RELEVANT_SUFFIXES = (
     *(".yaml", ".yml", ".json", ".tgz", ".lock"),
     *(".env", ".properties", ".conf", ".ini", ".sh", ".txt"),
-    *(".jsonnet", ".libsonnet"),
+    *(".sourceignore", ".gitmodules"),
+    *(".jsonnet", ".libsonnet", ".cue", ".tf", ".tofu", "tiltfile", ".tilt"),
     *TEMPLATE_SUFFIXES,
 )
-"""The suffixes of manifests, render inputs, config, usage data and node config."""
-_TARGET_FILES = {*KUSTOMIZATION_FILE_NAMES, "Chart.yaml"}
+"""The suffixes of manifests, render inputs, config, usage data, node config and other tools."""
+_TARGET_FILES = {*KUSTOMIZATION_FILE_NAMES, "Chart.yaml", "Pulumi.yaml", "cdk8s.yaml"}
 
 
 def _find_target_directories(all_files: Iterable[str]) -> frozenset[str]:
-    """Return the directories of charts and kustomizations; "" is the root."""
+    """Return the directories of charts, kustomizations and programs; "" is the root."""
     split = (name.rpartition("/") for name in all_files)
     return frozenset(directory for directory, _, name in split if name in _TARGET_FILES)
 

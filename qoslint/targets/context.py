@@ -94,7 +94,7 @@ class RenderContext(NamedTuple):
         traced = dict(zip(fields, self.source_map.locate(fields), strict=True))
         for target in targets:
             message, remote = self._describe(target.message, target.remote)
-            if target.layers:
+            if target.layers and remote:
                 message += ". Only the quantities and PriorityClass names in its values are checked"
             location = FileLine(target.file, target.line)
             if target.field and (origin := traced[target.field]).exact:

@@ -97,10 +97,12 @@ def resolve_kustomization(
     if "${" in path:
         obj.reject(f"path '{path}' contains a variable that is not in Git", "spec", "path")
     source = find_source(source_ref, obj, context.objects)
+    # Other artifacts may contain generated files, and a suspended object is not built.
+    is_git = source is not None and source.kind == "GitRepository"
+    is_exact = is_git and not (obj.caveat or spec.get("suspend"))
     if not context.repository.is_directory(directory):
         missing = obj.build_unresolved(f"directory '{path}' does not exist", "spec", "path")
-        # Other artifacts may contain generated directories, and a suspended object is not built.
-        if source and source.kind == "GitRepository" and not (obj.caveat or spec.get("suspend")):
+        if source and is_exact:
             url = get_str(source.data, "spec", "url")
             is_error = context.repository.is_certainly_missing(url, directory)
             missing = missing._replace(is_error=is_error)
@@ -117,7 +119,12 @@ def resolve_kustomization(
     for file in collect_build_inputs(directory, context.kustomizations, additions).files:
         if rules.is_ignored(file, context):
             message = f"the build needs '{file}', which {source_ref.title} ignores"
-            obj.reject(message, "spec", "path")
+            # Without the directory's own kustomization, Flux would generate one.
+            is_own = any(
+                file == posixpath.join(directory, name) for name in KUSTOMIZATION_FILE_NAMES
+            )
+            ignored = obj.build_unresolved(message, "spec", "path")
+            raise UnresolvedTargetError(ignored._replace(is_error=is_exact and not is_own))
     if source and get_field(source.data, "spec", "include"):
         obj = obj._replace(assumption=f"The files that {source.title} includes are missing")
     origins = find_patch_origins(obj, ("spec",), context.repository)

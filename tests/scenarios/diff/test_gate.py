@@ -160,6 +160,57 @@ def test_unknown_field_is_accepted_by_the_printed_setting(history):
     assert check(history, *gate, "--config-from", "HEAD~2")[0] == 1
 
 
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"main.tf": 'resource "kubernetes_deployment" "web" {}'},
+        {"Tiltfile": "helm_remote('db')"},
+        {"Pulumi.yaml": "name: a", "a.py": "import pulumi_kubernetes\nDeployment('a')"},
+    ],
+    ids=["terraform", "tilt", "pulumi"],
+)
+def test_file_of_another_tool_is_a_new_gap_only_once(history, files):
+    history.commit({"api.yaml": POD})
+    history.commit(files)
+    history.git("reset", "--quiet", "--soft", "HEAD~1")
+    assert check(history, "--staged", "--require-complete")[0] == 1
+    history.commit({})
+    history.commit({"class.yaml": CLASS})
+    assert check(history, "--since", "HEAD~1", "--require-complete")[0] == 0
+
+
+FLUX_SYNC = """\
+apiVersion: kustomize.toolkit.fluxcd.io/v1
+kind: Kustomization
+metadata: {name: apps, namespace: flux-system}
+spec: {path: apps, sourceRef: {kind: GitRepository, name: fleet}}
+---
+apiVersion: source.toolkit.fluxcd.io/v1
+kind: GitRepository
+metadata: {name: fleet, namespace: flux-system}
+spec: {url: "https://git.example/fleet.git"}
+"""
+
+
+@pytest.mark.slow
+def test_ignoring_an_input_of_a_flux_build_fails(history):
+    history.git("remote", "add", "origin", "https://git.example/fleet.git")
+    apps = {"apps/kustomization.yaml": "resources: [api.yaml]", "apps/api.yaml": POD}
+    history.commit({"sync.yaml": FLUX_SYNC, **apps})
+    history.commit({".sourceignore": "api.yaml"})
+    history.git("reset", "--quiet", "--soft", "HEAD~1")
+    (error,) = list_errors(history, "--staged")
+    assert "needs 'apps/api.yaml'" in error["message"]
+
+
+def test_unaffected_workload_beside_an_affected_one_is_no_gap(history):
+    elsewhere = POD.replace("shop", "tools")
+    history.commit({"pods.yaml": f"{POD}---\n{elsewhere}", "platform/class.yaml": CLASS})
+    history.commit({"platform/caps.yaml": LOOSE})
+    _, report = check(history, "platform", "--since", "HEAD~1")
+    assert report["coverage"]["unchecked"] == []
+
+
 def test_fingerprint_of_a_shared_line_is_the_same_in_partial_runs(history):
     overlays = {
         f"overlays/{name}/kustomization.yaml": f"resources: [../../base]\nnamespace: {name}\n"

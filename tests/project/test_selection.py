@@ -45,6 +45,7 @@ def test_path_selects_a_part_of_a_build(repository, check, path, names):
     ).commit()
     pods = json.loads(check(path, "-o", "json").stdout)["pods"]
     assert " ".join(item["name"] for item in pods) == names
+    assert "Not checked" not in check(path).stdout
 
 
 @pytest.mark.parametrize("selection", ["web", "--since=HEAD"])

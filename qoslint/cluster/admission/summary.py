@@ -33,15 +33,11 @@ def compute_coverage(
     discovery: Discovery, inventory: Inventory, clusters: Sequence[EvaluatedCluster]
 ) -> Coverage:
     """Count the files, objects and pod templates of a run by status."""
-    checked = {(document.source.id, document.number) for document in discovery.documents}
+    checked = frozenset(discovery.documents)  # A path can select a part of a build.
     other_kinds = Counter(passed.kind for passed in discovery.unparsed)
-    other_kinds.update(
-        obj.kind for obj in inventory.non_workloads if (obj.id.source, obj.id.document) in checked
-    )
+    other_kinds.update(obj.kind for obj in inventory.non_workloads if obj.document in checked)
     workload_items = [
-        item
-        for item in inventory.items
-        if item.workloads and (item.object.id.source, item.object.id.document) in checked
+        item for item in inventory.items if item.workloads and item.object.document in checked
     ]
     workloads = [evaluated for cluster in clusters for evaluated in cluster.workloads]
     unassigned = _find_unassigned_files(workload_items, clusters)

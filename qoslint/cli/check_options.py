@@ -49,6 +49,7 @@ class CheckOptions(NamedTuple):
     paths: tuple[str, ...]
     overrides: Options
     cluster: str | None
+    statistics: bool
     output: Output
     outputs: tuple[str, ...]
     fail_on: str
@@ -77,7 +78,7 @@ class CheckOptions(NamedTuple):
         """What the reports need. The default text only counts some notes."""
         formats = {output.format_name for output in self.list_outputs()}
         is_default_text = formats == {"text"} and self.output.style.verbosity <= 0
-        uses_notes = self.fix or self.write_baseline or self.fail_on == "note"
+        uses_notes = self.fix or self.write_baseline or self.statistics or self.fail_on == "note"
         return Needs(
             note_lines=bool(uses_notes) or not is_default_text,
             unchanged=self.require_current_baseline,
@@ -96,7 +97,7 @@ class CheckOptions(NamedTuple):
         """
         outputs = [_parse_output(value) for value in self.outputs]
         source = click.get_current_context().get_parameter_source("format_name")
-        is_requested = source is ParameterSource.COMMANDLINE or not outputs
+        is_requested = source is ParameterSource.COMMANDLINE or self.statistics or not outputs
         # With --dry-run, the diff replaces the default report.
         if is_requested and not self.dry_run and all(item.file != _STDIN for item in outputs):
             outputs.append(OutputSpec(self.output.format, _STDIN))
@@ -192,6 +193,7 @@ def pass_check_options(command: Callable[[CheckOptions], int]) -> Callable[..., 
         shell_complete=complete_files,
         help="Check standard input as the content of FILE.",
     )
+    @click.option("--statistics", is_flag=True, help="Print the number of findings per rule.")
     @click.option(
         "--output",
         "outputs",
@@ -220,6 +222,11 @@ def _find_conflicts(options: CheckOptions) -> Iterator[str]:
         yield "--downsize requires --fix --unsafe-fixes"
     if options.dry_run and options.write_baseline:
         yield "--dry-run cannot be used with --write-baseline"
+    if options.statistics and any(
+        output.file == _STDIN and output.format_name not in ("text", "concise", "json")
+        for output in options.list_outputs()
+    ):
+        yield "--statistics supports only the text and json formats"
     if options.stdin_filename and options.paths != (_STDIN,):
         yield "--stdin-filename requires - as the only PATH"
     if options.fix and is_piped:

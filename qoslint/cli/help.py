@@ -21,7 +21,7 @@ _SECTIONS = {
     "Rendering": "--values --set --release-namespace --renderer --allow-exec "
     "--jobs --cache-dir --no-cache",
     "Remote sources": "--fetch --locked --mirror --allow-host",
-    "Output": "--format --quiet --verbose --debug --color --output",
+    "Output": "--format --quiet --verbose --debug --color --statistics --output",
 }
 
 

@@ -134,11 +134,11 @@ def test_chart_values(qoslint, repository, extra):
     assert "is not KEY=VALUE" in qoslint("check", "web", "--set", "memory").stderr
 
 
-def test_rule_names(qoslint, repository):
+def test_statistics_and_rule_names(qoslint, repository):
     repository.write({f"{name}.yaml": make_pod(name, "500m") for name in "ab"})
-    result = qoslint("check", "--select", "tiny-memory")
+    result = qoslint("check", "--statistics", "--select", "tiny-memory")
     assert result.returncode == 1
-    assert result.stdout.count("error QOS701") == 2
+    assert result.stdout.splitlines()[1].split() == ["2", "QOS701", "error", "tiny-memory"]
     assert "QOS701" not in qoslint("check", "--ignore", "tiny-memory").stdout
 
 

@@ -13,7 +13,7 @@ import click
 
 from qoslint.cli.check_options import CheckOptions, pass_check_options
 from qoslint.cli.help import GroupedCommand
-from qoslint.cli.output import write_output
+from qoslint.cli.output import Output, write_output
 from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr
 from qoslint.config.baseline_file import format_baseline
@@ -27,6 +27,7 @@ from qoslint.core.text import format_count, join_truncated
 from qoslint.engine.suppression.baseline import build_baseline, prune_baseline, report_stale_entries
 from qoslint.output.formats.registry import load_reporter, render_report
 from qoslint.output.formats.summary import describe_coverage_gaps, format_notice
+from qoslint.output.statistics import count_findings, render_statistics
 from qoslint.project.api import Project
 from qoslint.project.check import CheckResult
 from qoslint.project.plugin_loader import load_plugins
@@ -253,7 +254,11 @@ def write_reports(result: CheckResult, options: CheckOptions) -> None:
     formats = load_plugins().formats
     for format_name, file in options.list_outputs():
         style = options.output.style if file == "-" else PLAIN_STYLE
-        write_output(render_report(format_name, report, result.texts.get, style, formats), file)
+        if options.statistics and file == "-":
+            Output(format_name, style).print(count_findings(report), render_statistics)
+            options.output.print_caveats(report.notices, report.coverage)
+        else:
+            write_output(render_report(format_name, report, result.texts.get, style, formats), file)
 
 
 def _is_empty(report: Report) -> bool:

@@ -8,7 +8,7 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.pod_names import build_pod_owner
 from qoslint.core.measurements import MeasuredRange, UsageResource
 from qoslint.usage.measurements import ClusterMeasurements
-from qoslint.usage.sizing import MEBIBYTE, round_up
+from qoslint.usage.sizing import format_rounded
 
 
 class ContainerUsageJson(TypedDict):
@@ -41,4 +41,4 @@ def format_memory_peak(measured: MeasuredRange | None) -> str | None:
     """Return the peak as a quantity, rounded up to mebibytes, or None if there is none."""
     if measured is None or not measured.peak:
         return None
-    return UsageResource.MEMORY.format_amount(round_up(measured.peak, MEBIBYTE))
+    return format_rounded(measured.peak, UsageResource.MEMORY)

@@ -97,9 +97,9 @@ class Guards:
             self._require_evidence,
             self._fit_heap,
         ):
-            allowed, objection = guard(amounts)
+            allowed, refusal = guard(amounts)
             if allowed != amounts:
-                amounts, reason = allowed, objection
+                amounts, reason = allowed, refusal
             if self._would_end_guarantee(amounts):
                 return self.current, f"{reason}, and the pod must stay Guaranteed"
         return amounts, reason

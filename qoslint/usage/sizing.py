@@ -85,10 +85,8 @@ class MeasuredRequest:
         return self.evaluated.quantity_ref((*parent, "resources", section, self.resource.value))
 
     def format_amount(self, amount: int) -> str:
-        """Format an amount for a message. Memory is rounded up to mebibytes, and 0 is `none`."""
-        if self.resource is UsageResource.MEMORY:
-            amount = round_up(amount, MEBIBYTE)
-        return self.resource.format_amount(amount) if amount else "none"
+        """Format a rounded amount for a message; 0 is `none`."""
+        return format_rounded(amount, self.resource) if amount else "none"
 
     def fit_request(self) -> SuggestedSize:
         """Set the request, as far as the guards allow. The limit changes only if it must follow."""
@@ -175,10 +173,21 @@ def round_up(amount: int, step: int) -> int:
     return -(-amount // step) * step
 
 
+def format_rounded(amount: int, resource: UsageResource) -> str:
+    """Format millicores as they are, and bytes rounded up to mebibytes."""
+    step = MEBIBYTE if resource is UsageResource.MEMORY else 1
+    return resource.format_amount(round_up(amount, step))
+
+
 def get_amount(quantities: ResourceList, resource: UsageResource) -> int:
     """Return the bytes or millicores in a list of requests or limits, or 0 if there are none."""
     quantity = quantities.get(resource)
     return 0 if quantity is None else -(-quantity.nanos // resource.unit_nanos)
+
+
+def get_amounts(block: Resources, resource: UsageResource) -> Amounts:
+    """Return the request and limit of one resource."""
+    return Amounts(get_amount(block.requests, resource), get_amount(block.limits, resource))
 
 
 def iter_resources(pod: Pod) -> Iterator[tuple[FieldPath, str | None, Resources]]:
@@ -249,7 +258,7 @@ class _MeasuredPod:
         resource: UsageResource,
         usage: MeasuredRange,
     ) -> MeasuredRequest:
-        request = get_amount(resources.requests, resource)
+        request, limit = get_amounts(resources, resource)
         is_above_request = resource is UsageResource.MEMORY and usage.peak > request
         return MeasuredRequest(
             self.cluster,
@@ -258,7 +267,7 @@ class _MeasuredPod:
             path,
             resource,
             request,
-            get_amount(resources.limits, resource),
+            limit,
             usage,
             self.headroom,
             is_init=container in self.owner.completed,

@@ -477,7 +477,7 @@ class TestHelm:
     def test_chart_without_a_setting(self, resize):
         changed, output = resize(chart("{{ dict | toJson }}"), {"shop/web": PEAK})
         assert not changed
-        assert "found no Helm value" in output
+        assert "because no Helm value" in output
 
     def test_preset_is_copied_when_a_value_replaces_it(self, resize):
         custom = "{{ with .Values.app.resources }}{{ toJson . }}"

@@ -19,13 +19,10 @@ def check_declared(declared: DeclaredObject, options: RuleOptions) -> Iterator[P
         if authored.path[-2] not in _PER_CONTAINER_FIELDS:
             continue
         quantity = authored.quantity
-        if (
-            not quantity
-            or quantity.nanos < cores.nanos
-            or _has_memory_to_match(declared, authored.path, quantity)
-        ):
+        if not quantity or quantity.nanos < cores.nanos:
             continue
-        if not str(authored.value).strip().endswith("i"):  # QOS708 covers binary suffixes.
+        is_binary = str(authored.value).strip().endswith("i")  # QOS708 covers these.
+        if not is_binary and not _has_memory_to_match(declared, authored.path, quantity):
             yield Problem(
                 declared.ref(*authored.path, part=FieldPart.VALUE),
                 f"{authored.field} of {OBJECT} is {authored.value}, which "

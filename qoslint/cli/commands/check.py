@@ -88,7 +88,7 @@ class HookScope(Enum):
     EVERYTHING = auto()
 
 
-class HookRequest(NamedTuple):
+class HookRun(NamedTuple):
     """The scope and revision range of a hook run. `since` is None for staged changes."""
 
     scope: HookScope
@@ -97,7 +97,7 @@ class HookRequest(NamedTuple):
     """None for the working tree."""
 
 
-def _detect_hook_request(root: Path) -> HookRequest:
+def _detect_hook_run(root: Path) -> HookRun:
     """Work out what to check from the environment set by Git, pre-commit or prek.
 
     On a push, pre-commit and prek pass a revision range, which may belong to another branch and
@@ -113,14 +113,14 @@ def _detect_hook_request(root: Path) -> HookRequest:
     if since := os.environ.get("PRE_COMMIT_FROM_REF"):
         until = os.environ.get("PRE_COMMIT_TO_REF") or "HEAD"
         is_checked_out = find_commit(git, until) == find_commit(git, "HEAD") and not staged_files
-        return HookRequest(HookScope.CHANGE, since, None if is_checked_out else until)
+        return HookRun(HookScope.CHANGE, since, None if is_checked_out else until)
     is_manual = "GIT_INDEX_FILE" not in os.environ
     if is_manual and not staged_files:
-        return HookRequest(HookScope.EVERYTHING)
+        return HookRun(HookScope.EVERYTHING)
     if is_manual and "PRE_COMMIT" in os.environ:  # It does not tell hooks about --all-files.
         print_stderr("qoslint: checking only the staged changes; --all-files needs a clean index")
     is_relevant = select_relevant_files(staged_files, (*staged_files, *list_tracked_files(git)))
-    return HookRequest(HookScope.CHANGE if is_relevant else HookScope.NOTHING)
+    return HookRun(HookScope.CHANGE if is_relevant else HookScope.NOTHING)
 
 
 _EVERYDAY_OPTIONS = {
@@ -186,16 +186,16 @@ def run_check(options: CheckOptions, needs: Needs) -> CheckRun | None:
     formats = load_plugins().formats
     for output in options.list_outputs():
         load_reporter(output.format_name, formats)  # fail early on an unknown format
-    request = HookRequest(HookScope.CHANGE if options.is_change else HookScope.EVERYTHING)
+    hook = HookRun(HookScope.CHANGE if options.is_change else HookScope.EVERYTHING)
     if options.staged:
         root = find_project(options.paths, options.overrides["config"]).root
-        request = _detect_hook_request(root)
-    if request.scope is HookScope.NOTHING and not options.overrides["allow_exec"]:
+        hook = _detect_hook_run(root)
+    if hook.scope is HookScope.NOTHING and not options.overrides["allow_exec"]:
         print_stderr("qoslint: no staged file affects pods")
         return None
-    if request.scope is HookScope.EVERYTHING:
+    if hook.scope is HookScope.EVERYTHING:
         return _check_working_tree(options, needs)
-    return _check_change(options, options.since or request.since, request.until, needs)
+    return _check_change(options, options.since or hook.since, hook.until, needs)
 
 
 def _check_change(

@@ -20,7 +20,7 @@ from qoslint.project.state import ProjectState
 from qoslint.render.parsing import get_kind, get_resource_id
 from qoslint.source.document import Document
 from qoslint.usage.guards import Amounts, is_autoscaled
-from qoslint.usage.sizing import SIZED_RESOURCES, MeasuredRequest, get_amount, iter_resources
+from qoslint.usage.sizing import SIZED_RESOURCES, MeasuredRequest, get_amounts, iter_resources
 
 _PROGRAM_INPUTS = frozenset({"command", "args", "env"})
 
@@ -142,12 +142,13 @@ class SizeBounds:
                 yield f"remove {section}.{resource}"
         for sized in SIZED_RESOURCES:
             minimum = self._find_minimum(evaluated, name, sized, old)
-            request, previous = get_amount(new.requests, sized), get_amount(old.requests, sized)
+            request, limit = get_amounts(new, sized)
             if request < minimum.request:
                 yield f"lower requests.{sized}"
             # A missing limit is infinite.
-            if (get_amount(new.limits, sized) or math.inf) < (minimum.limit or math.inf):
+            if (limit or math.inf) < (minimum.limit or math.inf):
                 yield f"lower limits.{sized}"
+            previous = get_amounts(old, sized).request
             if previous not in (0, request) and self._is_autoscaled(evaluated, name, sized):
                 yield f"move the {sized} threshold of the autoscaler"
 
@@ -158,7 +159,7 @@ class SizeBounds:
         resource: UsageResource,
         old: Resources,
     ) -> Amounts:
-        current = Amounts(get_amount(old.requests, resource), get_amount(old.limits, resource))
+        current = get_amounts(old, resource)
         measured = self.measured.get((evaluated, name, resource))
         if measured is None or measured in self._exempt:
             return current

@@ -38,7 +38,7 @@ class Proposal:
 
     measured: MeasuredRequest
     size: Amounts
-    objection: str
+    refusal: str
     """The reason of the guard that held back a part of the change, or all of it."""
 
     @property
@@ -96,11 +96,11 @@ def merge_suggestions(
         size, evaluated = violation.size, violation.affected.evaluated
         if size and evaluated:
             measured = by_key[evaluated, size.container, size.resource]
-            amounts, objection = Amounts(size.request, size.limit), size.refusal
+            amounts, refusal = Amounts(size.request, size.limit), size.refusal
             if other := proposals.get(measured):
                 amounts = Amounts(*map(max, amounts, other.size))
-                objection = other.objection or objection
-            proposals[measured] = Proposal(measured, amounts, objection)
+                refusal = other.refusal or refusal
+            proposals[measured] = Proposal(measured, amounts, refusal)
     return list(proposals.values())
 
 
@@ -185,7 +185,7 @@ class ResizePlanner:
         if self.bounds.is_vertically_scaled(measured.evaluated):
             return "a VerticalPodAutoscaler sets its resources"
         if not proposal.is_change:
-            return proposal.objection or "the formula gives the current amounts"
+            return proposal.refusal or "the formula gives the current amounts"
         if measured.path is None:
             return "its containers were not measured separately"
         for query in proposal.list_amounts():
@@ -205,7 +205,7 @@ class ResizePlanner:
                 if "" in reasons:
                     by_query[query] = found[query][reasons.index("")]
                 else:
-                    reason = next(iter(reasons), "found no Helm value, patch or manifest to edit")
+                    reason = next(iter(reasons), "no Helm value, patch or manifest sets it")
                     self.refuse(proposal, reason)
                     break
             else:

@@ -82,7 +82,7 @@ def _build_snippet(
     if target := get_document_target(first.document):
         if isinstance(target.spec, Overlay):
             return _build_overlay_patch(block_query, block, target, files)
-        file = (target.declaration or (target.file,))[0]
+        file = target.declared_at.file
         if all(locations[query].values_key for query in texts):
             values: dict[FieldPath, Json] = {
                 locations[query].values_key: text for query, text in texts.items()
@@ -114,7 +114,7 @@ def _build_overlay_patch(
             name = strip_affixes(name, files.get_value(files.find_document(file)))
             return Snippet(file, _format_patch(query, block, name))
     field = "spec.source.kustomize" if target.deployer == "Application" else "spec"
-    place = f"`{field}` of {target.name} in {(target.declaration or (target.file,))[0]}"
+    place = f"`{field}` of {target.name} in {target.declared_at.file}"
     return Snippet(place, _format_patch(query, block, name))
 
 

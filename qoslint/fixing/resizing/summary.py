@@ -13,7 +13,7 @@ from qoslint.fixing.resizing.bounds import OtherChange, ProjectSizes
 from qoslint.fixing.resizing.planning import Proposal, ResizePlanner
 from qoslint.fixing.resizing.snippets import Snippet
 from qoslint.usage.guards import Amounts
-from qoslint.usage.sizing import SIZED_RESOURCES, get_amount
+from qoslint.usage.sizing import SIZED_RESOURCES, get_amounts
 
 
 class ResizePass(NamedTuple):
@@ -63,7 +63,7 @@ def summarize_resizes(passes: Sequence[ResizePass], after: ProjectSizes) -> Resi
         for proposal in proposals:
             item = proposal.measured
             subject = planner.bounds.sizes.keys[item.evaluated], item.container, item.resource
-            reasons[subject] = proposal, planner.skipped.get(proposal, proposal.objection)
+            reasons[subject] = proposal, planner.skipped.get(proposal, proposal.refusal)
             if proposal not in planner.skipped:
                 applied.add(subject)
     bounds = passes[0].planner.bounds
@@ -72,17 +72,16 @@ def summarize_resizes(passes: Sequence[ResizePass], after: ProjectSizes) -> Resi
         new_blocks = after.get_resources(key)
         for name, block in before.get_resources(key).items():
             for resource in SIZED_RESOURCES:
-                old, new = (
-                    Amounts(get_amount(item.requests, resource), get_amount(item.limits, resource))
-                    for item in (block, new_blocks.get(name, block))
-                )
+                old = get_amounts(block, resource)
+                new = get_amounts(new_blocks.get(name, block), resource)
+                if old == new:
+                    continue
                 measured = bounds.measured.get((evaluated, name, resource))
                 usage = measured.usage if measured else None
                 is_shared = (key, name, resource) not in applied
-                if old != new:
-                    changes.append(
-                        ResizedAmounts(evaluated, name, resource, old, new, usage, is_shared)
-                    )
+                changes.append(
+                    ResizedAmounts(evaluated, name, resource, old, new, usage, is_shared)
+                )
     totals = {}
     for cluster in sorted({change.evaluated.cluster for change in changes}):
         totals[cluster] = {

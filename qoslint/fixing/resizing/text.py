@@ -13,7 +13,7 @@ from qoslint.core.text import join_with_and
 from qoslint.fixing.resizing.planning import Proposal
 from qoslint.fixing.resizing.summary import ResizedAmounts, ResizeSummary
 from qoslint.output.console import Table, render
-from qoslint.usage.sizing import MEBIBYTE, round_up
+from qoslint.usage.sizing import MEBIBYTE, format_rounded
 
 _COLUMNS = ("", "BEFORE", "AFTER", "PEAK", "KILLS", "DAYS")
 _MAX_WIDTH = 80
@@ -99,9 +99,7 @@ def _format_container(evaluated: EvaluatedWorkload, container: str | None) -> st
 
 
 def _format_amount(amount: int, resource: UsageResource) -> str:
-    if resource is UsageResource.MEMORY:
-        amount = round_up(amount, MEBIBYTE)
-    return resource.format_amount(amount) if amount else "-"
+    return format_rounded(amount, resource) if amount else "-"
 
 
 def _format_cores(millicores: int) -> str:

@@ -20,7 +20,7 @@ from qoslint.k8s.api.pod import Resources
 from qoslint.source.document import Document
 from qoslint.source.edit.changes import UnsafeEditError
 from qoslint.source.edit.fields import SourceField, SourceFiles
-from qoslint.usage.sizing import get_amount
+from qoslint.usage.sizing import get_amounts
 
 Readmit: TypeAlias = Callable[[Mapping[str, str]], ProjectSizes]
 """A function that loads the project again with new texts for some files."""
@@ -167,7 +167,6 @@ def _has_effect(proposal: Proposal, blocks: Mapping[str | None, Resources]) -> b
     """Return whether the amounts changed to those proposed, or to a sharer's larger need."""
     measured, size = proposal.measured, proposal.size
     block = blocks.get(measured.container, Resources())
-    request = get_amount(block.requests, measured.resource)
-    limit = get_amount(block.limits, measured.resource)
+    request, limit = get_amounts(block, measured.resource)
     is_changed = (request, limit) != (measured.request, measured.limit)
     return is_changed and request >= size.request and limit >= size.limit

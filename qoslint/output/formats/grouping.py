@@ -95,8 +95,10 @@ def _group_errors(errors: Sequence[Finding], report: Report) -> Iterator[Finding
     for key, findings in groups.items():
         if len(findings) <= _MAX_FULL_ERRORS:
             yield from findings
+        elif key in wordings:
+            yield _list_objects(findings, report)
         else:
-            yield (_list_objects if key in wordings else _list_messages)(findings, report)
+            yield _list_messages(findings, report)
 
 
 def _group_repeats(findings: Sequence[Finding], report: Report) -> Iterator[Finding | FindingGroup]:

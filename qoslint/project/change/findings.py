@@ -61,7 +61,7 @@ def list_new_groups(
     base, head = compared.base, compared.head
     renames = {
         before.cluster.name: after.cluster.name
-        for before, after in pair_clusters(base.clusters, head.clusters)
+        for before, after in pair_clusters(base.all_clusters, head.all_clusters)
         if before and after
     }
     known = _BaseOccurrences(compared)

@@ -90,6 +90,14 @@ def test_error_that_one_variant_loses_is_still_new_in_another(history):
     assert error["at"]["file"] == "prod/api.yaml"
 
 
+def test_move_between_clusters_is_not_mistaken_for_a_rename_under_paths(history):
+    config = "clusters: [{name: dev, paths: [dev]}, {name: prod, paths: [prod]}]\n"
+    pods = {"dev/api.yaml": POD, "prod/api.yaml": POD, "dev/bad.yaml": INVALID_POD}
+    history.commit({".qoslint.yaml": config, **pods})
+    history.git("mv", "dev/bad.yaml", "prod/bad.yaml")
+    assert list_errors(history, "dev/bad.yaml", "prod/bad.yaml", "--since", "HEAD")
+
+
 def test_error_of_either_parent_is_not_new_during_a_merge(history):
     history.commit({"api.yaml": POD})
     history.git("checkout", "--quiet", "-b", "other")

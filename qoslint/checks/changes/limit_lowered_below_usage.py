@@ -25,12 +25,14 @@ def check_change(change: WorkloadChange) -> Iterator[Problem]:
             needed = measured.compute_limit(measured.usage.peak)
             if previous:
                 needed = min(needed, previous)
+            # Raising only the limit would make a Guaranteed pod Burstable.
+            fields = "request and limit" if measured.request == measured.limit else "limit"
             yield Problem(
                 measured.ref("limits"),
                 f"{measured.subject} would be OOM-killed: its memory limit changes from "
                 f"{measured.format_amount(previous)} to {measured.format_amount(measured.limit)}, "
                 f"but {evidence}.",
-                help=f"Set the memory limit to {measured.format_amount(needed)} or more.",
+                help=f"Set the memory {fields} to {measured.format_amount(needed)} or more.",
             )
 
 

@@ -623,7 +623,7 @@ def test_advice_restores_a_limit_that_a_change_lowered(history):
     }
     history.commit(files).commit({"app.yaml": app("{limits: {memory: 512Mi}}")})
     advice = re.search(
-        r"(?s)QOS009.*Set the memory limit to (\w+)",
+        r"(?s)QOS009.*Set the memory request and limit to (\w+)",
         history.run("check", "--since", "HEAD~1").stdout,
     )
     history.commit({"app.yaml": app(f"{{limits: {{memory: {advice[1]}}}}}")})

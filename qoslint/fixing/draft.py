@@ -160,7 +160,6 @@ def _run_resize_pass(draft: _Draft, *, downsize: bool) -> ResizePass:
     """Plan the edits that the findings suggest, try them, and keep those that work."""
     before, files = ProjectSizes(draft.state), SourceFiles(draft.read_text)
     requests, _ = load_measured_requests(draft.state.with_cluster(""))
-
     unseen_readers = _index_unseen_readers(draft.state)
 
     @cache

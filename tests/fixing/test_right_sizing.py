@@ -105,7 +105,7 @@ def test_edit_that_would_change_another_value_is_refused(resize):
     text = deployment() + "          args:\n            - |\n              a"
     changed, output = resize({"web.yaml": text}, {"shop/web": PEAK})
     assert not changed
-    assert "add this to web.yaml:" in output
+    assert "merge this into web.yaml:" in output
 
 
 @pytest.mark.parametrize(
@@ -211,7 +211,7 @@ def test_other_users_of_an_anchor_are_protected_or_named(resize, field, peak, is
     changed, output = resize(files, {"shop/web": {**PEAK, "memory": peak}}, "--downsize")
     assert bool(changed) == is_edited
     assert f"requests.{field}" in output
-    assert "add this" not in output
+    assert "merge this" not in output
 
 
 def test_wide_table_has_names_on_their_own_lines(resize):
@@ -269,7 +269,7 @@ class TestKustomize:
         changed, output = resize(files, {"dev/web": PEAK}, "--downsize", "--fail-on=never")
         assert not changed
         assert "overlays/prod reads base/web.yaml too" in output
-        assert "add this to overlays/dev/kustomization.yaml" in output
+        assert "merge this into overlays/dev/kustomization.yaml" in output
 
     def test_sharer_stays_guaranteed(self, resize):
         patch = deployment("web", "{requests: {memory: 420Mi}}")
@@ -455,7 +455,7 @@ class TestHelm:
         changed, output = resize(files, usage, autoscalers=autoscalers)
         assert not changed
         assert "threshold of the autoscaler" in output
-        assert "add this" not in output
+        assert "merge this" not in output
 
     def test_printed_post_renderer_works(self, resize, repository):
         files = {**REMOTES, **chart("{{ dict | toJson }}")}
@@ -472,7 +472,7 @@ class TestHelm:
         changed, output = resize(files, {"shop/web": PEAK}, "--downsize")
         assert not changed
         assert "shared with Deployment shop/db" in output
-        assert "add this" not in output
+        assert "merge this" not in output
 
     def test_chart_without_a_setting(self, resize):
         changed, output = resize(chart("{{ dict | toJson }}"), {"shop/web": PEAK})

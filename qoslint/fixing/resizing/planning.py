@@ -42,11 +42,6 @@ class Proposal:
     """The reason of the guard that held back a part of the change, or all of it."""
 
     @property
-    def is_change(self) -> bool:
-        """Whether the guards left anything to write."""
-        return self.size != (self.measured.request, self.measured.limit)
-
-    @property
     def is_reduction(self) -> bool:
         """Whether it lowers the request."""
         return self.size.request < self.measured.request
@@ -184,7 +179,7 @@ class ResizePlanner:
         measured = proposal.measured
         if self.bounds.is_vertically_scaled(measured.evaluated):
             return "a VerticalPodAutoscaler sets its resources"
-        if not proposal.is_change:
+        if proposal.size == (measured.request, measured.limit):
             return proposal.refusal or "the formula gives the current amounts"
         if measured.path is None:
             return "its containers were not measured separately"

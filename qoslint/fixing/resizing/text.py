@@ -49,7 +49,7 @@ def describe_resizes(summary: ResizeSummary) -> Iterator[str]:
         evaluated, container = proposal.measured.evaluated, proposal.measured.container
         snippets.add((f"{_format_container(evaluated, container)} in {evaluated.cluster}", snippet))
     for subject, snippet in sorted(snippets):
-        yield f"To resize {subject}, add this to {snippet.place}:"
+        yield f"To resize {subject}, merge this into {snippet.place}:"
         yield from (f"  {line}" for line in snippet.lines)
         yield ""
 

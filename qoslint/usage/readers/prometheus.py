@@ -44,7 +44,7 @@ def parse_response(file: ConfigFile) -> Iterator[MeasuredUsage | MeasurementNoti
     for index, entry in enumerate(series):
         path: FieldPath = ("data", "result", index)
         labels = entry.get("metric") if isinstance(entry, dict) else None
-        if not isinstance(labels, dict) or not all(map(_is_text, labels.values())):
+        if not isinstance(labels, dict) or not all(isinstance(v, str) for v in labels.values()):
             raise file.field_error((*path, "metric"), "must be a mapping of labels")
         if not labels.get("pod"):
             without_pod.append(path)
@@ -149,7 +149,3 @@ def _parse_point(file: ConfigFile, path: FieldPath, value: Json, resource: Usage
         return parse_sample(value[1], resource)
     except AmountError as error:
         raise file.field_error((*path, 1), str(error)) from error
-
-
-def _is_text(value: object) -> bool:
-    return isinstance(value, str)

@@ -162,9 +162,17 @@ class Guards:
             reason = "lowering memory needs the OOM history from kube-state-metrics"
         elif evidence.is_autoscaled is None:
             reason = "lowering needs a snapshot that could list HorizontalPodAutoscalers"
+        elif rival := self._find_unrendered_rival():
+            reason = f"the snapshot names no cluster, and may be of {rival}, which did not render"
         else:
             return wanted, ""
         return Amounts(*map(max, wanted, self.current)), reason
+
+    def _find_unrendered_rival(self) -> str | None:
+        """Return a target that may hide another workload that the measurement matches."""
+        if not self.cluster.is_snapshot_unnamed:
+            return None
+        return next(self.cluster.iter_unrendered_elsewhere(), None)
 
     def _fit_heap(self, wanted: Amounts) -> tuple[Amounts, str]:
         """A heap may grow to its maximum, on top of other memory that is at most the peak."""

@@ -98,6 +98,17 @@ def test_guard_holds_back_the_edit(fix, case, cause, reason):
     assert fix(case)[0] is not None
 
 
+@pytest.mark.parametrize(("sections", "is_lowered"), [({}, False), ({"cluster": "prod"}, True)])
+def test_unnamed_snapshot_may_be_of_an_environment_that_fails(resize, sections, is_lowered):
+    files = {
+        "envs/prod/web.yaml": deployment("web", LARGE.resources),
+        "envs/dev/kustomization.yaml": "components: [https://git.example/apps.git//web]",
+    }
+    changed, output = resize(files, {"shop/web": PEAK}, "--downsize", **sections)
+    assert bool(changed) is is_lowered
+    assert ("may be of envs/dev" in output) is not is_lowered
+
+
 @pytest.mark.parametrize(
     ("case", "expected"),
     [

@@ -118,6 +118,12 @@ class Cluster:
     _finder: _ObjectFinder
     _scopes: dict[object, NamespaceScope] = field(default_factory=dict)
 
+    def iter_unrendered_elsewhere(self) -> Iterator[str]:
+        """Yield the names of the targets of other clusters and variants that did not render."""
+        for target in self._finder.inventory.targets:
+            if target.reason and not self.contains(target.route):
+                yield target.name
+
     def resolve_namespace(self, obj: KubeObject) -> str:
         """Return the namespace that the object is created in."""
         return obj.namespace or self.default_namespace

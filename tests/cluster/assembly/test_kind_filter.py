@@ -14,7 +14,9 @@ def test_gitops_and_policy_kinds_are_known():
     kind_filter = build_kind_filter(KINDS, ())
     assert kind_filter.relevant == KINDS.names | NODE_KINDS
     extra_kinds = {*DEPLOYING_KINDS, "MutatingWebhookConfiguration"}
-    assert extra_kinds <= kind_filter.known - kind_filter.relevant
+    assert extra_kinds <= kind_filter.known
+    # A FluxInstance also creates pods: those of the controllers.
+    assert extra_kinds & kind_filter.relevant == {"FluxInstance"}
     assert {kind for _, kind in POLICY_KINDS} <= kind_filter.known
 
 

@@ -168,7 +168,7 @@ def test_helmfile_asks_once_for_the_option_that_checks_it(repository, qoslint, t
 def test_printed_command(read_remedy, repository, qoslint):
     files = {"a/main.jsonnet": json.dumps(load_yaml(WEB))}
     # The tests install Jsonnet as a library, without its executable.
-    script = "import _jsonnet, sys; print(_jsonnet.evaluate_file(sys.argv[3], sys.argv[2]))"
+    script = "import _jsonnet, sys; print(_jsonnet.evaluate_file(sys.argv[-1]))"
     setting = read_remedy(files, "Jsonnet").replace('"jsonnet"', f'"python", "-c", "{script}"')
     repository.write({".qoslint.yaml": setting})
     assert_complete(qoslint, "--allow-exec")

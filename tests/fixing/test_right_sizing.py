@@ -266,7 +266,8 @@ class TestKustomize:
 
     def test_base_of_an_overlay_that_does_not_build_is_not_edited(self, resize):
         files = overlays(memory(2000), "- {op: replace, path: /no/such/field, value: 1}\n")
-        changed, output = resize(files, {"dev/web": PEAK}, "--downsize", "--fail-on=never")
+        options = "--downsize", "--fail-on=never"
+        changed, output = resize(files, {"dev/web": PEAK}, *options, cluster="dev")
         assert not changed
         assert "overlays/prod reads base/web.yaml too" in output
         assert "merge this into overlays/dev/kustomization.yaml" in output

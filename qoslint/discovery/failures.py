@@ -16,7 +16,7 @@ import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import lru_cache
+from functools import cache
 from typing import TYPE_CHECKING
 
 from qoslint.core.fields import get_field
@@ -277,18 +277,22 @@ def mark_unreached(parsed: ParsedFile) -> ParsedFile:
     return parsed._replace(invalid=invalid, reason=reason if parsed.reason else None)
 
 
-def find_deployers(target: RenderTarget, checkout: Checkout) -> set[str]:
-    """Return the kinds of deploying objects that a chart or kustomization appears to contain."""
-    files = list_target_inputs(target, checkout)
-    if isinstance(target.spec, Overlay):  # A patch or its selector only mentions a kind.
-        roles = checkout.find_inputs(target.spec).files
-        files = [file for file in files if roles[file] is InputRole.BASE]
-    return {kind for file in files for kind in _scan_deployers(checkout.read_text(file) or "")}
+def find_deployers(targets: Iterable[RenderTarget], checkout: Checkout) -> dict[str, set[str]]:
+    """Return the kinds of deploying objects that each target appears to contain, by its id."""
 
+    @cache  # Many targets share their inputs.
+    def scan(file: str) -> set[str]:
+        text = checkout.read_text(file) or ""
+        return {kind or "Kustomization" for kind in _DEPLOYER.findall(text)}
 
-@lru_cache(maxsize=8192)  # Many targets share their inputs.
-def _scan_deployers(text: str) -> frozenset[str]:
-    return frozenset(kind or "Kustomization" for kind in _DEPLOYER.findall(text))
+    kinds = {}
+    for target in targets:
+        files = list_target_inputs(target, checkout)
+        if isinstance(target.spec, Overlay):  # A patch or its selector only mentions a kind.
+            roles = checkout.find_inputs(target.spec).files
+            files = [file for file in files if roles[file] is InputRole.BASE]
+        kinds[target.id] = {kind for file in files for kind in scan(file)}
+    return kinds
 
 
 def _withhold_dependents(

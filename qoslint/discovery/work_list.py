@@ -212,7 +212,7 @@ class WorkList:
         Most other roots turn out to be deployed, so rendering them as standalone would be wasted.
         That includes those with ApplicationSets, which are costly to expand.
         """
-        deployers = {root.id: find_deployers(root, self._checkout) for root in self._roots}
+        deployers = find_deployers(self._roots, self._checkout)
         roots = [root for root in self._roots if deployers[root.id]]
         without_sets = [root for root in roots if "ApplicationSet" not in deployers[root.id]]
         if len(without_sets) < len(roots):

@@ -4,8 +4,8 @@ Suppose that the selection is one Deployment, in the namespace shop of cluster p
 loads the targets of prod that have:
 
 - any object in shop: a LimitRange, an autoscaler, another user of the quota;
-- an object that acts on all namespaces: a PriorityClass, a webhook, or an operator's configuration
-  if an operator builds pods in shop.
+- an object that acts on all namespaces: a PriorityClass, a webhook for pods, or an operator's
+  configuration if an operator builds pods in shop.
 
 If a rule reads whole clusters (see `engine.kinds`), it loads all of prod. It never loads staging.
 For the charts of a collection, see `project.footprint`.

@@ -13,7 +13,7 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from qoslint.core.cache import CachedJson
-from qoslint.core.fields import as_mapping
+from qoslint.core.fields import as_list, as_mapping, get_field, iter_mappings
 from qoslint.render.parsing import ParsedFile, get_resource_id
 from qoslint.source.document import Document, SkippedDocument
 
@@ -34,6 +34,7 @@ _ACTION = re.compile(r"\{\{-?([^{}]*?)-?\}\}")
 _OPERAND = re.compile(r"[^\s|()]+")
 _NAMESPACE_FIELD = re.compile(r"""\.\w*[nN]amespace(?:Override)?"?$""")
 _NEUTRAL_OPERANDS = frozenset({".", "$", "default", "include", "quote", "template"})
+_POD_GROUPS = ("*", "", "apps", "batch")
 _POLICY_KINDS = frozenset({"LimitRange", "ResourceQuota"})
 _NAMESPACE_PATH = re.compile(r"metadata[./]namespace")
 GITOPS_KEYWORDS = frozenset({"argoproj.io/secret-type", "toolkit.fluxcd.io/v"})
@@ -100,9 +101,21 @@ def summarize_document(
     _, kind, namespace, name = get_resource_id(data)
     if kind == "Namespace":
         namespace = name
+    elif kind == "MutatingWebhookConfiguration" and not _may_mutate_pods(data):
+        return TargetSummary()  # Most operators have one, for their own kinds.
     is_cluster_scoped = not namespace and kind.endswith(("Class", "WebhookConfiguration"))
     namespaces = () if is_cluster_scoped else (namespace,)
     return _build_summary(kind, namespaces, _find_keywords(text, keywords))
+
+
+def _may_mutate_pods(configuration: object) -> bool:
+    """Return whether a webhook sees an API group of pods or their built-in controllers."""
+    for webhook in iter_mappings(get_field(configuration, "webhooks")):
+        for rule in iter_mappings(webhook.get("rules")):
+            groups = rule.get("apiGroups")
+            if any(group in _POD_GROUPS for group in as_list(groups) or [groups]):
+                return True
+    return False
 
 
 @lru_cache(maxsize=4096)  # Many documents have the same one.

@@ -124,6 +124,16 @@ def test_webhook_stays_in_its_chart(repository, check):
     assert all("web-web" not in line and "2 " not in line for line in lines)
 
 
+@pytest.mark.parametrize(("group", "is_loaded"), [('""', True), ("example.com", False)])
+def test_webhook_is_loaded_if_it_sees_pods(repository, check, group, is_loaded):
+    webhook = WEBHOOK.replace('[""]', f"[{group}]")
+    repository.write(overlay("web", pod("web")) | overlay("platform", webhook)).commit()
+    assert ("inject" in check("-v").stdout) is is_loaded  # This caches the exact summary.
+    result = check("web", "-v", "--debug")
+    assert ("inject" in result.stdout) is is_loaded
+    assert ("skipped platform" not in result.stderr) is is_loaded
+
+
 @pytest.mark.parametrize(("path", "is_loaded"), [("web", False), ("metrics", True)])
 def test_operator_settings_are_loaded_for_its_pods(repository, check, path, is_loaded):
     operator = make_prometheus_operator("--config-reloader-memory-request=77Mi")

@@ -1,4 +1,4 @@
-"""Random samples of findings for manual review.
+"""Random samples of findings to review.
 
 `python bench/precision.py --seed 1 DIRECTORY` checks each repository in DIRECTORY with the default
 rules and prints 100 findings with context. `docs/verification.md` has the results.

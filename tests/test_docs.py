@@ -50,6 +50,7 @@ def test_configuration_is_valid(page, block):
     assert list(validate_json(load_yaml(block), "config")) == []
 
 
+@pytest.mark.slow
 @for_each_block("console")
 def test_session_shows_real_output(page, block, tmp_path, monkeypatch):
     shutil.copytree(ROOT / "examples", tmp_path / "examples", ignore=lambda *_: ["plugin"])

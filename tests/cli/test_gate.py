@@ -124,6 +124,7 @@ def test_second_remote_base_is_new_and_hides_no_pod(repository, gate):
     assert "QOS201" in gate({"pod.yaml": BAD})[1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_deleted", [False, True])
 @pytest.mark.parametrize(
     ("setting", "template", "relaxed", "expected"),
@@ -209,6 +210,7 @@ def test_ignore_comment_does_not_pass(repository, gate, config, options, expecte
 BROKEN_CONFIGS = ["rules: [", "rules: 1", CLUSTER % ", nodes: [missing.yaml]"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("broken", [*BROKEN_CONFIGS, "rules: {select: [QOS999]}"])
 def test_repairing_configuration_passes(repository, gate, qoslint, broken):
     repository.write({CONFIG: broken, "apps/pod.yaml": GOOD}).commit()

@@ -49,6 +49,7 @@ sys.exit(" ".join({{*{UNNEEDED_MODULES}}} & {{*sys.modules}}) or 0)
 """
 
 
+@pytest.mark.slow
 def test_plain_check_avoids_slow_imports(repository):
     root = repository.write({"app.yaml": DEPLOYMENT}).root
     command = [sys.executable, "-c", SCRIPT, "check", "."]

@@ -68,12 +68,21 @@ def test_process_exceeding_limit_is_killed(code, limits, exceeded, tmp_path):
     assert result.status != 0
 
 
+# `alive` exists before its first byte is written, so the tests wait for another file.
+ENDLESS = """
+import time
+while True:
+    open("alive", "a").write(".")
+    open("started", "w").close()
+    time.sleep(0.01)
+"""
+
+
 def test_children_are_killed_with_process(tmp_path):
-    endless = "import time\nwhile True: open('alive', 'a').write('.'); time.sleep(0.01)"
     code = f"""
 import os, subprocess, sys, time
-subprocess.Popen([sys.executable, "-c", {endless!r}])
-while not os.path.exists("alive"): time.sleep(0.01)
+subprocess.Popen([sys.executable, "-c", {ENDLESS!r}])
+while not os.path.exists("started"): time.sleep(0.01)
 """
     assert run_python(code, tmp_path).status == 0
     written = (tmp_path / "alive").stat().st_size
@@ -82,9 +91,8 @@ while not os.path.exists("alive"): time.sleep(0.01)
 
 
 def test_process_is_killed_on_context_exit(tmp_path):
-    endless = "import time\nwhile True: open('alive', 'a').write('.'); time.sleep(0.01)"
-    with start_process([sys.executable, "-c", endless], cwd=tmp_path, environment={}):
-        while not (tmp_path / "alive").exists():
+    with start_process([sys.executable, "-c", ENDLESS], cwd=tmp_path, environment={}):
+        while not (tmp_path / "started").exists():
             time.sleep(0.01)
     written = (tmp_path / "alive").stat().st_size
     time.sleep(0.2)

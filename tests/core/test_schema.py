@@ -269,6 +269,7 @@ JSON = st.recursive(
 )
 
 
+@pytest.mark.slow
 @given(path=st.sampled_from(list(walk_paths(CONFIG))), new=JSON)
 def test_every_violation_has_a_message(path, new):
     data = replace_at(CONFIG, path, new)

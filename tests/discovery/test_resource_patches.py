@@ -40,6 +40,7 @@ def find_patched(repository):
     return {(file, kind, name) for file, kind, name in repository.discover().plan.layout.patched}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "content",
     [

@@ -210,6 +210,7 @@ def test_facts_match_schema(qoslint, repository):
     assert list(validate_json(facts, "facts")) == []
 
 
+@pytest.mark.slow
 def test_broken_pipe_is_not_an_error(repository):
     repository.write(
         {f"{number}.yaml": BEST_EFFORT_POD.replace("bare", f"p{number}") for number in range(300)}

@@ -193,6 +193,7 @@ def test_rejects_page_that_is_not_a_regular_file(qoslint, tmp_path):
     assert "ACME101-pipe.md: the page cannot be read: not a regular file" in result.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("piece", ["```\n", "```a\n", " ", "#~ ", "# ", "#\t~, "])
 def test_repetitive_page_is_parsed_in_linear_time(run_examples, piece):
     result = run_examples(

@@ -74,6 +74,7 @@ def test_exactly_one_rule_reports_best_effort_pod(checked_pods):
     assert {rule for _, rules in results for rule in rules} == {"QOS103", "QOS104"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pair", [("QOS110", "QOS205"), ("QOS105", "QOS106"), ("QOS102", "QOS105"),
                                   ("QOS102", "QOS106")])  # fmt: skip
 def test_overlapping_rules_are_mutually_exclusive(checked_pods, pair):

@@ -60,11 +60,6 @@ def inspect_installation_once():
         yield
 
 
-def pytest_collection_finish():
-    """Exempt the modules and the collected tests from garbage collection."""
-    gc.freeze()
-
-
 @pytest.fixture(autouse=True)
 def scrubbed_environment(monkeypatch, tmp_path_factory):
     for name in (*_SCRUBBED_VARIABLES, *CI_REVISION_VARIABLES):

@@ -176,8 +176,11 @@ def _is_hidden_by_encryption(document: Document, kinds: Container[str]) -> bool:
 
 
 def _skip_if_irrelevant(item: AnyDocument, kind_filter: KindFilter) -> AnyDocument:
-    """Leave out an invalid document that cannot affect pods, such as a templated Ingress."""
-    if not isinstance(item, InvalidDocument) or not item.kind:
+    """Leave out an invalid document that cannot affect pods, such as a templated Ingress.
+
+    In the output of a target it does affect them: Helm, Argo CD and Flux then deploy nothing.
+    """
+    if not isinstance(item, InvalidDocument) or not item.kind or item.source.rendered:
         return item
     skipped = SkippedDocument(item.source, item.number, item.kind)
     return item if kind_filter.may_affect_pods(item.kind, skipped.text) else skipped

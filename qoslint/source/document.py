@@ -372,7 +372,8 @@ def _parse_chunk(
             loaded = chunk.loaded or _load_cached(chunk.text, alias_budget.get_limit(chunk.text))
     except YamlError as error:
         span = _get_character_span(chunk, error.position)
-        if source.is_template or "{{" in chunk.text or "{%" in chunk.text:
+        has_expressions = source.is_template or "{{" in chunk.text or "{%" in chunk.text
+        if has_expressions and not source.rendered:  # Nothing completes the output of a target.
             message = f"a template, not plain YAML: {error.message}"
             return InvalidDocument(source, number, span, message, chunk.kind, SkipReason.TEMPLATE)
         return InvalidDocument(source, number, span, error.message, chunk.kind)

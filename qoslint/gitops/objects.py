@@ -35,6 +35,26 @@ class UnresolvedTargetError(Exception):
         self.unresolved = unresolved
 
 
+def collect_layers(items: Iterable[ValuesLayer | UnresolvedTarget]) -> tuple[ValuesLayer, ...]:
+    """Return the values of a release, among which an unavailable file is an UnresolvedTarget.
+
+    Raises:
+        UnresolvedTargetError: The first unavailable file. The error also lists every other file,
+            so that a change cannot remove one of them unnoticed.
+    """
+    layers, failures = [], []
+    for item in items:
+        if isinstance(item, ValuesLayer):
+            layers.append(item)
+        else:
+            failures.append(item)
+    if failures:
+        missing = tuple(path for failure in failures for path in failure.missing_paths)
+        unresolved = failures[0]._replace(layers=tuple(layers), missing_paths=missing)
+        raise UnresolvedTargetError(unresolved)
+    return tuple(layers)
+
+
 def format_title(kind: str, namespace: str | None, name: str) -> str:
     """Return the display name of an object, such as `Application argocd/web`."""
     return f"{kind} {namespace}/{name}" if namespace else f"{kind} {name}"
@@ -145,10 +165,9 @@ class GitOpsObject(NamedTuple):
         """Raise UnresolvedTargetError, pointing at the field `path`."""
         raise UnresolvedTargetError(self.build_unresolved(message, *path, remote=remote))
 
-    def reject_missing_path(self, missing: str, message: str, *path: str | int) -> NoReturn:
-        """Raise UnresolvedTargetError for a file or directory that the field `path` names."""
-        unresolved = self.build_unresolved(message, *path)
-        raise UnresolvedTargetError(unresolved._replace(missing_paths=(missing,)))
+    def build_missing(self, missing: str, message: str, *path: str | int) -> UnresolvedTarget:
+        """Describe a missing file or directory, which the field `path` names."""
+        return self.build_unresolved(message, *path)._replace(missing_paths=(missing,))
 
     def build_layer(self, *path: str | int) -> ValuesLayer:
         """Return the Helm values in a field."""

@@ -195,7 +195,7 @@ class UnresolvedTarget(NamedTuple):
     remote: RemoteDependency | None = None
     """The dependency that the repository lacks; None for any other problem."""
     layers: tuple[ValuesLayer, ...] = ()
-    """The locally available values of a remote chart."""
+    """The values that are available, although the chart or another values file is not."""
     parent_file: str = ""
     """The file of the target that rendered the object, if different from `file`."""
     deployer: str = ""

@@ -111,10 +111,9 @@ class ApplicationSource(NamedTuple):
         """Raise UnresolvedTargetError, pointing at the field `path`."""
         raise UnresolvedTargetError(self.build_unresolved(message, *path, remote=remote))
 
-    def reject_missing_path(self, missing: str, message: str, *path: str | int) -> NoReturn:
-        """Raise UnresolvedTargetError for a file or directory that the field `path` names."""
-        unresolved = self.build_unresolved(message, *path)
-        raise UnresolvedTargetError(unresolved._replace(missing_paths=(missing,)))
+    def build_missing(self, missing: str, message: str, *path: str | int) -> UnresolvedTarget:
+        """Describe a missing file or directory, which the field `path` names."""
+        return self.build_unresolved(message, *path)._replace(missing_paths=(missing,))
 
     def expand_variables(self, value: str) -> str:
         """Expand Argo CD's build variables (reposerver/repository newEnv, os.Expand)."""

@@ -52,7 +52,7 @@ from qoslint.gitops.globs import (
     has_wildcard,
 )
 from qoslint.gitops.known_fields import report_unknown_fields
-from qoslint.gitops.objects import TargetResolution, UnresolvedTargetError
+from qoslint.gitops.objects import TargetResolution, UnresolvedTargetError, collect_layers
 from qoslint.gitops.repository import (
     PIPE_ADVICE,
     REMOTES_ADVICE,
@@ -115,10 +115,9 @@ def _build_chart_spec(
     release = get_str(helm, "releaseName") or source.application.name
     version = get_str(helm, "kubeVersion").removeprefix("v")
     if not context.repository.is_file(join_under_root(directory, "Chart.yaml") or ""):
-        source.reject_missing_path(
-            directory or ".", f"directory '{directory or '.'}' has no Chart.yaml", "path"
-        )
-    layers = (*files.iter_layers(helm), *merged.iter_inline_layers(source))
+        message = f"directory '{directory or '.'}' has no Chart.yaml"
+        raise UnresolvedTargetError(source.build_missing(directory or ".", message, "path"))
+    layers = (*collect_layers(files.iter_layers(helm)), *merged.iter_inline_layers(source))
     parameters = (*_iter_helm_parameters(helm, source), *files.iter_file_parameters(helm))
     if is_mounted(directory):
         parameters = tuple(_locate_parameter(item, source) for item in parameters)
@@ -146,8 +145,8 @@ def _add_available_layers(
 ) -> UnresolvedTarget:
     """Add the inline values and `$ref` values files of a chart that cannot be rendered."""
     files = _ValueFileResolver(source, "", "", ref_sources, context)
-    helm, layers = as_mapping(source.data.get("helm")), list[ValuesLayer]()
-    missing = list(unresolved.missing_paths)
+    helm = as_mapping(source.data.get("helm"))
+    layers, missing = list(unresolved.layers), list(unresolved.missing_paths)
     for name in iter_strings(helm.get("valueFiles")):
         reference = name.partition("/")[0]
         if _REF_NAME.fullmatch(reference) and reference not in ref_sources:
@@ -155,7 +154,8 @@ def _add_available_layers(
                 missing.append(name)
         elif name.startswith("$") and not has_wildcard(name):
             try:
-                layers += files.iter_layers({**helm, "valueFiles": [name]})
+                available = collect_layers(files.iter_layers({**helm, "valueFiles": [name]}))
+                layers += [layer for layer in available if layer not in unresolved.layers]
             except UnresolvedTargetError as error:
                 missing += error.unresolved.missing_paths
     layers += MergedSource(source.data, ()).iter_inline_layers(source)
@@ -239,7 +239,7 @@ class _ValueFileResolver:
         self._ref_sources = ref_sources
         self._context = context
 
-    def iter_layers(self, helm: Fields) -> Iterator[ValuesLayer]:
+    def iter_layers(self, helm: Fields) -> Iterator[ValuesLayer | UnresolvedTarget]:
         """Yield the values files. An explicit file keeps its position if a glob matches it."""
         repository = self._context.repository
         ignore_missing = is_true(helm, "ignoreMissingValueFiles")
@@ -251,18 +251,14 @@ class _ValueFileResolver:
             if has_wildcard(path):
                 matched = self._expand_glob(path)
                 if not matched and not ignore_missing:
-                    self._source.reject_missing_path(
-                        path, f"no file matches the values file '{name}'", *field_path
-                    )
+                    message = f"no file matches the values file '{name}'"
+                    yield self._source.build_missing(path, message, *field_path)
                 paths += [file for file in matched if file not in explicit]
             elif repository.read(path) is not None:
                 paths.append(path)
             elif not ignore_missing and not _is_optional_secret(name):
-                self._source.reject_missing_path(
-                    path,
-                    f"values file '{name}' ({path}) does not exist or cannot be read",
-                    *field_path,
-                )
+                message = f"values file '{name}' ({path}) does not exist or cannot be read"
+                yield self._source.build_missing(path, message, *field_path)
         for path in dict.fromkeys(paths):
             yield ValuesLayer(path, mask_encrypted_values(repository.read(path) or ""))
 
@@ -279,9 +275,8 @@ class _ValueFileResolver:
             file = self._resolve_path(path, field_path)
             content = self._context.repository.read(file)
             if content is None:
-                self._source.reject_missing_path(
-                    file, f"file '{path}' ({file}) does not exist", *field_path
-                )
+                message = f"file '{path}' ({file}) does not exist"
+                raise UnresolvedTargetError(self._source.build_missing(file, message, *field_path))
             yield HelmParameter(name, content, literal=True)
 
     def _iter_values_entries(self, helm: Fields) -> Iterator[_ValuesEntry]:
@@ -666,10 +661,10 @@ def _locate_directory(source: ApplicationSource, root: str, context: ArgoContext
         source.reject(f"path '{path}' is empty or outside the repository", "path")
     directory = join_under_root(root, relative_path) or ""
     if not context.repository.is_directory(directory):
-        missing = source.build_unresolved(f"directory '{path}' does not exist", "path")
+        missing = source.build_missing(directory, f"directory '{path}' does not exist", "path")
         is_exact = not (source.application.object.caveat or PLACEHOLDER_VALUE.search(path))
         is_error = is_exact and context.repository.is_certainly_missing(url, directory)
-        raise UnresolvedTargetError(missing._replace(is_error=is_error, missing_paths=(directory,)))
+        raise UnresolvedTargetError(missing._replace(is_error=is_error))
     return directory
 
 

@@ -48,13 +48,14 @@ from qoslint.gitops.flux.references import (
 from qoslint.gitops.objects import (
     GitOpsObject,
     UnresolvedTargetError,
+    collect_layers,
 )
 from qoslint.gitops.repository import ReferencedPath, find_vendored_chart, format_vendoring_advice
 from qoslint.remote.references import RemoteChart, build_flux_source
 from qoslint.render.helm.values import merge_maps
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
 from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values
-from qoslint.render.target import PostRenderer, RenderTarget
+from qoslint.render.target import PostRenderer, RenderTarget, UnresolvedTarget
 from qoslint.source.document import LocationQuery, load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import secure_join
@@ -257,13 +258,14 @@ def resolve_release(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
     try:
         yield from _resolve_target(obj, context)
     except UnresolvedTargetError as error:
-        layers = _get_available_layers(obj, context) if error.unresolved.remote else ()
+        unresolved = error.unresolved
+        layers = _get_available_layers(obj, context) if unresolved.remote else unresolved.layers
         directory = None
         with contextlib.suppress(UnresolvedTargetError):
             if chart_ref := _find_chart_ref(obj, context):
                 directory = _resolve_chart_directory(obj, chart_ref, context)
         raise UnresolvedTargetError(
-            error.unresolved._replace(layers=layers, directory=directory)
+            unresolved._replace(layers=layers, directory=directory)
         ) from error
 
 
@@ -283,7 +285,7 @@ def _resolve_target(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
     if chart_ref is None:
         obj.reject("spec.chart is not set, and spec.chartRef was not found", "spec")
     directory = _resolve_chart_directory(obj, chart_ref, context)
-    chart_files = tuple(_iter_values_files(obj, chart_ref, directory, context))
+    chart_files = collect_layers(_iter_values_files(obj, chart_ref, directory, context))
     values = _collect_release_values(obj, context)
     yield from values.notices
     release = _build_chart_spec(obj, spec, directory, values, context)
@@ -396,9 +398,8 @@ def _resolve_chart_directory(
         chart_ref.source, chart_ref.chart, obj, context, *field_path
     )
     if not context.repository.is_file(f"{directory}/Chart.yaml" if directory else "Chart.yaml"):
-        obj.reject_missing_path(
-            directory, f"directory '{chart_ref.chart}' has no Chart.yaml", *field_path
-        )
+        message = f"directory '{chart_ref.chart}' has no Chart.yaml"
+        raise UnresolvedTargetError(obj.build_missing(directory, message, *field_path))
     rules = find_ignore_rules(chart_ref.source, chart_ref.owner, context)
     templates = context.repository.list_files(secure_join(directory, "templates"))
     context.budget.spend(len(templates))
@@ -411,7 +412,7 @@ def _resolve_chart_directory(
 
 def _iter_values_files(
     obj: GitOpsObject, chart_ref: FluxChartRef, directory: str, context: FluxContext
-) -> Iterator[ValuesLayer]:
+) -> Iterator[ValuesLayer | UnresolvedTarget]:
     """Yield the `valuesFiles`. Paths are relative to the source, or to a packaged chart."""
     field_path = chart_ref.field_path if chart_ref.owner is obj else ("spec", "chartRef")
     for file in chart_ref.values_files:
@@ -423,7 +424,7 @@ def _iter_values_files(
         if content is not None:
             yield ValuesLayer(path, content)
         elif not chart_ref.ignore_missing_files:
-            obj.reject_missing_path(path, f"values file '{file}' does not exist", *field_path)
+            yield obj.build_missing(path, f"values file '{file}' does not exist", *field_path)
 
 
 def _resolve_registry_chart(

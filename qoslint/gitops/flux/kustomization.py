@@ -101,12 +101,12 @@ def resolve_kustomization(
     is_git = source is not None and source.kind == "GitRepository"
     is_exact = is_git and not (obj.caveat or spec.get("suspend"))
     if not context.repository.is_directory(directory):
-        missing = obj.build_unresolved(f"directory '{path}' does not exist", "spec", "path")
+        missing = obj.build_missing(directory, f"directory '{path}' does not exist", "spec", "path")
         if source and is_exact:
             url = get_str(source.data, "spec", "url")
             is_error = context.repository.is_certainly_missing(url, directory)
             missing = missing._replace(is_error=is_error)
-        raise UnresolvedTargetError(missing._replace(missing_paths=(directory,)))
+        raise UnresolvedTargetError(missing)
     variables = _collect_variables(obj, spec, context)
     for reference in variables.missing:
         yield Notice(

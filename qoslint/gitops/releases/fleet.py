@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator, Sequence
 
 from qoslint.core.fields import as_list, as_mapping, get_field, get_str, is_true, iter_strings
-from qoslint.gitops.objects import GitOpsObject, TargetResolution
+from qoslint.gitops.objects import GitOpsObject, TargetResolution, collect_layers
 from qoslint.gitops.releases.file_names import FLEET_FILES
 from qoslint.gitops.releases.release import (
     COMMAND_ADVICE,
@@ -117,7 +117,7 @@ def _resolve_options(
         _get_text(options, "helm", "releaseName") or _get_text(options[:1], "name") or default_name,
         namespace or "default",
         chart,
-        tuple(_iter_layers(options, repository)),
+        _read_layers(options, repository),
         missing_values="valuesFrom" if _get_option(options, "helm", "valuesFrom") else "",
         skip_schema=bool(_get_option(options, "helm", "skipSchemaValidation")),
     )
@@ -145,20 +145,19 @@ def _select_manifests(owner: GitOpsObject, repository: LocalRepository) -> Direc
     return DirectorySpec(directory, recurse=True, skipped=frozenset(excluded))
 
 
-def _iter_layers(
+def _read_layers(
     options: Sequence[GitOpsObject], repository: LocalRepository
-) -> Iterator[ValuesLayer]:
-    """Yield the values. Files override inline values (resources.go generateValues)."""
-    is_literal = _get_option(options, "helm", "disablePreProcess")
+) -> tuple[ValuesLayer, ...]:
+    """Return the values. Files override inline values (resources.go generateValues)."""
+    items: list[ValuesLayer | UnresolvedTarget] = []
     for item in options:
-        layers = (
-            [item.build_layer("helm", "values")] if get_field(item.data, "helm", "values") else []
-        )
+        if get_field(item.data, "helm", "values"):
+            items.append(item.build_layer("helm", "values"))
         for name in iter_strings(get_field(item.data, "helm", "valuesFiles")):
-            layers.append(read_values_file(item, name, ("helm", "valuesFiles"), repository))
-        for layer in layers:
-            yield (
-                layer
-                if is_literal
-                else layer._replace(text=_CLUSTER_VALUE.sub(UNKNOWN_VALUE, layer.text))
-            )
+            items.append(read_values_file(item, name, ("helm", "valuesFiles"), repository))
+    layers = collect_layers(items)
+    if _get_option(options, "helm", "disablePreProcess"):
+        return layers
+    return tuple(
+        layer._replace(text=_CLUSTER_VALUE.sub(UNKNOWN_VALUE, layer.text)) for layer in layers
+    )

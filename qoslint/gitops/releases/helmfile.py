@@ -29,7 +29,12 @@ from qoslint.core.findings import Notice
 from qoslint.core.span import get_at_path
 from qoslint.core.text import join_truncated
 from qoslint.gitops.known_fields import report_unknown_fields
-from qoslint.gitops.objects import GitOpsObject, TargetResolution, UnresolvedTargetError
+from qoslint.gitops.objects import (
+    GitOpsObject,
+    TargetResolution,
+    UnresolvedTargetError,
+    collect_layers,
+)
 from qoslint.gitops.releases.file_names import EXEC_FETCH_COMMAND, HELMFILE
 from qoslint.gitops.releases.helmfile_build import (
     DEFAULT_ENVIRONMENT,
@@ -297,7 +302,7 @@ class HelmfileResolver:
         fields: Fields,
         namespace: str,
         chart: str | RemoteChart | None,
-        layers: Iterable[ValuesLayer],
+        layers: Iterable[ValuesLayer | UnresolvedTarget],
     ) -> Iterator[TargetResolution]:
         entry = merge_parts(parts)
         for field in filter(fields.get, _EVALUATED_FIELDS):
@@ -313,7 +318,7 @@ class HelmfileResolver:
             chart,
             tuple(
                 layer._replace(text=_SECRET_REFERENCE.sub(UNKNOWN_VALUE, layer.text))
-                for layer in layers
+                for layer in collect_layers(layers)
             ),
             tuple(self._iter_parameters(parts)),
             "secrets" if entry.data.get("secrets") else "",
@@ -328,7 +333,7 @@ class HelmfileResolver:
 
     def _iter_layers(
         self, parts: Sequence[GitOpsObject], embedded: Sequence[object] | None
-    ) -> Iterator[ValuesLayer]:
+    ) -> Iterator[ValuesLayer | UnresolvedTarget]:
         """Yield a release's values.
 
         If helmfile evaluated them, `embedded` has the content of each item that exists, in order.
@@ -345,6 +350,10 @@ class HelmfileResolver:
 
             file = self._find_values_file(entry, item, index)
             if file is None:
+                if get_str(entry.data, "missingFileHandler") in ("", "Error"):
+                    path = resolve_path(entry, item) or item
+                    message = f"values file '{item}' is not in the repository"
+                    yield entry.build_missing(path, message, "values", index)
                 continue
             text, content = self._repository.read(file), next(contents, None)
             if text is not None and not (file.endswith(".gotmpl") and "{{" in text):
@@ -356,20 +365,15 @@ class HelmfileResolver:
             else:
                 advice = COMMAND_ADVICE if self._program else _EXEC_ADVICE
                 message = f"values file '{file}' is not plain YAML; {advice}"
-                part.reject(message, "values", index)
+                yield part.build_unresolved(message, "values", index)
 
     def _find_values_file(self, entry: GitOpsObject, name: str, index: int) -> str | None:
-        """Return the file that an item of `values` names, or None if it may be missing and is."""
+        """Return the file that an item of `values` names, or None if it is missing."""
         files = self._glob(entry.file, get_str(entry.data, "valuesPathPrefix") + name)
         if len(files) > 1:
             message = f"'{name}' matches several files, which helmfile rejects"
             entry.reject(message, "values", index)
-        if files:
-            return files[0]
-        if get_str(entry.data, "missingFileHandler") in ("", "Error"):
-            message = f"values file '{name}' is not in the repository"
-            entry.reject_missing_path(resolve_path(entry, name) or name, message, "values", index)
-        return None
+        return files[0] if files else None
 
     def _iter_parameters(self, parts: Sequence[GitOpsObject]) -> Iterator[HelmParameter]:
         entry = parts[-1]  # Paths are relative to its file, even in a template of a base.
@@ -378,7 +382,8 @@ class HelmfileResolver:
                 value, file = format_scalar(get_field(item, "value")), get_str(item, "file")
                 value = _SECRET_REFERENCE.sub(UNKNOWN_VALUE, value)
                 if file:
-                    value = read_values_file(entry, file, (field, index), self._repository).text
+                    content = read_values_file(entry, file, (field, index), self._repository)
+                    value = collect_layers([content])[0].text
                 elif values := as_list(get_field(item, "values")):
                     value = "{" + ",".join(map(format_scalar, values)) + "}"
                 if value:

@@ -19,6 +19,7 @@ from qoslint.gitops.repository import (
 from qoslint.remote.references import RemoteChart, build_chart_source
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
 from qoslint.render.secrets import UNKNOWN_VALUE
+from qoslint.render.target import UnresolvedTarget
 from qoslint.source.paths import join_under_root
 from qoslint.source.remote import is_mounted
 
@@ -53,13 +54,12 @@ def resolve_path(owner: GitOpsObject, path: str) -> str | None:
 
 def read_values_file(
     owner: GitOpsObject, name: str, field: FieldPath, repository: LocalRepository
-) -> ValuesLayer:
-    """Read a file relative to the owner's, or raise UnresolvedTargetError at `field`."""
+) -> ValuesLayer | UnresolvedTarget:
+    """Read a file relative to the owner's, or describe its absence at `field`."""
     path = resolve_path(owner, name)
     if path is None or (text := repository.read(path)) is None:
-        owner.reject_missing_path(
-            path or name, f"values file '{name}' is not in the repository", *field
-        )
+        message = f"values file '{name}' is not in the repository"
+        return owner.build_missing(path or name, message, *field)
     return ValuesLayer(path, text)
 
 

@@ -312,6 +312,65 @@ def test_deleted_values_file_fails_although_another_is_missing(history, chart):
     assert "still needs values/web.yaml" in error["message"]
 
 
+CHART = {
+    "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+    "web/templates/pod.yaml": POD,
+}
+LOCAL_RELEASE = """\
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata: {name: web, namespace: shop}
+spec:
+  chart:
+    spec:
+      chart: web
+      sourceRef: {kind: GitRepository, name: flux-system}
+      valuesFiles: [absent.yaml, web/size.yaml]
+"""
+HELMFILE = "releases: [{name: web, chart: ./web, values: [%s, web/size.yaml]}]"
+INCOMPLETE_RELEASES = {
+    "argocd": {
+        "app.yaml": make_application("web", "web, helm: {valueFiles: [absent.yaml, size.yaml]}")
+    },
+    "flux": {"release.yaml": LOCAL_RELEASE},
+    "fleet": {"web/fleet.yaml": "helm: {valuesFiles: [absent.yaml, size.yaml]}"},
+    "helmfile": {"helmfile.yaml": HELMFILE % "absent.yaml"},
+    "helmfile-template": {"helmfile.yaml": HELMFILE % "a.gotmpl", "a.gotmpl": "a: {{ 1 }}"},
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("deployer", INCOMPLETE_RELEASES)
+def test_deleted_values_file_of_a_local_chart_fails_after_an_unavailable_one(history, deployer):
+    history.git("remote", "add", "origin", "https://git.example/fleet.git")
+    history.commit({**CHART, **INCOMPLETE_RELEASES[deployer], "web/size.yaml": "replicas: 1"})
+    history.commit({"web/size.yaml": "replicas: 2"})
+    assert not list_errors(history, "--since", "HEAD~1")
+    history.commit({}, "web/size.yaml")
+    (error,) = list_errors(history, "--since", "HEAD~1")
+    assert "still needs web/size.yaml" in error["message"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", ["ConfigMap", "Pod"])
+@pytest.mark.parametrize("text", ["plain", "{{ $labels.pod }}"])
+def test_chart_that_renders_invalid_yaml_fails_for_any_kind(history, kind, text):
+    template = f"apiVersion: v1\nkind: {kind}\ndata:\n  a: '{{{{ `{text}` }}}}'\n  b: c: d\n"
+    history.commit(CHART)
+    history.commit({"web/templates/other.yaml": template})
+    (error,) = list_errors(history, "--since", "HEAD~1")
+    assert (error["rule"], error["at"]["file"]) == ("QOS901", "web/templates/other.yaml")
+
+
+@pytest.mark.parametrize("value", ["c: d", "{{ c }} d"])
+def test_invalid_yaml_of_any_kind_fails_in_a_deployed_directory(history, value):
+    history.git("remote", "add", "origin", "https://git.example/fleet.git")
+    history.commit({"app.yaml": make_application("api", "api"), "api/pod.yaml": POD})
+    history.commit({"api/map.yaml": f"apiVersion: v1\nkind: ConfigMap\ndata:\n  b: {value}\n"})
+    (error,) = list_errors(history, "--since", "HEAD~1")
+    assert error["rule"] == "QOS901"
+
+
 @pytest.mark.parametrize(
     ("file", "old", "new", "message"),
     [

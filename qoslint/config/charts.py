@@ -180,10 +180,10 @@ def _resolve_values_file(file: ConfigFile, field: FieldPath, chart: str) -> str:
             return missing  # Rendering reports the environment as unchecked.
         parent = posixpath.dirname(missing)
         hint = format_suggestion(posixpath.basename(path), list_files(file.root, parent))
-        scope = "" if raw_path.startswith("/") else f" in {chart!r}"
-        raise file.field_error(
-            field, f"refers to {raw_path!r}, which does not exist{scope}{hint}"
-        ) from error
+        if not raw_path.startswith("/"):
+            hint = f" in {chart!r}{hint or '; a path from the project root starts with /'}"
+        message = f"refers to {raw_path!r}, which does not exist{hint}"
+        raise file.field_error(field, message) from error
     except ConfigPathError as error:
         raise file.field_error(field, str(error)) from error
 

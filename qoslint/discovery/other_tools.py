@@ -17,9 +17,11 @@ import json
 import posixpath
 import re
 import shlex
+from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from fnmatch import fnmatchcase
-from functools import cache
+from functools import cache, cached_property
 from types import MappingProxyType
 from typing import Any, NamedTuple
 
@@ -34,11 +36,13 @@ from qoslint.source.exclusion import format_exclude_option
 from qoslint.source.paths import iter_parents, join_path
 from qoslint.source.worktree import SkipReason, WorkTree
 
-_VENDORED = re.compile(r"(?:^|/)(?:vendor|node_modules|\.terraform|cue\.mod)/")
+_VENDORED = re.compile(r"(?:^|/)(?:vendor|node_modules|tilt_modules|\.terraform|cue\.mod)/")
 _EXPRESSION = re.compile(r"\{\{[^{}\n]{0,999}\}\}|\$\{[^{}\n]{0,999}\}|%s")
 _PATH = re.compile(r"(?<![\w./*-])[\w./*-]{1,999}+(?![\w./*(-])")
 """Matches what may be a path, but not the name of a function."""
+_POLICY_KIND = re.compile(r"""kind["']?: *["']?(?:LimitRange|ResourceQuota)""")
 _MAX_WILDCARD_PATHS = 100
+_MAX_PRINTED_RELEASES = 5
 
 
 class ToolFile(NamedTuple):
@@ -60,6 +64,7 @@ class _Tool(NamedTuple):
     keywords: Sequence[str] = ()
     comments: Sequence[str] = ()
     workloads: Sequence[Sequence[str]] = ()
+    kustomize: str = ""
     release: Mapping[str, str] = MappingProxyType({})
     remedy: Fields = MappingProxyType({})
 
@@ -76,9 +81,51 @@ class _Tool(NamedTuple):
                 return True
         return False
 
-    def search_releases(self, key: str, text: str) -> list[str]:
-        """Return the matches of a pattern under `release`, or nothing if the tool lacks it."""
-        return re.findall(self.release[key], text, re.MULTILINE) if key in self.release else []
+    def search_release(self, key: str, text: str) -> list[str]:
+        """Return the matches of a pattern under `release`."""
+        return re.findall(self.release[key], text, re.MULTILINE)
+
+
+class _Release(NamedTuple):
+    """A Helm release in the file of a tool. Its paths need not exist."""
+
+    text: str
+    chart: str | None
+    """The directory, if it is a single path."""
+    values: tuple[str, ...]
+    namespace: str | None
+    """None if it is not stated, and "" if it is an expression."""
+
+
+@dataclass(frozen=True)
+class CheckedInput:
+    """The targets and files of the whole project, with which the files of tools are compared."""
+
+    tree: WorkTree
+    targets: Sequence[RenderTarget]
+    kustomizations: Collection[str]
+    """The directories of all kustomizations, including those that are only bases."""
+    manifests: Collection[str]
+    """The paths of all YAML and JSON files."""
+
+    @cached_property
+    def renders(self) -> Mapping[str | None, list[ChartSpec]]:
+        """The renders of each chart, by its directory."""
+        renders: dict[str | None, list[ChartSpec]] = {}
+        for target in self.targets:
+            if isinstance(target.spec, ChartSpec):
+                renders.setdefault(target.directory, []).append(target.spec)
+        return renders
+
+    @cached_property
+    def bases(self) -> set[str]:
+        """The directories of the kustomizations that are checked only through others."""
+        return set(self.kustomizations) - {target.directory for target in self.targets}
+
+    @cached_property
+    def has_namespace_policy(self) -> bool:
+        """Whether the namespace of a release can matter. Renders would depend on the selection."""
+        return any(_POLICY_KIND.search(read_text(self.tree, file) or "") for file in self.manifests)
 
 
 @cache
@@ -87,21 +134,18 @@ def _load_tools() -> list[_Tool]:
     return [_Tool(**entry) for entry in table]
 
 
-def find_tool_files(
-    tree: WorkTree, files: Mapping[str, ParsedFile], targets: Iterable[RenderTarget]
-) -> dict[str, ToolFile]:
-    """Return the gaps among `files`, in the order of the table. `targets` are all that exist."""
-    charts = [target for target in targets if isinstance(target.spec, ChartSpec)]
+def find_tool_files(files: Mapping[str, ParsedFile], checked: CheckedInput) -> dict[str, ToolFile]:
+    """Return the gaps among `files`, in the order of the table."""
     found: dict[str, ToolFile] = {}
     for tool in _load_tools():
         for file, project in _iter_candidates(tool, files):
             if file in found:
                 continue
-            text = read_text(tree, file)
+            text = read_text(checked.tree, file)
             if _is_unreadable(tool, text, files[file]):
                 remedy = f"It cannot be read. Fix it, or pass `{format_exclude_option(file)}`."
                 found[file] = ToolFile(tool.name, remedy)
-            elif gap := _examine_file(tool, file, text or "", project, charts):
+            elif gap := _examine_file(tool, file, text or "", project, checked):
                 found[file] = gap
     return found
 
@@ -133,49 +177,56 @@ def _is_unreadable(tool: _Tool, text: str | None, parsed: ParsedFile) -> bool:
 
 
 def _examine_file(
-    tool: _Tool, file: str, content: str, project: str, charts: Sequence[RenderTarget]
+    tool: _Tool, file: str, content: str, project: str, checked: CheckedInput
 ) -> ToolFile | None:
     if not tool.has_keyword(content):
         return None
     text = tool.strip_comments(content)
+    releases = list(_iter_releases(tool, file, text)) if tool.release else []
     has_workloads = tool.has_workloads(text)
-    if not (has_workloads or _has_unchecked_release(tool, file, text, charts)):
-        return None
-    named = list(_iter_named_charts(file, text, charts))
-    if has_workloads:
+    has_other_values = bool(releases and tool.search_release("overrides", text)) or not all(
+        _find_renders(release, checked) for release in releases
+    )
+    if has_workloads or _has_kustomize_base(tool, file, text, checked):
         remedy = _format_remedy(tool.remedy, file, project)
+    elif has_other_values or any(_has_other_namespace(item, checked) for item in releases):
+        remedy = _format_charts_remedy(file, releases, checked)
     else:
-        remedy = _format_charts_remedy(file, named)
-    return ToolFile(tool.name, remedy, frozenset(chart.route for chart in named))
+        return None
+    is_guessed = has_workloads or has_other_values
+    guessed = _iter_named_charts(file, text, checked.targets) if is_guessed else ()
+    return ToolFile(tool.name, remedy, frozenset(chart.route for chart in guessed))
 
 
-def _has_unchecked_release(
-    tool: _Tool, file: str, text: str, charts: Sequence[RenderTarget]
-) -> bool:
-    """Return whether a file installs a chart in any way in which it was not rendered."""
-    if not tool.search_releases("pattern", text):
-        return False
-    references = tool.search_releases("chart", text)
-    if not references or tool.search_releases("overrides", text):
-        return True
+def _iter_releases(tool: _Tool, file: str, text: str) -> Iterator[_Release]:
+    for part in re.split(tool.release["separator"], text, flags=re.MULTILINE):
+        if not tool.search_release("pattern", part):
+            continue
+        values = _resolve_paths(file, " ".join(tool.search_release("values", part)))
+        namespace = next(iter(tool.search_release("namespace", part)), None)
+        for reference in tool.search_release("chart", part) or [""]:
+            paths = _resolve_paths(file, reference)
+            yield _Release(part, paths[0] if len(paths) == 1 else None, values, namespace)
 
-    # Each reference must be the path of a chart that was rendered.
-    renders: list[RenderTarget] = []
-    for reference in set(references):
-        paths = _resolve_paths(file, reference)
-        matches = [chart for chart in charts if [chart.directory] == paths]
-        if not matches:
-            return True
-        renders += matches
 
-    # Each list of values files must be that of a render. A chart's defaults are always applied.
-    defaults = {posixpath.join(chart.directory, "values.yaml") for chart in renders}
-    rendered_values = {tuple(_list_values_files(chart)) for chart in renders}
-    for names in tool.search_releases("values", text) or [""]:
-        values = tuple(path for path in _resolve_paths(file, names) if path not in defaults)
-        if values not in rendered_values:
-            return True
-    return False
+def _find_renders(release: _Release, checked: CheckedInput) -> list[ChartSpec]:
+    """Return the renders of a release's chart that have the same values files."""
+    defaults = posixpath.join(release.chart or "", "values.yaml")  # They are always applied.
+    values = [path for path in release.values if path != defaults]
+    renders = checked.renders.get(release.chart, [])
+    return [spec for spec in renders if [layer.file for layer in spec.layers] == values]
+
+
+def _has_other_namespace(release: _Release, checked: CheckedInput) -> bool:
+    """Return whether a release may be subject to a LimitRange or quota that its renders escape."""
+    rendered = [spec.namespace for spec in _find_renders(release, checked)]
+    return release.namespace not in (None, *rendered) and checked.has_namespace_policy
+
+
+def _has_kustomize_base(tool: _Tool, file: str, text: str, checked: CheckedInput) -> bool:
+    """Return whether a file deploys a kustomization that is only checked under an overlay."""
+    references = re.findall(tool.kustomize, text, re.MULTILINE) if tool.kustomize else []
+    return any(path in checked.bases for path in _resolve_paths(file, " ".join(references)))
 
 
 def _list_values_files(chart: RenderTarget) -> list[str]:
@@ -188,16 +239,16 @@ def _list_names(text: str) -> list[str]:
     return [word.removeprefix("*/") for word in words if word != "-"]
 
 
-def _resolve_paths(file: str, text: str) -> list[str]:
+def _resolve_paths(file: str, text: str) -> tuple[str, ...]:
     directory = posixpath.dirname(file)
-    return [join_path(directory, name) for name in _list_names(text)]
+    return tuple(join_path(directory, name) for name in _list_names(text))
 
 
 def _iter_named_charts(
-    file: str, text: str, charts: Sequence[RenderTarget]
+    file: str, text: str, targets: Sequence[RenderTarget]
 ) -> Iterator[RenderTarget]:
     """Yield the standalone charts whose directory or values a file names."""
-    standalone = [chart for chart in charts if chart.is_standalone_chart]
+    standalone = [target for target in targets if target.is_standalone_chart]
     if not standalone:
         return
     names = {name for name in _list_names(text) if name.strip("*/")}
@@ -220,16 +271,37 @@ def _iter_named_charts(
             yield chart
 
 
-def _format_charts_remedy(file: str, named: Sequence[RenderTarget]) -> str:
-    chart = f"path: {named[0].directory or '.'}" if named else "url: REPOSITORY/CHART"
-    setting = f"charts: [{{{chart}, environments: {{prod: {{values: [], set: {{}}}}}}}}]"
-    return f"Copy its values into `{setting}`, then pass `{format_exclude_option(file)}`."
+def _format_charts_remedy(file: str, releases: Sequence[_Release], checked: CheckedInput) -> str:
+    """Offer an entry for each release, because excluding the file hides them all."""
+    entries, copies = [], Counter[str]()
+    for release in releases[:_MAX_PRINTED_RELEASES]:
+        directory = _find_chart_directory(file, release, checked)
+        chart = "url: REPOSITORY/CHART" if directory is None else f"path: {directory or '.'}"
+        copies[chart] += 1
+        name = "prod" if directory is None or copies[chart] == 1 else f"prod-{copies[chart]}"
+        values = ", ".join(f"/{path}" for path in release.values if path in checked.manifests)
+        settings = f"values: [{values}], set: {{}}"
+        if release.namespace is not None:
+            settings = f"namespace: {release.namespace or 'NAMESPACE'}, {settings}"
+        entries.append(f"{{{chart}, environments: {{{name}: {{{settings}}}}}}}")
+    subject = "its values" if len(releases) == 1 else f"the values of its {len(releases)} releases"
+    setting = f"charts: [{', '.join(entries)}]"
+    return f"Copy {subject} into `{setting}`, then pass `{format_exclude_option(file)}`."
+
+
+def _find_chart_directory(file: str, release: _Release, checked: CheckedInput) -> str | None:
+    if release.chart in checked.renders:
+        return release.chart
+    named = _iter_named_charts(file, release.text, checked.targets)
+    return next((target.directory for target in named), None)
 
 
 def _format_remedy(remedy: Fields, file: str, project: str) -> str:
     paths = {"file": file, "directory": posixpath.dirname(file) or ".", "project": project or "."}
     if command := get_str(remedy, "pipe"):
-        command = command.format_map({key: shlex.quote(path) for key, path in paths.items()})
+        command = command.format(name=shlex.quote(posixpath.basename(file)))
+        if "{name}" in get_str(remedy, "pipe") and "/" in file:
+            command = f"(cd {shlex.quote(paths['directory'])} && {command})"
         return f"Run `{command} | qoslint check -`, then pass `{format_exclude_option(file)}`."
     if settings := as_mapping(remedy.get("command")):
         entry = {key: _fill_paths(value, paths) for key, value in settings.items()}

@@ -31,7 +31,7 @@ from qoslint.discovery.layout import (
     iter_ancestor_files,
     read_layout,
 )
-from qoslint.discovery.other_tools import ToolFile, find_tool_files
+from qoslint.discovery.other_tools import CheckedInput, ToolFile, find_tool_files
 from qoslint.discovery.plan import TargetStatus
 from qoslint.discovery.result import (
     Discovery,
@@ -331,7 +331,7 @@ def _combine_files_and_renders(
         files |= dict(_iter_values_without_chart(files, tree, batch))
 
     values = (*batch.values, *read_skipped_values(tree, files, batch))
-    tools = _find_other_tools(tree, entries, files, batch)
+    tools = _find_other_tools(tree, entries, layout, files, batch)
     for file in tools:
         files[file] = files[file]._replace(invalid=(), reason=UnreadReason.OTHER_TOOL)
 
@@ -351,7 +351,11 @@ def _combine_files_and_renders(
 
 
 def _find_other_tools(
-    tree: WorkTree, entries: Iterable[_Entry], files: Mapping[str, ParsedFile], batch: RenderBatch
+    tree: WorkTree,
+    entries: Sequence[_Entry],
+    layout: RepositoryLayout,
+    files: Mapping[str, ParsedFile],
+    batch: RenderBatch,
 ) -> Mapping[str, ToolFile]:
     """Search the files that no target reads, or would have read."""
     handled = {STDIN, *batch.resolved_helmfiles, *batch.raw_inputs}
@@ -362,7 +366,10 @@ def _find_other_tools(
         for item in entries
         if item.path not in handled and files[item.path].reason not in _NEVER_FOR_A_TOOL
     }
-    return find_tool_files(tree, candidates, (result.target for result in batch.results))
+    targets = [result.target for result in batch.results]
+    manifests = {item.path for item in entries if isinstance(item, ManifestFile)}
+    checked = CheckedInput(tree, targets, layout.kustomizations, manifests)
+    return find_tool_files(candidates, checked)
 
 
 def _iter_unused_files(

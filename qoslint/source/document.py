@@ -206,6 +206,8 @@ class InvalidDocument:
     """The files that a failed target would have read."""
     missing_paths: tuple[str, ...] = ()
     """See `UnresolvedTarget.missing_paths`."""
+    help: str = ""
+    """Advice that replaces the general one of the rule."""
     is_optional: bool = False
     """Whether nothing shows that it must render, so that it is only listed as unchecked."""
 

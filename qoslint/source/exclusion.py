@@ -16,7 +16,8 @@ _MAX_WILDCARDS = 3
 def format_exclude_option(path: str) -> str:
     """Return the `--exclude` option for a literal path, quoted for a shell."""
     pattern = re.sub(r"[][*?\\]|^[!#]", r"\\\g<0>", path)
-    return f"--exclude {shlex.quote(pattern)}"
+    anchor = "" if "/" in path.rstrip("/") else "/"  # A bare name would match at any depth.
+    return f"--exclude {shlex.quote(anchor + pattern)}"
 
 
 def rebase_pattern(pattern: str, directory: str) -> str:

@@ -6,6 +6,7 @@ import json
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from typing import NamedTuple
 
 from qoslint.core.findings import Location
@@ -24,6 +25,7 @@ from qoslint.targets.context import RenderContext
 from qoslint.targets.post_rendering import post_render_and_parse
 
 _ERROR_END_LENGTH = 250
+_HELP = "Under `commands`, give it the arguments, `directory` and `env` that you deploy with."
 
 
 class _CommandSourceMap(NamedTuple):
@@ -46,7 +48,9 @@ def render_command_target(
     assert isinstance(spec, CommandSpec)
 
     def fail(message: str, caveat: str = "") -> RenderResult:
-        return context.fail(target._replace(caveat=caveat), RenderError(message, target.file, 1))
+        result = context.fail(target._replace(caveat=caveat), RenderError(message, target.file, 1))
+        [failure] = result.failures
+        return result._replace(failures=(replace(failure, help=_HELP if is_allowed else ""),))
 
     if not is_allowed:
         return fail("commands are disabled", "Pass --allow-exec if you trust this revision")

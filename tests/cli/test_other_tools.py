@@ -280,6 +280,7 @@ def test_failed_command_is_an_error(check, monkeypatch, run, expected):
     monkeypatch.setenv("TOKEN", "secret")
     status, output = check({**configure(*run, file="in", env=["SHARED"]), "in": ""}, "--allow-exec")
     assert (status, expected in output) == (1, True), output
+    assert "the arguments, `directory` and `env`" in output
 
 
 @pytest.mark.parametrize("clusters", ["", "clusters: [{each: 'clusters/*'}]"])

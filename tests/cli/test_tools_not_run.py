@@ -8,13 +8,14 @@ import pytest
 
 from qoslint.core.package_data import find_data_dir
 from qoslint.core.schema import validate_json
-from qoslint.discovery.other_tools import find_tool_files
+from qoslint.discovery.other_tools import CheckedInput, find_tool_files
 from qoslint.render.parsing import ParsedFile
-from qoslint.render.records import ChartSpec, ValuesLayer
+from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.render.target import RenderTarget
 from qoslint.source.document import load_yaml
 from qoslint.source.worktree import WorkTree
 from tests.cli.test_other_tools import CHART, POD, VALUES
+from tests.scenarios.diff_helpers import make_limit_range
 
 HELM_RELEASE = 'resource "helm_release" "web" {\n  chart = "${path.module}/%s"\n  %s\n}\n'
 TERRAFORM = HELM_RELEASE % ("../charts/web", "%s")
@@ -23,6 +24,7 @@ SKAFFOLD = "apiVersion: skaffold/v4beta11\nkind: Config\nmanifests:\n  %s\n"
 SKAFFOLD_HELM = SKAFFOLD % "helm:\n    releases:\n    - chartPath: charts/web\n      %s"
 YTT = '#@ load("@ytt:data", "data")\n---\n'
 PULUMI = {"infra/Pulumi.yaml": "name: a\nruntime: nodejs"}
+LIMIT_RANGE = {"limits.yaml": make_limit_range("caps", "shop", "max: {memory: 512Mi}")}
 IMPORT = 'import * as k8s from "@pulumi/kubernetes";\n'
 
 
@@ -36,8 +38,11 @@ def find(repository):
         default = RenderTarget("web", "charts/web/Chart.yaml", spec)
         layers = (ValuesLayer("env/prod.yaml", ""),)
         prod = default._replace(spec=spec._replace(layers=layers), variant="prod")
+        overlay = RenderTarget("top", "top/kustomization.yaml", Overlay("top"))
+        tree, targets = WorkTree(repository.root), [default, prod, overlay]
+        checked = CheckedInput(tree, targets, {"top", "app"}, list(files))
         parsed = dict.fromkeys(files, ParsedFile())
-        return find_tool_files(WorkTree(repository.root), parsed, [default, prod])
+        return find_tool_files(parsed, checked)
 
     return run
 
@@ -53,10 +58,20 @@ def find(repository):
         ("Terraform", {"a.tofu": 'resource "kubernetes_deployment_v1" "web" {}'}),
         ("Terraform", {"a.tf.json": '{"resource": {\n  "kubernetes_cron_job": {}}}'}),
         ("Terraform", {"a.tf": 'resource "kubernetes_manifest" "a" { kind = "Job" }'}),
+        ("Terraform", {"a.tf.json": '{"resource": {"helm_release": {"a": {"chart": "db"}}}}'}),
+        ("Terraform", {"a.tf": 'module "a" {\n app = {chart = "charts/web"}\n set = []\n}'}),
+        ("Terraform", {"a.tf": 'data "kustomization_build" "a" {\n  path = "app"\n}'}),
+        ("Skaffold", {"skaffold.yaml": SKAFFOLD % "kustomize: {paths: [app]}"}),
+        ("Skaffold", {"skaffold.yaml": SKAFFOLD % "kustomize:\n    paths:\n    - top\n    - app"}),
+        ("Skaffold", {"skaffold.yaml": SKAFFOLD % "rawYaml: [out.yaml]\n  hooks: {before: []}"}),
+        ("Skaffold", {"skaffold.yaml": SKAFFOLD_HELM % "name: a\n    - valuesFiles: [a.yaml]"}),
         ("Skaffold", {"skaffold.yaml": SKAFFOLD_HELM % "setValues: {a: b}"}),
         ("Skaffold", {"skaffold.yaml": SKAFFOLD_HELM % "valuesFiles: [a.yaml, env/prod.yaml]"}),
         ("Skaffold", {"skaffold.yaml": SKAFFOLD % "rawYaml:\n  - https://a.example/a.yaml"}),
         ("Tilt", {"Tiltfile": "k8s_yaml(helm('charts/web', set=['a=b']))"}),
+        ("Tilt", {"Tiltfile": "k8s_yaml(helm('charts/web', 'web', 'shop', ['big.yaml']))"}),
+        ("Tilt", {"tilt/web.star": "k8s_yaml(helm('charts/web', set=['a=b']))"}),
+        ("Tilt", {"Tiltfile": "k8s_yaml(kustomize('./app'))"}),
         ("Tilt", {"Tiltfile": "helm_resource('db', 'vendor/db')"}),
         ("Tilt", {"Tiltfile": "k8s_yaml(local('./render'))"}),
         ("Pulumi", {**PULUMI, "infra/index.ts": IMPORT + "new k8s.apps.v1.Deployment('a', {})"}),
@@ -83,9 +98,12 @@ def test_file_is_a_gap(find, tool, files):
         {"a.tf": 'resource "kubernetes_namespace" "a" {}\n# resource "kubernetes_pod" "a" {}'},
         {"a.tf": 'resource "kubectl_manifest" "a" { yaml_body = file("web.yaml") }'},
         {".terraform/modules/a/main.tf": TERRAFORM % SET},
-        {"skaffold.yaml": SKAFFOLD % "rawYaml: [k8s/*.yaml]\n  kustomize: {paths: [base]}"},
+        {"skaffold.yaml": SKAFFOLD % "rawYaml: [k8s/*.yaml]\n  kustomize: {paths: [top]}"},
+        {"skaffold.yaml": SKAFFOLD_HELM % "namespace: shop"},
+        {"skaffold.yaml": SKAFFOLD_HELM % "namespace: default", **LIMIT_RANGE},
+        {"tilt_modules/a/Tiltfile": "helm_remote('db')"},
         {"skaffold.yaml": SKAFFOLD_HELM % "valuesFiles:\n      - env/prod.yaml\n    - name: a"},
-        {"Tiltfile": "k8s_yaml(['web.yaml', kustomize('base'), helm('./charts/web')])"},
+        {"Tiltfile": "k8s_yaml(['web.yaml', kustomize('top'), helm('./charts/web')])"},
         {"Tiltfile": "k8s_yaml(helm('charts/web', name='web', values=['env/prod.yaml']))"},
         {**PULUMI, "infra/index.ts": IMPORT + "new k8s.core.v1.Namespace('a')"},
         {"index.ts": IMPORT + "new k8s.apps.v1.Deployment('a', {})"},
@@ -124,6 +142,28 @@ def test_command_finds_the_dependencies_of_the_project(find, files, advice):
 def test_only_named_targets_are_guessed(find, text, variants):
     gap = find({"infra/main.tf": text})["infra/main.tf"]
     assert {route.variant for route in gap.guessed} == variants
+
+
+@pytest.mark.parametrize(
+    ("file", "text", "namespace"),
+    [
+        ("infra/main.tf", TERRAFORM % 'namespace = "shop"', "shop"),
+        ("infra/main.tf", TERRAFORM % "namespace = var.team", "NAMESPACE"),
+        ("skaffold.yaml", SKAFFOLD_HELM % "namespace: shop", "shop"),
+        ("skaffold.yaml", SKAFFOLD_HELM % "namespace: dev-{{.USER}}", "NAMESPACE"),
+        ("Tiltfile", "helm('charts/web', namespace='shop')", "shop"),
+        ("Tiltfile", "helm('charts/web', namespace=shop)", "NAMESPACE"),
+    ],
+)
+def test_namespace_is_a_gap_if_the_project_has_a_policy(find, file, text, namespace):
+    gap = find({file: text, **LIMIT_RANGE})[file]
+    assert f"namespace: {namespace}," in gap.remedy
+    assert not gap.guessed
+
+
+def test_skaffold_runs_in_the_directory_of_its_file(find):
+    [gap] = find({"my app/skaffold.yaml": SKAFFOLD % "kpt: [a]"}).values()
+    assert re.search(r"`\(cd 'my app' && skaffold .* -f skaffold.yaml\) \| qoslint", gap.remedy)
 
 
 @pytest.fixture
@@ -185,6 +225,35 @@ def test_remedy_checks_the_real_values(check):
     config = setting.replace("set: {}", "set: {app.memory: 2Gi}")
     assert check({".qoslint.yaml": config})[:2] == (1, ["error"])
     assert check({}, *shlex.split(option)) == (1, ["error"], [])
+
+
+TWO_RELEASES = """\
+helm:
+    releases:
+    - name: small
+      chartPath: ../charts/web
+      namespace: shop
+    - name: large
+      valuesFiles: [large.yaml]
+      chartPath: ../charts/web
+"""
+
+
+@pytest.mark.slow
+def test_remedy_covers_each_release_with_its_values_and_namespace(check, repository):
+    files = {"ci/skaffold.yaml": SKAFFOLD % TWO_RELEASES, "ci/large.yaml": VALUES % "2Gi"}
+    _, _, [group] = check(VALID | LIMIT_RANGE | files)
+    setting, _ = re.findall("`(.*?)`", group["remedy"])
+    report = repository.write({".qoslint.yaml": setting}).check()
+    assert {"QOS201", "QOS203"} <= {item.rule for item in report.findings}
+    assert report.coverage.pods == {"rejected": 2}
+    assert not report.coverage.unchecked
+
+
+def test_printed_exclusion_hides_only_its_file(check):
+    _, _, [group] = check(dict.fromkeys(["Tiltfile", "worker/Tiltfile"], "helm_remote('db')"))
+    _, _, [rest] = check({}, *shlex.split(group["remedy"].split("`")[-2]))
+    assert rest["names"] == ["worker/Tiltfile"]
 
 
 @pytest.mark.slow

@@ -44,6 +44,8 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
 
 
 def _get_help(failure: InvalidDocument) -> str:
+    if failure.help:
+        return failure.help
     if failure.remote:
         return "Use a version that exists, or publish it first."
     if failure.reason is UnreadReason.UNSUPPORTED:

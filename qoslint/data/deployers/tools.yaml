@@ -9,7 +9,7 @@
 # Providers hashicorp/helm 2 and 3, hashicorp/kubernetes 2, and gavinbunney/kubectl 1
 - name: Terraform
   files: '\.(?:tf|tofu)(?:\.json)?$'
-  keywords: [helm_, kubernetes_, kubectl_, kustomization_, k8s_manifest, eks-blueprints]
+  keywords: [helm_, kubernetes_, kubectl_, kustomization_, k8s_manifest, eks-blueprints, chart]
   comments: ['#', //]
   workloads:
     - - >-
@@ -18,11 +18,14 @@
       - '\bkind"?\s*[:=]\s*"?(?:Deployment|StatefulSet|DaemonSet|Job|CronJob|Pod|LimitRange|ResourceQuota|PriorityClass|Application|ApplicationSet|HelmRelease)\b|\bcontainers"?\s*[:=]|\bdata\.(?:http|helm_template)\b'
     - ['data\s+"kustomization_overlay"']
     - ['source\s*=\s*"[^"\n]{0,99}eks-blueprints-addon']
+  kustomize: 'data\s+"kustomization(?:_build)?"[^}]{0,999}?\bpath\s*+=(.+)'
   release:
-    pattern: 'resource\s+"?helm_release\b|^\s{0,9}"helm_release"\s*:|data\s+"helm_template"'
-    overrides: '^[ \t]*+(?:dynamic\s+)?"?(?:set(?:_sensitive|_list|_string|_wo)?|postrender|repository)"?\s*+[{=:]'
-    chart: '\bchart"?\s*+[=:]\s*+(.+)'
+    separator: '^[ \t]*+(?=(?:resource|data|module)\s++"?\w)'
+    pattern: 'resource\s+"?helm_release\b|"helm_release"\s*+:|data\s+"helm_template"|\Amodule\b(?s:.)*\bchart\s*+='
+    overrides: '(?:^|[{,])[ \t]*+(?:dynamic\s+)?"?(?:set(?:_sensitive|_list|_string|_wo)?|postrender|repository)"?\s*+[{=:]'
+    chart: '\bchart"?\s*+[=:]\s*+("[^"\n]*+"(?=\s*+[,}])|.+)'
     values: '\bvalues"?\s*+[=:]\s*+(\[[^]]{0,999}|.+)'
+    namespace: '\bnamespace"?\s*+[=:]\s*+(?:"([-a-z0-9]++)")?'
   remedy: &from-cluster {pipe: 'kubectl get deploy,sts,ds,cronjob,job,limits,quota,pc -A -o yaml'}
 
 # Schemas v1 to v4
@@ -32,29 +35,37 @@
   comments: ['#']
   workloads:
     - ['\b(?:remoteManifests|kpt|transform|kubernetesCluster):']
+    - ['^manifests:.*(?:\n[ \t].*)*?\n {1,4}hooks:']
     - ['^requires:', '\bgit:']
     - ['\b(?:rawYaml|manifests|paths):[^:]{0,999}https?://']
+  kustomize: '\bkustomize:(?s:.){0,200}?\bpaths?:\s*+(\[[^]]{0,999}|(?>(?:-[^:\n]++$\s*+)+)|.+)'
   release:
-    pattern: '\b(?:chartPath|remoteChart)\b'
+    separator: '^ *+- (?= *+[\w<]++:)|\{(?=\s*+name:)'
+    pattern: '\b(?:chartPath|remoteChart|valuesFiles):'
     overrides: '\b(?:setValues|setValueTemplates|setFiles|overrides|remoteChart)\b|--set|--values|--post-renderer|/valuesFiles|/chartPath'
     chart: '\bchartPath:\s*+([^,}\n]+)'
     values: '\bvaluesFiles:\s*+(\[[^]]{0,999}|(?>(?:-[^:\n]++$\s*+)+))'
-  remedy: {pipe: 'skaffold render --digest-source=none -f {file}'}
+    namespace: '\bnamespace:\s*+["'']?(?:([-a-z0-9]++)(?!\{))?'
+  # With --digest-source=none, it prints a message among the manifests and leaves images empty.
+  remedy: {pipe: 'skaffold render --offline --digest-source=tag -f {name}'}
 
 # Tilt 0.35, and the extensions helm_resource, helm_remote, deployment and cert_manager
 - name: Tilt
-  files: '(?:^|/)(?:Tiltfile[^/]*|[^/]*\.(?:[tT]iltfile|tilt))$'
+  files: '(?:^|/)(?:Tiltfile[^/]*|[^/]*\.(?:[tT]iltfile|tilt|star))$'
   comments: ['#']
   workloads:
     - ['\b(?:helm_remote|deployment_create|deployment_yaml|job_create|k8s_custom_deploy|deploy_cert_manager)\(']
     - ['\bk8s_yaml\(', '\b(?:encode_yaml|encode_yaml_stream)\(|\bcontainers:']
     - ['\bk8s_yaml\(\s*+(?:local\(|["'']https?:)']
     - ['\bhelm (?:upgrade|install|template)\b|\bkubectl apply[^\n]{0,99}https?://']
+  kustomize: '\bkustomize\(([^,)]{1,999})'
   release:
+    separator: '\b(?=helm(?:_resource)?\()'
     pattern: '\bhelm(?:_resource)?\('
-    overrides: '\b(?:set|flags)\s*+='
+    overrides: '\b(?:set|flags)\s*+=|\bhelm\((?:[^,()=]{1,99},){2}\s*+(?!\w++\s*+=|\))'
     chart: '\bhelm(?:_resource\([^,]{0,99},|\()\s*+(?:\w+\s*=)?([^,)]{1,999})'
     values: '\bvalues\s*+=\s*+(\[[^]]{0,999}|[^,)\n]+)'
+    namespace: '\bnamespace\s*+=\s*+(?:["'']([-a-z0-9]++)["''](?!\s*+[+%]))?'
   remedy: *from-cluster
 
 # Pulumi Kubernetes 4, in TypeScript, Python, Go, C#, Java and YAML
@@ -100,7 +111,7 @@
   files: '\.cue$'
   keywords: [instances]
   workloads: [['^bundle:', '\binstances:']]
-  remedy: {pipe: 'timoni bundle build -f {file}'}
+  remedy: {pipe: 'timoni bundle build -f {name}'}
 
 # ytt 0.52: templates, overlays and data values
 - name: ytt
@@ -110,19 +121,26 @@
     - - '^#@(?: ?load\(|data/values|overlay/| (?:if|for|def) )|^ *+[\w-]++: #@ '
       - '\b(?:containers|initContainers|requests|limits):|^ *+resources: #@|kind"?: *"?(?:Deployment|StatefulSet|DaemonSet|Job|CronJob|Pod)\b'
   remedy:
-    command: {run: [ytt, -f, '{directory}'], inputs: ['{directory}']}
+    command: {run: [ytt, --ignore-unknown-comments, -f, '{directory}'], inputs: ['{directory}']}
 
+# kluctl refuses to choose among the targets of a project.
 - name: kluctl
-  files: '(?:^|/)\.kluctl\.ya?ml$'
+  files: &kluctl '(?:^|/)\.kluctl\.ya?ml$'
+  workloads: [['^targets:']]
+  remedy:
+    command: {run: [kluctl, render, --print-all, --offline-kubernetes, --project-dir, '{directory}', -t, TARGET]}
+- name: kluctl
+  files: *kluctl
   workloads: [[]]
   remedy:
     command: {run: [kluctl, render, --print-all, --offline-kubernetes, --project-dir, '{directory}']}
 
+# `tk eval` would leave out the namespace, and keep the objects inside an inline environment.
 - name: Tanka
   files: '(?:^|/)environments/(?:.+/)?main\.jsonnet$'
   workloads: [[]]
   remedy:
-    command: {run: [tk, eval, '{directory}'], inputs: ['{directory}']}
+    command: {run: [tk, show, --dangerous-allow-redirect, '{directory}'], inputs: ['{directory}']}
 
 # jsonnet-bundler installs libraries beside its jsonnetfile.json.
 - name: Jsonnet

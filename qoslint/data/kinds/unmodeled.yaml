@@ -2,6 +2,7 @@
 source: https://operatorhub.io
 kinds:
   - {groups: [apps.emqx.io], kinds: [EMQX], builtBy: the EMQX operator}
+  - {groups: [carto.run], kinds: [Workload], builtBy: Cartographer}
   - {groups: [datasciencecluster.opendatahub.io], kinds: [DataScienceCluster], builtBy: Open Data Hub}
   - {groups: [dragonflydb.io], kinds: [Dragonfly], builtBy: the Dragonfly operator}
   - {groups: [dynatrace.com], kinds: [DynaKube], builtBy: the Dynatrace operator}
@@ -25,6 +26,7 @@ kinds:
   - {groups: [operator.serverless.openshift.io], kinds: [KnativeKafka], builtBy: OpenShift Serverless}
   - {groups: [postgres-operator.crunchydata.com], kinds: [PostgresCluster], builtBy: Crunchy PGO}
   - {groups: [rabbitmq.com], kinds: [RabbitmqCluster], builtBy: the RabbitMQ cluster operator}
+  - {groups: [sql.tanzu.vmware.com], kinds: [Postgres], builtBy: the Tanzu Postgres operator}
   - {groups: [tempo.grafana.com], kinds: [TempoStack], builtBy: the Tempo operator}
   - {groups: [triggers.tekton.dev], kinds: [EventListener], builtBy: Tekton Triggers}
   - {groups: [upgrade.cattle.io], kinds: [Plan], builtBy: the system upgrade controller}

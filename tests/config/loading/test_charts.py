@@ -199,6 +199,15 @@ charts:
             "exist in 'charts/web', did you mean 'values-prod.yaml'?",
         ),
         (
+            "charts:\n- path: charts/web\n  environments:\n    a: {values: [env/x.yaml]}\n",
+            "4: charts[0].environments.a.values[0] refers to 'env/x.yaml', which does not exist "
+            "in 'charts/web'; a path from the project root starts with /",
+        ),
+        (
+            "charts:\n- path: charts/web\n  environments:\n    a: {namespace: NAMESPACE}\n",
+            "4: charts[0].environments.a.namespace must look like 'shop', not 'NAMESPACE'",
+        ),
+        (
             "charts:\n- path: charts/web\n  environments:\n    a: {values: [/env/x.yaml]}\n",
             "4: charts[0].environments.a.values[0] refers to '/env/x.yaml', which does not exist",
         ),

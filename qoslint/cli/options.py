@@ -181,7 +181,7 @@ _LOAD_OPTIONS: dict[str, Callable[[_Callback], _Callback]] = {
         "--exclude",
         multiple=True,
         metavar="PATTERN",
-        help="Skip files that match a gitignore pattern. Repeatable.",
+        help="Skip files that match a gitignore pattern; / is the project root. Repeatable.",
     ),
     "values": click.option(
         "-f",

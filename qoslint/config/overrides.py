@@ -278,7 +278,7 @@ def _parse_exclude(options: Options, root: Path) -> Iterator[str]:
                 relative = format_relative_path(pattern, root)
                 yield rebase_pattern(pattern if posixpath.isabs(relative) else f"/{relative}", "")
             else:
-                yield rebase_pattern(pattern, directory)
+                yield rebase_pattern(pattern, "" if pattern.startswith("/") else directory)
         except ValueError as error:
             raise UsageError(f"--exclude {pattern!r} {error}") from error
 

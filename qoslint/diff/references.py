@@ -205,7 +205,7 @@ class ReferenceReader:
         for target in self.discovery.plan.targets:
             spec = target.definition.spec if target.definition else None
             layers = spec.layers if isinstance(spec, ChartSpec) else target.layers
-            paths = [layer.file for layer in layers if layer.document is None and not layer.path]
+            paths = [*target.found_paths, *(layer.file for layer in layers if layer.is_file)]
             if spec is not None:
                 paths.append(spec.directory)
             ref = FieldRef(ObjectId(target.name, 0, ()), ())  # It is never reported.

@@ -50,8 +50,10 @@ class ToolFile(NamedTuple):
 
     tool: str
     remedy: str
+    named: frozenset[Route] = frozenset()
+    """The targets whose chart or values it names."""
     guessed: frozenset[Route] = frozenset()
-    """The standalone targets whose chart or values it names."""
+    """Those of them that are standalone, if it may give them other values."""
 
 
 class _Tool(NamedTuple):
@@ -124,7 +126,7 @@ class CheckedInput:
 
     @cached_property
     def has_namespace_policy(self) -> bool:
-        """Whether the namespace of a release can matter. Renders would depend on the selection."""
+        """Whether a file has a LimitRange or quota. Rendered output depends on the selection."""
         return any(_POLICY_KIND.search(read_text(self.tree, file) or "") for file in self.manifests)
 
 
@@ -184,18 +186,18 @@ def _examine_file(
     text = tool.strip_comments(content)
     releases = list(_iter_releases(tool, file, text)) if tool.release else []
     has_workloads = tool.has_workloads(text)
-    has_other_values = bool(releases and tool.search_release("overrides", text)) or not all(
-        _find_renders(release, checked) for release in releases
-    )
+    has_overrides = bool(releases and tool.search_release("overrides", text))
+    has_other_values = has_overrides or not all(_find_renders(item, checked) for item in releases)
     if has_workloads or _has_kustomize_base(tool, file, text, checked):
         remedy = _format_remedy(tool.remedy, file, project)
     elif has_other_values or any(_has_other_namespace(item, checked) for item in releases):
         remedy = _format_charts_remedy(file, releases, checked)
     else:
         return None
-    is_guessed = has_workloads or has_other_values
-    guessed = _iter_named_charts(file, text, checked.targets) if is_guessed else ()
-    return ToolFile(tool.name, remedy, frozenset(chart.route for chart in guessed))
+    named = list(_iter_named_charts(file, text, checked.targets))
+    standalone = frozenset(target.route for target in named if target.is_standalone_chart)
+    guessed = standalone if has_workloads or has_other_values else frozenset()
+    return ToolFile(tool.name, remedy, frozenset(target.route for target in named), guessed)
 
 
 def _iter_releases(tool: _Tool, file: str, text: str) -> Iterator[_Release]:
@@ -204,8 +206,8 @@ def _iter_releases(tool: _Tool, file: str, text: str) -> Iterator[_Release]:
             continue
         values = _resolve_paths(file, " ".join(tool.search_release("values", part)))
         namespace = next(iter(tool.search_release("namespace", part)), None)
-        for reference in tool.search_release("chart", part) or [""]:
-            paths = _resolve_paths(file, reference)
+        references = tool.search_release("chart", part) or [""]
+        for paths in dict.fromkeys(_resolve_paths(file, item) for item in references):
             yield _Release(part, paths[0] if len(paths) == 1 else None, values, namespace)
 
 
@@ -214,7 +216,7 @@ def _find_renders(release: _Release, checked: CheckedInput) -> list[ChartSpec]:
     defaults = posixpath.join(release.chart or "", "values.yaml")  # They are always applied.
     values = [path for path in release.values if path != defaults]
     renders = checked.renders.get(release.chart, [])
-    return [spec for spec in renders if [layer.file for layer in spec.layers] == values]
+    return [spec for spec in renders if _list_values_files(spec) == values]
 
 
 def _has_other_namespace(release: _Release, checked: CheckedInput) -> bool:
@@ -229,8 +231,8 @@ def _has_kustomize_base(tool: _Tool, file: str, text: str, checked: CheckedInput
     return any(path in checked.bases for path in _resolve_paths(file, " ".join(references)))
 
 
-def _list_values_files(chart: RenderTarget) -> list[str]:
-    return [layer.file for layer in chart.spec.layers] if isinstance(chart.spec, ChartSpec) else []
+def _list_values_files(chart: ChartSpec) -> list[str]:
+    return [layer.file for layer in chart.layers]
 
 
 def _list_names(text: str) -> list[str]:
@@ -247,10 +249,7 @@ def _resolve_paths(file: str, text: str) -> tuple[str, ...]:
 def _iter_named_charts(
     file: str, text: str, targets: Sequence[RenderTarget]
 ) -> Iterator[RenderTarget]:
-    """Yield the standalone charts whose directory or values a file names."""
-    standalone = [target for target in targets if target.is_standalone_chart]
-    if not standalone:
-        return
+    """Yield the targets whose chart or values a file names."""
     names = {name for name in _list_names(text) if name.strip("*/")}
     # A path is relative to the file, or to the root if the tool is run there.
     paths = {join_path(posixpath.dirname(file), name) for name in names}
@@ -262,11 +261,13 @@ def _iter_named_charts(
         same_depth = (pattern for pattern in patterns if pattern.count("/") == path.count("/"))
         return path in paths or any(fnmatchcase(path, pattern) for pattern in same_depth)
 
-    for chart in standalone:
+    for chart in targets:
+        if not isinstance(chart.spec, ChartSpec):
+            continue
         parent, name = posixpath.split(chart.directory)
         # Terraform can name a directory of charts as the repository.
         is_in_repository = bool(parent) and parent in paths and name in names
-        values = [posixpath.join(chart.directory, "values.yaml"), *_list_values_files(chart)]
+        values = [posixpath.join(chart.directory, "values.yaml"), *_list_values_files(chart.spec)]
         if is_in_repository or any(map(is_named, (chart.directory, *values))):
             yield chart
 
@@ -278,7 +279,7 @@ def _format_charts_remedy(file: str, releases: Sequence[_Release], checked: Chec
         directory = _find_chart_directory(file, release, checked)
         chart = "url: REPOSITORY/CHART" if directory is None else f"path: {directory or '.'}"
         copies[chart] += 1
-        name = "prod" if directory is None or copies[chart] == 1 else f"prod-{copies[chart]}"
+        name = "ENV" if directory is None or copies[chart] == 1 else f"ENV{copies[chart]}"
         values = ", ".join(f"/{path}" for path in release.values if path in checked.manifests)
         settings = f"values: [{values}], set: {{}}"
         if release.namespace is not None:
@@ -286,7 +287,7 @@ def _format_charts_remedy(file: str, releases: Sequence[_Release], checked: Chec
         entries.append(f"{{{chart}, environments: {{{name}: {{{settings}}}}}}}")
     subject = "its values" if len(releases) == 1 else f"the values of its {len(releases)} releases"
     setting = f"charts: [{', '.join(entries)}]"
-    return f"Copy {subject} into `{setting}`, then pass `{format_exclude_option(file)}`."
+    return f"Copy {subject} into `{setting}`{_format_last_step(file)}"
 
 
 def _find_chart_directory(file: str, release: _Release, checked: CheckedInput) -> str | None:
@@ -302,12 +303,16 @@ def _format_remedy(remedy: Fields, file: str, project: str) -> str:
         command = command.format(name=shlex.quote(posixpath.basename(file)))
         if "{name}" in get_str(remedy, "pipe") and "/" in file:
             command = f"(cd {shlex.quote(paths['directory'])} && {command})"
-        return f"Run `{command} | qoslint check -`, then pass `{format_exclude_option(file)}`."
+        return f"Run `{command} | qoslint check -`{_format_last_step(file)}"
     if settings := as_mapping(remedy.get("command")):
         entry = {key: _fill_paths(value, paths) for key, value in settings.items()}
         entry.setdefault("file", file)
         return f"Pass --allow-exec and configure `commands: {json.dumps([entry])}`."
     return get_str(remedy, "advice")
+
+
+def _format_last_step(file: str) -> str:
+    return f" for each profile or environment, then pass `{format_exclude_option(file)}`."
 
 
 def _fill_paths(value: object, paths: Mapping[str, str]) -> object:

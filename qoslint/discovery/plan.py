@@ -56,6 +56,8 @@ class TargetStatus(NamedTuple):
     """See `RenderResult.blocked_by`."""
     layers: tuple[ValuesLayer, ...] = ()
     """The local values of a chart that could not be resolved."""
+    found_paths: tuple[str, ...] = ()
+    """See `UnresolvedTarget.found_paths`."""
     is_remote: bool = False
     """Whether it could not be resolved because it is in another repository."""
 

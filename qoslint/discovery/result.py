@@ -240,6 +240,7 @@ def _describe_unresolved(target: UnresolvedTarget, failure: InvalidDocument) -> 
         failure=target.message,
         content=(target.message, *(layer.text for layer in target.layers)),
         layers=target.layers,
+        found_paths=target.found_paths,
         is_remote=target.remote is not None,
     )
 

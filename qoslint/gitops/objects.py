@@ -50,8 +50,8 @@ def collect_layers(items: Iterable[ValuesLayer | UnresolvedTarget]) -> tuple[Val
             failures.append(item)
     if failures:
         missing = tuple(path for failure in failures for path in failure.missing_paths)
-        unresolved = failures[0]._replace(layers=tuple(layers), missing_paths=missing)
-        raise UnresolvedTargetError(unresolved)
+        found = tuple(layer.file for layer in layers if layer.is_file)
+        raise UnresolvedTargetError(failures[0]._replace(missing_paths=missing, found_paths=found))
     return tuple(layers)
 
 
@@ -165,7 +165,7 @@ class GitOpsObject(NamedTuple):
         """Raise UnresolvedTargetError, pointing at the field `path`."""
         raise UnresolvedTargetError(self.build_unresolved(message, *path, remote=remote))
 
-    def build_missing(self, missing: str, message: str, *path: str | int) -> UnresolvedTarget:
+    def build_missing_path(self, missing: str, message: str, *path: str | int) -> UnresolvedTarget:
         """Describe a missing file or directory, which the field `path` names."""
         return self.build_unresolved(message, *path)._replace(missing_paths=(missing,))
 

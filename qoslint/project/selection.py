@@ -29,6 +29,7 @@ from qoslint.discovery.path_filter import PathFilter
 from qoslint.discovery.plan import TargetStatus
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.variants import DEFAULT_VARIANT
+from qoslint.gitops.releases.file_names import HELMFILE
 from qoslint.project.footprint import Footprint, FootprintReader
 from qoslint.project.request import Request, Selection
 from qoslint.render.parsing import UnreadReason
@@ -208,7 +209,9 @@ class Selector:
 
         # A file that sets the values of a selected chart is a gap in it, wherever the file is.
         routes = {target.route for target in targets}
-        tool_files = {file for file, gap in discovery.tools.items() if gap.guessed & routes}
+        tool_files = {file for file, gap in discovery.tools.items() if gap.named & routes}
+        if any(map(self._has_file, discovery.not_understood.get(UnreadReason.CHART_TEMPLATE, ()))):
+            tool_files.update(filter(HELMFILE.search, discovery.tools))  # It may render the chart.
         not_understood = _filter_files(
             discovery.not_understood, lambda file: file in tool_files or self._has_file(file)
         )

@@ -180,7 +180,7 @@ def _skip_if_irrelevant(item: AnyDocument, kind_filter: KindFilter) -> AnyDocume
 
     In the output of a target it does affect them: Helm, Argo CD and Flux then deploy nothing.
     """
-    if not isinstance(item, InvalidDocument) or not item.kind or item.source.rendered:
+    if not isinstance(item, InvalidDocument) or not item.kind or item.source.is_applied:
         return item
     skipped = SkippedDocument(item.source, item.number, item.kind)
     return item if kind_filter.may_affect_pods(item.kind, skipped.text) else skipped

@@ -31,6 +31,11 @@ class ValuesLayer(NamedTuple):
     is_generated: bool = False
     """Whether `text` was computed from the field at `line`, rather than read from `file`."""
 
+    @property
+    def is_file(self) -> bool:
+        """Whether it is a whole values file."""
+        return not (self.path or self.document or self.is_generated)
+
 
 class HelmParameter(NamedTuple):
     """A `--set` parameter, or `--set-string` if `force_string` is true.

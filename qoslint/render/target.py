@@ -195,7 +195,7 @@ class UnresolvedTarget(NamedTuple):
     remote: RemoteDependency | None = None
     """The dependency that the repository lacks; None for any other problem."""
     layers: tuple[ValuesLayer, ...] = ()
-    """The values that are available, although the chart or another values file is not."""
+    """The locally available values of a remote chart."""
     parent_file: str = ""
     """The file of the target that rendered the object, if different from `file`."""
     deployer: str = ""
@@ -209,6 +209,8 @@ class UnresolvedTarget(NamedTuple):
     """Whether the GitOps controller is certain to fail too."""
     missing_paths: tuple[str, ...] = ()
     """The values files or chart directory that it needs, and that the repository lacks."""
+    found_paths: tuple[str, ...] = ()
+    """The other values files that it needs."""
     field: LocationQuery | None = None
     """The field of a rendered object, which a patch or Helm value may set elsewhere than `line`."""
     declared_by: DocumentKey | None = None

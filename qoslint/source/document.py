@@ -122,6 +122,11 @@ class Source(NamedTuple):
         return hash(self.id)
 
     @property
+    def is_applied(self) -> bool:
+        """Whether it is deployed as it is. Argo CD skips an invalid file without `metadata`."""
+        return self.rendered is not None and "metadata:" in self.text
+
+    @property
     def route(self) -> Route:
         """The route by which the objects in the text reach a cluster."""
         info = self.rendered
@@ -375,7 +380,7 @@ def _parse_chunk(
     except YamlError as error:
         span = _get_character_span(chunk, error.position)
         has_expressions = source.is_template or "{{" in chunk.text or "{%" in chunk.text
-        if has_expressions and not source.rendered:  # Nothing completes the output of a target.
+        if has_expressions and not source.is_applied:
             message = f"a template, not plain YAML: {error.message}"
             return InvalidDocument(source, number, span, message, chunk.kind, SkipReason.TEMPLATE)
         return InvalidDocument(source, number, span, error.message, chunk.kind)

@@ -14,10 +14,9 @@ _MAX_WILDCARDS = 3
 
 
 def format_exclude_option(path: str) -> str:
-    """Return the `--exclude` option for a literal path, quoted for a shell."""
-    pattern = re.sub(r"[][*?\\]|^[!#]", r"\\\g<0>", path)
-    anchor = "" if "/" in path.rstrip("/") else "/"  # A bare name would match at any depth.
-    return f"--exclude {shlex.quote(anchor + pattern)}"
+    """Return the `--exclude` option that matches only this path, from any directory."""
+    pattern = re.sub(r"[][*?\\]", r"\\\g<0>", f"/{path}")
+    return f"--exclude {shlex.quote(pattern)}"
 
 
 def rebase_pattern(pattern: str, directory: str) -> str:

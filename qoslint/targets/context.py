@@ -173,7 +173,7 @@ class RenderContext(NamedTuple):
 
 def _find_values_error(target: UnresolvedTarget) -> RenderError | None:
     """Return the syntax error in a local values file of a remote chart, if there is one."""
-    files = [item for item in target.layers if not (item.path or item.is_generated)]
+    files = [item for item in target.layers if item.is_file]
     try:
         merge_layers([item for item in files if not item.file.endswith(".gotmpl")])
     except RenderError as error:

@@ -250,7 +250,7 @@ def _copy_chart_inputs(chart: ChartSpec, context: RenderContext) -> tuple[str, .
     files = context.checkout.add_chart(chart.directory)
     context.checkout.add(layer.file for layer in chart.layers)
     # A file with inline values is a manifest in its own right, not just an input.
-    layers = (layer.file for layer in chart.layers if not layer.path and not layer.is_generated)
+    layers = (layer.file for layer in chart.layers if layer.is_file)
     return tuple(sorted({*files, *context.checkout.filter_copied(layers)}))
 
 
@@ -278,6 +278,9 @@ def _parse_chart_output(
         ),
     )
     result = post_render_and_parse(target, output, source_map, context)
+    # The values of an omitted subchart may be what the YAML lacks.
+    if rendered.omitted and any(file.invalid for file in result.parsed_files):
+        return context.fail(target, rendered.omitted[0])
     # Placeholders can break the YAML, and in an Application they would invent clusters.
     if prepared.value_errors and any(
         file.invalid or has_any_kind(file, DEPLOYING_KINDS) for file in result.parsed_files

@@ -63,7 +63,7 @@ class SummaryStore:
                 files += checkout.list_chart_files(chart)
         elif isinstance(spec, ChartSpec):
             files += checkout.list_chart_files(spec.directory)
-            files += (layer.file for layer in spec.layers if not (layer.path or layer.is_generated))
+            files += (layer.file for layer in spec.layers if layer.is_file)
         return [file for file in files if checkout.hash_file(file)]
 
     def _store(self, render_id: str, summary: TargetSummary) -> None:

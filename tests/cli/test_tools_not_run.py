@@ -59,7 +59,7 @@ def find(repository):
         ("Terraform", {"a.tf.json": '{"resource": {\n  "kubernetes_cron_job": {}}}'}),
         ("Terraform", {"a.tf": 'resource "kubernetes_manifest" "a" { kind = "Job" }'}),
         ("Terraform", {"a.tf.json": '{"resource": {"helm_release": {"a": {"chart": "db"}}}}'}),
-        ("Terraform", {"a.tf": 'module "a" {\n app = {chart = "charts/web"}\n set = []\n}'}),
+        ("Terraform", {"a.tf": 'module "a" {\n app = {chart = "helm/web"}\n set = []\n}'}),
         ("Terraform", {"a.tf": 'data "kustomization_build" "a" {\n  path = "app"\n}'}),
         ("Skaffold", {"skaffold.yaml": SKAFFOLD % "kustomize: {paths: [app]}"}),
         ("Skaffold", {"skaffold.yaml": SKAFFOLD % "kustomize:\n    paths:\n    - top\n    - app"}),
@@ -70,6 +70,9 @@ def find(repository):
         ("Skaffold", {"skaffold.yaml": SKAFFOLD % "rawYaml:\n  - https://a.example/a.yaml"}),
         ("Tilt", {"Tiltfile": "k8s_yaml(helm('charts/web', set=['a=b']))"}),
         ("Tilt", {"Tiltfile": "k8s_yaml(helm('charts/web', 'web', 'shop', ['big.yaml']))"}),
+        ("Tilt", {"Tiltfile": "k8s_yaml(helm('charts/web', **options))"}),
+        ("Skaffold", {"skaffold.yaml": SKAFFOLD % '{"chartPath": "charts/web", "setValues": {}}'}),
+        ("Terraform", {"infra/a.tf": TERRAFORM % "a = <<E\n data store\nE\n values = [var.a]"}),
         ("Tilt", {"tilt/web.star": "k8s_yaml(helm('charts/web', set=['a=b']))"}),
         ("Tilt", {"Tiltfile": "k8s_yaml(kustomize('./app'))"}),
         ("Tilt", {"Tiltfile": "helm_resource('db', 'vendor/db')"}),
@@ -101,6 +104,10 @@ def test_file_is_a_gap(find, tool, files):
         {"skaffold.yaml": SKAFFOLD % "rawYaml: [k8s/*.yaml]\n  kustomize: {paths: [top]}"},
         {"skaffold.yaml": SKAFFOLD_HELM % "namespace: shop"},
         {"skaffold.yaml": SKAFFOLD_HELM % "namespace: default", **LIMIT_RANGE},
+        {"Tiltfile": "helm('charts/web', 'web', 'default')", ".drone.star": "helm template ."},
+        {"a.tf": 'module "a" {\n chart = "line"\n}\nlocals {\n chart = "helm"\n}'},
+        {"infra/main.tf": TERRAFORM % "" + 'locals { a = {b = "1", repository = "c"} }'},
+        {"skaffold.yaml": SKAFFOLD % "kustomize: {}\nrequires:\n- path: app"},
         {"tilt_modules/a/Tiltfile": "helm_remote('db')"},
         {"skaffold.yaml": SKAFFOLD_HELM % "valuesFiles:\n      - env/prod.yaml\n    - name: a"},
         {"Tiltfile": "k8s_yaml(['web.yaml', kustomize('top'), helm('./charts/web')])"},
@@ -219,6 +226,22 @@ def test_rejection_under_guessed_values_is_a_warning(check, repository, path):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    "files",
+    [
+        {**TOOL, ".qoslint.yaml": "charts: [{path: charts/web, environments: {prod: {}}}]"},
+        {"infra/main.tf": TERRAFORM % 'namespace = "shop"', **LIMIT_RANGE},
+        {"helmfile.yaml.gotmpl": "releases: [{name: {{ .Values.name }}, chart: ./charts/web}]"},
+    ],
+    ids=["deployed", "namespace", "helmfile"],
+)
+def test_file_is_listed_when_only_its_chart_is_selected(check, repository, files):
+    repository.write(VALID | files).commit()
+    _, _, [group] = check({}, "charts/web")
+    assert group["names"] == [next(iter(files))]
+
+
+@pytest.mark.slow
 def test_remedy_checks_the_real_values(check):
     _, _, [group] = check(VALID | TOOL)
     setting, option = re.findall("`(.*?)`", group["remedy"])
@@ -250,10 +273,13 @@ def test_remedy_covers_each_release_with_its_values_and_namespace(check, reposit
     assert not report.coverage.unchecked
 
 
-def test_printed_exclusion_hides_only_its_file(check):
+def test_printed_exclusion_hides_only_its_file(check, repository, qoslint):
     _, _, [group] = check(dict.fromkeys(["Tiltfile", "worker/Tiltfile"], "helm_remote('db')"))
-    _, _, [rest] = check({}, *shlex.split(group["remedy"].split("`")[-2]))
-    assert rest["names"] == ["worker/Tiltfile"]
+    repository.write({".git/HEAD": ""})
+    option = shlex.split(group["remedy"].split("`")[-2])
+    for directory in (repository.root, repository.root / "worker"):
+        result = qoslint("check", str(repository.root), *option, cwd=directory)
+        assert "Not checked: worker/Tiltfile (" in result.stdout
 
 
 @pytest.mark.slow

@@ -20,9 +20,9 @@
     - ['source\s*=\s*"[^"\n]{0,99}eks-blueprints-addon']
   kustomize: 'data\s+"kustomization(?:_build)?"[^}]{0,999}?\bpath\s*+=(.+)'
   release:
-    separator: '^[ \t]*+(?=(?:resource|data|module)\s++"?\w)'
-    pattern: 'resource\s+"?helm_release\b|"helm_release"\s*+:|data\s+"helm_template"|\Amodule\b(?s:.)*\bchart\s*+='
-    overrides: '(?:^|[{,])[ \t]*+(?:dynamic\s+)?"?(?:set(?:_sensitive|_list|_string|_wo)?|postrender|repository)"?\s*+[{=:]'
+    separator: '^[ \t]*+(?=(?:resource|data|module)\s++"?[\w-]++"?\s*+["{])'
+    pattern: 'resource\s+"?helm_release\b|"helm_release"\s*+:|data\s+"helm_template"|\Amodule\b(?=(?:.*\n(?!\}))*?.*?(?:helm|namespace|repository))(?:.*\n(?!\}))*?.*?\bchart\s*+='
+    overrides: '(?:^|^[ \t]*+\{|"[ \t]*+:[ \t]*+\{|,(?=[ \t]*+"))[ \t]*+(?:dynamic\s+)?"?(?:set(?:_sensitive|_list|_string|_wo)?|postrender|repository)"?\s*+[{=:]'
     chart: '\bchart"?\s*+[=:]\s*+("[^"\n]*+"(?=\s*+[,}])|.+)'
     values: '\bvalues"?\s*+[=:]\s*+(\[[^]]{0,999}|.+)'
     namespace: '\bnamespace"?\s*+[=:]\s*+(?:"([-a-z0-9]++)")?'
@@ -38,10 +38,10 @@
     - ['^manifests:.*(?:\n[ \t].*)*?\n {1,4}hooks:']
     - ['^requires:', '\bgit:']
     - ['\b(?:rawYaml|manifests|paths):[^:]{0,999}https?://']
-  kustomize: '\bkustomize:(?s:.){0,200}?\bpaths?:\s*+(\[[^]]{0,999}|(?>(?:-[^:\n]++$\s*+)+)|.+)'
+  kustomize: '\bkustomize:(?:.|\n ){0,200}?\bpaths?:\s*+(\[[^]]{0,999}|(?>(?:-[^:\n]++$\s*+)+)|.+)'
   release:
-    separator: '^ *+- (?= *+[\w<]++:)|\{(?=\s*+name:)'
-    pattern: '\b(?:chartPath|remoteChart|valuesFiles):'
+    separator: '^ *+-(?=\s++(?:&\S++\s++)?(?:name|chartPath|remoteChart|valuesFiles|namespace|<<):)|\{(?=\s*+(?:name|chartPath):)'
+    pattern: '\b(?:chartPath|remoteChart)\b|\bvaluesFiles"?:'
     overrides: '\b(?:setValues|setValueTemplates|setFiles|overrides|remoteChart)\b|--set|--values|--post-renderer|/valuesFiles|/chartPath'
     chart: '\bchartPath:\s*+([^,}\n]+)'
     values: '\bvaluesFiles:\s*+(\[[^]]{0,999}|(?>(?:-[^:\n]++$\s*+)+))'
@@ -51,7 +51,7 @@
 
 # Tilt 0.35, and the extensions helm_resource, helm_remote, deployment and cert_manager
 - name: Tilt
-  files: '(?:^|/)(?:Tiltfile[^/]*|[^/]*\.(?:[tT]iltfile|tilt|star))$'
+  files: '(?:^|/)(?:Tiltfile[^/]*|[^/]*\.(?:[tT]iltfile|tilt)|[^/.][^/]*\.star)$'
   comments: ['#']
   workloads:
     - ['\b(?:helm_remote|deployment_create|deployment_yaml|job_create|k8s_custom_deploy|deploy_cert_manager)\(']
@@ -62,7 +62,7 @@
   release:
     separator: '\b(?=helm(?:_resource)?\()'
     pattern: '\bhelm(?:_resource)?\('
-    overrides: '\b(?:set|flags)\s*+=|\bhelm\((?:[^,()=]{1,99},){2}\s*+(?!\w++\s*+=|\))'
+    overrides: '\b(?:set|flags)\s*+=|\*\*\w++\s*+[,)]|\bhelm\((?:[^,()=]{1,99},){3}\s*+(?!\w++\s*+=|\))'
     chart: '\bhelm(?:_resource\([^,]{0,99},|\()\s*+(?:\w+\s*=)?([^,)]{1,999})'
     values: '\bvalues\s*+=\s*+(\[[^]]{0,999}|[^,)\n]+)'
     namespace: '\bnamespace\s*+=\s*+(?:["'']([-a-z0-9]++)["''](?!\s*+[+%]))?'

@@ -111,7 +111,7 @@ class ApplicationSource(NamedTuple):
         """Raise UnresolvedTargetError, pointing at the field `path`."""
         raise UnresolvedTargetError(self.build_unresolved(message, *path, remote=remote))
 
-    def build_missing(self, missing: str, message: str, *path: str | int) -> UnresolvedTarget:
+    def build_missing_path(self, missing: str, message: str, *path: str | int) -> UnresolvedTarget:
         """Describe a missing file or directory, which the field `path` names."""
         return self.build_unresolved(message, *path)._replace(missing_paths=(missing,))
 

@@ -116,7 +116,7 @@ def _build_chart_spec(
     version = get_str(helm, "kubeVersion").removeprefix("v")
     if not context.repository.is_file(join_under_root(directory, "Chart.yaml") or ""):
         message = f"directory '{directory or '.'}' has no Chart.yaml"
-        raise UnresolvedTargetError(source.build_missing(directory or ".", message, "path"))
+        raise UnresolvedTargetError(source.build_missing_path(directory or ".", message, "path"))
     layers = (*collect_layers(files.iter_layers(helm)), *merged.iter_inline_layers(source))
     parameters = (*_iter_helm_parameters(helm, source), *files.iter_file_parameters(helm))
     if is_mounted(directory):
@@ -145,8 +145,8 @@ def _add_available_layers(
 ) -> UnresolvedTarget:
     """Add the inline values and `$ref` values files of a chart that cannot be rendered."""
     files = _ValueFileResolver(source, "", "", ref_sources, context)
-    helm = as_mapping(source.data.get("helm"))
-    layers, missing = list(unresolved.layers), list(unresolved.missing_paths)
+    helm, layers = as_mapping(source.data.get("helm")), list[ValuesLayer]()
+    missing = list(unresolved.missing_paths)
     for name in iter_strings(helm.get("valueFiles")):
         reference = name.partition("/")[0]
         if _REF_NAME.fullmatch(reference) and reference not in ref_sources:
@@ -154,8 +154,7 @@ def _add_available_layers(
                 missing.append(name)
         elif name.startswith("$") and not has_wildcard(name):
             try:
-                available = collect_layers(files.iter_layers({**helm, "valueFiles": [name]}))
-                layers += [layer for layer in available if layer not in unresolved.layers]
+                layers += collect_layers(files.iter_layers({**helm, "valueFiles": [name]}))
             except UnresolvedTargetError as error:
                 missing += error.unresolved.missing_paths
     layers += MergedSource(source.data, ()).iter_inline_layers(source)
@@ -252,13 +251,13 @@ class _ValueFileResolver:
                 matched = self._expand_glob(path)
                 if not matched and not ignore_missing:
                     message = f"no file matches the values file '{name}'"
-                    yield self._source.build_missing(path, message, *field_path)
+                    yield self._source.build_missing_path(path, message, *field_path)
                 paths += [file for file in matched if file not in explicit]
             elif repository.read(path) is not None:
                 paths.append(path)
             elif not ignore_missing and not _is_optional_secret(name):
                 message = f"values file '{name}' ({path}) does not exist or cannot be read"
-                yield self._source.build_missing(path, message, *field_path)
+                yield self._source.build_missing_path(path, message, *field_path)
         for path in dict.fromkeys(paths):
             yield ValuesLayer(path, mask_encrypted_values(repository.read(path) or ""))
 
@@ -276,7 +275,9 @@ class _ValueFileResolver:
             content = self._context.repository.read(file)
             if content is None:
                 message = f"file '{path}' ({file}) does not exist"
-                raise UnresolvedTargetError(self._source.build_missing(file, message, *field_path))
+                raise UnresolvedTargetError(
+                    self._source.build_missing_path(file, message, *field_path)
+                )
             yield HelmParameter(name, content, literal=True)
 
     def _iter_values_entries(self, helm: Fields) -> Iterator[_ValuesEntry]:
@@ -661,7 +662,7 @@ def _locate_directory(source: ApplicationSource, root: str, context: ArgoContext
         source.reject(f"path '{path}' is empty or outside the repository", "path")
     directory = join_under_root(root, relative_path) or ""
     if not context.repository.is_directory(directory):
-        missing = source.build_missing(directory, f"directory '{path}' does not exist", "path")
+        missing = source.build_missing_path(directory, f"directory '{path}' does not exist", "path")
         is_exact = not (source.application.object.caveat or PLACEHOLDER_VALUE.search(path))
         is_error = is_exact and context.repository.is_certainly_missing(url, directory)
         raise UnresolvedTargetError(missing._replace(is_error=is_error))

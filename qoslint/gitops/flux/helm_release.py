@@ -258,14 +258,13 @@ def resolve_release(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
     try:
         yield from _resolve_target(obj, context)
     except UnresolvedTargetError as error:
-        unresolved = error.unresolved
-        layers = _get_available_layers(obj, context) if unresolved.remote else unresolved.layers
+        layers = _get_available_layers(obj, context) if error.unresolved.remote else ()
         directory = None
         with contextlib.suppress(UnresolvedTargetError):
             if chart_ref := _find_chart_ref(obj, context):
                 directory = _resolve_chart_directory(obj, chart_ref, context)
         raise UnresolvedTargetError(
-            unresolved._replace(layers=layers, directory=directory)
+            error.unresolved._replace(layers=layers, directory=directory)
         ) from error
 
 
@@ -399,7 +398,7 @@ def _resolve_chart_directory(
     )
     if not context.repository.is_file(f"{directory}/Chart.yaml" if directory else "Chart.yaml"):
         message = f"directory '{chart_ref.chart}' has no Chart.yaml"
-        raise UnresolvedTargetError(obj.build_missing(directory, message, *field_path))
+        raise UnresolvedTargetError(obj.build_missing_path(directory, message, *field_path))
     rules = find_ignore_rules(chart_ref.source, chart_ref.owner, context)
     templates = context.repository.list_files(secure_join(directory, "templates"))
     context.budget.spend(len(templates))
@@ -424,7 +423,7 @@ def _iter_values_files(
         if content is not None:
             yield ValuesLayer(path, content)
         elif not chart_ref.ignore_missing_files:
-            yield obj.build_missing(path, f"values file '{file}' does not exist", *field_path)
+            yield obj.build_missing_path(path, f"values file '{file}' does not exist", *field_path)
 
 
 def _resolve_registry_chart(

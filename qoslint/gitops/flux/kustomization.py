@@ -101,7 +101,9 @@ def resolve_kustomization(
     is_git = source is not None and source.kind == "GitRepository"
     is_exact = is_git and not (obj.caveat or spec.get("suspend"))
     if not context.repository.is_directory(directory):
-        missing = obj.build_missing(directory, f"directory '{path}' does not exist", "spec", "path")
+        missing = obj.build_missing_path(
+            directory, f"directory '{path}' does not exist", "spec", "path"
+        )
         if source and is_exact:
             url = get_str(source.data, "spec", "url")
             is_error = context.repository.is_certainly_missing(url, directory)

@@ -353,7 +353,7 @@ class HelmfileResolver:
                 if get_str(entry.data, "missingFileHandler") in ("", "Error"):
                     path = resolve_path(entry, item) or item
                     message = f"values file '{item}' is not in the repository"
-                    yield entry.build_missing(path, message, "values", index)
+                    yield entry.build_missing_path(path, message, "values", index)
                 continue
             text, content = self._repository.read(file), next(contents, None)
             if text is not None and not (file.endswith(".gotmpl") and "{{" in text):

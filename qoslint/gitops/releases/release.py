@@ -59,7 +59,7 @@ def read_values_file(
     path = resolve_path(owner, name)
     if path is None or (text := repository.read(path)) is None:
         message = f"values file '{name}' is not in the repository"
-        return owner.build_missing(path or name, message, *field)
+        return owner.build_missing_path(path or name, message, *field)
     return ValuesLayer(path, text)
 
 

@@ -316,6 +316,7 @@ CHART = {
     "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
     "web/templates/pod.yaml": POD,
 }
+OBJECT = "apiVersion: v1\nkind: %s\nmetadata: {name: other}\ndata:\n"
 LOCAL_RELEASE = """\
 apiVersion: helm.toolkit.fluxcd.io/v2
 kind: HelmRelease
@@ -355,7 +356,7 @@ def test_deleted_values_file_of_a_local_chart_fails_after_an_unavailable_one(his
 @pytest.mark.parametrize("kind", ["ConfigMap", "Pod"])
 @pytest.mark.parametrize("text", ["plain", "{{ $labels.pod }}"])
 def test_chart_that_renders_invalid_yaml_fails_for_any_kind(history, kind, text):
-    template = f"apiVersion: v1\nkind: {kind}\ndata:\n  a: '{{{{ `{text}` }}}}'\n  b: c: d\n"
+    template = OBJECT % kind + f"  a: '{{{{ `{text}` }}}}'\n  b: c: d\n"
     history.commit(CHART)
     history.commit({"web/templates/other.yaml": template})
     (error,) = list_errors(history, "--since", "HEAD~1")
@@ -366,9 +367,27 @@ def test_chart_that_renders_invalid_yaml_fails_for_any_kind(history, kind, text)
 def test_invalid_yaml_of_any_kind_fails_in_a_deployed_directory(history, value):
     history.git("remote", "add", "origin", "https://git.example/fleet.git")
     history.commit({"app.yaml": make_application("api", "api"), "api/pod.yaml": POD})
-    history.commit({"api/map.yaml": f"apiVersion: v1\nkind: ConfigMap\ndata:\n  b: {value}\n"})
+    history.commit({"api/map.yaml": OBJECT % "ConfigMap" + f"  b: {value}\n"})
     (error,) = list_errors(history, "--since", "HEAD~1")
     assert error["rule"] == "QOS901"
+    history.commit({"api/map.yaml": f"apiVersion: example/v1\nkind: Settings\nb: {value}\n"})
+    assert not list_errors(history, "--since", "HEAD~2")
+
+
+@pytest.mark.slow
+def test_invalid_yaml_may_be_due_to_a_subchart_that_was_not_fetched(history):
+    dependency = "{name: db, version: 1.0.0, repository: 'https://charts.example'}"
+    chart = f"{{apiVersion: v2, name: web, version: 1.0.0, dependencies: [{dependency}]}}"
+    template = OBJECT % "ConfigMap" + "  a: {{ .Values.host }}: 80\n"
+    history.commit({**CHART, "web/Chart.yaml": chart, "web/templates/map.yaml": template})
+    status, report = check(history)
+    assert (status, report["coverage"]["unchecked"][0]["cause"]) == (0, "remote source")
+
+
+def test_values_of_an_incomplete_release_are_not_judged(history):
+    values = {"a.yaml": "resources: {limits: {memory: 'ref+vault://a#/b'}}", "web/size.yaml": ""}
+    history.commit({**CHART, **values, "helmfile.yaml": HELMFILE % "a.yaml, absent.yaml"})
+    assert not list_errors(history)
 
 
 @pytest.mark.parametrize(

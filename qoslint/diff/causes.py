@@ -34,12 +34,7 @@ from qoslint.diff.records import (
     RevisionRef,
     RevisionSide,
 )
-from qoslint.diff.scopes import (
-    SCOPE_ATTRIBUTES,
-    ScopeDiff,
-    diff_scopes,
-    filter_relevant_changes,
-)
+from qoslint.diff.scopes import SCOPE_ATTRIBUTES, ScopeDiff, diff_scopes, filter_relevant_changes
 from qoslint.k8s.admission.chain import admit_pod
 from qoslint.k8s.admission.injection import Injection
 from qoslint.k8s.admission.scope import AdmissionScope

@@ -15,12 +15,7 @@ from qoslint.core.text import join_with_and
 from qoslint.diff.causes import MatchedWorkload, create_scope_differ, find_change_causes
 from qoslint.diff.matching import ClusterPair, WorkloadPair, pair_clusters, pair_workloads
 from qoslint.diff.nodes import diff_nodes, diff_ranks
-from qoslint.diff.properties import (
-    ADMITTED,
-    PodProperties,
-    diff_properties,
-    get_pod_properties,
-)
+from qoslint.diff.properties import ADMITTED, PodProperties, diff_properties, get_pod_properties
 from qoslint.diff.records import (
     Comparison,
     NodeChange,

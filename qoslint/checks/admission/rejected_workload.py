@@ -8,12 +8,7 @@ from dataclasses import replace
 from qoslint.analysis.rejections import drop_defaulted_request_rejections
 from qoslint.core.errors import find_closest_match
 from qoslint.k8s.api.pod import COMPUTE_RESOURCES
-from qoslint.plugin import (
-    FieldPath,
-    Problem,
-    RejectionReason,
-    WorkloadView,
-)
+from qoslint.plugin import FieldPath, Problem, RejectionReason, WorkloadView
 
 
 def check_workload(workload: WorkloadView) -> Iterator[Problem]:

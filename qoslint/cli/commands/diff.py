@@ -7,12 +7,7 @@ from typing import Any
 import click
 
 from qoslint.cli.help import GroupedCommand
-from qoslint.cli.options import (
-    PROJECT_OPTIONS,
-    config_from_option,
-    load_options,
-    output_options,
-)
+from qoslint.cli.options import PROJECT_OPTIONS, config_from_option, load_options, output_options
 from qoslint.cli.output import Output
 from qoslint.cli.progress import show_progress
 from qoslint.config.overrides import Options

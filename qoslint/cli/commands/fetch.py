@@ -5,12 +5,7 @@ from __future__ import annotations
 import click
 
 from qoslint.cli.help import GroupedCommand
-from qoslint.cli.options import (
-    PROJECT_OPTIONS,
-    load_options,
-    output_options,
-    paths_argument,
-)
+from qoslint.cli.options import PROJECT_OPTIONS, load_options, output_options, paths_argument
 from qoslint.cli.output import Output, write_output
 from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr

@@ -5,12 +5,7 @@ from __future__ import annotations
 import click
 
 from qoslint.cli.help import GroupedCommand
-from qoslint.cli.options import (
-    complete_files,
-    pass_project,
-    usage_option,
-    verbosity_options,
-)
+from qoslint.cli.options import complete_files, pass_project, usage_option, verbosity_options
 from qoslint.cli.output import Output, write_output
 from qoslint.cli.streams import print_stderr
 from qoslint.core.errors import UsageError

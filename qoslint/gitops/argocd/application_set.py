@@ -20,11 +20,7 @@ from qoslint.core.fields import (
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.core.text import format_count, join_truncated
-from qoslint.gitops.argocd.application import (
-    Application,
-    ArgoContext,
-    iter_application_paths,
-)
+from qoslint.gitops.argocd.application import Application, ArgoContext, iter_application_paths
 from qoslint.gitops.argocd.clusters import PLACEHOLDER_NAME, PLACEHOLDER_VALUE
 from qoslint.gitops.argocd.generators import (
     GeneratorContext,

@@ -20,11 +20,7 @@ from qoslint.gitops.argocd.application_set import (
 )
 from qoslint.gitops.argocd.clusters import SECRET_TYPE_LABEL, is_hub, read_cluster_secret
 from qoslint.gitops.argocd.sources import resolve_application
-from qoslint.gitops.objects import (
-    GitOpsObject,
-    TargetResolution,
-    iter_gitops_objects,
-)
+from qoslint.gitops.objects import GitOpsObject, TargetResolution, iter_gitops_objects
 from qoslint.gitops.repository import (
     LocalRepository,
     ScanBudget,

@@ -45,11 +45,7 @@ from qoslint.gitops.flux.references import (
     find_version_field,
     parse_source_ref,
 )
-from qoslint.gitops.objects import (
-    GitOpsObject,
-    UnresolvedTargetError,
-    collect_layers,
-)
+from qoslint.gitops.objects import GitOpsObject, UnresolvedTargetError, collect_layers
 from qoslint.gitops.repository import ReferencedPath, find_vendored_chart, format_vendoring_advice
 from qoslint.remote.references import RemoteChart, build_flux_source
 from qoslint.render.helm.values import merge_maps

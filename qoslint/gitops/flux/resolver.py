@@ -11,11 +11,7 @@ from qoslint.gitops.destinations import add_destination
 from qoslint.gitops.flux import artifacts, helm_release, kustomization
 from qoslint.gitops.flux.kustomization import KUSTOMIZATION_GROUP
 from qoslint.gitops.flux.references import SOURCE_GROUP, FluxContext, check_source_revision
-from qoslint.gitops.flux.resource_set import (
-    OPERATOR_GROUP,
-    PROVIDER_KIND,
-    resolve_resource_set,
-)
+from qoslint.gitops.flux.resource_set import OPERATOR_GROUP, PROVIDER_KIND, resolve_resource_set
 from qoslint.gitops.known_fields import report_unknown_fields
 from qoslint.gitops.objects import (
     GitOpsObject,

@@ -37,10 +37,7 @@ from qoslint.k8s.api.defaults import (
 )
 from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, MEMORY, NO_RESOURCES, Pod
-from qoslint.k8s.api.priority import (
-    admit_priority,
-    set_default_priority_class,
-)
+from qoslint.k8s.api.priority import admit_priority, set_default_priority_class
 from qoslint.k8s.api.qos import QOSClass, compute_pod_qos
 from qoslint.k8s.api.quantity import Quantity
 from qoslint.k8s.api.validation.field import MAX_ERRORS, POD_SPEC_FIELD, APIField, FieldError
@@ -51,13 +48,7 @@ from qoslint.k8s.api.validation.workloads import (
     validate_cron_job,
     validate_job,
 )
-from qoslint.k8s.api.workloads import (
-    BarePod,
-    Controller,
-    CronJob,
-    Job,
-    WorkloadObject,
-)
+from qoslint.k8s.api.workloads import BarePod, Controller, CronJob, Job, WorkloadObject
 
 _BYTE_RESOURCES = (EPHEMERAL_STORAGE, MEMORY)
 

@@ -30,15 +30,7 @@ from qoslint.k8s.api.decoding import (
 )
 from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.metadata import ObjectMeta, decode_object_meta, validate_object_meta
-from qoslint.k8s.api.pod import (
-    CPU,
-    MEMORY,
-    NO_RESOURCES,
-    FieldPath,
-    Pod,
-    ResourceList,
-    Resources,
-)
+from qoslint.k8s.api.pod import CPU, MEMORY, NO_RESOURCES, FieldPath, Pod, ResourceList, Resources
 from qoslint.k8s.api.pod_resources import aggregate_container_limits, aggregate_container_requests
 from qoslint.k8s.api.quantity import MAX_MILLI_VALUE, NANOS_PER_UNIT, ZERO, Quantity
 from qoslint.k8s.api.validation.field import (

@@ -40,10 +40,7 @@ from qoslint.k8s.eviction.manager import (
     SyncResult,
     synchronize,
 )
-from qoslint.k8s.eviction.pod_stats import (
-    ContainerStats,
-    PodStats,
-)
+from qoslint.k8s.eviction.pod_stats import ContainerStats, PodStats
 from qoslint.k8s.gocompat.duration import SECOND
 from qoslint.k8s.kubelet.config import MAX_CONTAINER_BACK_OFF
 from qoslint.k8s.kubelet.oom import OOMTask, rank_by_badness

@@ -8,10 +8,7 @@ from xml.etree import ElementTree as ET
 from qoslint.core.escaping import escape_hidden, sanitize_text, serialize_xml
 from qoslint.core.findings import Finding, Report, Severity, SourceTextLookup
 from qoslint.core.style import Style
-from qoslint.output.formats.findings import (
-    format_message_with_related,
-    prepare_findings,
-)
+from qoslint.output.formats.findings import format_message_with_related, prepare_findings
 
 # The only version that old consumers accept.
 _VERSION = "4.3"

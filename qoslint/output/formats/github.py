@@ -17,10 +17,7 @@ from qoslint.output.formats.findings import (
     make_line_lookup,
     prepare_findings_by_severity,
 )
-from qoslint.output.formats.summary import (
-    format_unchecked_lines,
-    omit_summarized_findings,
-)
+from qoslint.output.formats.summary import format_unchecked_lines, omit_summarized_findings
 
 MAX_ANNOTATIONS = 10
 """GitHub shows only this many annotations per severity and step."""

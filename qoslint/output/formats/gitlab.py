@@ -7,10 +7,7 @@ import json
 from qoslint.core.escaping import escape_hidden, sanitize_text
 from qoslint.core.findings import Finding, Report, Severity, SourceTextLookup
 from qoslint.core.style import Style
-from qoslint.output.formats.findings import (
-    format_message_with_related,
-    prepare_findings,
-)
+from qoslint.output.formats.findings import format_message_with_related, prepare_findings
 
 _SEVERITIES = {Severity.ERROR: "critical", Severity.WARNING: "major", Severity.NOTE: "info"}
 

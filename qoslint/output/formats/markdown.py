@@ -23,11 +23,7 @@ from qoslint.output.formats.findings import (
     prepare_findings_by_severity,
 )
 from qoslint.output.formats.grouping import FindingGroup, group_findings
-from qoslint.output.formats.summary import (
-    format_details,
-    format_summary,
-    omit_summarized_findings,
-)
+from qoslint.output.formats.summary import format_details, format_summary, omit_summarized_findings
 from qoslint.output.formats.text import build_excerpt
 
 _MAX_TABLE_LENGTH = 45_000

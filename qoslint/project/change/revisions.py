@@ -21,12 +21,7 @@ from typing import NamedTuple
 
 from qoslint.config.baseline_file import read_baseline
 from qoslint.config.loader import Config
-from qoslint.config.lookup import (
-    CONFIG_FILE_NAME,
-    ProjectInputs,
-    find_project,
-    split_context,
-)
+from qoslint.config.lookup import CONFIG_FILE_NAME, ProjectInputs, find_project, split_context
 from qoslint.config.overrides import (
     Options,
     configure,

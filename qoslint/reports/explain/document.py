@@ -68,10 +68,7 @@ from qoslint.output.documents import (
     serialize_quantities,
 )
 from qoslint.reports.explain.edits import EditJson, serialize_edit, serialize_total
-from qoslint.reports.explain.guaranteed import (
-    GuaranteedJson,
-    serialize_guaranteed_edits,
-)
+from qoslint.reports.explain.guaranteed import GuaranteedJson, serialize_guaranteed_edits
 from qoslint.reports.explain.protection import ProtectionJson, serialize_protection
 from qoslint.reports.explain.workload_rank import WorkloadRankJson, serialize_workload_rank
 from qoslint.reports.facts.document import (

@@ -19,17 +19,11 @@ from qoslint.cluster.admission.what_if import TemplateEdit, admit_with_edits
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.manifests.workloads import Workload
 from qoslint.k8s.api.pod import CPU, MEMORY, FieldPath, Pod, Resources
-from qoslint.k8s.api.pod_resources import (
-    aggregate_container_limits,
-    aggregate_container_requests,
-)
+from qoslint.k8s.api.pod_resources import aggregate_container_limits, aggregate_container_requests
 from qoslint.k8s.api.qos import GuaranteedObstacle, QOSClass, find_guaranteed_obstacles
 from qoslint.k8s.api.quantity import ZERO, Quantity, parse_quantity
 from qoslint.k8s.kubelet.oom import GUARANTEED_OOM_SCORE_ADJ
-from qoslint.output.documents import (
-    RejectionJson,
-    serialize_rejections,
-)
+from qoslint.output.documents import RejectionJson, serialize_rejections
 from qoslint.reports.explain.edits import CostJson, EditSetJson, serialize_cost, serialize_edit_set
 
 _EXAMPLE_AMOUNTS = {CPU: "100m", MEMORY: "128Mi"}

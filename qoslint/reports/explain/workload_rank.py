@@ -6,16 +6,10 @@ from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.eviction.node_ranking import RankingQuery, format_pod_name
-from qoslint.eviction.population import (
-    build_population,
-)
+from qoslint.eviction.population import build_population
 from qoslint.eviction.ranking import DecidingKey, RankingRow, find_deciding_key
 from qoslint.eviction.simulation import build_running_pod
-from qoslint.eviction.workload_rank import (
-    WorkloadRank,
-    explain_absence,
-    rank_workload,
-)
+from qoslint.eviction.workload_rank import WorkloadRank, explain_absence, rank_workload
 from qoslint.k8s.eviction.messages import format_eviction_message
 from qoslint.k8s.eviction.pod_stats import PodStats
 from qoslint.k8s.eviction.ranking import usage_to_quantity

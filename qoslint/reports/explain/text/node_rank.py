@@ -7,10 +7,7 @@ from functools import partial
 
 from qoslint.core.text import join_truncated, join_with_and
 from qoslint.output.console import Block, Table, join, styled
-from qoslint.reports.explain.workload_rank import (
-    SignalRankJson,
-    WorkloadRankJson,
-)
+from qoslint.reports.explain.workload_rank import SignalRankJson, WorkloadRankJson
 from qoslint.reports.rank.document import RankingRowJson
 from qoslint.reports.rank.prose import (
     UNKNOWN_VALUE,

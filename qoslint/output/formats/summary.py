@@ -93,7 +93,8 @@ def _describe_group(group: UncheckedGroup, reported: set[str], has_room: bool) -
 
 def _join_fitting(names: Sequence[str]) -> str:
     shown = list(take_fitting_lines(_MAX_NAMES_LENGTH, names[:_MAX_LISTED])) or names[:1]
-    return ", ".join(shown) + (", ..." if len(shown) < len(names) else "")
+    omitted = len(names) - len(shown)
+    return ", ".join(shown) + (f" and {omitted} more" if omitted else "")
 
 
 def join_remedy(text: str, remedy: str) -> str:

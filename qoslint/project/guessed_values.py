@@ -56,8 +56,10 @@ def _find_rejected_route(violation: Violation, state: ProjectState) -> Route | N
         return None
     route = get_route(document)
     if isinstance(document, InvalidDocument):
-        # A chart can refuse its defaults, but no values repair a syntax error or a change's damage.
+        # Defaults can make a chart fail, but no values repair a syntax error or a change's damage.
         is_new = state.base is not None and route not in state.base.discovery.plan.failed_routes
-        if is_new or not document.route or is_broken_file(document.message):
+        # Only the embedded Helm returns output that is not YAML. The executable fails on it.
+        is_bad_output = not document.route or "converting YAML to JSON" in document.message
+        if is_new or (is_broken_file(document.message) and not is_bad_output):
             return None
     return route

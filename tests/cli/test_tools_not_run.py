@@ -24,6 +24,7 @@ SKAFFOLD = "apiVersion: skaffold/v4beta11\nkind: Config\nmanifests:\n  %s\n"
 SKAFFOLD_HELM = SKAFFOLD % "helm:\n    releases:\n    - chartPath: charts/web\n      %s"
 YTT = '#@ load("@ytt:data", "data")\n---\n'
 PULUMI = {"infra/Pulumi.yaml": "name: a\nruntime: nodejs"}
+ADDRESS = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata:\n  a: {{ .Values.host }}: 80"
 LIMIT_RANGE = {"limits.yaml": make_limit_range("caps", "shop", "max: {memory: 512Mi}")}
 IMPORT = 'import * as k8s from "@pulumi/kubernetes";\n'
 
@@ -298,9 +299,13 @@ def test_change_to_a_chart_that_was_already_guessed(check, repository):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("template", "status"), [('{{ fail "set a size" }}', 0), ("{{ if }}", 1)])
-def test_chart_may_refuse_guessed_values(check, template, status):
-    assert check({**CHART, **TOOL, "charts/web/templates/pod.yaml": template})[0] == status
+@pytest.mark.parametrize(
+    ("template", "status"), [('{{ fail "set a size" }}', 0), (ADDRESS, 0), ("{{ if }}", 1)]
+)
+def test_chart_may_refuse_guessed_values(check, repository, template, status):
+    repository.write(VALID | TOOL).commit()
+    assert check({"charts/web/templates/other.yaml": template})[0] == status
+    assert check({}, "--since", "HEAD")[0] == 1
 
 
 def test_ytt_expressions_are_placeholders(repository):

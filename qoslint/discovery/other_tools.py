@@ -41,8 +41,10 @@ _EXPRESSION = re.compile(r"\{\{[^{}\n]{0,999}\}\}|\$\{[^{}\n]{0,999}\}|%s")
 _PATH = re.compile(r"(?<![\w./*-])[\w./*-]{1,999}+(?![\w./*(-])")
 """Matches what may be a path, but not the name of a function."""
 _POLICY_KIND = re.compile(r"""kind["']?: *["']?(?:LimitRange|ResourceQuota)""")
+_POLICY_NAME = re.compile("limit_?range|resource_?quota", re.IGNORECASE)
 _MAX_WILDCARD_PATHS = 100
 _MAX_PRINTED_RELEASES = 5
+_REMOTE_CHART = "url: REPOSITORY/CHART, version: VERSION"
 
 
 class ToolFile(NamedTuple):
@@ -54,6 +56,10 @@ class ToolFile(NamedTuple):
     """The targets whose chart or values it names."""
     guessed: frozenset[Route] = frozenset()
     """Those of them that are standalone, if it may give them other values."""
+    bases: tuple[str, ...] = ()
+    """The directories of the kustomizations that it deploys, but that are only checked as bases."""
+    has_policy: bool = False
+    """Whether it defines a LimitRange or quota, which may apply to any pod of the project."""
 
 
 class _Tool(NamedTuple):
@@ -188,7 +194,8 @@ def _examine_file(
     has_workloads = tool.has_workloads(text)
     has_overrides = bool(releases and tool.search_release("overrides", text))
     has_other_values = has_overrides or not all(_find_renders(item, checked) for item in releases)
-    if has_workloads or _has_kustomize_base(tool, file, text, checked):
+    bases = _find_kustomize_bases(tool, file, text, checked)
+    if has_workloads or bases:
         remedy = _format_remedy(tool.remedy, file, project)
     elif has_other_values or any(_has_other_namespace(item, checked) for item in releases):
         remedy = _format_charts_remedy(file, releases, checked)
@@ -197,7 +204,9 @@ def _examine_file(
     named = list(_iter_named_charts(file, text, checked.targets))
     standalone = frozenset(target.route for target in named if target.is_standalone_chart)
     guessed = standalone if has_workloads or has_other_values else frozenset()
-    return ToolFile(tool.name, remedy, frozenset(target.route for target in named), guessed)
+    routes = frozenset(target.route for target in named)
+    has_policy = has_workloads and _POLICY_NAME.search(text) is not None
+    return ToolFile(tool.name, remedy, routes, guessed, bases, has_policy)
 
 
 def _iter_releases(tool: _Tool, file: str, text: str) -> Iterator[_Release]:
@@ -225,10 +234,11 @@ def _has_other_namespace(release: _Release, checked: CheckedInput) -> bool:
     return release.namespace not in (None, *rendered) and checked.has_namespace_policy
 
 
-def _has_kustomize_base(tool: _Tool, file: str, text: str, checked: CheckedInput) -> bool:
-    """Return whether a file deploys a kustomization that is only checked under an overlay."""
+def _find_kustomize_bases(
+    tool: _Tool, file: str, text: str, checked: CheckedInput
+) -> tuple[str, ...]:
     references = re.findall(tool.kustomize, text, re.MULTILINE) if tool.kustomize else []
-    return any(path in checked.bases for path in _resolve_paths(file, " ".join(references)))
+    return tuple(checked.bases.intersection(_resolve_paths(file, " ".join(references))))
 
 
 def _list_values_files(chart: ChartSpec) -> list[str]:
@@ -274,20 +284,30 @@ def _iter_named_charts(
 
 def _format_charts_remedy(file: str, releases: Sequence[_Release], checked: CheckedInput) -> str:
     """Offer an entry for each release, because excluding the file hides them all."""
-    entries, copies = [], Counter[str]()
+    entries, copies = [], Counter[str | None]()
     for release in releases[:_MAX_PRINTED_RELEASES]:
         directory = _find_chart_directory(file, release, checked)
-        chart = "url: REPOSITORY/CHART" if directory is None else f"path: {directory or '.'}"
-        copies[chart] += 1
-        name = "ENV" if directory is None or copies[chart] == 1 else f"ENV{copies[chart]}"
-        values = ", ".join(f"/{path}" for path in release.values if path in checked.manifests)
-        settings = f"values: [{values}], set: {{}}"
-        if release.namespace is not None:
-            settings = f"namespace: {release.namespace or 'NAMESPACE'}, {settings}"
+        chart = _REMOTE_CHART if directory is None else f"path: {directory or '.'}"
+        copies[directory] += 1
+        name = "ENV" if directory is None or copies[directory] == 1 else f"ENV{copies[directory]}"
+        settings = _format_environment(release, checked)
         entries.append(f"{{{chart}, environments: {{{name}: {{{settings}}}}}}}")
+    if len(releases) > len(entries):
+        entries.append("...")
     subject = "its values" if len(releases) == 1 else f"the values of its {len(releases)} releases"
     setting = f"charts: [{', '.join(entries)}]"
     return f"Copy {subject} into `{setting}`{_format_last_step(file)}"
+
+
+def _format_environment(release: _Release, checked: CheckedInput) -> str:
+    """Put an invalid placeholder for each expression, so that it cannot be overlooked."""
+    values = [f"/{path}" for path in release.values if path in checked.manifests]
+    if len(values) < len(release.values):
+        values.append("FILE")
+    settings = f"values: [{', '.join(values)}], set: {{}}"
+    if release.namespace is None:
+        return settings
+    return f"namespace: {release.namespace or 'NAMESPACE'}, {settings}"
 
 
 def _find_chart_directory(file: str, release: _Release, checked: CheckedInput) -> str | None:

@@ -169,6 +169,18 @@ class Selector:
         change = self.selection.change
         return (change is None or file in change.files) and self.paths.contains(file)
 
+    def _iter_tool_files(self, discovery: Discovery, routes: set[Route]) -> Iterator[str]:
+        """Yield the files of other tools that are gaps in the selection, wherever they are."""
+        templates = discovery.not_understood.get(UnreadReason.CHART_TEMPLATE, ())
+        has_unrendered_chart = any(map(self._has_file, templates))
+        for file, gap in discovery.tools.items():
+            is_named = gap.named & routes or any(map(self._has_file, gap.bases))
+            may_render = has_unrendered_chart and HELMFILE.search(file)
+            # A change would be told about a policy at every commit.
+            is_context = gap.has_policy and not self.selection.change
+            if is_named or may_render or is_context:
+                yield file
+
     def _has_file(self, file: str) -> bool:
         """Return whether a file is selected, and it or a target that reads it is in the cluster."""
         if not self.has_path(file):
@@ -207,11 +219,7 @@ class Selector:
             # A summary names only one of its files, so a change is found in its subjects.
             return bool(self.selection.change and notice.subjects)
 
-        # A file that sets the values of a selected chart is a gap in it, wherever the file is.
-        routes = {target.route for target in targets}
-        tool_files = {file for file, gap in discovery.tools.items() if gap.named & routes}
-        if any(map(self._has_file, discovery.not_understood.get(UnreadReason.CHART_TEMPLATE, ()))):
-            tool_files.update(filter(HELMFILE.search, discovery.tools))  # It may render the chart.
+        tool_files = set(self._iter_tool_files(discovery, {target.route for target in targets}))
         not_understood = _filter_files(
             discovery.not_understood, lambda file: file in tool_files or self._has_file(file)
         )

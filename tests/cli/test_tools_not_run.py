@@ -169,6 +169,17 @@ def test_namespace_is_a_gap_if_the_project_has_a_policy(find, file, text, namesp
     assert not gap.guessed
 
 
+@pytest.mark.parametrize(
+    ("text", "mark"),
+    [
+        (TERRAFORM % 'values = [file("../a.yaml"), local.more]', "values: [/a.yaml, FILE]"),
+        (TERRAFORM % SET * 6, "}}}, ...]`"),
+    ],
+)
+def test_remedy_marks_what_it_cannot_fill_in(find, text, mark):
+    assert mark in find({"infra/main.tf": text, "a.yaml": ""})["infra/main.tf"].remedy
+
+
 def test_skaffold_runs_in_the_directory_of_its_file(find):
     [gap] = find({"my app/skaffold.yaml": SKAFFOLD % "kpt: [a]"}).values()
     assert re.search(r"`\(cd 'my app' && skaffold .* -f skaffold.yaml\) \| qoslint", gap.remedy)
@@ -233,12 +244,20 @@ def test_rejection_under_guessed_values_is_a_warning(check, repository, path):
         {**TOOL, ".qoslint.yaml": "charts: [{path: charts/web, environments: {prod: {}}}]"},
         {"infra/main.tf": TERRAFORM % 'namespace = "shop"', **LIMIT_RANGE},
         {"helmfile.yaml.gotmpl": "releases: [{name: {{ .Values.name }}, chart: ./charts/web}]"},
+        {"infra/limits.tf": 'resource "kubernetes_limit_range_v1" "defaults" {}'},
+        {
+            "Tiltfile": "k8s_yaml(kustomize('charts/base'))",
+            "charts/base/kustomization.yaml": "resources: [pod.yaml]",
+            "charts/base/pod.yaml": POD % ("base", "1Gi"),
+            "prod/kustomization.yaml": "resources: [../charts/base]",
+        },
     ],
-    ids=["deployed", "namespace", "helmfile"],
+    ids=["deployed", "namespace", "helmfile", "policy", "base"],
 )
-def test_file_is_listed_when_only_its_chart_is_selected(check, repository, files):
-    repository.write(VALID | files).commit()
-    _, _, [group] = check({}, "charts/web")
+def test_file_is_listed_when_only_what_it_affects_is_selected(check, repository, files):
+    unrelated = {"infra/other.tf": 'resource "kubernetes_pod" "a" {}'}
+    repository.write(VALID | files | unrelated).commit()
+    _, _, [group] = check({}, "charts")
     assert group["names"] == [next(iter(files))]
 
 

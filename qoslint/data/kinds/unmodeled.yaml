@@ -27,6 +27,7 @@ kinds:
   - {groups: [postgres-operator.crunchydata.com], kinds: [PostgresCluster], builtBy: Crunchy PGO}
   - {groups: [rabbitmq.com], kinds: [RabbitmqCluster], builtBy: the RabbitMQ cluster operator}
   - {groups: [sql.tanzu.vmware.com], kinds: [Postgres], builtBy: the Tanzu Postgres operator}
+  - {groups: [tailscale.com], kinds: [ProxyGroup], builtBy: the Tailscale operator}
   - {groups: [tempo.grafana.com], kinds: [TempoStack], builtBy: the Tempo operator}
   - {groups: [triggers.tekton.dev], kinds: [EventListener], builtBy: Tekton Triggers}
   - {groups: [upgrade.cattle.io], kinds: [Plan], builtBy: the system upgrade controller}

@@ -179,8 +179,12 @@ def _skip_if_irrelevant(item: AnyDocument, kind_filter: KindFilter) -> AnyDocume
     """Leave out an invalid document that cannot affect pods, such as a templated Ingress.
 
     In the output of a target it does affect them: Helm, Argo CD and Flux then deploy nothing.
+    A partial render is no evidence, because it lacks the values and helpers of a subchart.
     """
-    if not isinstance(item, InvalidDocument) or not item.kind or item.source.is_applied:
+    if not isinstance(item, InvalidDocument) or not item.kind:
+        return item
+    rendered = item.source.rendered
+    if rendered and item.source.is_applied and not rendered.is_partial:
         return item
     skipped = SkippedDocument(item.source, item.number, item.kind)
     return item if kind_filter.may_affect_pods(item.kind, skipped.text) else skipped

@@ -89,6 +89,8 @@ class RenderInfo(NamedTuple):
     """Whether it is a chart that nothing deploys, so that its namespace is only assumed."""
     assumed_release: str = ""
     """The name of the Helm release, if nothing states it."""
+    is_partial: bool = False
+    """Whether a remote dependency was left out."""
 
 
 class Route(NamedTuple):

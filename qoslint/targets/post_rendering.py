@@ -109,6 +109,7 @@ def _describe_render(
         origins=() if target.post_renderers else output.origins,
         is_standalone_chart=target.is_standalone_chart,
         assumed_release=target.assumed_release,
+        is_partial=bool(output.omitted),
     )
 
 

@@ -278,9 +278,6 @@ def _parse_chart_output(
         ),
     )
     result = post_render_and_parse(target, output, source_map, context)
-    # The values of an omitted subchart may be what the YAML lacks.
-    if rendered.omitted and any(file.invalid for file in result.parsed_files):
-        return context.fail(target, rendered.omitted[0])
     # Placeholders can break the YAML, and in an Application they would invent clusters.
     if prepared.value_errors and any(
         file.invalid or has_any_kind(file, DEPLOYING_KINDS) for file in result.parsed_files

@@ -382,6 +382,9 @@ def test_invalid_yaml_may_be_due_to_a_subchart_that_was_not_fetched(history):
     history.commit({**CHART, "web/Chart.yaml": chart, "web/templates/map.yaml": template})
     status, report = check(history)
     assert (status, report["coverage"]["unchecked"][0]["cause"]) == (0, "remote source")
+    assert [pod["name"] for pod in report["pods"]] == ["api"]
+    history.commit({"web/templates/map.yaml": template.replace("ConfigMap", "Pod")})
+    assert list_errors(history)
 
 
 def test_values_of_an_incomplete_release_are_not_judged(history):

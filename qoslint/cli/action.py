@@ -23,7 +23,6 @@ from qoslint.cli.help import GroupedCommand
 from qoslint.cli.main import run_and_exit, run_command
 from qoslint.cli.output import write_output
 from qoslint.cli.streams import print_stderr
-from qoslint.config.paths import find_git_root
 from qoslint.core.errors import QoslintError, UsageError
 from qoslint.core.findings import Severity
 from qoslint.git.process import find_git
@@ -31,6 +30,7 @@ from qoslint.git.revisions import find_commit
 from qoslint.output.formats.registry import render_report
 from qoslint.project.request import RANKING_NEEDS
 from qoslint.reports.diff.text import render_other_changes
+from qoslint.source.git_metadata import find_git_root
 
 
 @dataclass(frozen=True)

@@ -222,7 +222,7 @@ _LOAD_OPTIONS: dict[str, Callable[[_Callback], _Callback]] = {
         help="Cache directory. Default: qoslint in $XDG_CACHE_HOME or ~/.cache.",
     ),
     "no_cache": click.option(
-        "--no-cache", is_flag=True, help="Do not read or write cached renders."
+        "--no-cache", is_flag=True, help="Do not use cached renders or plans."
     ),
     "fetch": click.option(
         "--fetch/--no-fetch", help="Download remote sources and missing renderers first."

@@ -10,9 +10,10 @@ from pathlib import Path
 from typing import NamedTuple
 
 from qoslint.config.file import ConfigFile, read_config_file
-from qoslint.config.paths import find_git_root, make_absolute
+from qoslint.config.paths import make_absolute
 from qoslint.core.errors import UsageError
 from qoslint.remote.context import ExternalContext, OutsideContext, is_git_url, parse_context_url
+from qoslint.source.git_metadata import find_git_root
 from qoslint.source.paths import is_under_any
 from qoslint.source.worktree import MAX_FILE_BYTES, STDIN
 

@@ -9,6 +9,8 @@ import stat
 from collections.abc import Iterator
 from pathlib import Path
 
+from qoslint.source.git_metadata import iter_git_roots
+
 _WILDCARDS = frozenset("*?[")
 
 
@@ -25,27 +27,15 @@ def make_absolute(path: str | Path) -> Path:
     return Path(os.path.abspath(path))  # noqa: PTH100 - Path.resolve would follow links
 
 
-def find_git_root(directory: Path) -> Path | None:
-    """Return the root of the enclosing Git working tree, or None."""
-    return next(_find_git_roots(directory), None)
-
-
 def escapes_repository(path: Path) -> bool:
     """Return whether a symlinked parent directory takes `path` out of its repository."""
     directory = make_absolute(path).parent
     # A symlink to another repository must not count as the root.
     root = next(
-        (candidate for candidate in _find_git_roots(directory) if not candidate.is_symlink()), None
+        (candidate for candidate in iter_git_roots(directory) if not candidate.is_symlink()), None
     )
     real = os.path.realpath(directory)
     return root is not None and not Path(real).is_relative_to(os.path.realpath(root))
-
-
-def _find_git_roots(directory: Path) -> Iterator[Path]:
-    # `.git` is a file in linked worktrees and submodules.
-    return (
-        candidate for candidate in (directory, *directory.parents) if (candidate / ".git").exists()
-    )
 
 
 def resolve_in_root(root: Path, directory: str, raw_path: str) -> str:

@@ -51,6 +51,11 @@ class Cache:
         self._directory = directory
         self._is_ready = False
 
+    @property
+    def is_enabled(self) -> bool:
+        """Whether it has a directory."""
+        return self._directory is not None
+
     def get(self, key: str) -> CachedJson:
         """Return the cached value, or None if it is missing or unreadable."""
         if self._directory is None:
@@ -84,10 +89,10 @@ class Cache:
         if self._is_ready:
             return
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
-        entries = list(iter_entries(directory, ENTRY_NAME))
-        if sum(entry.size for entry in entries) > MAX_BYTES:
-            # Prune to half the limit so that later runs rarely need to prune.
-            prune_entries(entries, MAX_BYTES // 2)
+        with contextlib.suppress(FileNotFoundError), os.scandir(directory) as files:
+            if sum(file.stat(follow_symlinks=False).st_size for file in files) > MAX_BYTES:
+                # Prune to half the limit so that later runs rarely need to prune.
+                prune_entries(iter_entries(directory, ENTRY_NAME), MAX_BYTES // 2)
         self._is_ready = True
 
 

@@ -31,8 +31,8 @@ from qoslint.core.findings import FieldPart, FieldRef, ObjectId
 from qoslint.diff.coverage import pair_alike
 from qoslint.diff.matching import ClusterPair, pair_workloads
 from qoslint.discovery.result import Discovery
+from qoslint.gitops.objects import SECRET_GENERATORS, find_provided_data
 from qoslint.k8s.api.priority import SYSTEM_PRIORITY_CLASSES
-from qoslint.render.records import ChartSpec
 from qoslint.source.document import Document, InvalidDocument, LocationQuery, Route
 from qoslint.source.paths import PathSet
 
@@ -46,19 +46,6 @@ _DATA_FIELDS = {
     ("kustomize.toolkit.fluxcd.io", "Kustomization"): ("spec", "postBuild", "substituteFrom"),
 }
 """The lists of ConfigMaps and Secrets that Flux objects read."""
-
-_SECRET_GENERATORS = {
-    "Certificate": ("spec", "secretName"),
-    "ClusterExternalSecret": ("spec", "externalSecretSpec", "target", "name"),
-    "DopplerSecret": ("spec", "managedSecret", "name"),
-    "ExternalSecret": ("spec", "target", "name"),
-    "InfisicalSecret": ("spec", "managedSecretReference", "secretName"),
-    "OnePasswordItem": ("metadata", "name"),
-    "SealedSecret": ("spec", "template", "metadata", "name"),
-    "VaultDynamicSecret": ("spec", "destination", "name"),
-    "VaultStaticSecret": ("spec", "destination", "name"),
-}
-"""The field that names the Secret which an object generates. It defaults to the object's name."""
 
 
 class Provider(NamedTuple):
@@ -204,7 +191,7 @@ class ReferenceReader:
     def _iter_path_references(self) -> Iterator[Reference]:
         for target in self.discovery.plan.targets:
             spec = target.definition.spec if target.definition else None
-            layers = spec.layers if isinstance(spec, ChartSpec) else target.layers
+            layers = target.values_layers
             paths = [*target.found_paths, *(layer.file for layer in layers if layer.is_file)]
             if spec is not None:
                 paths.append(spec.directory)
@@ -231,18 +218,10 @@ def _locate_file(obj: KubeObject) -> str:
     return rendered.source_map.guess_location(LocationQuery(obj.document, (), FieldPart.ENTRY)).file
 
 
-def find_provided_data(data: object) -> tuple[str, str] | None:
-    """Return the kind and name of the ConfigMap or Secret that an object is or generates."""
-    kind, name = get_str(data, "kind"), get_str(data, "metadata", "name")
-    if kind in _SECRET_GENERATORS:
-        return "Secret", get_str(data, *_SECRET_GENERATORS[kind]) or name
-    return (kind, name) if kind in ("ConfigMap", "Secret") else None
-
-
 def _may_have_key(obj: KubeObject, key: str) -> bool:
     """A controller supplies the keys of a generated Secret, and of an empty placeholder."""
     keys = {*as_mapping(obj.data.get("data")), *as_mapping(obj.data.get("stringData"))}
-    return obj.kind in _SECRET_GENERATORS or not keys or key in keys
+    return obj.kind in SECRET_GENERATORS or not keys or key in keys
 
 
 def find_broken_references(

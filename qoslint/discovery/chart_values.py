@@ -18,18 +18,19 @@ import posixpath
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import partial
 
 from qoslint.core.fields import Fields
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.text import join_truncated
 from qoslint.discovery.failures import downgrade_failures, is_broken_file
-from qoslint.discovery.result import has_deploying_object
 from qoslint.discovery.values_files import ChartMatcher, ValuesFile, name_variant
 from qoslint.discovery.variants import DEFAULT_VARIANT, ENVIRONMENT_WORD
 from qoslint.render.options import RenderOptions
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.target import RenderResult, RenderTarget
 from qoslint.source.encoding import is_sops_encrypted
+from qoslint.source.recorder import Recorder
 from qoslint.targets.checkout import Checkout
 
 _VALUES_FILE = re.compile(r"values[-.](?!schema\.)[^/]+\.ya?ml")
@@ -42,10 +43,15 @@ class StandaloneCharts:
     """The variants of the charts that nothing deploys."""
 
     def __init__(
-        self, charts: Mapping[str, Fields], checkout: Checkout, options: RenderOptions
+        self,
+        charts: Mapping[str, Fields],
+        checkout: Checkout,
+        options: RenderOptions,
+        recorder: Recorder,
     ) -> None:
         """Store the installable charts, given as the content of Chart.yaml by directory."""
-        self._matcher = ChartMatcher(charts, checkout)
+        self._matcher = ChartMatcher(charts, checkout, recorder)
+        self._recorder = recorder
         self._checkout = checkout
         self._options = options
         self._files: Mapping[str, Sequence[ValuesFile]] = {}
@@ -125,12 +131,13 @@ class StandaloneCharts:
 
         by_chart: dict[str, list[ValuesFile]] = {}
         for chart in charts:
-            paths = self._list_own_files(chart, _VALUES_FILE)
+            key = "chart files", chart.directory
+            paths, chart_files = self._recorder.get_row(key, partial(self._list_files, chart))
             by_chart[chart.directory] = [
                 ValuesFile(path, name_variant(posixpath.basename(path)), chart.directory)
                 for path in paths
             ]
-            taken.update(paths, self._checkout.list_chart_files(chart.directory))
+            taken.update(paths, chart_files)
 
         for path in unused_files:
             if path in taken or by_chart.keys().isdisjoint(self._matcher.list_candidates(path)):
@@ -139,6 +146,11 @@ class StandaloneCharts:
             if file and file.chart in by_chart:
                 by_chart[file.chart].append(file)
         return by_chart
+
+    def _list_files(self, chart: RenderTarget) -> tuple[Sequence[str], Sequence[str]]:
+        """Return the values files of a chart's variants, and its own files."""
+        own_files = self._checkout.list_chart_files(chart.directory)
+        return self._list_own_files(chart, _VALUES_FILE), own_files
 
     def _list_own_files(self, chart: RenderTarget, pattern: re.Pattern[str]) -> list[str]:
         files = []
@@ -227,7 +239,7 @@ def _is_base(
     environments = [name for name in names if ENVIRONMENT_WORD.search(name)]
     if len(environments) > 1:
         return True
-    return any(has_deploying_object(file) for result in variants for file in result.parsed_files)
+    return any(result.has_deployers for result in variants)
 
 
 def _has_invalid_values(result: RenderResult) -> bool:

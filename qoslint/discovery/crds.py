@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import lru_cache
 
 from qoslint.discovery.graph import DeploymentGraph
@@ -37,26 +37,17 @@ class CustomApis:
     def update(
         self,
         results: Sequence[RenderResult],
-        plain: Mapping[str, ParsedFile],
+        crds: Iterable[tuple[str, Route, Sequence[str]]],
         build_graph: Callable[[], DeploymentGraph],
     ) -> bool:
-        """Match the CRDs in rendered and plain files to charts. Return whether any were new."""
+        """Match CRDs to charts, and return whether any were new.
+
+        `crds` has the target id ("" for a plain file), route and APIs of each text with CRDs.
+        """
         charts = [result for result in results if result.output.tested_groups]
         if not charts:
             return False
-        graph = build_graph()
-        files = [("", Route(path), parsed) for path, parsed in plain.items()]
-        files += [
-            (item.target.id, item.target.route, parsed)
-            for item in results
-            if not item.target.is_standalone_chart
-            for parsed in item.parsed_files
-        ]
-        crds = [
-            (owner, route, apis)
-            for owner, route, parsed in files
-            if (apis := {*_iter_apis(parsed)})
-        ]
+        graph, crds = build_graph(), list(crds)
         has_changed = False
         for chart in charts:
             found = {
@@ -78,6 +69,11 @@ def _is_same_cluster(crd: Route, chart: Route, graph: DeploymentGraph) -> bool:
     return not graph.find_clusters(crd).isdisjoint(graph.find_clusters(chart))
 
 
+def list_custom_apis(parsed_files: Iterable[ParsedFile]) -> list[str]:
+    """Return the APIs that the CRDs in the files add."""
+    return sorted({api for parsed_file in parsed_files for api in _iter_apis(parsed_file)})
+
+
 def _iter_apis(parsed_file: ParsedFile) -> Iterator[str]:
     for document in parsed_file.documents:
         if get_kind(document.data) == CRD_KIND:
@@ -87,7 +83,7 @@ def _iter_apis(parsed_file: ParsedFile) -> Iterator[str]:
             yield from _read_apis(skipped.text)
 
 
-@lru_cache(maxsize=4096)  # Discovery asks whenever its targets have settled.
+@lru_cache(maxsize=4096)  # Many clusters have the same CRDs.
 def _read_apis(crd: str) -> tuple[str, ...]:
     try:
         return tuple(iter_crd_apis(load_yaml(strip_crd_schemas(crd))))

@@ -16,7 +16,7 @@ import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cache
+from functools import lru_cache
 from typing import TYPE_CHECKING
 
 from qoslint.core.fields import get_field
@@ -161,10 +161,11 @@ def apply_failures(
     results = _withhold_dependents(batch.results, failed, context)
     results = _downgrade_other_revisions(results, batch.unresolved)
     unresolved = tuple(_confirm_errors(batch.unresolved, batch.graph, failed))
+    loaded = [target for target in unresolved if not target.digest]
     return batch._replace(
         results=tuple(_classify_failures(result, policy) for result in results),
         unresolved=unresolved,
-        failures=tuple(_report_unresolved(unresolved, policy, context)),
+        failures=tuple(_report_unresolved(loaded, policy, context)),
         missing_sources=_find_missing_sources(batch, context.checkout),
         raw_inputs=_classify_raw_inputs(failed, policy),
     )
@@ -176,7 +177,7 @@ def _downgrade_other_revisions(
     pinned = {(item.name, item.route) for item in unresolved if item.is_other_revision}
     for result in results:
         target = result.target
-        if target.is_other_revision or (target.name, target.route) in pinned:
+        if result.failures and (target.is_other_revision or (target.name, target.route) in pinned):
             yield downgrade_failures(result, ". It deploys another Git revision, which may differ")
         else:
             yield result
@@ -210,6 +211,8 @@ def _classify_raw_inputs(failed: FailedInputs, policy: _FailurePolicy) -> dict[s
 
 def _classify_failures(result: RenderResult, policy: _FailurePolicy) -> RenderResult:
     target = result.target
+    if not (result.parsed_files or result.failures):
+        return result
     if policy.graph.evidence and not policy.is_requested(target):
         result = result._replace(parsed_files=tuple(map(mark_unreached, result.parsed_files)))
     inputs: list[str] = []
@@ -277,22 +280,18 @@ def mark_unreached(parsed: ParsedFile) -> ParsedFile:
     return parsed._replace(invalid=invalid, reason=reason if parsed.reason else None)
 
 
-def find_deployers(targets: Iterable[RenderTarget], checkout: Checkout) -> dict[str, set[str]]:
-    """Return the kinds of deploying objects that each target appears to contain, by its id."""
+def find_deployers(target: RenderTarget, checkout: Checkout) -> set[str]:
+    """Return the kinds of deploying objects that a target appears to contain."""
+    files = list_target_inputs(target, checkout)
+    if isinstance(target.spec, Overlay):  # A patch or its selector only mentions a kind.
+        roles = checkout.find_inputs(target.spec).files
+        files = [file for file in files if roles[file] is InputRole.BASE]
+    return {kind for file in files for kind in _find_deployer_kinds(checkout.read_text(file) or "")}
 
-    @cache  # Many targets share their inputs.
-    def scan(file: str) -> set[str]:
-        text = checkout.read_text(file) or ""
-        return {kind or "Kustomization" for kind in _DEPLOYER.findall(text)}
 
-    kinds = {}
-    for target in targets:
-        files = list_target_inputs(target, checkout)
-        if isinstance(target.spec, Overlay):  # A patch or its selector only mentions a kind.
-            roles = checkout.find_inputs(target.spec).files
-            files = [file for file in files if roles[file] is InputRole.BASE]
-        kinds[target.id] = {kind for file in files for kind in scan(file)}
-    return kinds
+@lru_cache(maxsize=256)  # Many targets share their inputs.
+def _find_deployer_kinds(text: str) -> set[str]:
+    return {kind or "Kustomization" for kind in _DEPLOYER.findall(text)}
 
 
 def _withhold_dependents(
@@ -344,7 +343,7 @@ def _withhold_result(
     # A comparison must still notice an edit to the target.
     return withheld._replace(
         inputs=result.inputs,
-        output=withheld.output._replace(texts=result.output.texts),
+        is_skipped=result.is_skipped,
         digest=result.digest,
         blocked_by=parent.file,
     )

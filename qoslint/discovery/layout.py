@@ -5,16 +5,21 @@ from __future__ import annotations
 import os
 import posixpath
 import re
-from collections.abc import Container, Iterable, Iterator, Mapping
-from typing import NamedTuple
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
+from functools import cached_property, partial
+from typing import NamedTuple, TypeVar
 
+from qoslint.core.fields import Fields, as_mapping, get_field, get_str, iter_mappings
+from qoslint.core.serialization import register_types
 from qoslint.discovery import patches
 from qoslint.gitops.releases.file_names import FLEET_FILES, HELMFILE, has_helmfile_content
 from qoslint.render.kustomize import references
 from qoslint.render.kustomize.references import (
     ReferencedFiles,
-    collect_referenced_files,
+    find_referenced_files,
     is_kustomization,
+    merge_referenced_files,
 )
 from qoslint.render.parsing import ParsedFile, UnreadReason
 from qoslint.source.document import (
@@ -23,16 +28,15 @@ from qoslint.source.document import (
     Source,
     load_yaml,
     parse_documents,
-    preload_documents,
 )
-from qoslint.source.encoding import NotTextError, decode_text, read_text
+from qoslint.source.encoding import read_text
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import join_path
+from qoslint.source.recorder import RecordingTree
 from qoslint.source.worktree import (
     KUSTOMIZATION_FILE_NAMES,
     MANIFEST_SUFFIXES,
     MAX_DIRECTORY_DEPTH,
-    UnreadableFileError,
     WorkTree,
 )
 
@@ -70,30 +74,60 @@ def _is_policy_test(value: object) -> bool:
     return isinstance(api_version, str) and api_version.startswith(_POLICY_TEST_GROUPS)
 
 
+_Result = TypeVar("_Result")
+
 CHART_FILE = "Chart.yaml"
 _CHART_METADATA_FILES = frozenset({CHART_FILE, "requirements.yaml", "values.schema.json"})
 _VALUES_FILE = re.compile(r"(?:.*[-._])?values(?:[-._].*)?\.ya?ml", re.IGNORECASE)
 _CONFIG_FILES = (".qoslint.yaml", ".qoslint.yml", ".qoslint.schema.json")
 
 
-class RepositoryLayout(NamedTuple):
+@dataclass(frozen=True, eq=False)
+class RepositoryLayout:
     """The charts, kustomizations and tests of a repository, and the files that they use."""
 
-    charts: Mapping[str, Mapping[str, object]]
-    """The content of each Chart.yaml, by directory."""
-    kustomization_files: Mapping[str, ParsedFile]
-    """Kustomization files by path, including invalid ones."""
+    charts: Mapping[str, Fields]
+    """The name, type and dependency names in each Chart.yaml, by directory."""
+    kustomization_files: frozenset[str]
+    """The paths of the kustomization files, including invalid ones."""
     kustomizations: references.Kustomizations
-    """The content of each kustomization, by directory."""
+    """The kind, namespace and included paths of each kustomization, by directory."""
     patch_directories: frozenset[str]
     """The directories that contain a referenced patch."""
     references: ReferencedFiles
-    patched: frozenset[patches.PatchedObject]
-    namespaces: Mapping[str, tuple[str, ...]]
     test_inputs: frozenset[str]
     """Policy test inputs that no kustomization applies."""
     release_files: tuple[str, ...]
     """The helmfiles and `fleet.yaml` files."""
+    tree: WorkTree
+
+    # These two concern only the manifests of kustomizations that are not built.
+    @cached_property
+    def namespaces(self) -> Mapping[str, tuple[str, ...]]:
+        """The namespaces that kustomizations set for each file."""
+        return references.find_namespace_overrides(self.kustomizations)
+
+    @cached_property
+    def patched(self) -> frozenset[patches.PatchedObject]:
+        """The objects whose resources a patch changes. This parses every kustomization."""
+        contents = {}
+        for path in sorted(self.kustomization_files):
+            parsed = read_kustomization(self.tree, path)
+            for document in parsed.documents if parsed else ():
+                contents[posixpath.dirname(path)] = as_mapping(document.data)
+        return patches.find_patched_objects(contents, partial(read_text, self.tree))
+
+
+class _KustomizationOutline(NamedTuple):
+    """The paths and names in a file that is named like a kustomization."""
+
+    is_kustomization: bool
+    fields: Fields | None = None
+    """None if it is invalid."""
+    references: ReferencedFiles = ReferencedFiles()
+
+
+register_types(_KustomizationOutline, ReferencedFiles)
 
 
 def iter_ancestor_files(tree: WorkTree, paths: Iterable[str]) -> Iterator[str]:
@@ -117,77 +151,87 @@ def iter_ancestor_files(tree: WorkTree, paths: Iterable[str]) -> Iterator[str]:
             yield posixpath.join(directory, name)
 
 
-def read_layout(tree: WorkTree, candidates: Iterable[str]) -> RepositoryLayout:
+def read_layout(tree: RecordingTree, candidates: Iterable[str]) -> RepositoryLayout:
     """Read the charts, kustomizations and policy tests among `candidates`."""
-    charts: dict[str, Mapping[str, object]] = {}
-    kustomization_files = {}
-    kustomizations = {}
+
+    def get_row(read: Callable[[WorkTree, str], _Result], path: str) -> _Result:
+        return tree.recorder.get_row((read.__name__, path), partial(read, tree, path))
+
+    charts: dict[str, Fields] = {}
+    outlines = {}
     release_files = []
     test_inputs: set[str] = set()
     candidates = dict.fromkeys(candidates)
-    files = (path for path in candidates if posixpath.basename(path) in KUSTOMIZATION_FILE_NAMES)
-    preload_documents(read_text(tree, path) or "" for path in files)
     for path in candidates:
-        directory, name = posixpath.split(path)
+        directory, _, name = path.rpartition("/")
         if name == CHART_FILE:
-            if chart := _read_chart_metadata(tree, path):
+            if chart := get_row(_outline_chart, path):
                 charts[directory] = chart
+        elif name in KUSTOMIZATION_FILE_NAMES and not HELMFILE.search(path):
+            outlines[path] = get_row(_outline_kustomization, path)
         elif (name in FLEET_FILES or HELMFILE.search(path)) and read_text(tree, path):
             release_files.append(path)
         elif name in _POLICY_TEST_FILES:
-            test_inputs.update(_read_test_inputs(tree, path))
-        elif name in KUSTOMIZATION_FILE_NAMES:
-            parsed_file = _read_kustomization(tree, path)
-            if parsed_file is None:
-                continue
-            kustomization_files[path] = parsed_file
-            for document in parsed_file.documents:
-                if isinstance(document.data, dict):
-                    kustomizations[directory] = document.data
-    referenced = collect_referenced_files(kustomizations.items())
+            test_inputs.update(get_row(_list_test_inputs, path))
+    referenced = merge_referenced_files(item.references for item in outlines.values())
     layout = RepositoryLayout(
         charts=charts,
-        kustomization_files=kustomization_files,
-        kustomizations=kustomizations,
+        kustomization_files=frozenset(path for path in outlines if outlines[path].is_kustomization),
+        kustomizations={
+            path.rpartition("/")[0]: item.fields
+            for path, item in outlines.items()
+            if item.fields is not None
+        },
         patch_directories=frozenset(map(posixpath.dirname, referenced.patches)),
         references=referenced,
-        patched=patches.find_patched_objects(kustomizations, lambda path: read_text(tree, path)),
-        namespaces=references.find_namespace_overrides(kustomizations),
         test_inputs=frozenset(test_inputs - referenced.applied),
         release_files=tuple(release_files),
+        tree=tree,
     )
-    helmfiles = (path for path in candidates if _is_renamed_helmfile(tree, path, layout))
-    return layout._replace(release_files=(*release_files, *helmfiles))
+    others = (path for path in candidates if path not in referenced.applied)
+    helmfiles = tree.search_texts("helmfile", others, has_helmfile_content)
+    renamed = (path for path in helmfiles if _may_be_renamed_helmfile(path, layout))
+    return replace(layout, release_files=(*release_files, *renamed))
 
 
-def _is_renamed_helmfile(tree: WorkTree, path: str, layout: RepositoryLayout) -> bool:
-    if (
-        path in layout.references.applied
-        or HELMFILE.search(path)
-        or _VALUES_FILE.fullmatch(posixpath.basename(path))
-    ):
-        return False
-    return not classify_by_path(path, layout) and has_helmfile_content(read_text(tree, path) or "")
+def _may_be_renamed_helmfile(path: str, layout: RepositoryLayout) -> bool:
+    is_named = HELMFILE.search(path) or _VALUES_FILE.fullmatch(posixpath.basename(path))
+    return not (is_named or classify_by_path(path, layout))
 
 
-def _read_test_inputs(tree: WorkTree, path: str) -> Iterator[str]:
-    text = read_text(tree, path) or ""
-    for item in parse_documents(Source(path, path, text)):
+def _list_test_inputs(tree: WorkTree, path: str) -> list[str]:
+    inputs: list[str] = []
+    for item in parse_documents(Source(path, path, read_text(tree, path) or "")):
         if isinstance(item, Document):
-            yield from _iter_policy_test_inputs(posixpath.dirname(path), item.data)
+            inputs += _iter_policy_test_inputs(posixpath.dirname(path), item.data)
+    return inputs
 
 
-def _read_chart_metadata(tree: WorkTree, path: str) -> Mapping[str, object] | None:
-    """Return the content of a Chart.yaml, or None if it lacks the name that Helm requires."""
+def _outline_chart(tree: WorkTree, path: str) -> Fields:
+    """Return the names in a Chart.yaml, or nothing if it lacks the name that Helm requires."""
     try:
-        data = load_yaml(decode_text(tree.read(path)))
-    except (UnreadableFileError, NotTextError, YamlError):
-        return None
-    has_name = isinstance(data, dict) and isinstance(data.get("name"), str) and data["name"] != ""
-    return data if has_name and isinstance(data, dict) else None
+        data = load_yaml(read_text(tree, path) or "")
+    except YamlError:
+        return {}
+    if not get_str(data, "name"):
+        return {}
+    dependencies = [
+        {key: get_str(item, key) for key in ("name", "alias")}
+        for item in iter_mappings(get_field(data, "dependencies"))
+    ]
+    return {key: get_str(data, key) for key in ("name", "type")} | {"dependencies": dependencies}
 
 
-def _read_kustomization(tree: WorkTree, path: str) -> ParsedFile | None:
+def _outline_kustomization(tree: WorkTree, path: str) -> _KustomizationOutline:
+    parsed = read_kustomization(tree, path)
+    if parsed is None or not parsed.documents:
+        return _KustomizationOutline(is_kustomization=parsed is not None)
+    content = as_mapping(parsed.documents[0].data)
+    referenced = find_referenced_files(posixpath.dirname(path), content)
+    return _KustomizationOutline(True, references.outline_kustomization(content), referenced)
+
+
+def read_kustomization(tree: WorkTree, path: str) -> ParsedFile | None:
     """Parse a kustomization file. Return None if it contains something else."""
     text = read_text(tree, path)
     if text is None:

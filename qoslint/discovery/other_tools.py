@@ -21,7 +21,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
-from functools import cache, cached_property
+from functools import cache, cached_property, partial
 from types import MappingProxyType
 from typing import Any, NamedTuple
 
@@ -34,6 +34,7 @@ from qoslint.source.document import Route, load_yaml
 from qoslint.source.encoding import read_text
 from qoslint.source.exclusion import format_exclude_option
 from qoslint.source.paths import iter_parents, join_path
+from qoslint.source.recorder import RecordingTree
 from qoslint.source.worktree import SkipReason, WorkTree
 
 _VENDORED = re.compile(r"(?:^|/)(?:vendor|node_modules|tilt_modules|\.terraform|cue\.mod)/")
@@ -109,7 +110,7 @@ class _Release(NamedTuple):
 class CheckedInput:
     """The targets and files of the whole project, with which the files of tools are compared."""
 
-    tree: WorkTree
+    tree: RecordingTree
     targets: Sequence[RenderTarget]
     kustomizations: Collection[str]
     """The directories of all kustomizations, including those that are only bases."""
@@ -133,7 +134,7 @@ class CheckedInput:
     @cached_property
     def has_namespace_policy(self) -> bool:
         """Whether a file has a LimitRange or quota. Rendered output depends on the selection."""
-        return any(_POLICY_KIND.search(read_text(self.tree, file) or "") for file in self.manifests)
+        return bool(self.tree.search_texts("policy", self.manifests, _POLICY_KIND.search))
 
 
 @cache
@@ -145,11 +146,13 @@ def _load_tools() -> list[_Tool]:
 def find_tool_files(files: Mapping[str, ParsedFile], checked: CheckedInput) -> dict[str, ToolFile]:
     """Return the gaps among `files`, in the order of the table."""
     found: dict[str, ToolFile] = {}
-    for tool in _load_tools():
-        for file, project in _iter_candidates(tool, files):
+    for number, tool in enumerate(_load_tools()):
+        projects = dict(_iter_candidates(tool, files))
+        may_be_gap = partial(_may_be_gap, tool, checked.tree)
+        for file in checked.tree.recorder.search_files(f"tool {number}", projects, may_be_gap):
             if file in found:
                 continue
-            text = read_text(checked.tree, file)
+            text, project = read_text(checked.tree, file), projects[file]
             if _is_unreadable(tool, text, files[file]):
                 remedy = f"It cannot be read. Fix it, or pass `{format_exclude_option(file)}`."
                 found[file] = ToolFile(tool.name, remedy)
@@ -176,12 +179,18 @@ def _filter_paths(pattern: str, files: Iterable[str]) -> Iterator[str]:
     return (file for file in matches if not _VENDORED.search(file))
 
 
+def _may_be_gap(tool: _Tool, tree: WorkTree, file: str) -> bool:
+    text = read_text(tree, file)
+    return text is None or tool.has_keyword(text)
+
+
 def _is_unreadable(tool: _Tool, text: str | None, parsed: ParsedFile) -> bool:
     if text is None:
         # A YAML file is already listed with the reason, or is not a manifest.
         return parsed.reason is SkipReason.NOT_YAML
     # Only the content shows that a YAML file is for ytt, so its syntax errors stay errors.
-    return bool(parsed.invalid and tool.release) and tool.has_keyword(text)
+    has_errors = parsed.invalid or parsed.reason is SkipReason.TEMPLATE
+    return bool(has_errors and tool.release) and tool.has_keyword(text)
 
 
 def _examine_file(

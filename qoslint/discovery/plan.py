@@ -1,24 +1,25 @@
 """The plan: each target of a project, with its inputs, what deploys it and what it contains.
 
-The plan is plain data. To render more of its targets, or to render one again, a stage needs the
+The plan is plain data. To load more of its parts, or to render a target again, a stage needs the
 `Scanner` that made it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Mapping
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 from types import MappingProxyType
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 from qoslint.core.span import FileLine
 from qoslint.discovery.graph import DeploymentGraph
 from qoslint.discovery.layout import RepositoryLayout
 from qoslint.render.parsing import UnreadReason
-from qoslint.render.records import ValuesLayer
+from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.summary import TargetSummary
-from qoslint.render.target import CommandSpec, RenderTarget
+from qoslint.render.target import CommandSpec, DirectorySpec, RenderTarget
 from qoslint.source.document import (
     Document,
     DocumentKey,
@@ -29,6 +30,12 @@ from qoslint.source.document import (
 )
 from qoslint.source.locations import FileSourceMap
 from qoslint.source.remote import RemoteSource
+
+PartKey: TypeAlias = tuple[str, str]
+"""The id of a target ("" for a plain file), and a file ("" for the whole target)."""
+
+VALUES_SUMMARY = TargetSummary(frozenset([""]), frozenset([""]))
+"""The summary of Helm values that are checked without their chart."""
 
 
 class TargetStatus(NamedTuple):
@@ -47,10 +54,10 @@ class TargetStatus(NamedTuple):
     missing_values: Mapping[str, InvalidDocument] = MappingProxyType({})
     """See `RenderResult.missing_values`."""
     definition: RenderTarget | None = None
-    """None if the target could not be resolved."""
-    summary: TargetSummary | None = None
-    """Set only if the target was skipped."""
-    content: Hashable = None
+    """None if the target could not be resolved. It may be only an outline if it is skipped."""
+    is_skipped: bool = False
+    """Whether some or all of it is not loaded. It is then presumed to render, if it is resolved."""
+    digest: str = ""
     """A value that is equal at two revisions only if the output is."""
     blocked_by: str = ""
     """See `RenderResult.blocked_by`."""
@@ -60,6 +67,12 @@ class TargetStatus(NamedTuple):
     """See `UnresolvedTarget.found_paths`."""
     is_remote: bool = False
     """Whether it could not be resolved because it is in another repository."""
+
+    @property
+    def values_layers(self) -> tuple[ValuesLayer, ...]:
+        """The values of a chart, whether it was resolved or not."""
+        spec = self.definition.spec if self.definition else None
+        return spec.layers if isinstance(spec, ChartSpec) else self.layers
 
     @property
     def document(self) -> Document:
@@ -76,6 +89,27 @@ class TargetStatus(NamedTuple):
         return Document(Source(source_id, file, "", info), 0, 1, {})
 
 
+class Part(NamedTuple):
+    """What is loaded as one: a plain file, a file of a directory target, or any other target."""
+
+    key: PartKey
+    target: TargetStatus | None
+    digest: str
+    """It identifies the content."""
+    summary: TargetSummary
+    is_loaded: bool
+
+    @property
+    def file(self) -> str:
+        """The file, or "" if it is a whole target."""
+        return self.key[1]
+
+    @property
+    def route(self) -> Route:
+        """The route by which its objects reach a cluster."""
+        return self.target.route if self.target else Route(self.file)
+
+
 @dataclass(frozen=True)
 class Plan:
     """The targets of one revision, and the clusters that they are deployed to."""
@@ -84,12 +118,40 @@ class Plan:
     graph: DeploymentGraph
     layout: RepositoryLayout
     missing_sources: Mapping[RemoteSource, FileLine] = field(default_factory=dict)
-    """The remote sources that any target needs, each with its first reference."""
+    """The remote sources that the loaded targets need, each with its first reference."""
+    parts: tuple[Part, ...] = ()
+    data_references: frozenset[tuple[str, str]] = frozenset()
+    """The kind and name of each ConfigMap and Secret that Flux reads."""
 
     @cached_property
-    def skipped(self) -> list[tuple[TargetStatus, TargetSummary]]:
-        """The targets of which only a summary is known."""
-        return [(target, target.summary) for target in self.targets if target.summary]
+    def skipped(self) -> list[Part]:
+        """The parts of which only a summary is known."""
+        return [part for part in self.parts if not part.is_loaded]
+
+    def list_values_users(
+        self, providers: Iterable[TargetStatus], files: Collection[str]
+    ) -> list[TargetStatus]:
+        """Return the other targets whose values the providers may render from these files."""
+        users: dict[str, list[TargetStatus]] = defaultdict(list)
+        for target in self.targets:
+            for layer in target.values_layers:
+                if layer.document:  # Its `file` is the id of a rendered text.
+                    users[layer.file].append(target)
+        pending = list(providers)
+        count, seen = len(pending), set(map(id, pending))
+        for index, provider in enumerate(pending if users else ()):
+            definition = provider.definition
+            if definition is None:
+                continue
+            source_ids = [key for key in users if f"{key}: ".startswith(f"{definition.id}: ")]
+            is_plain = isinstance(definition.spec, DirectorySpec) and not definition.post_renderers
+            if is_plain and index < count:  # Each file is a text of its own.
+                source_ids = [key for key in map(definition.get_source_id, files) if key in users]
+            for source_id in source_ids:
+                new = {id(item): item for item in users.pop(source_id) if id(item) not in seen}
+                seen.update(new)
+                pending += new.values()
+        return pending[count:]
 
     @cached_property
     def unrendered(self) -> list[TargetStatus]:

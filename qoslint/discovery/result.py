@@ -14,8 +14,8 @@ from qoslint.core.text import format_count, join_truncated
 from qoslint.discovery.graph import DeploymentGraph
 from qoslint.discovery.layout import RepositoryLayout
 from qoslint.discovery.other_tools import ToolFile
-from qoslint.discovery.plan import Plan, TargetStatus
-from qoslint.gitops.objects import DEPLOYING_KINDS, is_deploying_object
+from qoslint.discovery.plan import Part, Plan, TargetStatus
+from qoslint.gitops.objects import is_deploying_object
 from qoslint.render.parsing import ParsedFile, UnreadReason, get_kind
 from qoslint.render.target import RenderResult, UnresolvedTarget
 from qoslint.source.document import Document, InvalidDocument, SkippedDocument
@@ -69,8 +69,9 @@ class RenderBatch(NamedTuple):
 
     results: tuple[RenderResult, ...] = ()
     unresolved: tuple[UnresolvedTarget, ...] = ()
+    """Those that are not loaded are only outlines."""
     failures: tuple[InvalidDocument, ...] = ()
-    """The unresolved targets as invalid documents."""
+    """The loaded ones of these as invalid documents, in the same order."""
     notices: tuple[Notice, ...] = ()
     values: tuple[Document, ...] = ()
     """The locally declared values of remote charts."""
@@ -79,6 +80,9 @@ class RenderBatch(NamedTuple):
     raw_inputs: Mapping[str, UnreadReason] = MappingProxyType({})
     """The inputs of failed targets, with the reason not to check them as plain manifests."""
     missing_sources: Mapping[RemoteSource, FileLine] = MappingProxyType({})
+    statuses: tuple[TargetStatus, ...] = ()
+    parts: tuple[Part, ...] = ()
+    data_references: frozenset[tuple[str, str]] = frozenset()
 
 
 class Discovery(NamedTuple):
@@ -143,62 +147,69 @@ class Discovery(NamedTuple):
         return [*self.read, *(path for paths in others for path in paths)]
 
 
-def has_deploying_object(parsed_file: ParsedFile) -> bool:
-    """Return whether a file contains a GitOps object that deploys a chart or directory."""
-    if any(item.kind in DEPLOYING_KINDS for item in parsed_file.unparsed):
-        return True
-    return any(is_deploying_object(document.data) for document in parsed_file.documents)
-
-
 def build_discovery(
     parsed_files: Iterable[tuple[str, ParsedFile]],
-    batch: RenderBatch,
     layout: RepositoryLayout,
     *,
     charts: Iterable[str] = (),
     kustomizations: Iterable[str] = (),
 ) -> Discovery:
-    """Combine (path, parsed file) pairs and render results into a Discovery.
+    """Combine (path, parsed file) pairs into a Discovery without targets.
 
     The keyword arguments fill the fields of the same names, except that their root is "".
     """
     parsed_files = list(parsed_files)
-    contents = [parsed_file for _, parsed_file in parsed_files]
-    failures: list[InvalidDocument] = []
-    for result in batch.results:
-        contents += result.parsed_files
-        failures += result.failures
-
-    documents: list[Document] = []
-    invalid: list[InvalidDocument] = []
-    unparsed: list[SkippedDocument] = []
-    for parsed_file in contents:
-        documents += parsed_file.documents
-        invalid += parsed_file.invalid
-        unparsed += parsed_file.unparsed
-
     read, skipped, not_understood = _group_files(parsed_files)
-    return Discovery(
-        plan=Plan(tuple(_iter_statuses(batch)), batch.graph, layout, batch.missing_sources),
-        documents=tuple(documents),
-        invalid=(*invalid, *failures, *batch.failures),
-        unparsed=tuple(unparsed),
-        read=read,
-        skipped=skipped,
-        not_understood=not_understood,
+    empty = Discovery(
+        Plan((), DeploymentGraph(), layout), (), (), (), read, skipped, not_understood
+    )
+    return _add_documents(empty, [parsed_file for _, parsed_file in parsed_files])._replace(
         charts=tuple(sorted(directory or "." for directory in charts)),
         kustomizations=tuple(sorted(directory or "." for directory in kustomizations)),
+    )
+
+
+def add_targets(files: Discovery, batch: RenderBatch) -> Discovery:
+    """Add the targets of a batch, and their output, to the discovery of the plain files."""
+    rendered = [parsed_file for result in batch.results for parsed_file in result.parsed_files]
+    discovery = _add_documents(files, rendered)
+    failures = (failure for result in batch.results for failure in result.failures)
+    plan = replace(
+        files.plan,
+        targets=batch.statuses,
+        graph=batch.graph,
+        missing_sources=batch.missing_sources,
+        parts=(*files.plan.parts, *batch.parts),
+        data_references=batch.data_references,
+    )
+    return discovery._replace(
+        plan=plan,
+        invalid=(*discovery.invalid, *failures, *batch.failures),
         assumptions=(*batch.notices, *_iter_encryption_notices(batch.results)),
-        values=batch.values,
+        values=(*batch.values, *files.values),
         raw_inputs=frozenset(batch.raw_inputs),
         has_targets=bool(batch.results or batch.unresolved),
     )
 
 
-def _iter_statuses(batch: RenderBatch) -> Iterator[TargetStatus]:
+def _add_documents(discovery: Discovery, parsed_files: Iterable[ParsedFile]) -> Discovery:
+    documents, invalid = list(discovery.documents), list(discovery.invalid)
+    unparsed = list(discovery.unparsed)
+    for parsed_file in parsed_files:
+        documents += parsed_file.documents
+        invalid += parsed_file.invalid
+        unparsed += parsed_file.unparsed
+    return discovery._replace(
+        documents=tuple(documents), invalid=tuple(invalid), unparsed=tuple(unparsed)
+    )
+
+
+def describe_targets(batch: RenderBatch) -> Iterator[TargetStatus]:
+    """Yield the status of each result, and then of each unresolved target."""
     yield from map(_describe_result, batch.results)
-    for target, failure in zip(batch.unresolved, batch.failures, strict=True):
-        yield _describe_unresolved(target, failure)
+    failures = iter(batch.failures)
+    for target in batch.unresolved:
+        yield _describe_unresolved(target, None if target.digest else next(failures))
 
 
 def _describe_result(result: RenderResult) -> TargetStatus:
@@ -211,8 +222,8 @@ def _describe_result(result: RenderResult) -> TargetStatus:
         declared_by=target.declared_by,
         missing_values=result.missing_values,
         definition=target,
-        summary=result.summary,
-        content=(result.digest or result.output.texts, *map(str, result.errors)),
+        is_skipped=result.is_skipped,
+        digest=result.digest,
         blocked_by=result.blocked_by,
     )
     if not result.failures:
@@ -226,19 +237,19 @@ def _describe_result(result: RenderResult) -> TargetStatus:
     )
 
 
-def _describe_unresolved(target: UnresolvedTarget, failure: InvalidDocument) -> TargetStatus:
-    reason = UnreadReason(failure.reason or target.reason)
-    if failure.is_optional and reason not in _REMOTE_REASONS:
+def _describe_unresolved(target: UnresolvedTarget, failure: InvalidDocument | None) -> TargetStatus:
+    reason = UnreadReason((failure and failure.reason) or target.reason)
+    if failure and failure.is_optional and reason not in _REMOTE_REASONS:
         reason = UnreadReason.STANDALONE
     return TargetStatus(
         name=target.name,
         route=target.route,
         files=target.files,
-        inputs=failure.inputs,
+        inputs=tuple(layer.file for layer in target.layers if layer.document is None),
         declared_by=target.declared_by,
         reason=reason,
         failure=target.message,
-        content=(target.message, *(layer.text for layer in target.layers)),
+        is_skipped=failure is None,
         layers=target.layers,
         found_paths=target.found_paths,
         is_remote=target.remote is not None,

@@ -8,20 +8,27 @@ output is checked in its place. That is known for certain only after rendering, 
 3. Render the targets; see `work_list`.
 4. Parse the files left out in step 2 that no build used after all, and render again.
 5. Give each file its final status.
+
+"Parse" and "render" are what a cold run does. Each step first asks the stored plan, which knows
+all that discovery needs of an unchanged file or target; see `source.recorder`. Their documents are
+loaded later, and only if the selection needs them.
 """
 
 from __future__ import annotations
 
 import posixpath
 import re
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING, TypeAlias
 
-from qoslint.core.fields import get_field
+from qoslint.core.cache import Cache
 from qoslint.core.findings import Notice
+from qoslint.core.package_data import hash_own_code
 from qoslint.core.progress import stage
+from qoslint.core.serialization import compute_digest
 from qoslint.discovery.failures import mark_unreached
 from qoslint.discovery.graph import DeploymentGraph, is_sample
 from qoslint.discovery.layout import (
@@ -32,45 +39,37 @@ from qoslint.discovery.layout import (
     read_layout,
 )
 from qoslint.discovery.other_tools import CheckedInput, ToolFile, find_tool_files
-from qoslint.discovery.plan import TargetStatus
+from qoslint.discovery.plain_files import NEVER_PARSED, PlainFiles, may_affect_pods
+from qoslint.discovery.plan import VALUES_SUMMARY, Part, PartKey, TargetStatus
 from qoslint.discovery.result import (
     Discovery,
     RenderBatch,
     UnreadValue,
+    add_targets,
     build_discovery,
-    has_deploying_object,
 )
-from qoslint.discovery.skipped_values import read_skipped_values
+from qoslint.discovery.skipped_values import list_skipped_values, read_skipped_values
 from qoslint.discovery.variants import ENVIRONMENT_WORD, VariantIndex
-from qoslint.gitops.objects import DEPLOYING_KINDS
-from qoslint.gitops.releases.file_names import is_manifest
 from qoslint.render.options import RenderOptions
 from qoslint.render.parsing import (
     KindFilter,
     ParsedFile,
     UnreadReason,
-    get_kind,
-    has_relevant_objects,
-    parse_file_text,
-    parse_source,
-    preload_texts,
 )
 from qoslint.render.records import ChartSpec
-from qoslint.render.target import RenderTarget
-from qoslint.source.document import AnyDocument, Route, Source
-from qoslint.source.encoding import NotTextError, decode_text, read_text
+from qoslint.render.target import RenderResult
+from qoslint.source.document import Route
 from qoslint.source.exclusion import build_exclude_filter
-from qoslint.source.loader import AliasBudget
+from qoslint.source.git_metadata import parse_remote_urls, read_git_metadata
 from qoslint.source.paths import PathSet
-from qoslint.source.templates import TEMPLATE_SUFFIXES, has_bare_variable, is_ytt_template
+from qoslint.source.recorder import PlanStore, Recorder, RecordingTree
 from qoslint.source.worktree import (
     KUSTOMIZATION_FILE_NAMES,
-    MANIFEST_SUFFIXES,
     STDIN,
+    TEMPLATE_SUFFIXES,
     ManifestFile,
     SkippedFile,
     SkipReason,
-    UnreadableFileError,
     WorkTree,
 )
 from qoslint.targets.shared_renders import SharedRenders
@@ -95,16 +94,10 @@ DEFAULT_EXCLUDE = (
 )
 """Test fixtures and installed packages. `test` is omitted: it often names an environment."""
 
-# These files can look like complete objects. Files with any other role are still read if they
-# contain a workload.
-_NEVER_PARSED = (UnreadReason.PATCH, UnreadReason.CHART_TEMPLATE, UnreadReason.TEST_INPUT)
-
-_KIND = re.compile(r"""^[ \t{-]*+"?kind"?: *+["']?(\w*)""", re.MULTILINE)
-_POD_SETTING = re.compile(r"""containers|\b(?:cpu|memory)["']?:""")
 _HELM_RESOURCES = re.compile(r"^ {0,4}resources:\s++(?:requests|limits):", re.MULTILINE)
 """Matches the resources in Helm values. Those of Docker Compose are indented further."""
 
-_NEVER_FOR_A_TOOL = frozenset({*_NEVER_PARSED, SkipReason.EXCLUDED, SkipReason.GIT})
+_NEVER_FOR_A_TOOL = frozenset({*NEVER_PARSED, SkipReason.EXCLUDED, SkipReason.GIT})
 _UNUSED_IF_UNREACHED = (UnreadReason.INVALID, UnreadReason.KUSTOMIZATION, UnreadReason.PATCH)
 
 
@@ -130,69 +123,156 @@ class Scanner:
         Raises:
             UsageError: `tree` cannot walk one of the paths.
         """
-        self._tree, self._options, self._named = tree, options, named
+        self._options, self._named = options, named
+        recorder = Recorder(_open_store(tree, kind_filter, options, shared))
+        self._tree = tree = RecordingTree(tree.with_mounts(options.mounts.open), recorder)
         entries = _list_entries(tree, paths, options)
         self._layout = layout = read_layout(tree, _iter_layout_files(tree, paths, entries))
-        self._entries = entries = [*_include_templates(entries, tree, layout, kind_filter, named)]
-        self._parser = parser = _FileParser(tree, layout, kind_filter, AliasBudget())
+        self._entries = entries = _include_templates(entries, tree, layout, kind_filter, named)
+        self._plain = plain = PlainFiles(tree, layout, kind_filter, options.wanted)
         self._variants = VariantIndex((item.path for item in entries), options.project_directory)
+        self._files: Discovery | None = None
+        """The status and the loaded documents of the files, unless they are out of date."""
 
         def create_work_list() -> WorkList:
             # Plain manifests need none of the renderers and resolvers that this imports.
             from qoslint.discovery.work_list import WorkList
 
-            budget = parser.alias_budget
-            return WorkList(tree, layout, options, kind_filter, budget, shared, self._variants)
+            return WorkList(tree, layout, options, kind_filter, plain, shared, self._variants)
 
         self._work_list: WorkList | None = None
         is_configured = bool(options.commands or options.remote_releases)
         if options.renderer == "none":
-            self._plain = parser.parse(entries)
+            plain.add(entries)
         elif is_configured or layout.charts or layout.kustomizations or layout.release_files:
             self._work_list = create_work_list()
-            overlay_inputs = self._work_list.get_overlay_inputs() - {STDIN}
-            self._plain = parser.parse(item for item in entries if item.path not in overlay_inputs)
+            overlay_inputs = self._work_list.overlay_inputs - {STDIN}
+            plain.add(item for item in entries if item.path not in overlay_inputs)
         else:
-            self._plain = parser.parse(entries)
-            if any(map(has_deploying_object, self._plain.values())):
+            plain.add(entries)
+            if any(file.contents.has_deployers for file in plain.by_path.values()):
                 self._work_list = create_work_list()
 
-    @stage("rendering")
-    def start_from(self, base: Scanner) -> None:
-        """Reuse the discovery of another revision with the same settings, if it still holds."""
-        if self._work_list is None or base._work_list is None:
-            return
-        entries = {item.path: item for item in self._entries}
-        unused_inputs = [path for path in base._plain if path not in self._plain]
-        if entries.keys() >= {*unused_inputs}:
-            plain = self._plain | self._parser.parse(entries[path] for path in unused_inputs)
-            if self._work_list.start_from(base._work_list, plain):
-                self._plain = plain
+    @stage("discovering targets")
+    def discover(self) -> Discovery:
+        """Find all targets and their clusters, and load the wanted and the broken ones."""
+        self._settle()
+        return self._build_discovery()
 
-    @stage("rendering")
-    def discover(self, required: Iterable[RenderTarget] = ()) -> Discovery:
-        """Render the wanted targets, those that deploy others, and all that were ever required."""
-        work_list, plain = self._work_list, self._plain
-        if work_list is None:
-            configured = PathSet.from_paths(self._options.cluster_paths)
-            graph = DeploymentGraph(configured=configured, variants=self._variants)
-            batch = RenderBatch(graph=graph)
-        else:
-            batch = work_list.render_all(plain, required)
+    @stage("loading targets")
+    def load(self, keys: Collection[PartKey]) -> Discovery:
+        """Load more parts of the plan, and the GitOps objects that deploy them.
+
+        This does not discover again, unless a target turns out to be other than it was presumed:
+        if it fails, for example, then the files that it would have read are checked on their own.
+        """
+        if self._work_list:
+            keys = self._work_list.add_declarers(keys)
+            if not self._work_list.load(keys):
+                self._settle()
+        if files := {file for target_id, file in keys if not target_id}:
+            self._plain.load(files)
+            self._files = None
+        return self._build_discovery()
+
+    def _settle(self) -> None:
+        self._files = None
+        if work_list := self._work_list:
+            results = work_list.run_rounds()
             # The inputs of failed builds may declare more targets.
-            while remaining := _list_unread_entries(self._entries, plain, batch):
-                plain.update(self._parser.parse(remaining))
-                batch = work_list.render_all(plain)
-            batch = work_list.finish(batch, plain, self._named)
-        return _combine_files_and_renders(
-            self._tree, self._entries, self._layout, plain, batch, self._named
+            while remaining := _list_unread_entries(self._entries, self._plain.by_path, results):
+                self._plain.add(remaining)
+                results = work_list.run_rounds()
+
+    def _build_discovery(self) -> Discovery:
+        if self._work_list:
+            batch = self._work_list.build_batch(self._named)
+        else:
+            configured = PathSet.from_paths(self._options.cluster_paths)
+            batch = RenderBatch(
+                graph=DeploymentGraph(configured=configured, variants=self._variants)
+            )
+        if self._files is None:
+            self._files = self._classify_files(batch)
+        return add_targets(self._files, batch)
+
+    def _classify_files(self, batch: RenderBatch) -> Discovery:
+        """Give each file its final status, which depends on the targets that read it."""
+        tree, entries, layout = self._tree, self._entries, self._layout
+        files = {path: file.result for path, file in self._plain.by_path.items()}
+        for file, reason in batch.raw_inputs.items():
+            if file not in files:
+                continue
+            if reason is UnreadReason.UNREACHED or not classify_by_path(file, layout):
+                files[file] = _withhold_objects(files[file], reason)
+        unused = dict(_iter_unused_files(files, batch, self._named))
+        rendered = _collect_render_inputs(batch.results)
+        files |= {**unused, **rendered}
+        # GitOps objects and helmfiles name all the values that they use.
+        if not batch.graph.evidence and not layout.release_files:
+            files |= dict(_iter_values_without_chart(files, tree, batch))
+
+        parts = list(self._iter_parts(files, rendered, list_skipped_values(tree, files, batch)))
+        values_files = [
+            item.file for item in parts if item.is_loaded and item.summary is VALUES_SUMMARY
+        ]
+        tools = _find_other_tools(tree, entries, layout, files, batch)
+        for file in tools:
+            files[file] = files[file]._replace(invalid=(), reason=UnreadReason.OTHER_TOOL)
+
+        walked = {item.path.rpartition("/")[0] for item in entries}
+        charts = _find_unrendered_directories(layout.charts, (CHART_FILE,), rendered)
+        kustomizations = _find_unrendered_directories(
+            layout.kustomizations, KUSTOMIZATION_FILE_NAMES, {*rendered, *batch.raw_inputs, *unused}
         )
+        discovery = build_discovery(
+            [(item.path, files[item.path]) for item in entries],
+            layout,
+            charts=charts & walked,
+            kustomizations=kustomizations & walked,
+        )
+        return discovery._replace(
+            plan=replace(discovery.plan, parts=tuple(parts)),
+            values=tuple(read_skipped_values(tree, values_files)),
+            tools=tools,
+        )
+
+    def _iter_parts(
+        self, files: Mapping[str, ParsedFile], rendered: Container[str], values: Iterable[str]
+    ) -> Iterator[Part]:
+        """Yield the plain files that have documents to load."""
+        values = set(values)
+        for path, file in self._plain.by_path.items():
+            summary = VALUES_SUMMARY if path in values else file.contents.summary
+            has_invalid = files[path].invalid or file.contents.reason is SkipReason.TEMPLATE
+            if path not in rendered and (
+                summary.kinds or file.contents.has_documents or has_invalid
+            ):
+                is_loaded = file.is_loaded or self._options.wanted.contains(path)
+                yield Part(("", path), None, self._tree.identify(path), summary, is_loaded)
 
     def find_unread_values(
         self, discovery: Discovery, is_selected: Callable[[TargetStatus], bool]
     ) -> list[UnreadValue | Notice]:
         """Return the settings without effect in the selected targets. This may render again."""
         return self._work_list.find_unread_values(discovery, is_selected) if self._work_list else []
+
+
+def _open_store(
+    tree: WorkTree, kind_filter: KindFilter, options: RenderOptions, shared: SharedRenders
+) -> PlanStore:
+    """Return the stored plan of the project. Its key has all that no row records."""
+    key = "plan " + compute_digest(
+        hash_own_code(),
+        str(options.work_tree or tree.root),
+        kind_filter,
+        parse_remote_urls(read_git_metadata(tree.root)["config"]),
+        [options.renderer, options.helm_version, options.kubernetes(".")],
+        [options.remotes, options.argo_clusters],
+    )
+    if key not in shared.plans:
+        shared.plans[key] = PlanStore(Cache(options.cache), key)
+    return shared.plans[key]
 
 
 def _list_entries(tree: WorkTree, paths: Sequence[str], options: RenderOptions) -> list[_Entry]:
@@ -205,44 +285,28 @@ def _list_entries(tree: WorkTree, paths: Sequence[str], options: RenderOptions) 
 
 def _include_templates(
     entries: Sequence[_Entry],
-    tree: WorkTree,
+    tree: RecordingTree,
     layout: RepositoryLayout,
     kind_filter: KindFilter,
     named: frozenset[str],
-) -> Iterator[_Entry]:
+) -> list[_Entry]:
     """Count templates, and PATH arguments with any suffix, as manifests if they look like one."""
     paths = {item.path for item in entries}
 
-    def read_template(path: str) -> str:
+    def is_candidate(path: str) -> bool:
         output, suffix = posixpath.splitext(path)
         # If `web.yaml` is committed beside `web.yaml.in`, that is what gets applied.
-        is_candidate = path in named or (suffix in TEMPLATE_SUFFIXES and output not in paths)
-        if not is_candidate or path in layout.release_files or classify_by_path(path, layout):
-            return ""
-        return read_text(tree, path) or ""
+        is_template = path in named or (suffix in TEMPLATE_SUFFIXES and output not in paths)
+        return is_template and not (path in layout.release_files or classify_by_path(path, layout))
 
-    for item in entries:
-        if isinstance(item, SkippedFile) and item.reason is SkipReason.NOT_YAML:
-            text = read_template(item.path)
-            if _may_affect_pods(text, kind_filter):
-                item = ManifestFile(item.path, len(text.encode()))
-        yield item
-
-
-def _may_affect_pods(text: str, kind_filter: KindFilter) -> bool:
-    kinds = set(_KIND.findall(text)) if "apiVersion" in text else set()
-    # A Service is relevant only if it is Knative's, which has containers.
-    is_known = any(
-        kind in kind_filter.relevant or kind in DEPLOYING_KINDS for kind in kinds - {"Service"}
+    others = (
+        item.path
+        for item in entries
+        if isinstance(item, SkippedFile) and item.reason is SkipReason.NOT_YAML
     )
-    return is_known or (bool(kinds) and _POD_SETTING.search(text) is not None)
-
-
-def _has_only_other_kinds(text: str, kind_filter: KindFilter) -> bool:
-    """Return whether a template states its kinds, and all are as harmless as an Ingress."""
-    kinds = _KIND.findall(text)
-    is_literal = bool(kinds) and all(kind and not kind.endswith("List") for kind in kinds)
-    return is_literal and "apiVersion" in text and not _may_affect_pods(text, kind_filter)
+    is_manifest = partial(may_affect_pods, kind_filter=kind_filter)
+    found = set(tree.search_texts("template", filter(is_candidate, others), is_manifest))
+    return [ManifestFile(item.path, 0) if item.path in found else item for item in entries]
 
 
 def _iter_layout_files(
@@ -257,32 +321,8 @@ def _iter_layout_files(
             yield item.path
 
 
-@dataclass(frozen=True)
-class _FileParser:
-    """A parser of the files that are not rendered."""
-
-    tree: WorkTree
-    layout: RepositoryLayout
-    kind_filter: KindFilter
-    alias_budget: AliasBudget
-
-    def parse(self, entries: Iterable[_Entry]) -> dict[str, ParsedFile]:
-        """Return the documents of each file, or the reason why it has none, by path."""
-        texts = {item.path: _read_entry(self.tree, item, self.layout) for item in entries}
-        preload_texts(text for text in texts.values() if isinstance(text, str))
-        parsed = {}
-        for path, text in texts.items():
-            if isinstance(text, ParsedFile):
-                parsed[path] = text
-            else:
-                parsed[path] = _parse_entry(
-                    path, text, self.layout, self.kind_filter, self.alias_budget
-                )
-        return parsed
-
-
 def _iter_values_without_chart(
-    files: Mapping[str, ParsedFile], tree: WorkTree, batch: RenderBatch
+    files: Mapping[str, ParsedFile], tree: RecordingTree, batch: RenderBatch
 ) -> Iterator[tuple[str, ParsedFile]]:
     """Mark the Helm values that no target reads, which are for a chart that a script names."""
     mentioned = {file for notice in batch.notices for file in notice.subjects}
@@ -290,68 +330,28 @@ def _iter_values_without_chart(
     for result in batch.results:
         if isinstance(result.target.spec, ChartSpec):
             mentioned.update(layer.file for layer in result.target.spec.layers)
+    candidates = []
     for file, parsed in files.items():
         is_template = parsed.reason is SkipReason.NOT_YAML and file.endswith(TEMPLATE_SUFFIXES)
         if not (is_template or parsed.reason is UnreadReason.NO_KIND):
             continue
         if file in mentioned or is_sample(file):
             continue
-        has_values_name = re.search("values|helm|deploy", file) or ENVIRONMENT_WORD.search(file)
-        if has_values_name and _HELM_RESOURCES.search(read_text(tree, file) or ""):
-            yield file, ParsedFile(reason=UnreadReason.NO_CHART)
+        if re.search("values|helm|deploy", file) or ENVIRONMENT_WORD.search(file):
+            candidates.append(file)
+    for file in tree.search_texts("resources", candidates, _HELM_RESOURCES.search):
+        yield file, ParsedFile(reason=UnreadReason.NO_CHART)
 
 
 def _list_unread_entries(
-    entries: Iterable[_Entry], plain: Container[str], batch: RenderBatch
+    entries: Iterable[_Entry], plain: Container[str], results: Sequence[RenderResult]
 ) -> list[_Entry]:
-    rendered = _collect_render_inputs(batch)
+    rendered = _collect_render_inputs(results)
     return [item for item in entries if item.path not in plain and item.path not in rendered]
 
 
-def _combine_files_and_renders(
-    tree: WorkTree,
-    entries: Sequence[_Entry],
-    layout: RepositoryLayout,
-    plain: Mapping[str, ParsedFile],
-    batch: RenderBatch,
-    named: frozenset[str],
-) -> Discovery:
-    """Give each file its final status, which depends on the targets that read it."""
-    files = dict(plain)
-    for file, reason in batch.raw_inputs.items():
-        if file not in files:
-            continue
-        if reason is UnreadReason.UNREACHED or not classify_by_path(file, layout):
-            files[file] = _withhold_objects(files[file], reason)
-    unused = dict(_iter_unused_files(files, batch, named))
-    rendered = _collect_render_inputs(batch)
-    files |= {**unused, **rendered}
-    # GitOps objects and helmfiles name all the values that they use.
-    if not batch.graph.evidence and not layout.release_files:
-        files |= dict(_iter_values_without_chart(files, tree, batch))
-
-    values = (*batch.values, *read_skipped_values(tree, files, batch))
-    tools = _find_other_tools(tree, entries, layout, files, batch)
-    for file in tools:
-        files[file] = files[file]._replace(invalid=(), reason=UnreadReason.OTHER_TOOL)
-
-    walked = {posixpath.dirname(item.path) for item in entries}
-    charts = _find_unrendered_directories(layout.charts, (CHART_FILE,), rendered)
-    kustomizations = _find_unrendered_directories(
-        layout.kustomizations, KUSTOMIZATION_FILE_NAMES, {*rendered, *batch.raw_inputs, *unused}
-    )
-    discovery = build_discovery(
-        [(item.path, files[item.path]) for item in entries],
-        batch,
-        layout,
-        charts=charts & walked,
-        kustomizations=kustomizations & walked,
-    )
-    return discovery._replace(values=values, tools=tools)
-
-
 def _find_other_tools(
-    tree: WorkTree,
+    tree: RecordingTree,
     entries: Sequence[_Entry],
     layout: RepositoryLayout,
     files: Mapping[str, ParsedFile],
@@ -405,16 +405,16 @@ def _withhold_objects(parsed_file: ParsedFile, reason: UnreadReason) -> ParsedFi
     if reason is UnreadReason.UNREACHED:
         invalid = tuple(replace(item, is_optional=True) for item in parsed_file.invalid)
         return ParsedFile(invalid=invalid, reason=reason)
-    if not parsed_file.documents:
+    if not (parsed_file.documents or parsed_file.has_skipped_documents):
         return parsed_file
     return parsed_file._replace(documents=(), reason=parsed_file.reason or reason)
 
 
-def _collect_render_inputs(batch: RenderBatch) -> Mapping[str, ParsedFile]:
+def _collect_render_inputs(results: Sequence[RenderResult]) -> Mapping[str, ParsedFile]:
     """Return an empty ParsedFile for each render input, whose documents are in the output."""
-    files = chain.from_iterable(result.inputs for result in batch.results)
+    files = chain.from_iterable(result.inputs for result in results)
     inputs = dict.fromkeys(files, ParsedFile())
-    for result in batch.results:
+    for result in results:
         for file, reason in result.unread.items():
             inputs[file] = ParsedFile(reason=reason)
     inputs.pop(STDIN, None)
@@ -430,113 +430,3 @@ def _find_unrendered_directories(
         for directory in directories
         if not any(posixpath.join(directory, name) in rendered for name in names)
     }
-
-
-def _read_entry(
-    tree: WorkTree, item: ManifestFile | SkippedFile, layout: RepositoryLayout
-) -> str | ParsedFile:
-    """Return the text to parse, or the result for a file that is not parsed."""
-    if isinstance(item, SkippedFile):
-        return ParsedFile(reason=item.reason)
-    reason = None if item.path == STDIN else classify_by_path(item.path, layout)
-    if reason in _NEVER_PARSED:
-        return ParsedFile(reason=reason)
-    try:
-        return decode_text(tree.read(item.path))
-    except UnreadableFileError as error:
-        return ParsedFile(reason=error.reason)
-    except NotTextError as error:
-        return ParsedFile(reason=reason or error.reason)
-
-
-def _parse_entry(
-    path: str,
-    text: str,
-    layout: RepositoryLayout,
-    kind_filter: KindFilter,
-    alias_budget: AliasBudget,
-) -> ParsedFile:
-    if path in layout.release_files and not is_manifest(text):
-        return ParsedFile(reason=UnreadReason.NO_KIND)
-    parsed_file = parse_file_text(path, text, kind_filter, alias_budget)
-    if path == STDIN:
-        return parsed_file
-    if path in layout.kustomization_files:
-        return _drop_kustomization(layout.kustomization_files[path], parsed_file)
-    source = Source(path, path, text, is_template=True)
-    parsed_file = _parse_template(source, parsed_file, kind_filter, alias_budget) or parsed_file
-    if parsed_file.reason is SkipReason.TEMPLATE and _has_only_other_kinds(text, kind_filter):
-        return ParsedFile(parsed_file.documents, unparsed=parsed_file.unparsed)
-    reason = classify_by_path(path, layout)
-    if reason is not None and not has_relevant_objects(parsed_file, kind_filter.relevant):
-        return ParsedFile(reason=reason)
-    if _is_unreferenced(path, parsed_file, layout, kind_filter.relevant):
-        return ParsedFile(reason=UnreadReason.UNREFERENCED)
-    if _is_patch(parsed_file):
-        return ParsedFile(reason=UnreadReason.PATCH)
-    return parsed_file
-
-
-def _is_patch(parsed_file: ParsedFile) -> bool:
-    """Return whether each document has a `$patch` directive, even if nothing applies the file."""
-    directives = [get_field(document.data, "$patch") for document in parsed_file.documents]
-    return bool(directives) and all(directives) and not parsed_file.invalid
-
-
-def _parse_template(
-    source: Source, as_yaml: ParsedFile, kind_filter: KindFilter, alias_budget: AliasBudget
-) -> ParsedFile | None:
-    """Parse a file again with placeholders, or return None if the result `as_yaml` stands."""
-    if is_ytt_template(source.text):  # It is valid YAML, but its comments are code.
-        template = parse_source(source, kind_filter, alias_budget)
-        return None if as_yaml.invalid else template._replace(invalid=())
-    is_yaml = source.path.lower().endswith(MANIFEST_SUFFIXES)
-    reasons = {item.reason for item in as_yaml.invalid}
-    has_expressions = reasons == {SkipReason.TEMPLATE}
-    has_variables = bool(as_yaml.documents or reasons) and has_bare_variable(source.text)
-    if is_yaml and not (has_expressions or has_variables):
-        return None
-    template = parse_source(source, kind_filter, alias_budget)
-    # Placeholders in an Application would invent clusters and missing directories.
-    if has_deploying_object(template):
-        return None if is_yaml else ParsedFile(reason=SkipReason.TEMPLATE)
-    # A syntax error that the variables do not explain stays an error.
-    tolerated = len(as_yaml.invalid) if has_expressions else 0
-    if is_yaml and len(template.invalid) > tolerated:
-        return None
-    return template
-
-
-def _drop_kustomization(kustomization: ParsedFile, parsed_file: ParsedFile) -> ParsedFile:
-    """Return the rest of a file whose first document is a kustomization, valid or not."""
-    first = (kustomization.documents or kustomization.invalid)[0]
-
-    def is_other(document: AnyDocument) -> bool:
-        return document.number != first.number
-
-    return ParsedFile(
-        # The kustomization itself is not a cluster object.
-        documents=tuple(filter(is_other, parsed_file.documents)),
-        invalid=(*kustomization.invalid, *filter(is_other, parsed_file.invalid)),
-        unparsed=tuple(filter(is_other, parsed_file.unparsed)),
-        reason=kustomization.reason,
-    )
-
-
-def _is_unreferenced(
-    path: str, parsed_file: ParsedFile, layout: RepositoryLayout, kinds: Container[str]
-) -> bool:
-    """Return whether a relevant file is next to a kustomization or patch but not applied.
-
-    Such a file is usually a disabled patch, which can look like a complete object.
-    """
-    directory = posixpath.dirname(path)
-    if directory not in layout.kustomizations and directory not in layout.patch_directories:
-        return False
-    if path in layout.references.applied:
-        return False
-    # Without `metadata`, it configures a tool, as the `kind: Cluster` of kind does.
-    return any(
-        get_kind(document.data) in kinds and get_field(document.data, "metadata")
-        for document in parsed_file.documents
-    )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 
 from qoslint.core.fields import as_mapping, get_field
@@ -13,8 +13,9 @@ from qoslint.render.parsing import ParsedFile, UnreadReason
 from qoslint.source.document import AnyDocument, Document, InvalidDocument, Source, parse_documents
 from qoslint.source.encoding import read_text
 from qoslint.source.loader import AliasBudget, YamlError
-from qoslint.source.templates import TEMPLATE_SUFFIXES, load_template
-from qoslint.source.worktree import SkipReason, WorkTree
+from qoslint.source.recorder import RecordingTree
+from qoslint.source.templates import load_template
+from qoslint.source.worktree import TEMPLATE_SUFFIXES, SkipReason, WorkTree
 
 _SKIPPED_REASONS = (UnreadReason.VALUES, UnreadReason.NO_KIND, UnreadReason.NO_CHART)
 _RESOURCE_LIST = re.compile(r"""(?:requests|limits)["']?:""")
@@ -37,17 +38,14 @@ _LITERAL_BLOCK = re.compile(
 """Matches resource settings up to the next line of control flow, which may start another branch."""
 
 
-def read_skipped_values(
-    tree: WorkTree, files: Mapping[str, ParsedFile], batch: RenderBatch
-) -> Iterator[Document]:
-    """Yield the documents of the skipped YAML files that have requests or limits.
-
-    In a template, each literal block of them is a document.
-    """
+def list_skipped_values(
+    tree: RecordingTree, files: Mapping[str, ParsedFile], batch: RenderBatch
+) -> list[str]:
+    """Return the skipped YAML files that have requests or limits."""
     # These are checked after they are merged.
     layers = {layer.file for target in batch.unresolved for layer in target.layers}
     inputs = {file for result in batch.results for file in result.inputs}
-    alias_budget = AliasBudget()
+    candidates = []
     for file, parsed in files.items():
         is_template = file.endswith(_TEMPLATE_SUFFIXES)
         is_skipped = parsed.reason in _SKIPPED_REASONS or (
@@ -56,12 +54,18 @@ def read_skipped_values(
         if not is_skipped or file in layers or file.endswith(".json"):
             continue
         real_file = tree.resolve(file)
-        if real_file != file and real_file in inputs:
-            continue  # It only links to values that are rendered.
-        text = read_text(tree, file) or ""
-        if _RESOURCE_LIST.search(text):
-            source = Source(file, file, text, is_template=is_template)
-            yield from _parse_values(source, alias_budget)
+        if real_file == file or real_file not in inputs:  # It may only link to rendered values.
+            candidates.append(file)
+    return tree.search_texts("resource list", candidates, _RESOURCE_LIST.search)
+
+
+def read_skipped_values(tree: WorkTree, files: Iterable[str]) -> Iterator[Document]:
+    """Yield the documents of such files. In a template, each literal block of them is one."""
+    alias_budget = AliasBudget()
+    for file in files:
+        is_template = file.endswith(_TEMPLATE_SUFFIXES)
+        source = Source(file, file, read_text(tree, file) or "", is_template=is_template)
+        yield from _parse_values(source, alias_budget)
 
 
 def _parse_values(source: Source, alias_budget: AliasBudget) -> Iterator[Document]:

@@ -71,8 +71,16 @@ class _Origin(NamedTuple):
 class UnreadValueSearch:
     """The search among the releases of one revision."""
 
-    def __init__(self, runner: RenderRunner, options: RenderOptions, discovery: Discovery) -> None:
-        """Store the arguments. Nothing is read yet."""
+    def __init__(
+        self,
+        runner: RenderRunner,
+        options: RenderOptions,
+        discovery: Discovery,
+        complete: Callable[[Sequence[TargetStatus]], list[TargetStatus]],
+    ) -> None:
+        """Store the arguments. `complete` adds the values of targets that are not loaded."""
+        self._complete = complete
+        self._downloaded_charts: set[str] = set()
         self._checkout = runner.context.checkout
         self._files = SourceFiles(self._checkout.read_text)
         self._discovery = discovery
@@ -81,9 +89,10 @@ class UnreadValueSearch:
 
     def run(self, is_selected: Callable[[TargetStatus], bool]) -> list[UnreadValue | Notice]:
         """Return the unread values of the selected releases, and notices about failed checks."""
+        loaded = [status for status in self._discovery.plan.targets if not status.is_skipped]
         releases = [
             item
-            for item in self._releases
+            for item in self._list_releases(loaded)
             if item.status.reason in _RENDERED and is_selected(self._describe_inputs(item))
         ]
         results: list[UnreadValue | Notice] = []
@@ -108,10 +117,9 @@ class UnreadValueSearch:
                 results.append(self._build_value(release, setting, item, origin))
         return results
 
-    @cached_property
-    def _releases(self) -> list[_Release]:
+    def _list_releases(self, statuses: Iterable[TargetStatus]) -> list[_Release]:
         releases = []
-        for status in self._discovery.plan.targets:
+        for status in statuses:
             targets = [status.definition] if status.definition else []
             if targets and isinstance(targets[0].spec, Overlay):
                 inputs = self._checkout.find_inputs(targets[0].spec)
@@ -120,11 +128,19 @@ class UnreadValueSearch:
             for target in targets:
                 if isinstance(target.spec, ChartSpec):
                     releases.append(_Release(status, target, target.spec))
+                if target.is_chart_copy:
+                    self._downloaded_charts.add(target.directory)
         return releases
 
-    @cached_property
-    def _downloaded_charts(self) -> set[str]:
-        return {item.chart.directory for item in self._releases if item.target.is_chart_copy}
+    def _list_readers(self, files: Iterable[str]) -> list[TargetStatus]:
+        """Return the targets that read one of the files, or take values from one that does."""
+        plan, files = self._discovery.plan, set(files)
+        found: list[TargetStatus] = []
+        for status in plan.targets:
+            paths = (*status.files, *status.inputs, *(item.file for item in status.values_layers))
+            if not files.isdisjoint(paths):
+                found.append(status)
+        return self._complete([*found, *plan.list_values_users(found, files)])
 
     def _is_third_party(self, directory: str) -> bool:
         return directory in self._downloaded_charts or self._copies.contains(directory or ".")
@@ -173,9 +189,10 @@ class UnreadValueSearch:
         self, values_by_file: Mapping[str, set[object]]
     ) -> Iterator[tuple[_Release | None, Setting]]:
         """Yield the settings that may be read, and may be among the given values of the files."""
+        readers = self._list_readers(values_by_file)
         peers = [
             release
-            for release in self._releases
+            for release in self._list_releases(readers)
             if not values_by_file.keys().isdisjoint(
                 (*release.status.files, *self._iter_files(release.chart))
             )
@@ -191,7 +208,7 @@ class UnreadValueSearch:
                     continue
                 if not self._is_forwarded(release, setting.value):
                     yield release, setting
-        for layer in chain.from_iterable(item.layers for item in self._discovery.plan.targets):
+        for layer in chain.from_iterable(item.layers for item in readers):
             with suppress(RenderError):
                 for setting in iter_layer_settings(layer):
                     if self._may_be_among(setting, values_by_file):

@@ -17,15 +17,16 @@ import re
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from functools import cache
 
 from qoslint.core.fields import Fields, as_mapping
+from qoslint.core.serialization import compute_digest, register_types
 from qoslint.discovery.graph import is_sample
 from qoslint.discovery.variants import ENVIRONMENT_WORD, SHARED_NAMES
 from qoslint.render.helm.charts import parse_dependencies
 from qoslint.source.document import load_yaml_cached
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import iter_parents
+from qoslint.source.recorder import Recorder
 from qoslint.targets.checkout import Checkout
 
 _VALUES_WORD = re.compile(r"(?<![^._-])(?:values|overrides?)(?![^._-])")
@@ -58,6 +59,9 @@ class ValuesFile:
     """Whether no other chart can be meant."""
 
 
+register_types(ValuesFile)
+
+
 def name_variant(name: str) -> str:
     """Return the variant in a file name such as `values-prod.yaml`; "" for shared values."""
     variant = _SEPARATORS.sub(r"\1", _VALUES_WORD.sub("", _SUFFIX.sub("", name))).strip("._-")
@@ -67,16 +71,24 @@ def name_variant(name: str) -> str:
 class ChartMatcher:
     """A search for the chart that a values file belongs to."""
 
-    def __init__(self, charts: Mapping[str, Fields], checkout: Checkout) -> None:
+    def __init__(
+        self, charts: Mapping[str, Fields], checkout: Checkout, recorder: Recorder
+    ) -> None:
         """Index the installable charts, given as the content of Chart.yaml by directory."""
-        self._charts = charts
+        self._charts, self._charts_key = charts, compute_digest(charts)
         self._checkout = checkout
         self._charts_under: dict[str, list[str]] = defaultdict(list)
         for directory in charts:
             for parent in iter_parents(directory):
                 self._charts_under[parent].append(directory)
-        self._list_known_keys = cache(self._read_known_keys)
-        self.match = cache(self._match)
+        self._recorder = recorder
+        self._list_known_keys = recorder.memoize(self._read_known_keys)
+
+    def match(self, path: str) -> ValuesFile | None:
+        """Describe a file, or return None if it does not hold the values of a local chart."""
+        key = "values file", path, self._charts_key
+        [file] = self._recorder.get_row(key, lambda: [self._match(path)])
+        return file
 
     def list_candidates(self, path: str) -> Sequence[str]:
         """Return the charts that are nearest to a file, without reading it."""
@@ -93,7 +105,6 @@ class ChartMatcher:
         return None
 
     def _match(self, path: str) -> ValuesFile | None:
-        """Describe a file, or return None if it does not hold the values of a local chart."""
         home = self._find_home(path)
         if home is None:
             return None

@@ -113,10 +113,10 @@ class VariantIndex:
     def _listings(self) -> Mapping[str, set[str]]:
         listings: dict[str, set[str]] = defaultdict(set)
         for file in self._files:
-            directory, name = posixpath.split(self.to_project_path(file))
+            directory, _, name = self.to_project_path(file).rpartition("/")
             while name and name not in listings[directory]:
                 listings[directory].add(name)
-                directory, name = posixpath.split(directory)
+                directory, _, name = directory.rpartition("/")
         return listings
 
 

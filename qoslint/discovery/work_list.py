@@ -8,40 +8,43 @@ the roots that those do not cover. The loop ends when another round would only r
     round 1   root.yaml deploys argocd/, which renders to Application web
     round 2   Application web deploys charts/web, so that chart is not standalone
 
-A round starts from scratch, reusing only renders: `argocd/web.yaml` looks like an entry point until
-it turns out to be an input of the root. The head of a change that touches no deployer starts from
-the last round of the base.
+A round starts from scratch: `argocd/web.yaml` looks like an entry point until it turns out to be an
+input of the root. That is cheap, because the rounds only join rows of the stored plan. They parse,
+resolve and render nothing that is unchanged; see `builds` and `gitops.deployer_rows`.
 """
 
 from __future__ import annotations
 
 import posixpath
 from collections import defaultdict
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Sequence
 from functools import partial
 from itertools import chain
 from typing import NamedTuple
 
 from qoslint.core.cache import Cache
 from qoslint.core.findings import Notice
+from qoslint.core.serialization import compute_digest, register_types
+from qoslint.discovery.builds import Builds, DiscoveryNeeds
 from qoslint.discovery.chart_targets import iter_root_charts, resolve_remote_releases
 from qoslint.discovery.chart_values import StandaloneCharts
-from qoslint.discovery.crds import CustomApis
+from qoslint.discovery.crds import CustomApis, list_custom_apis
 from qoslint.discovery.failures import apply_failures, find_deployers, find_failed_inputs
 from qoslint.discovery.gitops_resolver import (
     FileReleases,
     GitOpsResolver,
     drop_overridden_objects,
-    has_gitops_object,
 )
-from qoslint.discovery.graph import DeploymentGraph, build_graph
+from qoslint.discovery.graph import DeploymentGraph, FailedInputs, build_graph
 from qoslint.discovery.layout import CHART_FILE, RepositoryLayout
-from qoslint.discovery.plan import TargetStatus
+from qoslint.discovery.plain_files import PlainFile, PlainFiles
+from qoslint.discovery.plan import VALUES_SUMMARY, Part, PartKey, TargetStatus
 from qoslint.discovery.remote_values import build_values_documents
-from qoslint.discovery.result import Discovery, RenderBatch, UnreadValue
-from qoslint.discovery.skipping import DiscoveryNeeds, TargetSkipper
+from qoslint.discovery.result import Discovery, RenderBatch, UnreadValue, describe_targets
 from qoslint.discovery.unread_values import UnreadValueSearch
 from qoslint.discovery.variants import VariantIndex
+from qoslint.gitops.argocd.resolver import list_registered_clusters
+from qoslint.gitops.handles import ObjectHandle
 from qoslint.gitops.objects import TargetResolution
 from qoslint.render.kustomize.references import Kustomizations, find_root_kustomizations
 from qoslint.render.options import RenderOptions
@@ -55,9 +58,10 @@ from qoslint.render.target import (
     RenderTarget,
     UnresolvedTarget,
 )
-from qoslint.source.document import Source
-from qoslint.source.loader import AliasBudget
+from qoslint.source.document import Route
 from qoslint.source.paths import PathSet
+from qoslint.source.recorder import RecordingTree
+from qoslint.source.stream import CRD_KIND
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, WorkTree
 from qoslint.targets.checkout import Checkout
 from qoslint.targets.commands import render_command_target
@@ -103,21 +107,33 @@ class _RoundPlan(NamedTuple):
     needs: DiscoveryNeeds
 
 
+class _Root(NamedTuple):
+    """What a root target reads, and appears to contain."""
+
+    deployers: frozenset[str]
+    files: tuple[str, ...] = ()
+    """The inputs of a kustomization, even missing ones."""
+    charts: tuple[str, ...] = ()
+    """The directories of the charts that a kustomization inflates."""
+
+
+register_types(_Root)
+
+
 class WorkList:
     """The targets to render in a run."""
 
     def __init__(
         self,
-        tree: WorkTree,
+        tree: RecordingTree,
         layout: RepositoryLayout,
         options: RenderOptions,
         kind_filter: KindFilter,
-        alias_budget: AliasBudget,
+        plain: PlainFiles,
         shared: SharedRenders,
         variants: VariantIndex,
     ) -> None:
         """Find the root targets without rendering them."""
-        tree = tree.with_mounts(options.mounts.open)
         checkout = Checkout(tree, options.remotes)
         renderers = Renderers(options, options.work_tree or tree.root)
         create_context = partial(
@@ -126,23 +142,26 @@ class WorkList:
             checkout,
             renderers,
             kind_filter,
-            alias_budget,
+            plain.alias_budget,
             fetch_errors=options.mounts.errors,
         )
         self._checkout = checkout
         self._options = options
         self._variants = variants
-        self._gitops = GitOpsResolver(tree, checkout, options, renderers, shared)
+        self._plain = plain
+        self._recorder = recorder = tree.recorder
+        self._gitops = gitops = GitOpsResolver(tree, checkout, options, renderers, shared)
         self._runner = RenderRunner(
-            create_context, self._render_by_kind, Cache(options.cache), shared
+            create_context, self._render_by_kind, Cache(options.cache), shared, recorder
         )
-        self._skipper = TargetSkipper(checkout, options)
+        self._builds = Builds(self._runner, gitops.rows, gitops.repository, options)
         self._custom_apis = CustomApis()
 
         self._results: list[RenderResult] = []
-        """The results of the last `render_all` call."""
-        self._known: dict[str, RenderResult] = {}
-        """The latest result of each target in any round, by id."""
+        self._resolutions: list[TargetResolution] = []
+        """With `_results`, the outcome of the last round."""
+        self._graph: tuple[DeploymentGraph, FailedInputs] | None = None
+        self._required: set[PartKey] = set()
         self._is_unrestricted = False
         self._is_too_deep = False
 
@@ -153,7 +172,7 @@ class WorkList:
             *_iter_root_overlays(layout.kustomizations, layout.kustomization_files, tree, variants)
         ]
         installable = {chart.directory: layout.charts[chart.directory] for chart in charts}
-        self._standalone = StandaloneCharts(installable, checkout, options)
+        self._standalone = StandaloneCharts(installable, checkout, options, recorder)
 
         self._commands = [_expand_inputs(command, checkout) for command in options.commands]
         command_inputs = _collect_command_inputs(self._commands)
@@ -163,48 +182,85 @@ class WorkList:
             self._remote_releases += resolve_remote_releases(options, self._gitops.repository)
 
         claimed = command_inputs | _find_release_inputs(self._releases, layout)
-        self._roots, self._overlay_inputs = _select_roots(charts, overlays, claimed, checkout)
+        self._roots, self.overlay_inputs = self._select_roots(charts, overlays, claimed)
+        """The root targets, and the files that the kustomizations among them read."""
 
-    def get_overlay_inputs(self) -> frozenset[str]:
-        """Return the files that the root kustomizations read."""
-        return self._overlay_inputs
+    def _select_roots(
+        self,
+        charts: Iterable[RenderTarget],
+        overlays: Iterable[RenderTarget],
+        claimed: Container[str],
+    ) -> tuple[list[RenderTarget], frozenset[str]]:
+        """Leave out what is `claimed` by another tool, and the charts that `helmCharts` inflates.
 
-    def start_from(self, base: WorkList, plain: Mapping[str, ParsedFile]) -> bool:
-        """Skip the rounds that another revision ran, or return False if a deployer differs.
-
-        This repeats only the last round of `base`. If that finds the same GitOps objects, they
-        deploy the same targets, and `render_all` continues from there.
+        A configured environment is never left out.
         """
-        sources = _collect_gitops_sources(plain, base._results)
-        has_same_roots = self._roots == base._roots and self._overlay_inputs == base._overlay_inputs
-        if base._is_too_deep or not has_same_roots:
-            return False
-        if not self._gitops.adopt_targets(base._gitops, sources):
-            return False
-        self._remember(self._runner.adopt_unchanged(base._runner, base._results))
-        resolutions = self._plan_round(plain, base._results).resolutions
-        results = self._render_round(resolutions, self._roots, plain)
-        if _collect_gitops_sources(plain, results) != sources:
-            return False
-        self._results = results
-        return True
+        overlays = [overlay for overlay in overlays if overlay.file not in claimed]
+        overlay_inputs: set[str] = set()
+        inflated: set[str] = set()
+        for root in map(self._describe_root, overlays):
+            overlay_inputs.update(root.files)
+            inflated.update(root.charts)
 
-    def render_all(
-        self, plain: Mapping[str, ParsedFile], required: Iterable[RenderTarget] = ()
-    ) -> RenderBatch:
-        """Render in rounds until the targets stop changing, continuing from the last call.
+        roots = []
+        for chart in charts:
+            is_rendered_elsewhere = chart.file in claimed or chart.directory in inflated
+            if chart.is_configured or not is_rendered_elsewhere:
+                roots.append(chart)
+        return [*roots, *overlays], frozenset(overlay_inputs)
 
-        `plain` holds the files that were parsed without rendering, by path. The `required` targets
-        are no longer skipped. A target that fails is a result with errors, not an exception.
+    def _describe_root(self, root: RenderTarget) -> _Root:
+        def describe() -> _Root:
+            deployers = frozenset(find_deployers(root, self._checkout))
+            if not isinstance(root.spec, Overlay):
+                return _Root(deployers)
+            inputs = self._checkout.find_inputs(root.spec)
+            return _Root(deployers, tuple(inputs.files), inputs.charts)
+
+        return self._recorder.get_row(("root", root.file, root.directory), describe)
+
+    def run_rounds(self) -> Sequence[RenderResult]:
+        """Run rounds until the targets stop changing, continuing from the last call.
+
+        A target that fails is a result with errors, not an exception.
         """
-        self._skipper.require(required)
         results = self._results
         history: list[list[RenderResult]] = []
         if not results:
             for entry_points in self._iter_likely_entry_points():
-                results, _ = self._render_until_stable(entry_points, plain, results, history)
-        self._results, resolutions = self._render_until_stable(self._roots, plain, results, history)
-        return self._build_batch(self._results, resolutions)
+                results, _ = self._render_until_stable(entry_points, results, history)
+        self._results, self._resolutions = self._render_until_stable(self._roots, results, history)
+        self._graph = None
+        return self._results
+
+    def add_declarers(self, keys: Iterable[PartKey]) -> set[PartKey]:
+        """Return the parts, and those with the GitOps objects that lead to them."""
+        declared_by = {result.target.id: result.target.declared_by for result in self._results}
+        for target in self._list_unresolved():
+            declared_by[_identify_unresolved(target)[0]] = target.declared_by
+        pending, found = list(keys), set(keys)
+        for target_id, _ in pending:
+            if document := declared_by.get(target_id):
+                source_id, _ = document
+                declarer = self._builds.declarers.get(source_id, ("", source_id))
+                if declarer not in found:
+                    found.add(declarer)
+                    pending.append(declarer)
+        return found
+
+    def load(self, keys: Collection[PartKey]) -> bool:
+        """Load parts of the targets. Return whether the last round still holds for them."""
+        self._required.update(keys)
+        self._builds.require(keys)
+        builds = [self._builds.by_id[result.target.id] for result in self._results]
+        outdated = {index: build for index, build in enumerate(builds) if build.result is None}
+        objects = list(self._builds.iter_objects(self._results))
+        loaded = self._builds.describe([build.target for build in outdated.values()])
+        is_as_presumed = True
+        for index, result in zip(outdated, loaded, strict=True):
+            is_as_presumed &= _is_as_presumed(result, self._results[index])
+            self._results[index] = result
+        return is_as_presumed and objects == list(self._builds.iter_objects(self._results))
 
     def _iter_likely_entry_points(self) -> Iterator[list[RenderTarget]]:
         """Yield growing lists of roots to try before all of them.
@@ -212,7 +268,7 @@ class WorkList:
         Most other roots turn out to be deployed, so rendering them as standalone would be wasted.
         That includes those with ApplicationSets, which are costly to expand.
         """
-        deployers = find_deployers(self._roots, self._checkout)
+        deployers = {root.id: self._describe_root(root).deployers for root in self._roots}
         roots = [root for root in self._roots if deployers[root.id]]
         without_sets = [root for root in roots if "ApplicationSet" not in deployers[root.id]]
         if len(without_sets) < len(roots):
@@ -222,26 +278,24 @@ class WorkList:
     def _render_until_stable(
         self,
         roots: Sequence[RenderTarget],
-        plain: Mapping[str, ParsedFile],
         previous: list[RenderResult],
         history: list[list[RenderResult]],
     ) -> tuple[list[RenderResult], list[TargetResolution]]:
         """Run rounds until the next would repeat the last. `history` collects their results."""
         # Targets that nest without end would go deeper with every call.
         rounds_left = 0 if self._is_too_deep else _MAX_ROUNDS
-        plan = self._plan_round(plain, previous)
+        plan = self._plan_round(previous)
         while True:
-            current = self._render_round(plan.resolutions, roots, plain)
-            next_plan = self._plan_round(plain, current)
+            current = self._render_round(plan.resolutions, roots)
+            next_plan = self._plan_round(current)
 
             # In a cycle, the order of the targets can keep changing.
-            has_same_outputs = _identify_outputs(current) == _identify_outputs(previous)
-            if next_plan == plan or has_same_outputs:
-                if not self._update_custom_apis(current, plan.resolutions, plain):
+            if next_plan == plan or _identify_outputs(current) == _identify_outputs(previous):
+                if not self._update_custom_apis(current, plan.resolutions):
                     history.append(current)
                     return current, plan.resolutions
             elif merged := _merge_cycle(current, history):
-                current, next_plan = merged, self._plan_round(plain, merged)
+                current, next_plan = merged, self._plan_round(merged)
 
             if rounds_left == 0:
                 self._is_too_deep = True
@@ -252,64 +306,122 @@ class WorkList:
             previous, plan = current, next_plan
 
     def _update_custom_apis(
-        self,
-        results: Sequence[RenderResult],
-        resolutions: Sequence[TargetResolution],
-        plain: Mapping[str, ParsedFile],
+        self, results: Sequence[RenderResult], resolutions: Sequence[TargetResolution]
     ) -> bool:
         """Tell charts about the CRDs in their cluster. Return whether any must render again."""
         return self._custom_apis.update(
-            results, plain, lambda: self._build_graph(results, resolutions, plain)
+            results, self._iter_crds(results), lambda: self._build_graph(results, resolutions)[0]
         )
 
-    def _plan_round(
-        self, plain: Mapping[str, ParsedFile], results: Sequence[RenderResult]
-    ) -> _RoundPlan:
+    def _iter_crds(
+        self, results: Sequence[RenderResult]
+    ) -> Iterator[tuple[str, Route, Sequence[str]]]:
+        def list_apis(digest: str, parse: Callable[[], Sequence[ParsedFile]]) -> list[str]:
+            return self._recorder.get_row(("apis", digest), lambda: list_custom_apis(parse()))
+
+        def parse_file(file: PlainFile) -> list[ParsedFile]:
+            return [self._plain.parse_file(file)]
+
+        for path, file in self._plain.by_path.items():
+            if CRD_KIND in file.contents.summary.kinds:
+                digest = self._runner.context.tree.identify(path)
+                yield "", Route(path), list_apis(digest, partial(parse_file, file))
+        for part in self._builds.list_parts(results):
+            target = part.build.target
+            if CRD_KIND in part.summary.kinds and not target.is_standalone_chart:
+                apis = list_apis(part.digest, partial(self._builds.parse_part, part))
+                yield target.id, target.route, apis
+
+    def _list_objects(self, results: Sequence[RenderResult]) -> list[ObjectHandle]:
+        """Return the GitOps objects in files that are not inputs, and in rendered texts."""
+        plain = self._plain.iter_objects(_collect_inputs(results))
+        return [*plain, *self._builds.iter_objects(results)]
+
+    def _plan_round(self, results: Sequence[RenderResult]) -> _RoundPlan:
         """Plan the round that follows the one with these results."""
-        sources = _collect_gitops_sources(plain, results)
-        if not self._options.wanted.contains("."):
-            self._skipper.start_round(results, self._gitops.find_data_references(sources))
-        deployed = self._gitops.resolve_targets(sources)
+        objects = self._list_objects(results)
+        self._builds.add_needs(results, objects)
+        deployed = self._gitops.resolve_targets(objects)
         resolutions = (
             *self._commands,
             *self._remote_releases,
             *self._releases.resolutions,
             *deployed,
         )
-        return _RoundPlan([*_deduplicate_targets(resolutions)], self._skipper.needs)
+        return _RoundPlan([*_deduplicate_targets(resolutions)], self._builds.needs)
 
-    def _build_batch(
-        self, results: Sequence[RenderResult], resolutions: Sequence[TargetResolution]
-    ) -> RenderBatch:
-        self._runner.save_locations()
-        unresolved = list(self._unresolved)
+    def _list_unresolved(self) -> list[UnresolvedTarget]:
+        return [*self._unresolved, *_split_resolutions(self._resolutions)[1]]
+
+    def build_batch(self, named: frozenset[str]) -> RenderBatch:
+        """Describe the last round, and decide which failures count. `named` has the PATHs."""
+        results, outlines = self._results, self._list_unresolved()
+        if self._graph is None:
+            self._graph = self._build_graph(results, outlines)
+        graph, failed = self._graph
+        loaded = list(filter(self._is_loaded, outlines))
+        completed = dict(zip(map(id, loaded), self._gitops.rows.complete(loaded), strict=True))
         notices = [*self._collect_notices(results), *self._standalone.report_skipped_values()]
-        for resolution in resolutions:
-            if isinstance(resolution, UnresolvedTarget):
-                unresolved.append(resolution)
-            elif isinstance(resolution, Notice):
-                notices.append(resolution)
-        return RenderBatch(
+        notices += (item for item in self._resolutions if isinstance(item, Notice))
+        batch = RenderBatch(
             tuple(drop_overridden_objects(results)),
-            tuple(unresolved),
+            tuple(completed.get(id(target), target) for target in outlines),
             notices=tuple(notices),
-            values=tuple(build_values_documents(unresolved)),
+            values=tuple(build_values_documents(completed.values())),
+            graph=graph,
+            data_references=self._builds.needs.data_references,
             resolved_helmfiles=self._releases.resolved_files,
         )
+        batch = apply_failures(batch, failed, self._runner.context, named)
+        self._runner.save_locations()
+        statuses = tuple(describe_targets(batch))
+        parts = self._iter_parts(batch.results, outlines, statuses)
+        return batch._replace(statuses=statuses, parts=tuple(parts))
 
-    def finish(
-        self, batch: RenderBatch, plain: Mapping[str, ParsedFile], named: frozenset[str]
-    ) -> RenderBatch:
-        """Add the deployment graph to the last batch, and decide which failures count."""
-        batch = batch._replace(graph=self._build_graph(batch.results, batch.unresolved, plain))
-        failed = find_failed_inputs(batch.results, self._checkout)
-        return apply_failures(batch, failed, self._runner.context, named)
+    def _is_loaded(self, target: UnresolvedTarget) -> bool:
+        options = self._options
+        if not target.digest or options.wanted.contains_any(target.files):
+            return True
+        needs_source = target.remote is not None and options.fetch.is_exhaustive
+        return needs_source or _identify_unresolved(target) in self._required
+
+    def _iter_parts(
+        self,
+        results: Sequence[RenderResult],
+        unresolved: Sequence[UnresolvedTarget],
+        statuses: Sequence[TargetStatus],
+    ) -> Iterator[Part]:
+        for result, status in zip(results, statuses, strict=False):
+            for part in self._builds.by_id[result.target.id].parts:
+                yield Part(part.key, status, part.digest, part.summary, part.is_loaded)
+        for target, status in zip(unresolved, statuses[len(results) :], strict=True):
+            data = target.digest or (target.message, [item.text for item in target.layers])
+            digest = compute_digest(data, target.missing_paths, target.found_paths)
+            key = _identify_unresolved(target)
+            yield Part(key, status, digest, VALUES_SUMMARY, not status.is_skipped)
 
     def find_unread_values(
         self, discovery: Discovery, is_selected: Callable[[TargetStatus], bool]
     ) -> list[UnreadValue | Notice]:
         """Return the settings without effect in the selected targets. This may render again."""
-        return UnreadValueSearch(self._runner, self._options, discovery).run(is_selected)
+        search = UnreadValueSearch(self._runner, self._options, discovery, self._complete_statuses)
+        return search.run(is_selected)
+
+    def _complete_statuses(self, statuses: Sequence[TargetStatus]) -> list[TargetStatus]:
+        """Return the statuses with the values that a skipped target lacks."""
+        unresolved = {
+            (item.name, item.route, item.layers): item for item in self._list_unresolved()
+        }
+        completed = []
+        for status in statuses:
+            if status.definition:
+                [definition] = self._gitops.rows.complete([status.definition])
+                status = status._replace(definition=definition)
+            elif status.is_skipped:
+                outline = unresolved[status.name, status.route, status.layers]
+                status = status._replace(layers=self._gitops.rows.complete([outline])[0].layers)
+            completed.append(status)
+        return completed
 
     def _collect_notices(self, results: Iterable[RenderResult]) -> list[Notice]:
         """Return each notice once, even if many releases use the remote chart that it is about."""
@@ -323,36 +435,24 @@ class WorkList:
         ]
 
     def _build_graph(
-        self,
-        results: Sequence[RenderResult],
-        resolutions: Iterable[TargetResolution],
-        plain: Mapping[str, ParsedFile],
-    ) -> DeploymentGraph:
+        self, results: Sequence[RenderResult], resolutions: Iterable[TargetResolution]
+    ) -> tuple[DeploymentGraph, FailedInputs]:
+        # Targets are compared, so all are given as outlines, whether they are loaded or not.
+        targets = [self._builds.by_id[result.target.id].target for result in results]
         _, unresolved = _split_resolutions(resolutions)
-        return build_graph(
-            [*(result.target for result in results), *unresolved],
-            find_failed_inputs(results, self._checkout),
-            self._gitops.list_registered_clusters(_collect_gitops_sources(plain, results)),
-            self._variants,
-            self._options,
+        failed = find_failed_inputs(results, self._checkout)
+        clusters = list_registered_clusters(self._list_objects(results), self._recorder)
+        graph = build_graph(
+            [*targets, *unresolved], failed, clusters, self._variants, self._options
         )
+        return graph, failed
 
     def _render_round(
-        self,
-        resolutions: Sequence[TargetResolution],
-        roots: Sequence[RenderTarget],
-        plain: Mapping[str, ParsedFile],
+        self, resolutions: Sequence[TargetResolution], roots: Sequence[RenderTarget]
     ) -> list[RenderResult]:
         targets, _ = _split_resolutions(resolutions)
         results = self._render(targets)
-        results += self._render_standalone(roots, results, resolutions, plain)
-        results = self._restore_redacted_data(results, plain)
-        self._remember(results)
-        return results
-
-    def _remember(self, results: Iterable[RenderResult]) -> None:
-        for result in results:
-            self._known[result.target.id] = result
+        return results + self._render_standalone(roots, results, resolutions)
 
     def _render_roots(self, roots: Sequence[RenderTarget]) -> list[RenderResult]:
         """Render roots, without Kustomize's load restriction if the deploying tool has none."""
@@ -365,28 +465,13 @@ class WorkList:
         return self._render([_lift_load_restriction(root) for root in roots])
 
     def _render(self, targets: Sequence[RenderTarget]) -> list[RenderResult]:
-        """Return the result or summary of each target, reusing those of earlier rounds."""
-        targets = [*map(self._custom_apis.apply, targets)]
-        pending = []
-        ids = [target.id for target in targets]
-        for target_id, target in zip(ids, targets, strict=True):
-            result = self._known.get(target_id)
-            if result is None or result.target != target:
-                is_wanted = self._options.wanted.contains(target.file)
-                result = None if is_wanted else self._runner.summarize(target)
-            if result is None or (result.summary and not self._skipper.can_skip(result)):
-                pending.append(target)
-            else:
-                self._known[target_id] = result
-        self._remember(self._runner.render(pending))
-        return [self._known[target_id] for target_id in ids]
+        return self._builds.describe([*map(self._custom_apis.apply, targets)])
 
     def _render_standalone(
         self,
         roots: Sequence[RenderTarget],
         deployed: Sequence[RenderResult],
         resolutions: Sequence[TargetResolution],
-        plain: Mapping[str, ParsedFile],
     ) -> list[RenderResult]:
         """Render configured environments, and the roots that no GitOps target covers."""
         # An inline target inherits the inputs of the root that declares it, but does not cover it.
@@ -407,26 +492,8 @@ class WorkList:
                 standalone.append(root)
 
         used_files = covered_files.union(_iter_values_files(resolutions))
-        unused_values = _iter_possible_values(plain, used_files)
+        unused_values = _iter_possible_values(self._plain, used_files)
         return [*self._standalone.render(standalone, unused_values, self._render_roots)]
-
-    def _restore_redacted_data(
-        self, results: list[RenderResult], plain: Mapping[str, ParsedFile]
-    ) -> list[RenderResult]:
-        """Render again each cached result whose redacted data a Flux object reads."""
-        if not any(result.redacted for result in results):
-            return results
-        referenced = self._gitops.find_data_references(_collect_gitops_sources(plain, results))
-        incomplete = {
-            index: result.target
-            for index, result in enumerate(results)
-            if referenced & result.redacted
-        }
-        unredacted = self._runner.render_unredacted(list(incomplete.values()))
-        restored = list(results)
-        for index, result in zip(incomplete, unredacted, strict=True):
-            restored[index] = result
-        return restored
 
     def _render_by_kind(
         self, targets: Sequence[RenderTarget], context: RenderContext
@@ -476,32 +543,16 @@ def _find_release_inputs(releases: FileReleases, layout: RepositoryLayout) -> se
     return files.union(filter(bundles.contains, layout.kustomization_files))
 
 
-def _select_roots(
-    charts: Iterable[RenderTarget],
-    overlays: Iterable[RenderTarget],
-    claimed: Container[str],
-    checkout: Checkout,
-) -> tuple[list[RenderTarget], frozenset[str]]:
-    """Return the roots, and the files that the kustomizations among them read.
+def _identify_unresolved(target: UnresolvedTarget) -> PartKey:
+    return f"{target.name}, {target.file}:{target.line}, {target.route}", ""
 
-    A target is left out if its file is `claimed` by another tool, or if it is a chart that a
-    kustomization inflates with `helmCharts`. A configured environment is never left out.
-    """
-    overlays = [overlay for overlay in overlays if overlay.file not in claimed]
-    overlay_inputs: set[str] = set()
-    inflated: set[str] = set()
-    for overlay in overlays:
-        assert isinstance(overlay.spec, Overlay)
-        inputs = checkout.find_inputs(overlay.spec)
-        overlay_inputs.update(inputs.files)
-        inflated.update(inputs.charts)
 
-    roots = []
-    for chart in charts:
-        is_rendered_elsewhere = chart.file in claimed or chart.directory in inflated
-        if chart.is_configured or not is_rendered_elsewhere:
-            roots.append(chart)
-    return [*roots, *overlays], frozenset(overlay_inputs)
+def _is_as_presumed(loaded: RenderResult, presumed: RenderResult) -> bool:
+    """Return whether the output of a target changes nothing that a round has decided."""
+    if loaded.errors or loaded.output.tested_groups != presumed.output.tested_groups:
+        return False
+    # The variants of a standalone chart are chosen by how well each renders.
+    return not (loaded.target.is_standalone_chart and (loaded.failures or loaded.missing_values))
 
 
 def _has_restriction_error(results: Iterable[RenderResult]) -> bool:
@@ -544,11 +595,11 @@ def _collect_inputs(results: Iterable[RenderResult]) -> set[str]:
     return set().union(*(result.inputs for result in results))
 
 
-def _iter_possible_values(plain: Mapping[str, ParsedFile], used: Container[str]) -> Iterator[str]:
+def _iter_possible_values(plain: PlainFiles, used: Container[str]) -> Iterator[str]:
     """Yield the unused files that hold no objects, and so may hold the values of a chart."""
-    for file, parsed in plain.items():
-        if parsed.reason in (UnreadReason.NO_KIND, UnreadReason.VALUES) and file not in used:
-            yield file
+    for path, file in plain.by_path.items():
+        if file.contents.reason in (UnreadReason.NO_KIND, UnreadReason.VALUES) and path not in used:
+            yield path
 
 
 def _iter_values_files(resolutions: Iterable[TargetResolution]) -> Iterator[str]:
@@ -635,21 +686,5 @@ def _identify_deployment(target: RenderTarget) -> tuple[str, str, str]:
     return target.name, target.destination, target.directory
 
 
-def _identify_outputs(results: Iterable[RenderResult]) -> set[tuple[str, object]]:
-    return {(result.target.id, result.sources) for result in results}
-
-
-def _collect_gitops_sources(
-    plain: Mapping[str, ParsedFile], results: Sequence[RenderResult]
-) -> list[Source]:
-    """Return the texts with GitOps objects: files that are not inputs, and rendered texts."""
-    inputs = _collect_inputs(results)
-    sources = []
-    for path, parsed_file in plain.items():
-        if path not in inputs and has_gitops_object(parsed_file):
-            sources.append(parsed_file.documents[0].source)
-    for result in results:
-        for source, parsed_file in zip(result.sources, result.parsed_files, strict=True):
-            if has_gitops_object(parsed_file):
-                sources.append(source)
-    return sources
+def _identify_outputs(results: Iterable[RenderResult]) -> set[tuple[str, str, bool]]:
+    return {(result.target.id, result.digest, bool(result.errors)) for result in results}

@@ -1,15 +1,43 @@
-"""Reading of Git blobs in batches."""
+"""Reading of Git blobs on demand.
+
+Starting Git takes as long as reading a hundred files, and most blobs of a revision are in the work
+tree too. So that is tried first. A revision that is far from the work tree is read in batches.
+"""
 
 from __future__ import annotations
 
 import re
+from bisect import bisect_right
+from collections import deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from itertools import accumulate
+from typing import NamedTuple
 
 from qoslint.git.copy_directory import MAX_IN_MEMORY_BYTES
 from qoslint.git.process import Git, GitError, run_git
+from qoslint.source.worktree import UnreadableFileError, WorkTree, compute_blob_id
 
 _MAX_BATCH_BYTES = 4 << 20
+_SHA1_LENGTH = 40
+_MAX_SINGLE_READS = 8
 _BLOB_HEADER = re.compile(rb"(?P<id>[0-9a-f]+) blob (?P<size>\d+)\n")
+
+
+class Blob(NamedTuple):
+    """A regular file or symlink of a revision."""
+
+    path: str
+    id: str
+    size: int
+    is_symlink: bool = False
+    """Whether the content is the target of a link."""
+    is_executable: bool = False
+
+    @property
+    def has_sha1_id(self) -> bool:
+        """Whether its id is what `compute_blob_id` gives."""
+        return len(self.id) == _SHA1_LENGTH
 
 
 class BlobReader:
@@ -21,6 +49,28 @@ class BlobReader:
         self._sizes: dict[str, int] = {}
         self._contents: dict[str, bytes] = {}
         self._free_bytes = MAX_IN_MEMORY_BYTES
+        self._work_tree = WorkTree(git.root)
+        self._misses = 0
+
+    def read_blob(self, blob: Blob) -> bytes:
+        """Return the content of a blob. Raise GitError if it is missing."""
+        if blob.id in self._contents:
+            return self._contents[blob.id]
+        with suppress(UnreadableFileError):
+            content = self._work_tree.read(blob.path)
+            if compute_blob_id(content) == blob.id:
+                return content
+        self._misses += 1
+        if self._misses == _MAX_SINGLE_READS:
+            self._fill_cache()
+        [(_, content)] = self.read([blob.id])
+        return content
+
+    def _fill_cache(self) -> None:
+        """Read as many of the listed blobs as the cache holds, starting with the smallest."""
+        by_size = sorted(self._sizes, key=self._sizes.__getitem__)
+        totals = accumulate(map(self._sizes.__getitem__, by_size))
+        deque(self.read(by_size[: bisect_right([*totals], self._free_bytes)]), maxlen=0)
 
     def find_sizes(self, object_ids: Iterable[str]) -> Mapping[str, int]:
         """Return the size in bytes of at least these blobs. Raise GitError if one is missing."""

@@ -8,12 +8,16 @@ from collections.abc import Collection, Iterable
 from typing import NamedTuple
 
 from qoslint.core.errors import UsageError
-from qoslint.git.blobs import BlobReader
+from qoslint.git.blobs import Blob, BlobReader
 from qoslint.git.process import Git, run_git
 from qoslint.git.revisions import INDEX, Commit, WorktreeFiles, iter_staged_changes, resolve_head
 from qoslint.source.paths import iter_parents
-from qoslint.source.templates import TEMPLATE_SUFFIXES
-from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, MAX_DIRECTORY_DEPTH, MAX_FILE_BYTES
+from qoslint.source.worktree import (
+    KUSTOMIZATION_FILE_NAMES,
+    MAX_DIRECTORY_DEPTH,
+    MAX_FILE_BYTES,
+    TEMPLATE_SUFFIXES,
+)
 
 _RELEVANT_SUFFIXES = (
     *(".yaml", ".yml", ".json", ".tgz", ".lock"),
@@ -55,7 +59,7 @@ _MAX_FILES = 200_000
 """The limit for files and, separately, for directories."""
 MAX_REVISION_BYTES = 2 << 30
 _REGULAR_MODES = ("100644", "100755", "100664")
-_SYMLINK_MODE = "120000"
+SYMLINK_MODE = "120000"
 _SUBMODULE_MODE = "160000"
 _SKIP_WORKTREE_TAG = b"S "
 """The prefix of `git ls-files -t` for a file with the `skip-worktree` bit."""
@@ -65,17 +69,6 @@ _LINE = re.compile(
     re.DOTALL,
 )
 """A line of `git ls-tree` or of `git ls-files --stage`."""
-
-
-class Blob(NamedTuple):
-    """A regular file or symlink of a revision."""
-
-    path: str
-    id: str
-    size: int
-    is_symlink: bool = False
-    """Whether the content is the target of a link."""
-    is_executable: bool = False
 
 
 class RevisionListing(NamedTuple):
@@ -161,7 +154,7 @@ def _build_listing(
     regular = {
         path: entry.id
         for path, entry in entries.items()
-        if entry.mode in (*_REGULAR_MODES, _SYMLINK_MODE) and _is_safe_path(path)
+        if entry.mode in (*_REGULAR_MODES, SYMLINK_MODE) and _is_safe_path(path)
     }
     sizes = reader.find_sizes(regular.values())
     blobs = tuple(
@@ -169,7 +162,7 @@ def _build_listing(
             path,
             object_id,
             sizes[object_id],
-            entries[path].mode == _SYMLINK_MODE,
+            entries[path].mode == SYMLINK_MODE,
             entries[path].mode == "100755",
         )
         for path, object_id in regular.items()

@@ -28,6 +28,8 @@ from qoslint.source.worktree import ManifestFile, SkipReason, UnreadableFileErro
 
 _MAX_UNVERSIONED_FILES = 50_000
 _LFS_PREFIX = b"version https://git-lfs.github.com/spec/"
+_LFS_POINTER_SIZES = range(120, 150)
+"""A pointer has a version, a SHA-256 digest and a size (git-lfs docs/spec.md)."""
 
 
 def list_unversioned_files(
@@ -165,7 +167,7 @@ class RevisionCopies:
             sizes.append(MAX_IN_MEMORY_BYTES)
         directory = self._stack.enter_context(create_copy_directory(sizes))
         directory.mark_as_root(self._git.root)
-        self.trees.append(RevisionTree(directory))
+        self.trees.append(RevisionTree(directory, self._reader))
         return self.trees[-1]
 
     def _add_blobs(self, tree: RevisionTree, listing: RevisionListing) -> tuple[str, ...]:
@@ -175,17 +177,17 @@ class RevisionCopies:
         has_symlinks = any(blob.is_symlink for blob in listing.blobs)
         needed = by_path if has_symlinks or self._is_complete else select_needed_files(by_path)
         by_id = defaultdict(list)
-        for path in needed:
-            by_id[by_path[path].id].append(by_path[path])
+        for blob in map(by_path.__getitem__, needed):
+            if not blob.is_symlink:
+                tree.add_blob(blob)
+            if blob.is_symlink or blob.size in _LFS_POINTER_SIZES:
+                by_id[blob.id].append(blob)
         pointers = []
         for object_id, content in self._reader.read(list(by_id)):
             for blob in by_id[object_id]:
                 if blob.is_symlink:
                     tree.add_symlink(blob.path, os.fsdecode(content))
-                    continue
-                is_executable = self._is_complete and blob.is_executable
-                tree.add_file(blob.path, content, is_executable=is_executable)
-                if content.startswith(_LFS_PREFIX):
+                elif content.startswith(_LFS_PREFIX):
                     pointers.append(blob.path)
         return tuple(sorted(pointers))
 

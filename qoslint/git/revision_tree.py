@@ -1,4 +1,4 @@
-"""The files of a Git revision, served from memory.
+"""The files of a Git revision, each read when it is first needed.
 
 Writing thousands of files and deleting them again takes longer than checking a small change. The
 root of a `RevisionTree` is therefore an empty directory, and `extract` writes only the files that
@@ -11,6 +11,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from functools import cached_property
 
+from qoslint.git.blobs import Blob, BlobReader
 from qoslint.git.copy_directory import MAX_IN_MEMORY_BYTES, CopyDirectory
 from qoslint.source.worktree import Symlink, WalkRoot, WorkTree
 
@@ -20,28 +21,33 @@ _PATH_MAX = 4096
 class RevisionTree(WorkTree):
     """A tree to which all files are added before the first one is read."""
 
-    def __init__(self, directory: CopyDirectory) -> None:
+    def __init__(self, directory: CopyDirectory, reader: BlobReader) -> None:
         """Start without files. `directory` receives those that are extracted."""
         self.files: dict[str, int | Symlink] = {}
         """File sizes in bytes, by path."""
         self._directory = directory
+        self._reader = reader
+        self._blobs: dict[str, Blob] = {}
         self._contents: dict[str, bytes] = {}
-        self._executables: set[str] = set()
         self._free_bytes = MAX_IN_MEMORY_BYTES
         super().__init__(directory.root, self._contents, files=self.files)
+        self._cache_bytes_left = 0  # The reader has a cache for all revisions.
 
-    def add_file(self, path: str, content: bytes, *, is_executable: bool = False) -> None:
-        """Add a file unless it exists. Beyond the memory limit, it is kept on disk."""
+    def add_blob(self, blob: Blob) -> None:
+        """Add a regular file of the revision, without reading it."""
+        self.files[blob.path] = blob.size
+        self._blobs[blob.path] = blob
+
+    def add_file(self, path: str, content: bytes) -> None:
+        """Add a file that Git lacks, unless it exists. Beyond the memory limit, it is on disk."""
         if path in self.files:
             return
         self.files[path] = len(content)
-        if is_executable:
-            self._executables.add(path)
         if len(content) <= self._free_bytes:
             self._free_bytes -= len(content)
             self._contents[path] = content
         else:
-            self._directory.write(path, content, is_executable=is_executable)
+            self._directory.write(path, content)
 
     def add_symlink(self, path: str, target: str) -> None:
         """Add a link, which is resolved in memory and never created on disk."""
@@ -51,16 +57,30 @@ class RevisionTree(WorkTree):
     def extract(self, paths: Iterable[str]) -> None:
         """Create those of `paths` that exist under `root`. A directory is created empty."""
         for path in paths:
-            if path in self._contents:
-                is_executable = path in self._executables
-                self._directory.write(path, self._contents[path], is_executable=is_executable)
+            if blob := self._blobs.get(path):
+                self._directory.write(path, self.read(path), is_executable=blob.is_executable)
+            elif path in self._contents:
+                self._directory.write(path, self._contents[path])
             elif self.is_directory(path):
                 self._directory.make_directory(path)
 
     def extract_all(self) -> None:
         """Create all directories and regular files under `root`."""
         self.extract(sorted(self._subdirectories))
-        self.extract(self._contents)
+        self.extract(self.files)
+
+    def identify(self, path: str) -> str:
+        """Return the id of a blob without reading it, if the work tree would give the same."""
+        blob = self._blobs.get(path)
+        return blob.id if blob and blob.has_sha1_id else super().identify(path)
+
+    def resolve(self, path: str) -> str | None:
+        """See `WorkTree.resolve`. No parent of a blob is a link."""
+        return path if path in self._blobs else super().resolve(path)
+
+    def _read_file(self, path: str) -> bytes:
+        blob = self._blobs.get(path)
+        return self._reader.read_blob(blob) if blob else super()._read_file(path)
 
     def list_subdirectories(self, path: str) -> list[str]:
         """Return the names of the directories in `path`."""

@@ -167,11 +167,6 @@ def iter_staged_changes(git: Git, head: Commit) -> Iterator[StagedChange]:
         yield StagedChange(os.fsdecode(path), mode, None if status == "D" else object_id)
 
 
-def list_staged_files(git: Git) -> tuple[str, ...]:
-    """Return the files that the next commit would add, change or delete."""
-    return tuple(change.path for change in iter_staged_changes(git, resolve_head(git)))
-
-
 class WorktreeFiles:
     """The tracked and ignored files of the work tree, listed in the background."""
 

@@ -88,19 +88,24 @@ class GoTemplateEngine:
         find_helm: Callable[[], HelmRenderer] = _reject_helm,
         cache: Cache = NO_CACHE,
         identify: Callable[[], str] = str,
+        record_use: Callable[[], None] = lambda: None,
     ) -> None:
         """Store a function that returns Helm or raises RendererUnavailableError.
 
-        `identify` returns the identity of Helm and of this code, for cache keys.
+        `identify` returns the identity of Helm and of this code, for cache keys. `record_use` is
+        called whenever a result depends on Helm.
         """
         self._find_helm = find_helm
         self._cache = cache
         self._identify = identify
+        self._record_use = record_use
         self._queue: dict[_Job, None] = {}
         self._outputs: dict[_Job, list[str] | str] = {}
         """The output of each template of a job, or an error message."""
         self._seconds = 0.0
         self._length = 0
+        self.is_reliable = True
+        """Whether every error so far would recur in another run."""
 
     def run(self, function: Callable[[_Item], _Result], items: Sequence[_Item]) -> list[_Result]:
         """Apply a repeatable function that calls `render` to each item."""
@@ -127,11 +132,13 @@ class GoTemplateEngine:
         """
         with contextlib.suppress(LookupError):
             return [_substitute_fields(template, data, dialect) for template in templates]
+        self._record_use()
         maps = tuple(_encode_string_maps(data, string_maps, "".join(templates)))
         job = _Job(_Program(tuple(templates), dialect), json.dumps(data, default=dict), maps)
         if job not in self._outputs:
             self._length += len(job.data)
             if self._is_spent:
+                self.is_reliable = False
                 raise TemplateError("the Go templates of this repository exceed 60 s or 200 MB")
             self._queue[job] = None
             raise _PendingError
@@ -151,6 +158,7 @@ class GoTemplateEngine:
                 failed = self._evaluate_batches(batches, self._find_helm())
                 batches = [[job] for job in failed]
         except RendererUnavailableError as error:
+            self.is_reliable = False
             for job in chain.from_iterable(batches):
                 self._outputs[job] = str(error)
 
@@ -199,6 +207,7 @@ class GoTemplateEngine:
         if len(jobs) > 1:
             return jobs
         self._outputs[jobs[0]] = output
+        self.is_reliable &= response.cacheable
         if response.cacheable and program.dialect.is_cacheable:
             self._cache.put(self._build_key(jobs[0]), output)
         return ()

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Generic, NamedTuple, NoReturn, TypeAlias, TypeVar
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Generic, NamedTuple, NoReturn, Protocol, TypeAlias, TypeVar
 
-from qoslint.core.fields import Fields, as_mapping, get_str
+from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str, iter_mappings
 from qoslint.core.findings import FieldPart, Notice
 from qoslint.core.span import FieldPath, FileLine
 from qoslint.k8s.api.decoding import DecodeError
@@ -72,6 +72,15 @@ def parse_selector(value: object) -> LabelSelector:
     return selector
 
 
+class Place(NamedTuple):
+    """Where an object is declared. The last two fields are set only if it is rendered."""
+
+    file: str
+    """As `GitOpsObject.file`."""
+    source_id: str = ""
+    route: str = ""
+
+
 class GitOpsObject(NamedTuple):
     """An object in a document. `root` is its path, which is empty outside of a List."""
 
@@ -112,6 +121,14 @@ class GitOpsObject(NamedTuple):
     def file(self) -> str:
         """The file that contains the object, or declares the target that rendered it."""
         return self.document.source.path
+
+    @property
+    def place(self) -> Place:
+        """Where the object is declared."""
+        source = self.document.source
+        if source.rendered is None:
+            return Place(source.path)
+        return Place(source.path, source.id, str(source.route))
 
     @property
     def caveat(self) -> str:
@@ -179,6 +196,13 @@ class GitOpsObject(NamedTuple):
         return ValuesLayer(self.file, document.text, full_path, document.line)
 
 
+class _Owner(Protocol):
+    @property
+    def namespace(self) -> str | None: ...
+    @property
+    def place(self) -> Place: ...
+
+
 class ProximityIndex(Generic[_Item]):
     """An index by name and namespace that prefers the nearest declaration.
 
@@ -186,15 +210,15 @@ class ProximityIndex(Generic[_Item]):
     the same directory and then each parent directory.
     """
 
-    def __init__(self, entries: Iterable[tuple[str, GitOpsObject, _Item]]) -> None:
+    def __init__(self, entries: Iterable[tuple[str, _Owner, _Item]]) -> None:
         """Index (name, declaring object, item) triples."""
         self._items: dict[tuple[str, str | None, str], _Item] = {}
         for name, owner, item in entries:
-            for scope in _iter_scopes(owner):
+            for scope in _iter_scopes(owner.place):
                 for namespace in (owner.namespace, _ANY_NAMESPACE):
                     self._items.setdefault((name, namespace, scope), item)
 
-    def find(self, name: str, namespace: str | None, near: GitOpsObject) -> _Item | None:
+    def find(self, name: str, namespace: str | None, near: Place) -> _Item | None:
         """Return the item nearest to `near`, or None. A `namespace` of None matches any."""
         candidates = (_ANY_NAMESPACE,) if namespace is None else (namespace, None)
         for scope in _iter_scopes(near):
@@ -204,28 +228,23 @@ class ProximityIndex(Generic[_Item]):
         return None
 
 
-GitOpsObjectIndex: TypeAlias = ProximityIndex[GitOpsObject]
-"""Objects by the key from `build_object_key`."""
-
-
 def build_object_key(kind: str, name: str) -> str:
-    """Return the key of an object in a `GitOpsObjectIndex`."""
+    """Return the key of an object in an index of several kinds."""
     return f"{kind}/{name}"
 
 
-def _iter_scopes(obj: GitOpsObject) -> Iterator[str]:
-    """Yield the scopes that contain the object, innermost first."""
-    source = obj.document.source
-    if source.rendered is not None:
-        yield f"//{source.id}"
-        yield f"//{source.route}"
-    yield source.path
-    names = source.path.split("/")[:-1][:_MAX_DIRECTORY_DEPTH]
+def _iter_scopes(place: Place) -> Iterator[str]:
+    """Yield the scopes that contain a place, innermost first."""
+    if place.source_id:
+        yield f"//{place.source_id}"
+        yield f"//{place.route}"
+    yield place.file
+    names = place.file.split("/")[:-1][:_MAX_DIRECTORY_DEPTH]
     for depth in range(len(names), -1, -1):
         yield "/".join(names[:depth]) + "/"
 
 
-def iter_gitops_objects(documents: Sequence[Document]) -> Iterator[GitOpsObject]:
+def iter_gitops_objects(documents: Iterable[Document]) -> Iterator[GitOpsObject]:
     """Yield the objects in the documents, including the items of Lists."""
     for document in documents:
         yield from _flatten_lists(GitOpsObject(document, as_mapping(document.data), ()), 0)
@@ -276,6 +295,40 @@ GITOPS_KINDS = frozenset(
     }
 )
 """The deploying kinds and the kinds that they refer to."""
+
+
+SECRET_GENERATORS = {
+    "Certificate": ("spec", "secretName"),
+    "ClusterExternalSecret": ("spec", "externalSecretSpec", "target", "name"),
+    "DopplerSecret": ("spec", "managedSecret", "name"),
+    "ExternalSecret": ("spec", "target", "name"),
+    "InfisicalSecret": ("spec", "managedSecretReference", "secretName"),
+    "OnePasswordItem": ("metadata", "name"),
+    "SealedSecret": ("spec", "template", "metadata", "name"),
+    "VaultDynamicSecret": ("spec", "destination", "name"),
+    "VaultStaticSecret": ("spec", "destination", "name"),
+}
+"""The field that names the Secret which an object generates. It defaults to the object's name."""
+
+
+def find_provided_data(data: object) -> tuple[str, str] | None:
+    """Return the kind and name of the ConfigMap or Secret that an object is or generates."""
+    kind, name = get_str(data, "kind"), get_str(data, "metadata", "name")
+    if kind in SECRET_GENERATORS:
+        return "Secret", get_str(data, *SECRET_GENERATORS[kind]) or name
+    return (kind, name) if kind in ("ConfigMap", "Secret") else None
+
+
+def iter_data_references(data: object) -> Iterator[tuple[str, str]]:
+    """Yield (kind, name) of each `valuesFrom` and `substituteFrom` entry of an object."""
+    for item in as_list(get_field(data, "items")):
+        yield from iter_data_references(item)
+    for field in (
+        get_field(data, "spec", "valuesFrom"),
+        get_field(data, "spec", "postBuild", "substituteFrom"),
+    ):
+        for reference in iter_mappings(field):
+            yield get_str(reference, "kind"), get_str(reference, "name")
 
 
 _MAX_MERGE_DEPTH = 200

@@ -12,12 +12,12 @@ import posixpath
 import re
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from fnmatch import fnmatchcase
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.fields import Fields, get_str, is_true, iter_strings
 from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.serialization import compute_digest, register_types
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.gitops.go_templates import GoTemplateEngine
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
@@ -28,6 +28,7 @@ from qoslint.render.target import UnresolvedTarget
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import iter_parents, join_under_root
+from qoslint.source.recorder import Recorder
 from qoslint.source.remote import RemoteSource, redact_url, split_mount
 
 ReadText: TypeAlias = Callable[[str], str | None]
@@ -41,8 +42,6 @@ _MAX_TOP_ENTRIES = 200
 _FLUX_SYNC_FILE = "flux-system/gotk-sync.yaml"
 """The file in which `flux bootstrap` records the repository's own URL."""
 _LITERAL_PATH = re.compile(r"[\w./-]+")
-_REMOTE_SECTION = re.compile(r'\s*\[\s*remote\s+"[^"]*"\s*\]', re.IGNORECASE)
-_URL = re.compile(r"\s*url\s*=\s*(.*?)\s*", re.IGNORECASE)
 
 
 class LimitError(Exception):
@@ -55,10 +54,12 @@ class ScanBudget:
     def __init__(self, limit: int = 20_000_000) -> None:
         """Set the limit. The default takes about half a minute to use up."""
         self._remaining = limit
+        self.is_exceeded = False
 
     def spend(self, count: int) -> None:
         """Deduct `count` file names, or raise LimitError if too few remain."""
         if count > self._remaining:
+            self.is_exceeded = True
             raise LimitError("the GitOps objects of this repository scan too many files")
         self._remaining -= count
 
@@ -87,27 +88,34 @@ class LocalRepository(NamedTuple):
     """The repository being checked. Paths are relative to its root, which is ""."""
 
     files: Sequence[str]
-    """All files, sorted."""
+    """All files, sorted. A row that uses them directly would not record that."""
     read: ReadText
-    kubernetes: str
-    """The Kubernetes version passed to charts, such as `1.36`; "" if the caller sets it later."""
     remotes: Mapping[str, str] = MappingProxyType({})
     """The directories of vendored repositories and charts, by URL."""
     origins: tuple[str, ...] = ()
     """The URLs of this repository's Git remotes."""
-    revisions: tuple[str, ...] = ()
-    """The branches and tags that the files represent, besides HEAD, main and master."""
+    is_checked_revision: Callable[[str], bool] = lambda _: False
+    """Whether the files represent a branch or tag other than HEAD, main and master."""
     argo_clusters: tuple[ArgoCluster, ...] = ()
     """The Argo CD clusters from the configuration."""
     templates: GoTemplateEngine = GoTemplateEngine()
     has_argocd_option: Callable[[str], bool] = lambda _: False
     """Whether Argo CD runs with one of the options in `argocd.options`."""
-    find_plugin_commands: Callable[[], Mapping[str, str]] = dict
-    """The commands of Argo CD's config management plugins, by name."""
+    find_plugin_command: Callable[[str], str] = lambda _: ""
+    """A function from the name of a config management plugin to its command, if it is known."""
     list_mount: Callable[[str], Sequence[str]] = lambda _: ()
     """A function from the id of a remote source to its sorted files, which `files` omits."""
     may_be_unlisted: Callable[[str], bool] = lambda _: False
     """Whether Git may have a directory that `files` omits, as in a sparse checkout."""
+    record: Callable[[str, str], None] = lambda *_: None
+    """See `Recorder.record`."""
+
+    def record_listings(self, recorder: Recorder) -> LocalRepository:
+        """Return the repository with methods that record what they learn from `files`."""
+        recorder.define_question("is-file", lambda path: str(self.is_file(path)))
+        recorder.define_question("has-files", lambda path: str(self.is_directory(path)))
+        recorder.define_question("files", lambda path: compute_digest(self.list_files(path)))
+        return self._replace(record=recorder.record)
 
     def find_fetched(self, source: RemoteSource | None) -> str | None:
         """Return the path of a remote source, or None if it has not been fetched."""
@@ -119,12 +127,14 @@ class LocalRepository(NamedTuple):
 
     def is_file(self, path: str) -> bool:
         """Return whether the file exists."""
+        self.record("is-file", path)
         files = self._get_listing(path)
         index = bisect_left(files, path)
         return index < len(files) and files[index] == path
 
     def is_directory(self, directory: str) -> bool:
         """Return whether the directory exists and contains a file."""
+        self.record("has-files", directory)
         files = self._get_listing(directory)
         if not directory:
             return bool(files)
@@ -150,6 +160,7 @@ class LocalRepository(NamedTuple):
 
     def list_files(self, directory: str) -> Sequence[str]:
         """Return the sorted paths of the files under a directory, recursively."""
+        self.record("files", directory)
         if not directory:
             return self.files
         files = self._get_listing(directory)
@@ -159,6 +170,7 @@ class LocalRepository(NamedTuple):
 
     def list_top_directories(self) -> list[str]:
         """Return the directories in the root, or nothing if there are too many to search."""
+        self.record("files", "")
         names: list[str] = []
         index = 0
         for _entry in range(_MAX_TOP_ENTRIES):
@@ -203,24 +215,20 @@ def find_patch_origins(
     return {}
 
 
-def parse_remote_urls(git_config: str) -> tuple[str, ...]:
-    """Return the URLs of the remotes in the text of a `.git/config`."""
-    urls = []
-    in_remote_section = False
-    for line in git_config.splitlines():
-        if line.lstrip().startswith("["):
-            in_remote_section = _REMOTE_SECTION.match(line) is not None
-        elif in_remote_section and (match := _URL.fullmatch(line)):
-            urls.append(match[1])
-    return tuple(dict.fromkeys(urls))
-
-
 class ReferencedPath(NamedTuple):
     """A path in a source repository that a GitOps object refers to."""
 
     source: str
     """A URL or, if unknown, a title such as `GitRepository flux-system/flux-system`."""
     path: str
+
+
+register_types(ReferencedPath)
+
+
+def redact_paths(paths: Iterable[ReferencedPath]) -> list[ReferencedPath]:
+    """Return the distinct paths without credentials, so that they can be stored."""
+    return [ReferencedPath(redact_url(url), path) for url, path in dict.fromkeys(paths)]
 
 
 class SourceRoots(NamedTuple):
@@ -396,7 +404,7 @@ def report_revision_mismatch(
     """
     name = revision.removeprefix("refs/heads/").removeprefix("refs/tags/")
     is_checked = name in ("", "HEAD", "main", "master") or "${" in name
-    if not is_checked and not any(fnmatchcase(name, item) for item in repository.revisions):
+    if not is_checked and not repository.is_checked_revision(name):
         message = f"it deploys revision '{revision}', but the working tree was checked instead"
         yield owner.build_unresolved(message, *path)._replace(is_other_revision=True)
 

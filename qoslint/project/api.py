@@ -35,11 +35,12 @@ from qoslint.core.errors import UsageError, require_known
 from qoslint.core.findings import Coverage, Notice
 from qoslint.k8s.kubelet.thresholds import Signal
 from qoslint.project.check import CheckResult, check_state
-from qoslint.project.fetching import Fetcher, FetchMode, FetchResult
+from qoslint.project.fetching import FetchMode, FetchResult
 from qoslint.project.load import load_request
 from qoslint.project.loader import RevisionLoader
 from qoslint.project.plugin_loader import load_plugins
-from qoslint.project.request import RANKING_NEEDS, Request, Selection
+from qoslint.project.request import RANKING_NEEDS, Request
+from qoslint.project.selection_types import Selection
 from qoslint.project.state import ProjectState
 from qoslint.source.locations import locate_refs
 from qoslint.source.paths import PathSet
@@ -131,12 +132,12 @@ class Project:
 
         `update` resolves all versions again, ignoring the lock file. No lock file is written.
         """
-        loader = RevisionLoader(self.request, PathSet.from_paths(["."]), SharedRenders())
-        options = self.config.rendering.fetch._replace(enabled=True)
+        config = self.config.with_fetch(self.config.rendering.fetch._replace(enabled=True))
         mode: FetchMode = "update" if update else "all"
-        fetcher = Fetcher(loader.tree, self.request.selection.paths, options, mode)
-        fetcher.run(loader.scan)
-        return fetcher.build_result()
+        request, wanted = replace(self.request, config=config), PathSet.from_paths(["."])
+        loader = RevisionLoader(request, wanted, SharedRenders(), mode)
+        loader.fetcher.run(loader.discover)
+        return loader.fetcher.build_result()
 
     def check(self) -> CheckResult:
         """Run the selected rules."""

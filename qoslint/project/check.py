@@ -36,8 +36,7 @@ from qoslint.engine.suppression.filtering import (
     build_suppressed_findings,
 )
 from qoslint.project.guessed_values import lower_guessed_rejections
-from qoslint.project.request import Selection
-from qoslint.project.selection import get_route
+from qoslint.project.selection_types import Selection, get_route
 from qoslint.project.state import ProjectState
 from qoslint.source.document import Document, InvalidDocument
 from qoslint.source.locations import locate_refs
@@ -142,7 +141,9 @@ def _build_check_input(
 
 def _iter_unread_values(state: ProjectState, notices: list[Notice]) -> Iterator[UnreadValue]:
     """Search for the Helm values without effect, which renders again, if a rule asks for them."""
-    for item in state.loader.scanner.find_unread_values(state.discovery, state.selector.has_target):
+    for item in state.loader.scanner.find_unread_values(
+        state.discovery, state.selector.has_values_of
+    ):
         if not isinstance(item, Notice):
             yield item
         elif item not in notices:

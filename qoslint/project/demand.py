@@ -1,9 +1,10 @@
-"""The skipped targets that a selection needs: those that it selects, and their context.
+"""The skipped parts that a selection needs: those that it selects, and their context.
 
 Suppose that the selection is one Deployment, in the namespace shop of cluster prod. The run then
-loads the targets of prod that have:
+loads the parts of prod that have:
 
-- any object in shop: a LimitRange, an autoscaler, another user of the quota;
+- an object in shop that the Deployment depends on: a LimitRange, its autoscaler, and if there is a
+  quota, every other user of it;
 - an object that acts on all namespaces: a PriorityClass, a webhook for pods, or an operator's
   configuration if an operator builds pods in shop.
 
@@ -18,46 +19,50 @@ from dataclasses import dataclass
 
 from qoslint.cluster.manifests.kinds import SCOPE_KINDS
 from qoslint.core.progress import stage
-from qoslint.discovery.plan import TargetStatus
+from qoslint.discovery.plan import Part
 from qoslint.discovery.result import Discovery
-from qoslint.discovery.variants import split_variant
 from qoslint.engine.kinds import Extent
-from qoslint.project.footprint import Footprint, FootprintReader, collect_context_paths
+from qoslint.gitops.objects import DEPLOYING_KINDS
+from qoslint.project.footprint import FootprintReader, collect_context_paths
 from qoslint.project.loader import RevisionLoader
 from qoslint.project.request import Request
 from qoslint.project.selection import Selector
-from qoslint.render.summary import TargetSummary
+from qoslint.project.selection_types import Footprint
 from qoslint.source.paths import PathSet
 
 _LOGGER = logging.getLogger(__name__)
 
 
 @stage("loading the selection and its context")
-def load_needed_targets(revision: RevisionLoader) -> None:
-    """Render skipped targets until the selection needs none of the remaining ones.
+def load_needed_parts(revision: RevisionLoader, request: Request) -> None:
+    """Load skipped parts until the selection of `request` needs none of the remaining ones.
 
     That takes several steps, because the context is derived from the selected objects that are
-    loaded: first the selected targets, then those that share a namespace with their objects.
+    loaded: first the selected parts, then those that their objects depend on.
     """
-    while needed := _find_needed(revision.request, revision.discovery):
-        revision.load_targets(needed)
-    for target, _ in revision.discovery.plan.skipped:
-        _LOGGER.debug("skipped %s: it cannot affect the selection", target.name)
+    while needed := _find_needed(request, revision.discovery):
+        revision.load_parts(needed)
+    for target in revision.discovery.plan.targets:
+        if target.is_skipped:
+            _LOGGER.debug("skipped %s: it cannot affect the selection", target.name)
 
 
-def _find_needed(request: Request, discovery: Discovery) -> list[TargetStatus]:
+def _find_needed(request: Request, discovery: Discovery) -> list[Part]:
     skipped = discovery.plan.skipped
     if not skipped:
         return []
     selector = Selector(request, discovery)
     if _needs_all_clusters(selector, discovery):
-        return [target for target, _ in skipped]
+        return skipped
     demand = _build_demand(selector, request)
-    return [
-        target
-        for target, summary in skipped
-        if selector.may_have_objects(target) or demand.is_context(target, summary)
-    ]
+    needed = []
+    for part in skipped:
+        # A path selects all that the GitOps objects under it deploy.
+        may_select = not request.has_all_paths and part.summary.has_any_kind(DEPLOYING_KINDS)
+        is_declarer = may_select and selector.has_part_under_paths(part)
+        if is_declarer or selector.may_have_objects(part) or demand.is_context(part):
+            needed.append(part)
+    return needed
 
 
 def _needs_all_clusters(selector: Selector, discovery: Discovery) -> bool:
@@ -69,7 +74,7 @@ def _needs_all_clusters(selector: Selector, discovery: Discovery) -> bool:
         return True
     # An unknown one may have been renamed.
     return not any(
-        cluster in selector.router.find_names(item.route) for item in discovery.plan.targets
+        cluster in selector.router.find_names(item.route) for item in discovery.plan.parts
     )
 
 
@@ -80,46 +85,37 @@ class _Demand:
     request: Request
     reader: FootprintReader
     footprint: Footprint
-    variants: frozenset[frozenset[str]]
-    """The words of the variant of each standalone document."""
     context_paths: PathSet
     has_priority_class: bool
     has_operator_pods: bool
     """Whether an operator builds pods in the namespaces of the selection."""
 
-    def is_context(self, target: TargetStatus, summary: TargetSummary) -> bool:
-        """Return whether a skipped target may change the results for the selected objects."""
-        if self.context_paths.contains_any(target.files):
+    def is_context(self, part: Part) -> bool:
+        """Return whether a skipped part may change the results for the selected objects."""
+        summary = part.summary
+        if self.context_paths.contains_any(part.target.files if part.target else [part.file]):
             return True
-        if not self._can_reach(target, summary):
+        if not self._can_reach(part):
             return False
         if self.footprint.is_cluster_wide:
             return True
         # A Job that can preempt other pods is reported at itself or at its PriorityClass.
         if self.has_priority_class and self.request.reads(Extent.CLUSTER, [summary]):
             return True
-        if not self.has_operator_pods:  # No other pod depends on an operator's settings.
+        if summary.keywords and not self.has_operator_pods:  # No other pod depends on its settings.
             summary = summary._replace(keywords=frozenset())
-        other = self.reader.read_target(target, summary)
-        return other.is_cluster_wide or self.footprint.shares_namespace(other)
+        return self.footprint.depends_on(self.reader.read_part(part, summary))
 
-    def _can_reach(self, target: TargetStatus, summary: TargetSummary) -> bool:
-        """Return whether the objects of a target may apply in a cluster of the selection."""
-        router, graph, clusters = self.reader.router, self.reader.graph, self.footprint.clusters
+    def _can_reach(self, part: Part) -> bool:
+        """Return whether the objects of a part may apply in a cluster of the selection."""
+        router, clusters, route = self.reader.router, self.footprint.clusters, part.route
         if not clusters:
             return False
-        if clusters & router.find_names(target.route):
+        if router.is_standalone(route) and part.summary.has_any_kind(SCOPE_KINDS):
             return True
-        if router.is_standalone(target.route):
-            # `prod` is related to `prod-eu`, and the empty variant to every other.
-            words = split_variant(graph.variants.find(target.route))
-            is_related = any(words <= other or other <= words for other in self.variants)
-            return is_related or summary.has_any_kind(SCOPE_KINDS)
-        # The hub shares context with the environments that were split from it.
-        detected = router.find_detected(target.route)
-        if graph.hub in detected:
-            return bool(graph.environments)
-        return router.name_cluster(graph.hub) in clusters and bool(detected & graph.environments)
+        return not clusters.isdisjoint(
+            (*router.find_names(route), *self.reader.find_related_names(route))
+        )
 
 
 def _build_demand(selector: Selector, request: Request) -> _Demand:
@@ -127,26 +123,27 @@ def _build_demand(selector: Selector, request: Request) -> _Demand:
     clusters: set[str] = set()
     namespaces: set[str] = set()
     has_only_charts = True
-    routes = set()
+    reads: set[int] = set()
     for document in selected.documents:
         footprint = reader.read_document(document)
         clusters |= footprint.clusters
         namespaces |= footprint.namespaces
         has_only_charts &= footprint.is_independent_chart
-        routes.add(document.source.route)
+        reads |= footprint.reads
     # Values that are not rendered create no pods, but may name a PriorityClass of their cluster.
     for document in selected.values:
         clusters |= selector.router.find_names(document.source.route)
-        routes.add(document.source.route)
     is_cluster_wide = reader.extent >= Extent.CLUSTER
-
-    standalone = filter(selector.router.is_standalone, routes)
-    variants = frozenset(split_variant(reader.graph.variants.find(route)) for route in standalone)
     return _Demand(
         request,
         reader,
-        Footprint(frozenset(clusters), frozenset(namespaces), is_cluster_wide, has_only_charts),
-        variants,
+        Footprint(
+            frozenset(clusters),
+            frozenset(namespaces),
+            is_cluster_wide,
+            has_only_charts,
+            reads=frozenset(reads),
+        ),
         collect_context_paths(request.config),
         any(reader.has_any_kind(document, ["PriorityClass"]) for document in selected.documents),
         reader.has_operator_pods(frozenset(namespaces)),

@@ -18,9 +18,8 @@ from qoslint.core.span import FileLine
 from qoslint.core.text import join_truncated
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.scanner import Scanner
-from qoslint.project.fetching import discover_with_sources
+from qoslint.project.fetching import Fetcher
 from qoslint.remote.context import ExternalContext, RemoteContext
-from qoslint.remote.store import Mounts
 from qoslint.render.options import RenderOptions
 from qoslint.render.parsing import KindFilter
 from qoslint.source.document import Document, DocumentKey, InvalidDocument, RenderInfo
@@ -49,7 +48,10 @@ class ExternalDocuments:
 
 
 def read_external_context(
-    entries: Iterable[ExternalContext], kind_filter: KindFilter, options: RenderOptions
+    entries: Iterable[ExternalContext],
+    kind_filter: KindFilter,
+    options: RenderOptions,
+    shared: SharedRenders,
 ) -> ExternalDocuments:
     """Read and render the entries. One that is unavailable gives a notice."""
     # The project's paths mean nothing there, and --allow-exec does not extend to it.
@@ -64,7 +66,7 @@ def read_external_context(
     )
     result = ExternalDocuments()
     for context in entries:
-        if problem := _read_entry(context, kind_filter, options, result):
+        if problem := _read_entry(context, kind_filter, options, shared, result):
             message = f"Context {context.name} {problem}."
             result.notices.append(Notice(message, kind=NoticeKind.UNCHECKED))
     return result
@@ -74,6 +76,7 @@ def _read_entry(
     context: ExternalContext,
     kind_filter: KindFilter,
     options: RenderOptions,
+    shared: SharedRenders,
     result: ExternalDocuments,
 ) -> str:
     """Add the documents of one entry to `result`. Return what is wrong with it, or ""."""
@@ -88,7 +91,7 @@ def _read_entry(
             f"cannot be fetched: {failure.message}" if failure else "is not fetched. Pass --fetch"
         )
     try:
-        scanner = Scanner(tree, [context.path or "."], kind_filter, options, SharedRenders())
+        scanner = Scanner(tree, [context.path or "."], kind_filter, options, shared)
     except UsageError:
         return "does not exist. Correct its path"
     found = scanner.discover()
@@ -131,11 +134,9 @@ def replace_with_trusted_context(
         return discovery
     tree = WorkTree(origin)
 
-    def discover(mounts: Mounts) -> Discovery:
-        options = config.rendering._replace(mounts=mounts)
-        return Scanner(tree, paths, kind_filter, options, shared).discover()
-
-    trusted, _ = discover_with_sources(discover, tree, (), config.as_base().rendering.fetch)
+    fetcher = Fetcher(tree, (), config.as_base().rendering.fetch, "missing")
+    options = config.rendering._replace(mounts=fetcher.mounts)
+    trusted = fetcher.run(lambda: Scanner(tree, paths, kind_filter, options, shared).discover())
     any_context = PathSet.from_paths(paths)
     scopes = [
         (PathSet.from_paths(spec.paths), PathSet.from_paths(spec.context))

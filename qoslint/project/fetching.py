@@ -5,14 +5,20 @@ One pass is not enough, because a fetched source can name others:
     round 1   an Application needs a remote Git repository
     round 2   the chart in that repository needs a dependency
     round 3   nothing is missing
+
+Only loaded targets name their sources. A run that may fetch therefore loads all targets that may
+lack one, because any source can hold context. The Git hook does not. It fetches only for the
+change, uses any copy that the cache has, and leaves an unreachable host alone for an hour.
 """
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
+from pathlib import Path
 from typing import Literal, TypeAlias
 
 from qoslint.core.errors import UsageError
@@ -33,7 +39,8 @@ from qoslint.source.worktree import WorkTree
 
 MAX_SOURCES = 2000
 _MAX_ROUNDS = 10
-Discover: TypeAlias = Callable[[Mounts], Discovery]
+_OUTAGE_SECONDS = 3600
+_RENDERER_HOST = "conda-forge"
 FetchMode: TypeAlias = Literal["missing", "all", "update"]
 """`missing` starts with the pinned sources in the cache. `all` starts with none, which takes more
 rounds but finds every reference. `update` also ignores the cache and the lock file."""
@@ -48,21 +55,6 @@ class FetchResult:
     notices: tuple[Notice, ...]
 
 
-def discover_with_sources(
-    discover: Discover, tree: WorkTree, paths: Sequence[str], options: FetchOptions
-) -> tuple[Discovery, tuple[Notice, ...]]:
-    """Run `discover` with the cached sources, after fetching if `options` enables that."""
-    if options.enabled or options.locked:
-        fetcher = Fetcher(tree, paths, options, "all" if options.locked else "missing")
-        return fetcher.run(discover), tuple(fetcher.notices)
-    mounts = Mounts()
-    if options.directory:
-        store = SourceStore(options.directory, options.mirrors)
-        lock = read_lock(tree, skip_invalid=options.skip_invalid_lock) or {}
-        mounts = Mounts(cache(lambda source_id: store.find(source_id, lock.get(source_id))))
-    return discover(mounts), ()
-
-
 class Fetcher:
     """The state of fetching for one revision."""
 
@@ -70,56 +62,79 @@ class Fetcher:
         self, tree: WorkTree, paths: Sequence[str], options: FetchOptions, mode: FetchMode
     ) -> None:
         """Read the lock file. Raise QoslintError if it or the cache directory is unusable."""
-        if options.directory is None:
+        self._is_active = options.enabled or options.locked
+        if options.directory is None and self._is_active:
             raise UsageError("fetching needs a cache outside the project; set --cache-dir")
-        self._root, self._options, self._mode = tree.root, options, mode
+        self._root, self._options = tree.root, options
+        self._mode = "all" if options.locked and mode == "missing" else mode
         self._is_partial = "." not in paths and "" not in paths
-        self._store = SourceStore(options.directory, options.mirrors)
-        lock = read_lock(tree, skip_invalid=mode == "update" or options.skip_invalid_lock)
-        if lock is None and options.locked:
-            raise UsageError(f"{LOCK_FILE} does not exist; run `{options.lock_command}`")
-        self._previous = lock or {}
-        """All entries of the lock file, by source id."""
-        trusted = () if mode == "update" else options.trusted_lock
-        self._lock = {
-            key: item for key, item in self._previous.items() if trusted is None or item in trusted
-        }
-        """The entries that decide which version is used."""
         self._references: dict[RemoteSource, FileLine] = {}
         self._stored: dict[str, StoredSource] = {}
         self._statuses: dict[str, SourceStatus] = {}
         self._errors: dict[str, FetchFailure] = {}
-        self.notices: list[Notice] = []
+        self._rounds = 0
         self._unrendered: list[UnreadReason] = []
         self._installations: dict[RendererPackage, str] = {}
         """The error message, or "", of each attempt to install a renderer."""
-        self._cache, self._size_limit = options.directory.parent, read_size_limit()
-        remove_abandoned_directories(*filter(None, (options.directory, options.renderer_directory)))
+        self.notices: list[Notice] = []
+        self.mounts = Mounts()
+        if options.directory is not None:
+            self._open_store(tree, options.directory)
+
+    def _open_store(self, tree: WorkTree, directory: Path) -> None:
+        options, is_update = self._options, self._mode == "update"
+        self._store = SourceStore(directory, options.mirrors)
+        lock = read_lock(tree, skip_invalid=is_update or options.skip_invalid_lock)
+        if lock is None and options.locked:
+            raise UsageError(f"{LOCK_FILE} does not exist; run `{options.lock_command}`")
+        self._previous = lock or {}
+        """All entries of the lock file, by source id."""
+        trusted = () if is_update else options.trusted_lock
+        self._lock = {
+            key: item for key, item in self._previous.items() if trusted is None or item in trusted
+        }
+        """The entries that decide which version is used."""
+        if not self._is_active:
+            self.mounts = Mounts(cache(lambda key: self._store.find(key, self._previous.get(key))))
+            return
+        self._cache, self._size_limit = directory.parent, read_size_limit()
+        remove_abandoned_directories(*filter(None, (directory, options.renderer_directory)))
         self.mounts = Mounts(
             self._find_mount, self._errors, self._install if options.enabled else None
         )
 
-    def run(self, discover: Discover) -> Discovery:
-        """Fetch until the rendered output names no new source, and return that output.
+    def run(self, discover: Callable[[], Discovery]) -> Discovery:
+        """Fetch until `discover`, which reads `mounts`, names no new source. Return its result."""
+        while self.fetch_missing(discovery := discover()):
+            pass
+        self.finish(discovery)
+        return discovery
+
+    def fetch_missing(self, discovery: Discovery) -> bool:
+        """Fetch the sources that were not tried yet, if allowed. Return whether there were any.
 
         Raises:
-            UsageError: `locked` is set and the lock file is stale.
+            UsageError: `locked` is set and the lock file lacks a source.
         """
-        discovery, depth = discover(self.mounts), 0
-        while new := sorted(discovery.plan.missing_sources.keys() - self._references.keys()):
-            depth += 1
-            unlocked = [item.title for item in new if item.id not in self._previous]
-            self._require_locked(unlocked, "lacks")
-            limit = max(MAX_SOURCES - len(self._references), 0)
-            if depth > _MAX_ROUNDS:
-                limit = 0
-            self._references |= {source: discovery.plan.missing_sources[source] for source in new}
-            for source in new[limit:]:
-                self._errors[source.id] = FetchFailure(
-                    f"the limit of {MAX_SOURCES} sources or {_MAX_ROUNDS} levels is exceeded"
-                )
-            self._fetch(new[:limit])
-            discovery = discover(self.mounts)
+        missing = discovery.plan.missing_sources
+        new = sorted(missing.keys() - self._references.keys()) if self._is_active else []
+        if not new:
+            return False
+        self._rounds += 1
+        self._require_locked([item.title for item in new if item.id not in self._previous], "lacks")
+        limit = max(MAX_SOURCES - len(self._references), 0) if self._rounds <= _MAX_ROUNDS else 0
+        self._references |= {source: missing[source] for source in new}
+        for source in new[limit:]:
+            self._errors[source.id] = FetchFailure(
+                f"the limit of {MAX_SOURCES} sources or {_MAX_ROUNDS} levels is exceeded"
+            )
+        self._fetch(new[:limit])
+        return True
+
+    def finish(self, discovery: Discovery) -> None:
+        """Prune the cache. Raise UsageError if `locked` is set and the lock has unused entries."""
+        if not self._is_active:
+            return
         self._unrendered = [target.reason for target in discovery.plan.targets if target.reason]
         if self._is_complete:
             unused = [item.url for item in self._previous.values() if item.id not in self._stored]
@@ -127,7 +142,6 @@ class Fetcher:
         if self._installations or "fetched" in self._statuses.values():
             with suppress(OSError):
                 prune_cache(self._cache, self._size_limit, keep_recent=True)
-        return discovery
 
     def build_result(self) -> FetchResult:
         """Describe the sources. The lock keeps old entries unless they are certainly unused."""
@@ -167,7 +181,11 @@ class Fetcher:
         if package not in self._installations:
             from qoslint.remote.download.conda import install_renderer
 
-            self._installations[package] = install_renderer(package, self._options)
+            problem = self._recall_outage(_RENDERER_HOST)
+            if not problem:
+                problem = install_renderer(package, self._options)
+                self._record_outage(_RENDERER_HOST, is_down=bool(problem))
+            self._installations[package] = problem
         return self._installations[package]
 
     def _find_mount(self, source_id: str) -> StoredSource | None:
@@ -183,7 +201,7 @@ class Fetcher:
     def _find_current(self, source_id: str) -> StoredSource | None:
         """Return a cached source that needs no request because it is locked or pinned."""
         stored = self._find_cached(source_id)
-        if stored and (source_id in self._lock or stored.is_pinned):
+        if stored and (source_id in self._lock or stored.is_pinned or self._options.is_hook):
             return stored
         return None
 
@@ -192,12 +210,20 @@ class Fetcher:
             if stored := self._find_current(source.id):
                 self._stored[source.id], self._statuses[source.id] = stored, "cached"
         pending = [source for source in sources if source.id not in self._stored]
+        for source in pending:
+            if problem := self._recall_outage(_get_host(source)):
+                self._errors[source.id] = FetchFailure(problem, is_unreachable=True)
+        pending = [source for source in pending if source.id not in self._errors]
         if not pending or not self._options.enabled:
             return
         # Offline runs never load the network libraries.
         from qoslint.remote.download.downloader import download_sources
 
         results = download_sources(pending, self._lock, self._store, self._options, self._root)
+        # One answer shows that a host can be reached.
+        hosts = {_get_host(item) for item, result in results.items() if not _is_outage(result)}
+        for host in set(map(_get_host, results)):
+            self._record_outage(host, is_down=host not in hosts)
         for source, result in results.items():
             if isinstance(result, StoredSource):
                 self._stored[source.id], self._statuses[source.id] = result, "fetched"
@@ -207,6 +233,19 @@ class Fetcher:
                 self.notices.append(Notice(message, *self._references[source]))
             else:
                 self._errors[source.id] = result
+
+    def _recall_outage(self, host: str) -> str:
+        """In the Git hook, return a message if a host could not be reached a short while ago."""
+        since = self._store.find_outage(self._identify_host(host)) if self._options.is_hook else 0
+        if not 0 <= time.time() - since < _OUTAGE_SECONDS:
+            return ""
+        return f"a download from {host} failed less than an hour ago; `qoslint fetch` tries again"
+
+    def _record_outage(self, host: str, *, is_down: bool) -> None:
+        self._store.record_outage(self._identify_host(host), time.time() if is_down else 0)
+
+    def _identify_host(self, host: str) -> str:
+        return f"{host} {sorted(self._options.option_mirrors.items())}"
 
     def _iter_rows(self) -> Iterator[SourceRow]:
         for source, (file, line) in self._references.items():
@@ -223,3 +262,14 @@ class Fetcher:
                 file=file,
                 line=line,
             )
+
+
+def _get_host(source: RemoteSource) -> str:
+    """Return the host and any port of a URL, which may have the form `git@host:path`."""
+    _, separator, rest = source.title.partition("://")
+    authority = rest.partition("/")[0] if separator else source.title.partition(":")[0]
+    return authority.rpartition("@")[2]
+
+
+def _is_outage(result: StoredSource | FetchFailure) -> bool:
+    return isinstance(result, FetchFailure) and result.is_unreachable

@@ -1,5 +1,8 @@
 """Footprints: the clusters and namespaces in which an object or target has an effect.
 
+Within a namespace, an object depends only on those that it has a link to, such as its autoscaler
+and a LimitRange. If a rule adds up the namespace, as for a quota, it depends on all of them.
+
 Standalone charts are all rendered into `default`, yet nothing that one puts there reaches another.
 They do not count as sharing it, so checking one chart of a collection does not render the rest.
 Only a rule that reads whole namespaces makes their pods depend on each other.
@@ -8,8 +11,8 @@ Only a rule that reads whole namespaces makes their pods depend on each other.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
-from functools import cached_property
+from dataclasses import replace
+from functools import cache, cached_property, lru_cache
 
 from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.cluster.assembly.spec import build_kind_filter, list_mutator_kinds
@@ -17,48 +20,26 @@ from qoslint.cluster.manifests.autoscalers import VPA_KIND
 from qoslint.cluster.manifests.kinds import SCOPE_KINDS
 from qoslint.cluster.manifests.objects import iter_objects
 from qoslint.config.loader import Config
-from qoslint.discovery.plan import TargetStatus
+from qoslint.discovery.contents import hash_links, summarize_document
+from qoslint.discovery.plan import Part
 from qoslint.discovery.result import Discovery
+from qoslint.discovery.variants import split_variant
 from qoslint.engine.kinds import Extent
 from qoslint.project.request import Request
-from qoslint.render.summary import ANY, TargetSummary, summarize_document
+from qoslint.project.selection_types import CHART_NAMESPACES, Footprint, may_overlap
+from qoslint.render.summary import ANY, ANY_LINK, TargetSummary
 from qoslint.render.target import RenderTarget
 from qoslint.source.document import Document, RenderInfo, Route, SkippedDocument
 from qoslint.source.paths import PathSet
+from qoslint.source.stream import CRD_KIND
 
-_CHART_NAMESPACES = frozenset({"default"})
+_NAMESPACE_WIDE_KINDS = ("LimitRange", "ResourceQuota", "Namespace")
 _CHART_LOCAL_KINDS = frozenset({"MutatingWebhookConfiguration"})
 """Without a namespace, these never leave a standalone chart; see `assembly.standalone`."""
 
 
-@dataclass(frozen=True, slots=True)
-class Footprint:
-    """Where something is. Both sets may contain `ANY`."""
-
-    clusters: frozenset[str]
-    namespaces: frozenset[str]
-    is_cluster_wide: bool
-    """Whether it also concerns the other namespaces of those clusters."""
-    is_independent_chart: bool = False
-    """Whether its objects in `default` are hidden from other standalone charts."""
-
-    def shares_namespace(self, other: Footprint) -> bool:
-        """Return whether both may have an object in the same namespace."""
-        own, others = self.namespaces, other.namespaces
-        if self.is_independent_chart and other.is_independent_chart:
-            own, others = own - _CHART_NAMESPACES, others - _CHART_NAMESPACES
-            if not own or not others:
-                return False
-        return _may_overlap(own, others)
-
-    def affects(self, other: Footprint) -> bool:
-        """Return whether a change with this footprint can alter the results in `other`."""
-        is_same_cluster = ANY in self.clusters or not self.clusters.isdisjoint(other.clusters)
-        return is_same_cluster and (self.is_cluster_wide or self.shares_namespace(other))
-
-
-def _may_overlap(namespaces: frozenset[str], others: frozenset[str]) -> bool:
-    return ANY in namespaces or ANY in others or not namespaces.isdisjoint(others)
+# Each step of loading a selection asks about every document.
+_summarize = lru_cache(maxsize=32_768)(summarize_document)
 
 
 def collect_context_paths(config: Config) -> PathSet:
@@ -77,29 +58,87 @@ class FootprintReader:
         self.graph, self.router = discovery.plan.graph, router
         self._discovery, self._request = discovery, request
         config = request.config
-        self._keywords = build_kind_filter(config.plugins.kinds, config.clusters).keywords
+        self._kind_filter = build_kind_filter(config.plugins.kinds, config.clusters)
+        self._context_paths = collect_context_paths(config)
         self._operator_keywords = config.plugins.kinds.lookup_keywords
         mutator_kinds = list_mutator_kinds(config.clusters) - {VPA_KIND}
         self._wide_kinds = {"PriorityClass", "RuntimeClass", *mutator_kinds}
         self._default_namespaces = {spec.namespace for spec in config.clusters}
-        self._footprints: dict[tuple[str, TargetSummary], Footprint] = {}
+        self._link_kinds = cache(self._compute_kind_links)
+        self.find_related_names = cache(self._find_related_names)
+        self._footprints: dict[Document | SkippedDocument, Footprint] = {}
 
     def read_document(self, document: Document | SkippedDocument) -> Footprint:
         """Return the footprint of a document."""
+        if document not in self._footprints:
+            self._footprints[document] = self._add_totals(self._build_for_document(document))
+        return self._footprints[document]
+
+    def read_part(self, part: Part, summary: TargetSummary) -> Footprint:
+        """Return the footprint of a skipped part, if it had this summary."""
+        definition = part.target.definition if part.target else None
+        return self._add_totals(self._build(summary, part.route, definition))
+
+    def read_effect(self, document: Document | SkippedDocument) -> Footprint:
+        """Return the footprint of a change to a document, which can reach other clusters."""
+        footprint, route = self.read_document(document), document.source.route
+        if isinstance(document, SkippedDocument) and document.kind == CRD_KIND:
+            footprint = replace(footprint, is_cluster_wide=True)  # Charts test for it.
+        is_context = footprint.is_cluster_wide or ANY_LINK in footprint.provides
+        is_standalone = self.router.is_standalone(route)
+        if self._context_paths.contains(route.file) or (is_standalone and is_context):
+            return replace(footprint, clusters=frozenset([ANY]))
+        return replace(footprint, clusters=footprint.clusters | self.find_related_names(route))
+
+    def _find_related_names(self, route: Route) -> frozenset[str]:
+        """Return the other clusters and variants that share objects with those of a route."""
+        router, graph = self.router, self.graph
+        if router.is_standalone(route):
+            # `prod` is related to `prod-eu`, and the empty variant to every other.
+            words = split_variant(graph.variants.find(route))
+            related = (item for item in self._variants if _are_nested(words, split_variant(item)))
+            return frozenset(map(router.name_variant, related))
+        # The hub shares context with the environments that were split from it.
+        detected = router.find_detected(route)
+        if graph.hub in detected:
+            return frozenset(map(router.name_cluster, graph.environments))
+        return frozenset([router.name_cluster(graph.hub)] if detected & graph.environments else ())
+
+    @cached_property
+    def _variants(self) -> set[str]:
+        routes = {part.route for part in self._discovery.plan.parts}
+        return set(map(self.graph.variants.find, filter(self.router.is_standalone, routes)))
+
+    def _build_for_document(self, document: Document | SkippedDocument) -> Footprint:
         source = document.source
-        summary = summarize_document(document, self._keywords)
-        key = source.id, summary
-        if key not in self._footprints:
-            self._footprints[key] = self._build(summary, source.route, source.rendered)
-        return self._footprints[key]
+        return self._build(_summarize(document, self._kind_filter), source.route, source.rendered)
+
+    def _add_totals(self, footprint: Footprint) -> Footprint:
+        totaled = self._totaled_namespaces
+        if totaled and may_overlap(totaled, footprint.namespaces):
+            return replace(footprint, reads=frozenset([ANY_LINK]))
+        return footprint
+
+    @cached_property
+    def _totaled_namespaces(self) -> frozenset[str]:
+        """The namespaces that a rule reads as a whole, given the documents that are loaded."""
+        request = self._request
+        if request.reads(Extent.NAMESPACE, ()):
+            return frozenset([ANY])
+        namespaces: set[str] = set()
+        for document in self._discovery.documents:
+            if request.reads(Extent.NAMESPACE, [_summarize(document, self._kind_filter)]):
+                footprint = self._build_for_document(document)
+                namespaces |= {ANY} if footprint.is_cluster_wide else footprint.namespaces
+        return frozenset(namespaces)
 
     def has_any_kind(self, document: Document, kinds: Iterable[str]) -> bool:
         """Return whether a document may have an object of one of the kinds."""
-        return summarize_document(document, self._keywords).has_any_kind(kinds)
+        return _summarize(document, self._kind_filter).has_any_kind(kinds)
 
     def is_context(self, document: Document) -> bool:
         """Return whether a document can change the admission of other objects' pods."""
-        summary = summarize_document(document, self._keywords)
+        summary = _summarize(document, self._kind_filter)
         is_scope = summary.has_any_kind((*SCOPE_KINDS, "Namespace"))
         return is_scope or self._is_wide(summary, self._wide_kinds)
 
@@ -116,13 +155,9 @@ class FootprintReader:
             if not self.has_any_kind(document, names):
                 continue
             is_modeled = any((obj.group, obj.kind) in modeled for obj in iter_objects(document))
-            if is_modeled and _may_overlap(namespaces, self.read_document(document).namespaces):
+            if is_modeled and may_overlap(namespaces, self.read_document(document).namespaces):
                 return True
         return False
-
-    def read_target(self, target: TargetStatus, summary: TargetSummary) -> Footprint:
-        """Return the footprint of a skipped target."""
-        return self._build(summary, target.route, target.definition)
 
     @cached_property
     def extent(self) -> Extent:
@@ -131,19 +166,16 @@ class FootprintReader:
 
     @cached_property
     def _loaded_contents(self) -> set[TargetSummary]:
-        return {summarize_document(item, self._keywords) for item in self._discovery.documents}
+        return {_summarize(item, self._kind_filter) for item in self._discovery.documents}
 
     @cached_property
     def _are_charts_independent(self) -> bool:
         """Whether no rule adds up the pods that standalone charts create in `default`."""
         request = self._request
-        if (
-            collect_context_paths(request.config).paths
-            or self._default_namespaces != _CHART_NAMESPACES
-        ):
+        if self._context_paths.paths or self._default_namespaces != CHART_NAMESPACES:
             return False
-        skipped = (summary for _, summary in self._discovery.plan.skipped)
-        return not request.reads(Extent.NAMESPACE, {*skipped, *self._loaded_contents})
+        skipped = (part.summary for part in self._discovery.plan.skipped)
+        return not request.reads(Extent.NAMESPACE, [*skipped, *self._loaded_contents])
 
     def _is_independent_chart(
         self, summary: TargetSummary, route: Route, target: RenderTarget | RenderInfo | None
@@ -166,4 +198,25 @@ class FootprintReader:
             # Without a namespace, these may apply in any.
             has_policy = summary.has_any_kind(("LimitRange", "ResourceQuota"))
             is_wide |= has_policy and not namespace and not is_independent
-        return Footprint(self.router.find_names(route), namespaces, is_wide, is_independent)
+        provides, reads = self._link_kinds(summary.kinds)
+        return Footprint(
+            self.router.find_names(route),
+            namespaces,
+            is_wide,
+            is_independent,
+            provides.union(summary.provides),
+            reads.union(summary.reads),
+        )
+
+    def _compute_kind_links(self, kinds: frozenset[str]) -> tuple[frozenset[int], frozenset[int]]:
+        """Return the links that objects provide and read because of their kinds alone."""
+        lookups = self._request.config.plugins.kinds.looked_up_kinds
+        provides = set(hash_links(kinds - {""}))
+        if not kinds.isdisjoint(_NAMESPACE_WIDE_KINDS):
+            provides.add(ANY_LINK)
+        reads = hash_links(other for kind in kinds for other in lookups.get(kind, ()))
+        return frozenset(provides), frozenset(reads)
+
+
+def _are_nested(first: frozenset[str], second: frozenset[str]) -> bool:
+    return first <= second or second <= first

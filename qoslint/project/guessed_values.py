@@ -9,7 +9,7 @@ from qoslint.config.rule_pages import RuleTrait
 from qoslint.core.findings import Severity
 from qoslint.discovery.failures import is_broken_file
 from qoslint.engine.runner import Violation
-from qoslint.project.selection import get_route
+from qoslint.project.selection_types import get_route
 from qoslint.project.state import ProjectState
 from qoslint.source.document import InvalidDocument, Route
 

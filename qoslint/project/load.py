@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 from qoslint.cluster.admission.cluster_evaluation import evaluate_cluster
@@ -9,11 +10,12 @@ from qoslint.cluster.assembly.cluster import assemble_clusters
 from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.core.progress import stage
 from qoslint.engine.kinds import Extent
-from qoslint.project.demand import load_needed_targets
+from qoslint.project.demand import load_needed_parts
 from qoslint.project.loader import RevisionLoader
 from qoslint.project.request import Request
 from qoslint.project.state import ProjectState
 from qoslint.source.paths import PathSet
+from qoslint.source.recorder import StalePlanError
 from qoslint.targets.shared_renders import SharedRenders
 
 
@@ -27,20 +29,57 @@ def load_request(request: Request, shared: SharedRenders | None = None) -> Proje
         UsageError: The selection names a path or cluster that does not exist.
     """
     shared = shared or SharedRenders()
-    wanted = _list_wanted_paths(request)
-    if request.base is None:
-        state = _evaluate(RevisionLoader(request, wanted, shared).discover(), None)
-    else:
-        # Most runs compare nothing.
-        from qoslint.project.change.scope import has_same_settings, narrow_to_change
-
-        base = RevisionLoader(request.base, wanted, shared).discover()
-        start = base.scanner if has_same_settings(request.base.config, request.config) else None
-        head = RevisionLoader(request, wanted, shared, start).discover()
-        narrow_to_change(base, head)
-        state = _evaluate(head, _evaluate(base, None))
+    try:
+        revisions = _load_revisions(request, shared)
+    except StalePlanError:  # The store is empty now.
+        revisions = _load_revisions(request, shared)
+    state = None
+    for loader, narrowed in revisions:
+        state = _evaluate(loader, narrowed, state)
+    shared.save_plans()
+    assert state is not None
     state.require_selected_cluster()
     return _follow_cluster_rename(state)
+
+
+def _load_revisions(
+    request: Request, shared: SharedRenders
+) -> list[tuple[RevisionLoader, Request]]:
+    """Load the base, if any, and the head. Return each with the request narrowed to the change."""
+    wanted = _list_wanted_paths(request)
+    loaders = [RevisionLoader(item, wanted, shared) for item in (request.base, request) if item]
+    while True:  # A fetched source can name more targets and sources.
+        for loader in loaders:
+            loader.discover()
+        if _fetch_missing_sources(loaders):
+            continue
+        requests = _load_selection(loaders)
+        if not _fetch_missing_sources(loaders):
+            break
+    for loader in loaders:
+        loader.fetcher.finish(loader.discovery)
+    return list(zip(loaders, requests, strict=True))
+
+
+def _load_selection(loaders: Sequence[RevisionLoader]) -> Sequence[Request]:
+    """Load the selected parts and their context, and return the request of each revision."""
+    if len(loaders) == 1:
+        load_needed_parts(loaders[0], loaders[0].request)
+        return [loaders[0].request]
+    # Most runs compare nothing.
+    from qoslint.project.change.scope import load_counterparts, narrow_to_change
+
+    requests = narrow_to_change(*loaders)
+    while True:
+        for loader, request in zip(loaders, requests, strict=True):
+            load_needed_parts(loader, request)
+        if not load_counterparts(*loaders):
+            return requests
+
+
+def _fetch_missing_sources(loaders: Iterable[RevisionLoader]) -> bool:
+    """Fetch for every revision, and return whether any lacked a source."""
+    return bool([item for item in loaders if item.fetcher.fetch_missing(item.discovery)])
 
 
 def _list_wanted_paths(request: Request) -> PathSet:
@@ -57,10 +96,11 @@ def _list_wanted_paths(request: Request) -> PathSet:
     return PathSet.from_paths(paths)
 
 
-def _evaluate(revision: RevisionLoader, base: ProjectState | None) -> ProjectState:
-    """Render what the selection needs, assign the objects to clusters and admit their pods."""
-    load_needed_targets(revision)
-    discovery, config = revision.use_trusted_context(), revision.request.config
+def _evaluate(
+    revision: RevisionLoader, request: Request, base: ProjectState | None
+) -> ProjectState:
+    """Assign the loaded objects to clusters and admit their pods."""
+    discovery, config = revision.use_trusted_context(), request.config
 
     inventory = Inventory(discovery, config.plugins.kinds)
     base_clusters = [item.cluster for item in base.all_clusters] if base else []
@@ -68,7 +108,7 @@ def _evaluate(revision: RevisionLoader, base: ProjectState | None) -> ProjectSta
 
     with stage("evaluating pods"):
         evaluated = tuple(map(evaluate_cluster, clusters))
-    return ProjectState(revision.request, revision, discovery, inventory, evaluated, base)
+    return ProjectState(request, revision, discovery, inventory, evaluated, base)
 
 
 def _follow_cluster_rename(state: ProjectState) -> ProjectState:

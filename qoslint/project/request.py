@@ -3,36 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Collection
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property
-from typing import TYPE_CHECKING
 
 from qoslint.config.loader import Config
 from qoslint.engine.kinds import CheckKind, Extent, Input
 from qoslint.engine.registry import Rule, filter_runnable, select_rules
+from qoslint.project.selection_types import Selection
 from qoslint.render.summary import TargetSummary
-from qoslint.source.document import Route
 from qoslint.source.paths import is_under_any
 from qoslint.source.worktree import WorkTree
-
-if TYPE_CHECKING:
-    from qoslint.project.footprint import Footprint
-    from qoslint.project.selection import Change
-
-
-@dataclass(frozen=True)
-class Selection:
-    """What to report. The paths, cluster and change narrow each other; see `project.selection`."""
-
-    paths: tuple[str, ...] = (".",)
-    """Files and directories, relative to the root."""
-    cluster: str = ""
-    """The name of a cluster or variant; "" for all."""
-    change: Change | None = None
-    reach: frozenset[Footprint] = frozenset()
-    """Where context that changed under the paths applies. It extends the paths."""
-    former_targets: frozenset[tuple[str, Route]] = frozenset()
-    """The changed targets that the paths selected at the base. Their failures stay selected."""
 
 
 @dataclass(frozen=True)
@@ -56,7 +36,7 @@ class Request:
     """All that `load_request` needs to know about a command."""
 
     config: Config
-    selection: Selection = Selection()
+    selection: Selection = field(default_factory=Selection)
     needs: Needs = Needs()
     tree: WorkTree | None = None
     """None for the files on disk and standard input."""
@@ -95,12 +75,18 @@ class Request:
 
     def reads(self, extent: Extent, contents: Collection[TargetSummary]) -> bool:
         """Return whether a rule reads exactly this extent, given targets with these contents."""
-        return any(
-            kind.condition(self.config, summary)
-            for kind in self._kinds
-            if kind.reads is extent
-            for summary in (TargetSummary(), *contents)
-        )
+        for summary in (TargetSummary(), *contents):
+            key = summary.kinds, summary.keywords  # A condition tests nothing else.
+            if key not in self._extents:
+                kinds = (kind for kind in self._kinds if kind.condition(self.config, summary))
+                self._extents[key] = {kind.reads for kind in kinds}
+            if extent in self._extents[key]:
+                return True
+        return False
+
+    @cached_property
+    def _extents(self) -> dict[object, set[Extent]]:
+        return {}
 
     @cached_property
     def _kinds(self) -> set[CheckKind]:

@@ -18,20 +18,21 @@ from __future__ import annotations
 import posixpath
 import re
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass, replace
-from functools import cached_property
+from collections.abc import Callable, Hashable, Iterator, Mapping
+from dataclasses import replace
+from functools import cache, cached_property
 from itertools import chain
 
 from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.core.findings import OBJECT, Notice, NoticeKind
 from qoslint.discovery.path_filter import PathFilter
-from qoslint.discovery.plan import TargetStatus
+from qoslint.discovery.plan import Part, TargetStatus
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.variants import DEFAULT_VARIANT
 from qoslint.gitops.releases.file_names import HELMFILE
-from qoslint.project.footprint import Footprint, FootprintReader
-from qoslint.project.request import Request, Selection
+from qoslint.project.footprint import FootprintReader
+from qoslint.project.request import Request
+from qoslint.project.selection_types import Selection, get_route
 from qoslint.render.parsing import UnreadReason
 from qoslint.source.document import AnyDocument, Document, InvalidDocument, Route
 from qoslint.source.paths import PathSet
@@ -50,28 +51,6 @@ _BROKEN = (None, UnreadReason.RENDER_FAILED, UnreadReason.UNREACHED)
 """The reasons of documents that are invalid, not merely unsupported. None is a syntax error."""
 
 
-@dataclass(frozen=True)
-class Change:
-    """What differs between two revisions; see `project.change.scope`."""
-
-    targets: frozenset[tuple[str, Route]]
-    """The name and route of each target that was added, removed or changed."""
-    files: frozenset[str]
-    """The same for the files that no target reads."""
-    footprints: frozenset[Footprint] = frozenset()
-    """Those of the objects that differ."""
-
-    def has_source_of(self, document: AnyDocument) -> bool:
-        """Return whether the target or file of a document changed."""
-        if rendered := document.source.rendered:
-            return (rendered.target, get_route(document)) in self.targets
-        return document.source.path in self.files
-
-    def affects(self, footprint: Footprint) -> bool:
-        """Return whether the change can alter the results within a footprint."""
-        return any(changed.affects(footprint) for changed in self.footprints)
-
-
 class Selector:
     """A selection, applied to the documents and targets of one revision."""
 
@@ -86,6 +65,7 @@ class Selector:
         self._discovery = discovery
         self._request = request
         self._is_release = config.is_release
+        self.locate_route = cache(self._locate_route)
         self._affected: dict[Document, bool] = {}
         sources = (item.source for item in discovery.documents)
         self._filter = PathFilter(self.paths, sources, discovery.plan.layout.kustomizations)
@@ -138,12 +118,13 @@ class Selector:
 
     def _is_affected(self, document: AnyDocument) -> bool:
         change = self.selection.change
-        if change is None or change.has_source_of(document):
-            return True
-        if not isinstance(document, Document):
-            return False
+        if change is None or not isinstance(document, Document):
+            return change is None or change.has_source_of(document)
         if document not in self._affected:
-            self._affected[document] = change.affects(self.reader.read_document(document))
+            is_changed = change.has_source_of(document)
+            self._affected[document] = is_changed or change.affects(
+                self.reader.read_document(document)
+            )
         return self._affected[document]
 
     def has_target(self, target: TargetStatus) -> bool:
@@ -153,16 +134,34 @@ class Selector:
             return False
         return self.has_route(target.route) and self._filter.has_target(target)
 
-    def may_have_objects(self, target: TargetStatus) -> bool:
-        """Return whether a skipped target may have selected objects."""
+    def has_values_of(self, target: TargetStatus) -> bool:
+        """Return whether to search a target for ineffective values, which renders it again."""
+        change = self.selection.change
+        is_unedited = change is not None and (target.name, target.route) in change.unedited
+        return self.has_target(target) and not is_unedited
+
+    def has_part_under_paths(self, part: Part) -> bool:
+        """Return whether the paths may select an object of a part."""
+        return (
+            self._filter.has_target(part.target) if part.target else self.paths.contains(part.file)
+        )
+
+    def may_have_objects(self, part: Part) -> bool:
+        """Return whether a skipped part may have selected objects."""
         change, reach = self.selection.change, self.selection.reach
+        if change and not change.may_affect_clusters(self.router.find_names(part.route)):
+            return False  # The usual case in a fleet, which needs no footprint.
         is_reached = False
-        if target.summary and (change or reach):
-            footprint = self.reader.read_target(target, target.summary)
+        if change or reach:
+            footprint = self.reader.read_part(part, part.summary)
             if change and not change.affects(footprint):
                 return False
             is_reached = any(context.affects(footprint) for context in reach)
-        return self.has_route(target.route) and (is_reached or self._filter.has_target(target))
+        return self.has_route(part.route) and (is_reached or self.has_part_under_paths(part))
+
+    def _locate_route(self, route: Route) -> Hashable:
+        """Return all that decides where the objects of a route apply."""
+        return self.router.find_names(route), self._discovery.plan.graph.is_ignored(route)
 
     def has_path(self, file: str) -> bool:
         """Return whether the paths and the change select a file."""
@@ -275,13 +274,6 @@ class Selector:
     def has_cluster_notice(self, notice: Notice) -> bool:
         """Return whether a notice of a selected cluster is a gap, or concerns a selected file."""
         return not notice.file or notice.kind is NoticeKind.UNCHECKED or self.has_path(notice.file)
-
-
-def get_route(document: AnyDocument) -> Route:
-    """Return the route of a document, or of the target that failed to render it."""
-    if isinstance(document, InvalidDocument) and document.route:
-        return document.route
-    return document.source.route
 
 
 def _mentions_kind(

@@ -19,8 +19,9 @@ from qoslint.core.findings import Coverage, Notice, NoticeKind
 from qoslint.core.text import join_truncated
 from qoslint.discovery.result import Discovery
 from qoslint.project.loader import RevisionLoader
-from qoslint.project.request import Request, Selection
-from qoslint.project.selection import Selector, get_route
+from qoslint.project.request import Request
+from qoslint.project.selection import Selector
+from qoslint.project.selection_types import Selection, get_route
 from qoslint.render.parsing import UnreadReason
 from qoslint.source.document import Document, InvalidDocument
 from qoslint.source.encoding import read_text

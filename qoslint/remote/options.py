@@ -35,6 +35,13 @@ class FetchOptions(NamedTuple):
     """Patterns of the only other hosts that may be contacted; None allows all public ones."""
     timeout: float = 30
     """Seconds to wait for a server to respond."""
+    is_hook: bool = False
+    """Whether to fetch only what a change needs and the cache lacks, so that a commit is quick."""
+
+    @property
+    def is_exhaustive(self) -> bool:
+        """Whether the sources of all targets are looked for, selected or not."""
+        return self.locked or (self.enabled and not self.is_hook)
 
     @property
     def deadline(self) -> float:

@@ -89,6 +89,15 @@ class SourceStore:
         packed = base64.b64encode(zlib.compress(index.content, level=1)).decode()
         self._refs.put(f"index {url}", [index.etag, packed])
 
+    def find_outage(self, host: str) -> float:
+        """Return the Unix time at which a host was last found unreachable, or 0."""
+        return float(self._refs.get(json.dumps([self._mirrors, host])) or 0)
+
+    def record_outage(self, host: str, since: float) -> None:
+        """Remember when a host was unreachable. 0 means that it has answered."""
+        if since or self.find_outage(host):
+            self._refs.put(json.dumps([self._mirrors, host]), since)
+
     def add_tree(self, key: str, write: Callable[[Path], object]) -> Path:
         """Return the directory for the content that `key` identifies, calling `write` if new.
 

@@ -103,6 +103,8 @@ class ParsedFile(NamedTuple):
     invalid: tuple[InvalidDocument, ...] = ()
     unparsed: tuple[SkippedDocument, ...] = ()
     reason: StrEnum | None = None
+    has_skipped_documents: bool = False
+    """Whether it has documents, which are not loaded."""
 
     @property
     def is_understood(self) -> bool:

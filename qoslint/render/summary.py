@@ -1,6 +1,6 @@
 """Summaries of targets, from which a run decides what it need not load.
 
-An exact summary describes the output of a render, and is cached under the hash of its inputs.
+An exact summary describes the output of a render, and is stored under the hash of its inputs.
 Without one, the summary is estimated from the text of the inputs. An estimate may claim too much,
 which only costs a render: a chart that mentions `kind: LimitRange` anywhere is taken to have one.
 """
@@ -12,13 +12,10 @@ from collections.abc import Iterable
 from functools import lru_cache
 from typing import NamedTuple
 
-from qoslint.core.cache import CachedJson
-from qoslint.core.fields import as_list, as_mapping, get_field, iter_mappings
-from qoslint.render.parsing import ParsedFile, get_resource_id
-from qoslint.source.document import Document, SkippedDocument
-
 ANY = "*"
 """Stands for kinds or namespaces that are not known."""
+ANY_LINK = 0
+"""Stands for all links. It is the checksum of the empty text."""
 
 _KIND = re.compile(r"""kind["']?: *["']?([A-Z]\w+)""")
 _TEMPLATED_KIND = re.compile(r"""^kind: *["']?\$\{""", re.MULTILINE)
@@ -34,7 +31,6 @@ _ACTION = re.compile(r"\{\{-?([^{}]*?)-?\}\}")
 _OPERAND = re.compile(r"[^\s|()]+")
 _NAMESPACE_FIELD = re.compile(r"""\.\w*[nN]amespace(?:Override)?"?$""")
 _NEUTRAL_OPERANDS = frozenset({".", "$", "default", "include", "quote", "template"})
-_POD_GROUPS = ("*", "", "apps", "batch")
 _POLICY_KINDS = frozenset({"LimitRange", "ResourceQuota"})
 _NAMESPACE_PATH = re.compile(r"metadata[./]namespace")
 GITOPS_KEYWORDS = frozenset({"argoproj.io/secret-type", "toolkit.fluxcd.io/v"})
@@ -49,80 +45,36 @@ class TargetSummary(NamedTuple):
     """The namespaces that it uses or defines; "" is the one that the target is applied to."""
     keywords: frozenset[str] = frozenset()
     """Those of `KindFilter.keywords` that it mentions."""
+    provides: tuple[int, ...] = ()
+    """The links that other objects of its namespaces can read, such as its names and labels."""
+    reads: tuple[int, ...] = ()
+    """The links that its results depend on. An autoscaler reads the name of its workload.
+
+    A link is the checksum of a text, so two that collide only cause more to be loaded.
+    """
 
     def has_any_kind(self, kinds: Iterable[str]) -> bool:
         """Return whether the target may have an object of one of the kinds."""
         return ANY in self.kinds or not self.kinds.isdisjoint(kinds)
 
-    def encode(self) -> object:
-        """Convert the summary to JSON-compatible data."""
-        return [sorted(self.kinds), sorted(self.namespaces), sorted(self.keywords)]
 
-    @classmethod
-    def decode(cls, data: CachedJson) -> TargetSummary:
-        """Invert `encode`."""
-        return cls(*map(frozenset, data))
-
-
-UNKNOWN_CONTENT = TargetSummary(frozenset([ANY]), frozenset([ANY]), GITOPS_KEYWORDS)
+UNKNOWN_CONTENT = TargetSummary(
+    frozenset([ANY]), frozenset([ANY]), GITOPS_KEYWORDS, (ANY_LINK,), (ANY_LINK,)
+)
 
 
 def merge_summaries(summaries: Iterable[TargetSummary]) -> TargetSummary:
     """Return the summary of all the objects together."""
     parts = set(summaries)
+    if len(parts) == 1:
+        return parts.pop()
     return TargetSummary(
         frozenset().union(*(part.kinds for part in parts)),
         frozenset().union(*(part.namespaces for part in parts)),
         frozenset().union(*(part.keywords for part in parts)),
+        tuple(sorted({link for part in parts for link in part.provides})),
+        tuple(sorted({link for part in parts for link in part.reads})),
     )
-
-
-def summarize_output(parsed_file: ParsedFile, keywords: frozenset[str]) -> TargetSummary:
-    """Return the exact summary of a rendered text."""
-    if parsed_file.invalid:
-        return UNKNOWN_CONTENT
-    documents: Iterable[Document | SkippedDocument] = (
-        *parsed_file.documents,
-        *parsed_file.unparsed,
-    )
-    return merge_summaries(summarize_document(item, keywords) for item in documents)
-
-
-@lru_cache(maxsize=32_768)  # Each step of loading a selection asks about every document.
-def summarize_document(
-    document: Document | SkippedDocument, keywords: frozenset[str]
-) -> TargetSummary:
-    """Return the summary of one document. The namespace of a skipped one is of no concern."""
-    if isinstance(document, SkippedDocument):
-        return TargetSummary(frozenset([document.kind]))
-    text, data = document.text, document.data
-    if not {"items", "objects"}.isdisjoint(as_mapping(data)):  # a List or an OpenShift Template
-        return estimate_summary(text, keywords)
-    _, kind, namespace, name = get_resource_id(data)
-    if kind == "Namespace":
-        namespace = name
-    elif kind == "MutatingWebhookConfiguration" and not _may_mutate_pods(data):
-        return TargetSummary()  # Most operators have one, for their own kinds.
-    is_cluster_scoped = not namespace and kind.endswith(("Class", "WebhookConfiguration"))
-    namespaces = () if is_cluster_scoped else (namespace,)
-    return _build_summary(kind, namespaces, _find_keywords(text, keywords))
-
-
-def _may_mutate_pods(configuration: object) -> bool:
-    """Return whether a webhook sees an API group of pods or their built-in controllers."""
-    for webhook in iter_mappings(get_field(configuration, "webhooks")):
-        for rule in iter_mappings(webhook.get("rules")):
-            groups = rule.get("apiGroups")
-            if any(group in _POD_GROUPS for group in as_list(groups) or [groups]):
-                return True
-    return False
-
-
-@lru_cache(maxsize=4096)  # Many documents have the same one.
-def _build_summary(
-    kind: str, namespaces: tuple[str, ...], keywords: frozenset[str]
-) -> TargetSummary:
-    return TargetSummary(frozenset([kind]), frozenset(namespaces), keywords)
 
 
 @lru_cache(maxsize=8192)  # Many targets share their inputs.
@@ -134,7 +86,8 @@ def estimate_summary(text: str, keywords: frozenset[str]) -> TargetSummary:
     if _TEMPLATED_KIND.search(text):
         kinds.add(ANY)
     namespaces = _estimate_namespaces(text, kinds)
-    return TargetSummary(frozenset(kinds), frozenset(namespaces), _find_keywords(text, keywords))
+    found = find_keywords(text, keywords)
+    return TargetSummary(frozenset(kinds), frozenset(namespaces), found, (ANY_LINK,), (ANY_LINK,))
 
 
 def _estimate_namespaces(text: str, kinds: set[str]) -> set[str]:
@@ -164,5 +117,6 @@ def _is_copied_namespace(value: str) -> bool:
     return bool(operands) and all(map(_NAMESPACE_FIELD.search, operands))
 
 
-def _find_keywords(text: str, keywords: frozenset[str]) -> frozenset[str]:
+def find_keywords(text: str, keywords: frozenset[str]) -> frozenset[str]:
+    """Return the keywords that a text contains."""
     return frozenset(word for word in keywords if word in text)

@@ -14,7 +14,6 @@ from qoslint.core.span import FieldPath, FileLine
 from qoslint.render.errors import RenderError
 from qoslint.render.parsing import ParsedFile, UnreadReason
 from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
-from qoslint.render.summary import TargetSummary
 from qoslint.source.document import (
     Document,
     DocumentKey,
@@ -39,6 +38,8 @@ class DirectorySpec(NamedTuple):
     exclude: str = ""
     skipped: frozenset[str] = frozenset()
     """Subdirectories to leave out, relative to `directory`."""
+    file: str = ""
+    """If set, the only one of the deployed files to read."""
 
 
 class InlineManifest(NamedTuple):
@@ -51,13 +52,10 @@ class InlineManifest(NamedTuple):
 class InlineSpec(NamedTuple):
     """The objects that a document, such as a ResourceSet, generates from its own templates."""
 
+    directory: str
+    """The declaring file, because no directory is read."""
     document: Document
     manifests: tuple[InlineManifest, ...]
-
-    @property
-    def directory(self) -> str:
-        """The declaring file, because no directory is read."""
-        return self.document.source.path
 
 
 class CommandSpec(NamedTuple):
@@ -132,6 +130,8 @@ class RenderTarget(NamedTuple):
     """The GitOps object that deploys the target."""
     is_chart_copy: bool = False
     """Whether its chart is one that Kustomize downloads into the repository."""
+    digest: str = ""
+    """Set if it is only an outline, which lacks its data; see `gitops.deployer_rows`."""
 
     @property
     def is_standalone_chart(self) -> bool:
@@ -215,6 +215,8 @@ class UnresolvedTarget(NamedTuple):
     """The field of a rendered object, which a patch or Helm value may set elsewhere than `line`."""
     declared_by: DocumentKey | None = None
     is_configured: bool = False
+    digest: str = ""
+    """See `RenderTarget.digest`."""
 
     @property
     def route(self) -> Route:
@@ -298,10 +300,12 @@ class RenderResult(NamedTuple):
     """The output of a fresh chart render, before post renderers; None for any other."""
     missing_values: Mapping[str, InvalidDocument] = MappingProxyType({})
     """For each Helm value with a placeholder, the failure to report if a change introduces it."""
-    summary: TargetSummary | None = None
-    """Set if the target was skipped, so that only this and `inputs` are known."""
+    is_skipped: bool = False
+    """Whether some or all of the output is not loaded. `target` may then be only an outline."""
+    has_deployers: bool = False
+    """Whether the output is known to have a GitOps object that deploys something."""
     digest: str = ""
-    """The hash of everything that affects the output; "" if there is none."""
+    """A value that is equal at two revisions only if the output is."""
     blocked_by: str = ""
     """If the output is withheld, the file of the failed target that could have changed it."""
 

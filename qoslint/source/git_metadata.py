@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
@@ -12,6 +13,8 @@ from qoslint.source.worktree import UnreadableFileError, WorkTree
 
 _DEFAULT_HEAD = "refs/remotes/origin/HEAD"
 _MERGE_QUEUE_BRANCH = re.compile(r"^gh-readonly-queue/(.+)/pr-[^/]+$")
+_REMOTE_SECTION = re.compile(r'\s*\[\s*remote\s+"[^"]*"\s*\]', re.IGNORECASE)
+_URL = re.compile(r"\s*url\s*=\s*(.*?)\s*", re.IGNORECASE)
 _TARGET_VARIABLES = (
     "GITHUB_BASE_REF",
     "CI_EXTERNAL_PULL_REQUEST_TARGET_BRANCH_NAME",
@@ -19,6 +22,19 @@ _TARGET_VARIABLES = (
 )
 _BUILD_VARIABLES = ("GITHUB_REF_NAME", "CI_COMMIT_REF_NAME")
 CI_REVISION_VARIABLES = (*_TARGET_VARIABLES, *_BUILD_VARIABLES, "CI_DEFAULT_BRANCH")
+
+
+def find_git_root(directory: Path) -> Path | None:
+    """Return the root of the enclosing Git working tree, or None."""
+    return next(iter_git_roots(directory), None)
+
+
+def iter_git_roots(directory: Path) -> Iterator[Path]:
+    """Yield the root of each Git working tree that encloses a directory, innermost first."""
+    # `.git` is a file in linked worktrees and submodules.
+    return (
+        candidate for candidate in (directory, *directory.parents) if (candidate / ".git").exists()
+    )
 
 
 def read_git_metadata(root: Path) -> dict[str, str]:
@@ -34,6 +50,18 @@ def read_git_metadata(root: Path) -> dict[str, str]:
     common = private / _read(private, "commondir").strip()
     shared = {name: _read(common, name) for name in ("config", _DEFAULT_HEAD)}
     return shared | {name: _read(private, name) for name in ("HEAD", "config.worktree")}
+
+
+def parse_remote_urls(git_config: str) -> tuple[str, ...]:
+    """Return the URLs of the remotes in the text of a `.git/config`."""
+    urls = []
+    in_remote_section = False
+    for line in git_config.splitlines():
+        if line.lstrip().startswith("["):
+            in_remote_section = _REMOTE_SECTION.match(line) is not None
+        elif in_remote_section and (match := _URL.fullmatch(line)):
+            urls.append(match[1])
+    return tuple(dict.fromkeys(urls))
 
 
 def is_sparse_checkout(metadata: dict[str, str]) -> bool:

@@ -17,11 +17,6 @@ import re
 from qoslint.core.span import LineIndex
 from qoslint.source.loader import LoadResult, YamlError, load_document
 
-TEMPLATE_SUFFIXES = (
-    *(".tpl", ".tmpl", ".template", ".gotmpl", ".tftpl", ".envsubst"),
-    *(".j2", ".jinja", ".jinja2", ".erb", ".in"),
-)
-
 _TOKEN = "|".join(
     (
         r"__[A-Za-z]\w{0,100}?__",

@@ -9,17 +9,21 @@ from __future__ import annotations
 
 import contextlib
 import copy
+import hashlib
 import os
 import stat
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from enum import StrEnum
 from functools import cache
 from pathlib import Path
 from types import MappingProxyType
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 from qoslint.core.errors import UsageError, raise_if_exhausted
 from qoslint.source.remote import MOUNT_ROOT, split_mount
+
+_Key = TypeVar("_Key", bound=Hashable)
+_Value = TypeVar("_Value")
 
 KUSTOMIZATION_FILE_NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 """In Kustomize's search order (api/konfig/general.go)."""
@@ -229,6 +233,10 @@ _MAX_LINKED_PATHS = 100_000
 """Limited because nested links to directories multiply."""
 
 MANIFEST_SUFFIXES = (".yaml", ".yml", ".json")
+TEMPLATE_SUFFIXES = (
+    *(".tpl", ".tmpl", ".template", ".gotmpl", ".tftpl", ".envsubst"),
+    *(".j2", ".jinja", ".jinja2", ".erb", ".in"),
+)
 # Kustomize also reads this name, which has no suffix.
 _MANIFEST_NAMES = frozenset({"Kustomization"})
 # O_NONBLOCK: a file that was replaced by a FIFO after the walk must not block the run.
@@ -534,6 +542,24 @@ class WorkTree:
             raise UnreadableFileError(path, result)  # a cached error would retain frames
         return result
 
+    def identify(self, path: str) -> str:
+        """Return the Git blob id of a file's content, or the reason why it cannot be read.
+
+        Any path in a remote source is identified by the digest of that source.
+        """
+        source_id, _ = split_mount(path)
+        if source_id:
+            mount = self._open_mount(source_id)
+            return mount.root.name if mount else SkipReason.UNREADABLE.value
+        try:
+            return compute_blob_id(self.read(path))
+        except UnreadableFileError as error:
+            return error.reason.value
+
+    def memoize(self, function: Callable[[_Key], _Value]) -> Callable[[_Key], _Value]:
+        """Return a cached version of a function that reads this tree."""
+        return cache(function)
+
     def _read_uncached(self, path: str) -> bytes:
         resolved = self.resolve(path)
         if resolved is None:
@@ -543,6 +569,9 @@ class WorkTree:
         all_files = self._walk_cache.get("") if self._file_sizes is None else self._file_sizes
         if all_files is not None and path not in all_files:
             raise UnreadableFileError(path, SkipReason.UNREADABLE)
+        return self._read_file(path)
+
+    def _read_file(self, path: str) -> bytes:
         directory, _, name = path.rpartition("/")
         try:
             parent = self._get_directory_handle(directory)  # this reference keeps it open
@@ -625,6 +654,13 @@ class WorkTree:
     def open_directory(self, path: str) -> int:
         """Return a descriptor that the caller must close. See `_open_directory_under`."""
         return _open_directory_under(self.root, path)
+
+
+def compute_blob_id(content: bytes) -> str:
+    """Return the id that Git gives a file with this content, in a SHA-1 repository."""
+    digest = hashlib.sha1(b"blob %d\0" % len(content), usedforsecurity=False)
+    digest.update(content)
+    return digest.hexdigest()
 
 
 def _to_prefix(directory: str) -> str:

@@ -9,7 +9,8 @@ from __future__ import annotations
 import hashlib
 import json
 import posixpath
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from contextlib import suppress
 from functools import cached_property, partial
 from itertools import islice
 from pathlib import Path
@@ -20,7 +21,11 @@ from qoslint.core.fields import get_str
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.core.span import FileLine
 from qoslint.render.errors import RenderError
-from qoslint.render.helm.charts import MAX_CHARTS, iter_available_dependencies
+from qoslint.render.helm.charts import (
+    MAX_CHARTS,
+    iter_available_dependencies,
+    iter_readable_prefixes,
+)
 from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.kustomize.inputs import BuildInputs, KustomizationLoader, collect_build_inputs
 from qoslint.render.records import BuiltOverlay, ChartSpec, Overlay
@@ -66,14 +71,21 @@ class Checkout:
         self._added: dict[str, bool] = {}
         """Whether the copy succeeded, by path."""
         self._digests: dict[str, str | None] = {}
-        self._combined_digests: dict[tuple[str, ...], str] = {}
         self._hashed_bytes = 0
-        self._listings: dict[str, tuple[str, ...]] = {}
         self._truncated_listings: set[str] = set()
-        self._chart_directories: dict[str, list[str]] = {}
-        self._chart_files: dict[str, tuple[str, ...]] = {}
-        self._overlay_inputs: dict[tuple[str, str], BuildInputs] = {}
-        self._kustomizations = KustomizationLoader(self.read_text)
+        # A row of the plan must record its reads even if another has made them before.
+        self._hash_files = tree.memoize(self._combine_digests)
+        self._find_chart_directories = tree.memoize(self._list_chart_directories)
+        self._find_readable_prefixes = tree.memoize(self._scan_file_access)
+        self._find_build_inputs = tree.memoize(self._collect_build_inputs)
+        self._additions: dict[str, Mapping[str, object]] = {}
+        self._kustomizations = KustomizationLoader(self.read_text, tree.memoize)
+        self.hash_file = tree.memoize(self._hash_file)
+        """Returns the SHA-256 digest of a file, or None if it is unreadable. Raises like `add`."""
+        self.list_files = tree.memoize(self._list_files)
+        """Returns the sorted paths of all files under a directory, YAML or not."""
+        self.list_chart_files = tree.memoize(self._list_chart_files)
+        """Returns the metadata, values and templates of a chart and its dependencies."""
         self._references: dict[str, tuple[RenderTarget, dict[str, FileLine]]] = {}
         """For each target id, the first reference to each remote source."""
         self.builds: dict[str, BuiltOverlay | RenderError] = {}
@@ -126,16 +138,13 @@ class Checkout:
         self.add(self.list_chart_inputs(directory))
         return self.filter_copied(self.list_chart_files(directory))
 
-    def list_chart_files(self, directory: str) -> tuple[str, ...]:
-        """Return the metadata, values and templates of a chart and its dependencies."""
-        if directory not in self._chart_files:
-            self._chart_files[directory] = tuple(
-                file
-                for chart in self._find_chart_directories(directory)
-                for file in self.list_files(chart)
-                if file.removeprefix(f"{chart}/").startswith(_CHART_PATHS)
-            )
-        return self._chart_files[directory]
+    def _list_chart_files(self, directory: str) -> tuple[str, ...]:
+        return tuple(
+            file
+            for chart in self._find_chart_directories(directory)
+            for file in self.list_files(chart)
+            if file.removeprefix(f"{chart}/").startswith(_CHART_PATHS)
+        )
 
     def list_chart_inputs(self, directory: str) -> list[str]:
         """Return all files under a chart and under its dependencies.
@@ -149,66 +158,95 @@ class Checkout:
             raise CopyLimitError
         return files
 
-    def _find_chart_directories(self, directory: str) -> list[str]:
-        if directory in self._chart_directories:
-            return self._chart_directories[directory]
+    def list_readable_inputs(self, chart: ChartSpec) -> list[str]:
+        """Return `list_chart_inputs` without the values files that this release cannot read.
+
+        Helm gives templates every file of the chart, but only through `.Files`.
+        """
+        files = self.list_chart_inputs(chart.directory)
+        prefixes = [*self._find_readable_prefixes(chart.directory)]
+        # `tpl` makes a template of any value.
+        for text in (*(item.text for item in chart.layers), *(i.value for i in chart.parameters)):
+            prefixes += iter_readable_prefixes(text.encode(errors="replace"))
+        readable = self._join_prefixes(chart.directory, prefixes)
+        chart_files = set(self.list_chart_files(chart.directory))
+        return [
+            file
+            for file in files
+            if file in chart_files
+            or file.startswith(readable)
+            or not file.endswith((".yaml", ".yml"))
+        ]
+
+    def _join_prefixes(self, directory: str, prefixes: Collection[str]) -> tuple[str, ...]:
+        """Return the paths that `.Files` prefixes can mean in a chart or any dependency."""
+        charts = self._find_chart_directories(directory)
+        return tuple(posixpath.join(chart, prefix) for chart in charts for prefix in prefixes)
+
+    def _scan_file_access(self, directory: str) -> set[str]:
+        """Return the prefixes of the paths that the files of a chart ask `.Files` for."""
+        prefixes: set[str] = set()
+        files = set(self.list_chart_files(directory))
+        unread = set(self.list_chart_inputs(directory)) - files
+        while files and "" not in prefixes:
+            for file in files:
+                with suppress(UnreadableFileError):
+                    prefixes.update(iter_readable_prefixes(self._read(file)))
+            # A file that a template reads may be a template too.
+            paths = self._join_prefixes(directory, prefixes)
+            files = {file for file in unread if file.startswith(paths)}
+            unread -= files
+        return prefixes
+
+    def _list_chart_directories(self, directory: str) -> list[str]:
         directories = [directory]
         for chart in islice(directories, MAX_CHARTS):
             found = (item.directory for item in iter_available_dependencies(chart, self.read_text))
             directories += [path for path in dict.fromkeys(found) if path not in directories]
-        self._chart_directories[directory] = directories
         return directories
 
-    def list_files(self, directory: str) -> tuple[str, ...]:
-        """Return the sorted paths of all files under a directory, YAML or not."""
-        if directory not in self._listings:
-            reasons = {
-                item.path: item.reason if isinstance(item, SkippedFile) else None
-                for item in self._tree.walk_through_links(directory)
-            }
-            if SkipReason.TOO_MANY_LINKS in reasons.values():
-                self._truncated_listings.add(directory)
-            self._listings[directory] = tuple(
-                sorted(path for path in reasons if reasons[path] in (None, SkipReason.NOT_YAML))
-            )
-        return self._listings[directory]
+    def _list_files(self, directory: str) -> tuple[str, ...]:
+        reasons = {
+            item.path: item.reason if isinstance(item, SkippedFile) else None
+            for item in self._tree.walk_through_links(directory)
+        }
+        if SkipReason.TOO_MANY_LINKS in reasons.values():
+            self._truncated_listings.add(directory)
+        return tuple(
+            sorted(path for path in reasons if reasons[path] in (None, SkipReason.NOT_YAML))
+        )
 
-    def hash_file(self, file: str) -> str | None:
-        """Return the SHA-256 digest of a file, or None if it is unreadable.
-
-        Raises:
-            CopyLimitError: The hashed files are too many or too large.
-        """
-        if file not in self._digests:
-            try:
-                content = self._read(file)
-            except UnreadableFileError:
-                self._digests[file] = None
-            else:
-                self._digests[file] = _hash_content(content)
-                self._hashed_bytes += len(content)
-            if self._hashed_bytes > MAX_BYTES or len(self._digests) > MAX_FILES:
-                raise CopyLimitError
+    def _hash_file(self, file: str) -> str | None:
+        try:
+            content = self._read(file)
+        except UnreadableFileError:
+            self._digests[file] = None
+        else:
+            self._digests[file] = _hash_content(content)
+            self._hashed_bytes += len(content)
+        if self._hashed_bytes > MAX_BYTES or len(self._digests) > MAX_FILES:
+            raise CopyLimitError
         return self._digests[file]
 
     def hash_files(self, *files: str) -> str:
-        """Return one digest of the paths and their contents. Raises like `hash_file`."""
-        if files not in self._combined_digests:  # Many targets have the same inputs.
-            digests = {
-                file: self.hash_file(file) or self._tree.is_directory(file)
-                for file in sorted({*files})
-            }
-            self._combined_digests[files] = _hash_content(json.dumps(digests).encode())
-        return self._combined_digests[files]
+        """Return one digest of the paths and their contents. Raises like `add`."""
+        return self._hash_files(files)  # Many targets have the same inputs.
+
+    def _combine_digests(self, files: tuple[str, ...]) -> str:
+        digests = {
+            file: self.hash_file(file) or self._tree.is_directory(file) for file in sorted({*files})
+        }
+        return _hash_content(json.dumps(digests).encode())
 
     def find_inputs(self, overlay: Overlay) -> BuildInputs:
         """Return the inputs of a Kustomize build, without running or copying anything."""
-        key = overlay.directory, repr(overlay.additions)
-        if key not in self._overlay_inputs:
-            self._overlay_inputs[key] = collect_build_inputs(
-                overlay.directory, self._kustomizations, overlay.additions
-            )
-        return self._overlay_inputs[key]
+        additions = repr(dict(overlay.additions))
+        self._additions[additions] = overlay.additions
+        return self._find_build_inputs((overlay.directory, additions))
+
+    def _collect_build_inputs(self, key: tuple[str, str]) -> BuildInputs:
+        directory, additions = key
+        return collect_build_inputs(directory, self._kustomizations, self._additions[additions])
 
     def find_reference(
         self, target: RenderTarget, location: FileLine, *, at_version: bool = False

@@ -33,7 +33,7 @@ def redirect_dependencies(file: str, remotes: Mapping[str, str], read: ReadText)
     documents = parse_valid_documents(file, text)
     metadata = as_mapping(documents[0].data) if documents else {}
     entries = list(as_list(metadata.get("dependencies")))
-    repository = LocalRepository((), read, "", remotes)
+    repository = LocalRepository((), read, remotes)
     roots = resolve_source_roots(repository, ())
 
     lines = text.split("\n")

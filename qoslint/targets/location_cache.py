@@ -58,10 +58,6 @@ class CachedSourceMap:
         for source in result.sources:
             self._text_refs[source.id] = RenderedTextRef(key, result.target, source.name)
 
-    def register_all(self, other: CachedSourceMap) -> None:
-        """Register the texts of another revision. Those of this one take precedence."""
-        self._text_refs = other._text_refs | self._text_refs
-
     def get_text_ref(self, document: Document | InvalidDocument) -> RenderedTextRef:
         """Return the rendered text that contains the document."""
         return self._text_refs[document.source.id]

@@ -10,12 +10,12 @@ import hashlib
 import json
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import astuple
-from functools import cache, lru_cache
-from pathlib import Path
+from functools import lru_cache
 
 from qoslint.core.cache import CachedJson
 from qoslint.core.fields import Fields, as_list, as_mapping, as_string_map, get_field, get_str
 from qoslint.core.findings import Location, Notice, NoticeKind
+from qoslint.core.package_data import hash_own_code
 from qoslint.gitops.argocd.clusters import read_cluster_secret, strip_credentials
 from qoslint.gitops.objects import DATA_KINDS
 from qoslint.render.errors import RenderError
@@ -45,10 +45,6 @@ from qoslint.targets.checkout import CopyLimitError
 from qoslint.targets.context import RenderContext
 from qoslint.targets.secret_references import hide_secrets, restore_secrets
 
-_PACKAGE_ROOT = Path(__file__).parents[1]
-_HASHED_PACKAGES = ("core", "gitops", "k8s", "remote", "render", "source", "targets")
-"""All qoslint code that rendering imports."""
-
 
 def compute_cache_key(target: RenderTarget, context: RenderContext) -> str | None:
     """Hash everything that affects the target's output. Return None if uncacheable.
@@ -68,14 +64,12 @@ def compute_cache_key(target: RenderTarget, context: RenderContext) -> str | Non
                     [_identify_layer(item) for item in spec.layers],
                     context.renderers.helm_fingerprint,
                     context.checkout.hash_files(
-                        *context.checkout.list_chart_inputs(spec.directory),
+                        *context.checkout.list_readable_inputs(spec),
                         *_iter_values_files(spec),
                     ),
                 ]
             case Overlay():
                 inputs = context.checkout.find_inputs(spec)
-                if inputs.errors:
-                    return None
                 chart_files = (
                     file
                     for item in inputs.charts
@@ -87,6 +81,7 @@ def compute_cache_key(target: RenderTarget, context: RenderContext) -> str | Non
                     spec._replace(
                         additions=dict(spec.additions), addition_origins=dict(spec.addition_origins)
                     ),
+                    [(error.message, error.file, error.line) for error in inputs.errors],
                     context.renderers.kustomize_fingerprint,
                     context.renderers.helm_fingerprint if inputs.charts else "",
                     context.renderers.kubernetes if inputs.charts else "",
@@ -116,7 +111,8 @@ def _encode_key_part(value: Location | Mapping[str, object]) -> object:
 
 
 def _iter_values_files(chart: ChartSpec) -> Iterable[str]:
-    return (layer.file for layer in chart.layers if layer.document is None)
+    """Leave out a file with inline values. Only their own document counts, which is in the key."""
+    return (layer.file for layer in chart.layers if layer.is_file or layer.is_generated)
 
 
 def _identify_layer(layer: ValuesLayer) -> ValuesLayer:
@@ -127,18 +123,6 @@ def _identify_layer(layer: ValuesLayer) -> ValuesLayer:
 @lru_cache(maxsize=4)
 def _hash_kind_filter(kind_filter: KindFilter) -> str:
     return hashlib.sha256(json.dumps([*map(sorted, kind_filter)]).encode()).hexdigest()
-
-
-@cache
-def hash_own_code() -> str:
-    """Hash the rendering code, since the version does not change during development."""
-    digest = hashlib.sha256()
-    package_files = (
-        file for name in _HASHED_PACKAGES for file in sorted((_PACKAGE_ROOT / name).rglob("*.py"))
-    )
-    for file in package_files:
-        digest.update(file.read_bytes())
-    return digest.hexdigest()
 
 
 _IDENTITY_FIELDS = frozenset({"apiVersion", "kind", "name", "namespace"})

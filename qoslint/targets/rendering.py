@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.parallel import map_parallel
-from qoslint.gitops.argocd.sources import iter_deployed_files
+from qoslint.gitops.argocd.sources import iter_manifest_files, read_deployed_text
 from qoslint.gitops.objects import DEPLOYING_KINDS
 from qoslint.gitops.repository import LocalRepository
 from qoslint.render.errors import RenderError, RendererUnavailableError
@@ -292,9 +292,8 @@ def render_directory_targets(
     """Parse the plain manifests of each directory target and yield its result."""
     for target in targets:
         assert isinstance(target.spec, DirectorySpec)
-        candidates = (
-            (file, repository.read(file)) for file in iter_deployed_files(target.spec, repository)
-        )
+        files = iter_manifest_files(target.spec, repository)
+        candidates = ((file, read_deployed_text(file, repository)) for file in files)
         contents = {file: text for file, text in candidates if text is not None}
         source_map = FileSourceMap({target.get_source_id(file): file for file in contents})
         texts = tuple(RenderedText(file, text) for file, text in contents.items())

@@ -12,10 +12,12 @@ from qoslint.core.cache import Cache
 from qoslint.core.findings import Location
 from qoslint.render.helm.sourcemap.probes import RenderedRelease
 from qoslint.render.parsing import preload_texts
-from qoslint.render.target import DirectorySpec, InlineSpec, RenderResult, RenderTarget
+from qoslint.render.records import ChartSpec, Overlay
+from qoslint.render.target import InlineSpec, RenderResult, RenderTarget
 from qoslint.source.document import Document, SourceMap
 from qoslint.source.encoding import read_text
 from qoslint.source.loader import AliasBudget
+from qoslint.source.recorder import Recorder
 from qoslint.targets.context import RenderContext
 from qoslint.targets.location_cache import CachedSourceMap
 from qoslint.targets.post_rendering import parse_output
@@ -26,7 +28,6 @@ from qoslint.targets.render_cache import (
     encode_cache_entry,
 )
 from qoslint.targets.shared_renders import RenderKey, SharedRenders
-from qoslint.targets.summaries import SummaryStore
 
 _LOGGER = logging.getLogger(__name__)
 
@@ -49,6 +50,7 @@ class RenderRunner:
         render: RenderFunction,
         cache: Cache,
         shared: SharedRenders,
+        recorder: Recorder,
     ) -> None:
         """Set up the context. `render` is called for cache misses."""
         self._source_map = CachedSourceMap(
@@ -60,39 +62,19 @@ class RenderRunner:
         self._results = shared.results
         self._entries = shared.entries
         self._key_counter = shared.key_counter
-        self._summaries = SummaryStore(self.context, cache, shared.summaries)
+        self._recorder = recorder
+        renderers = self.context.renderers
+        recorder.define_question("renderer", lambda name: getattr(renderers, f"{name}_fingerprint"))
 
-    def summarize(self, target: RenderTarget) -> RenderResult | None:
-        """Return a result with only the inputs and a summary, or None if there is no cache key."""
-        key = self.compute_key(target)
-        if not key.is_cacheable:
-            return None
-        files = self._summaries.list_inputs(target)
-        link_targets = filter(None, map(self.context.tree.resolve, files))
-        inputs = tuple(dict.fromkeys((*files, *link_targets)))
-        return RenderResult(
-            target, inputs, summary=self._summaries.find(key.id, target), digest=key.digest
-        )
-
-    def adopt_unchanged(
-        self, base: RenderRunner, results: Iterable[RenderResult]
-    ) -> list[RenderResult]:
-        """Return those successful results of another revision whose inputs are the same here."""
-        self._source_map.register_all(base._source_map)
-        if self.context.fetch_errors != base.context.fetch_errors:  # Partial results quote them.
-            return []
-        return [
-            result
-            for result in results
-            if result.sources and not result.errors and self._has_same_inputs(result)
-        ]
-
-    def _has_same_inputs(self, result: RenderResult) -> bool:
-        target = result.target
-        if isinstance(target.spec, DirectorySpec) and not target.post_renderers:
-            [fresh] = self._render([target], self.context)  # Its output is its files.
-            return fresh.output == result.output
-        return bool(result.digest) and self.compute_key(target).digest == result.digest
+    def hash_inputs(self, target: RenderTarget) -> str | None:
+        """Return the digest of all that affects the output, or None if there is none."""
+        spec = target.spec
+        has_charts = isinstance(spec, Overlay) and self.context.checkout.find_inputs(spec).charts
+        if isinstance(spec, ChartSpec) or has_charts:
+            self._recorder.record("renderer", "helm")
+        if isinstance(spec, Overlay) or target.post_renderers:
+            self._recorder.record("renderer", "kustomize")
+        return compute_cache_key(target, self.context)
 
     def render(self, targets: Sequence[RenderTarget]) -> list[RenderResult]:
         """Return the result of each target, in order. ConfigMaps and Secrets may be redacted."""
@@ -115,7 +97,7 @@ class RenderRunner:
             else:
                 result = self._results[key] = fresh[target.id]
             self._source_map.register(key, result)
-            results.append(result._replace(digest=key.digest))
+            results.append(result)
         return results
 
     def _load_entries(self, keyed: Iterable[tuple[RenderKey, RenderTarget]]) -> None:
@@ -135,10 +117,7 @@ class RenderRunner:
         """Return the results of already rendered targets with their ConfigMap and Secret data."""
         keyed = [(self.compute_key(target), target) for target in targets]
         results = self._render_in_full(dict(keyed))
-        return [
-            parse_output(target, results[key].output, self.context)._replace(digest=key.digest)
-            for key, target in keyed
-        ]
+        return [parse_output(target, results[key].output, self.context) for key, target in keyed]
 
     def find_releases(self, targets: Sequence[RenderTarget]) -> list[RenderedRelease | None]:
         """Return the complete output of each chart target, or None if it does not render."""
@@ -157,12 +136,15 @@ class RenderRunner:
         self, targets: Mapping[RenderKey, RenderTarget]
     ) -> Mapping[RenderKey, RenderResult]:
         """Render the targets that have no unredacted result, and return all results by key."""
-        self._render_and_store(
-            {key: target for key, target in targets.items() if key not in self._results}
-        )
+        with self._recorder.pause():
+            self._render_and_store(
+                {key: target for key, target in targets.items() if key not in self._results}
+            )
         return self._results
 
     def _relocate(self, target: RenderTarget, location: Location, at_version: bool) -> Location:
+        # A location may come from the cache. A row that holds it depends on the file all the same.
+        self.context.tree.identify(location.file)
         return self.context.relocate(target, location, at_version)
 
     def compute_key(self, target: RenderTarget) -> RenderKey:
@@ -212,12 +194,13 @@ class RenderRunner:
 
     def _store(self, key: RenderKey, result: RenderResult) -> None:
         entry = build_cache_entry(result, self.context)
-        self._summaries.record(key.id, result)
         if entry is not None:
             data = encode_cache_entry(entry)
             self._entries[key.id] = decode_cache_entry(data, self.context.checkout.read_text)
             # The copied files may be newer than those that the key was computed from.
-            if not self.context.checkout.has_changed_files:
+            if self.context.checkout.has_changed_files:
+                self._recorder.store.is_reliable = False
+            else:
                 self._cache.put(key.id, data)
             return
         reason = "the failure may not recur" if result.errors else "it may contain secret data"

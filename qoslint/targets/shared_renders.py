@@ -8,8 +8,8 @@ from itertools import count
 from typing import TYPE_CHECKING, NamedTuple
 
 from qoslint.core.findings import Location
-from qoslint.render.summary import TargetSummary
 from qoslint.render.target import RenderOutput, RenderResult
+from qoslint.source.recorder import PlanStore
 
 if TYPE_CHECKING:
     from qoslint.gitops.argocd.application_set import GeneratorOutput
@@ -46,8 +46,14 @@ class SharedRenders:
     """The outputs that the rules read, by `RenderKey.id`. Cacheable ones are redacted."""
     locations: dict[RenderKey, dict[str, Location]] = field(default_factory=dict)
     """Source locations by cache key and then by field."""
-    summaries: dict[str, TargetSummary] = field(default_factory=dict)
+    plans: dict[str, PlanStore] = field(default_factory=dict)
+    """The stored plans, by their key in the cache."""
     key_counter: Iterator[int] = field(default_factory=count)
     """The source of unique keys for uncacheable renders."""
     generator_outputs: dict[Hashable, GeneratorOutput] = field(default_factory=dict)
-    """The Applications of ApplicationSets; see `ExpansionCache`."""
+    """The Applications of ApplicationSets; see `Expander`."""
+
+    def save_plans(self) -> None:
+        """Write the plans that have new rows to the cache."""
+        for store in self.plans.values():
+            store.save()

@@ -58,6 +58,24 @@ def test_plain_check_avoids_slow_imports(repository):
     assert "1 Burstable" in result.stdout
 
 
+HOOK_SCRIPT = """
+import sys
+from qoslint.__main__ import run
+run()
+sys.exit(" ".join({"click", "ruamel.yaml", "qoslint.cli", "qoslint.project"} & {*sys.modules}) or 0)
+"""
+
+
+@pytest.mark.slow
+def test_commit_without_a_relevant_file_imports_only_what_asks_git(repository):
+    repository.write({"app.yaml": DEPLOYMENT}).commit()
+    root = repository.write({"main.go": "package main"}).root
+    subprocess.run(["git", "add", "main.go"], cwd=root, check=True)
+    command = [sys.executable, "-c", HOOK_SCRIPT, "check", "--staged", "--fetch", "--quiet"]
+    result = subprocess.run(command, cwd=root, capture_output=True, text=True, check=False)
+    assert (result.returncode, result.stderr) == (0, "qoslint: no staged file affects pods\n")
+
+
 WINDOWS_SCRIPT = """
 import os, sys
 for name in ("O_DIRECTORY", "O_NOFOLLOW", "O_NONBLOCK", "O_CLOEXEC", "fork", "killpg"):

@@ -13,6 +13,7 @@ from qoslint.render.parsing import ParsedFile
 from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.render.target import RenderTarget
 from qoslint.source.document import load_yaml
+from qoslint.source.recorder import Recorder, RecordingTree
 from qoslint.source.worktree import WorkTree
 from tests.cli.test_other_tools import CHART, POD, VALUES
 from tests.scenarios.diff_helpers import make_limit_range
@@ -40,7 +41,10 @@ def find(repository):
         layers = (ValuesLayer("env/prod.yaml", ""),)
         prod = default._replace(spec=spec._replace(layers=layers), variant="prod")
         overlay = RenderTarget("top", "top/kustomization.yaml", Overlay("top"))
-        tree, targets = WorkTree(repository.root), [default, prod, overlay]
+        tree, targets = (
+            RecordingTree(WorkTree(repository.root), Recorder()),
+            [default, prod, overlay],
+        )
         checked = CheckedInput(tree, targets, {"top", "app"}, list(files))
         parsed = dict.fromkeys(files, ParsedFile())
         return find_tool_files(parsed, checked)

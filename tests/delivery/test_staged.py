@@ -118,6 +118,13 @@ def test_skips_files_that_cannot_affect_pods(clone, run_check, file, relevant):
     assert ("no staged file affects pods" in output) is not relevant
 
 
+def test_link_to_a_directory_is_relevant(clone, run_check):
+    clone.commit({"envs/a/pod.yaml": make_pod()})
+    (clone.directory / "current").symlink_to("envs/a")
+    clone.git("add", "--all")
+    assert "no staged file affects pods" not in run_check("--staged")[1]
+
+
 def test_nothing_staged_checks_everything_except_during_commit(clone, run_check):
     clone.commit({"pod.yaml": REJECTED})
     assert run_check("--staged")[0] == 1

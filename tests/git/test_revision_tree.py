@@ -55,8 +55,11 @@ def test_revisions_share_their_contents_and_are_not_written(root):
         assert not list(base.tree.root.rglob("*.yaml"))
 
 
-def test_files_beyond_the_memory_limit_are_read_from_disk(root, monkeypatch):
+def test_added_files_beyond_the_memory_limit_are_read_from_disk(root, monkeypatch):
     monkeypatch.setattr("qoslint.git.revision_tree.MAX_IN_MEMORY_BYTES", 30)
+    added = {"first.tgz": b"1" * 20, "second.tgz": b"2" * 20}
     with check_out(root) as (base, _):
-        assert {name: base.tree.read(name) for name in NAMES} == COMMITTED
-        assert len(list(base.tree.root.rglob("*.yaml"))) == 2
+        for name, content in added.items():
+            base.tree.add_file(name, content)
+        assert {name: base.tree.read(name) for name in added} == added
+        assert [path.name for path in base.tree.root.rglob("*.tgz")] == ["second.tgz"]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from fnmatch import fnmatchcase
 from functools import cache
 from pathlib import Path
 from textwrap import dedent
@@ -10,8 +11,7 @@ from textwrap import dedent
 import pytest
 
 from qoslint.core.findings import Notice
-from qoslint.gitops.argocd import resolver as argocd_resolver
-from qoslint.gitops.argocd.options import has_argocd_option
+from qoslint.gitops.argocd.options import has_argocd_option, may_set_argocd_option
 from qoslint.gitops.argocd.plugins import find_plugin_commands
 from qoslint.gitops.flux import resolver as flux_resolver
 from qoslint.gitops.go_templates import GoTemplateEngine
@@ -19,6 +19,7 @@ from qoslint.gitops.repository import LocalRepository
 from qoslint.render.helm.renderers import find_helm_renderer
 from qoslint.render.target import RenderTarget, UnresolvedTarget
 from qoslint.source.document import Document, Source, parse_documents
+from tests.gitops.resolution import resolve_argocd, resolve_documents
 
 ORIGIN = "https://github.com/acme/deploy"
 ENGINE = GoTemplateEngine(cache(lambda: find_helm_renderer("auto", Path("/nowhere"))))
@@ -38,11 +39,17 @@ def _build_inputs(
         for item in parse_documents(Source(path, path, text))
         if isinstance(item, Document)
     ]
+    revisions = overrides.pop("revisions", ())
+    overrides["is_checked_revision"] = lambda name: any(fnmatchcase(name, i) for i in revisions)
     fields = {"origins": (ORIGIN,), "templates": ENGINE, **overrides}
-    repository = LocalRepository(sorted(texts), texts.get, "1.36", **fields)
+    repository = LocalRepository(sorted(texts), texts.get, **fields)
     return parsed, repository._replace(
-        find_plugin_commands=lambda: find_plugin_commands(repository),
-        has_argocd_option=lambda option: has_argocd_option(repository, option),
+        find_plugin_command=lambda name: find_plugin_commands(texts.values()).get(name, ""),
+        has_argocd_option=lambda option: any(
+            has_argocd_option(text, option)
+            for path, text in texts.items()
+            if may_set_argocd_option(path)
+        ),
     )
 
 
@@ -50,7 +57,7 @@ def _build_inputs(
 def argo() -> Resolve:
     """Resolve the Argo CD objects in files. Keyword arguments go to LocalRepository."""
     return lambda files, **overrides: list(
-        argocd_resolver.resolve_argocd_targets(*_build_inputs(files, **overrides))
+        resolve_documents(resolve_argocd, *_build_inputs(files, **overrides))
     )
 
 
@@ -58,7 +65,7 @@ def argo() -> Resolve:
 def flux() -> Resolve:
     """Resolve the Flux objects in files. Keyword arguments go to LocalRepository."""
     return lambda files, **overrides: list(
-        flux_resolver.resolve_flux_targets(*_build_inputs(files, **overrides))
+        resolve_documents(flux_resolver.resolve_flux_targets, *_build_inputs(files, **overrides))
     )
 
 

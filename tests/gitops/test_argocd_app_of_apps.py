@@ -6,10 +6,10 @@ import pytest
 
 from qoslint.core.findings import Location
 from qoslint.core.span import Position, Span
-from qoslint.gitops.argocd.resolver import resolve_argocd_targets
 from qoslint.gitops.repository import LocalRepository
 from qoslint.render.helm.values import merge_layers
 from qoslint.source.document import RenderInfo, Source, parse_documents
+from tests.gitops.resolution import resolve_argocd, resolve_documents
 
 CHART = {"charts/web/Chart.yaml": "name: web\nversion: 1.0.0\n", "charts/web/values.yaml": "a: 1\n"}
 
@@ -38,14 +38,12 @@ def rendered_application(application):
     return document
 
 
-REPOSITORY = LocalRepository(
-    sorted(CHART), CHART.get, "1.36", origins=("https://github.com/acme/deploy",)
-)
+REPOSITORY = LocalRepository(sorted(CHART), CHART.get, origins=("https://github.com/acme/deploy",))
 
 
 def test_target_belongs_to_parent_chart(rendered_application):
     document = rendered_application("path: charts/web\nhelm: {valuesObject: {a: 1}}")
-    (target,) = resolve_argocd_targets([document], REPOSITORY)
+    (target,) = resolve_documents(resolve_argocd, [document], REPOSITORY)
     assert (target.name, target.file, target.line) == (
         "Application argocd/web",
         "apps/Chart.yaml",
@@ -56,5 +54,7 @@ def test_target_belongs_to_parent_chart(rendered_application):
 
 
 def test_unresolved_target_is_reported_at_template_line(rendered_application):
-    (unresolved,) = resolve_argocd_targets([rendered_application("path: charts/none")], REPOSITORY)
+    (unresolved,) = resolve_documents(
+        resolve_argocd, [rendered_application("path: charts/none")], REPOSITORY
+    )
     assert (unresolved.file, unresolved.line) == ("apps/templates/web.yaml", 7)

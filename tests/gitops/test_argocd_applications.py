@@ -5,7 +5,11 @@ from __future__ import annotations
 import pytest
 
 from qoslint.core.findings import Notice
-from qoslint.gitops.argocd.sources import iter_deployed_files, parse_image_override
+from qoslint.gitops.argocd.sources import (
+    iter_manifest_files,
+    parse_image_override,
+    read_deployed_text,
+)
 from qoslint.gitops.repository import LocalRepository
 from qoslint.render.helm.values import merge_layers
 from qoslint.render.records import ChartSpec, HelmParameter, Overlay
@@ -26,7 +30,7 @@ def test_chart_gets_release_and_namespace_from_application(argo, application):
     assert target == RenderTarget(
         "Application argocd/web",
         "app.yaml",
-        ChartSpec("charts/web", "web", "shop", "1.36"),
+        ChartSpec("charts/web", "web", "shop", ""),
         line=11,
         declaration=("app.yaml", 11),
         declared_by=("app.yaml", 0),
@@ -275,10 +279,12 @@ def test_directory_globs_match_across_slashes(argo, application):
     files = dict.fromkeys(["x/a.yaml", "x/a.json", "x/b/b.yaml", "x/d/e/f.yaml", "x/readme.md"], "")
     files["x/skipped.yaml"] = "# +argocd:skip-file-rendering\n"
     (target,) = argo({**files, "app.yaml": application(source)})
-    repository = LocalRepository(sorted(files), files.get, "1.36")
-    assert list(iter_deployed_files(target.spec, repository)) == ["x/a.yaml", "x/d/e/f.yaml"]
+    repository = LocalRepository(sorted(files), files.get)
+    manifests = iter_manifest_files(target.spec, repository)
+    texts = {file: read_deployed_text(file, repository) for file in manifests}
+    assert texts == {"x/a.yaml": "", "x/d/e/f.yaml": "", "x/skipped.yaml": None}
     flat = target.spec._replace(recurse=False, include="*", exclude="")
-    assert list(iter_deployed_files(flat, repository)) == ["x/a.json", "x/a.yaml"]
+    assert list(iter_manifest_files(flat, repository)) == ["x/a.json", "x/a.yaml", "x/skipped.yaml"]
 
 
 def test_plugins_and_jsonnet_are_unresolved(argo, application):

@@ -35,7 +35,7 @@ def test_helm_release(flux, release, spec, fields):
 
 def test_kustomization_and_its_source(flux, kustomization):
     text = kustomization("path: ./apps\npatches: [{patch: a, options: {b: true}}]") + "  new: 1\n"
-    assert list_fields(flux({**APPS, "sync.yaml": text})) == ["patches.options", "new"]
+    assert sorted(list_fields(flux({**APPS, "sync.yaml": text}))) == ["new", "patches.options"]
 
 
 def test_application_and_its_override_file(argo, application):

@@ -15,10 +15,10 @@ from qoslint.gitops.repository import (
     LimitError,
     LocalRepository,
     ReferencedPath,
-    parse_remote_urls,
     resolve_source_roots,
 )
 from qoslint.remote.references import normalize_repo_url
+from qoslint.source.git_metadata import parse_remote_urls
 from qoslint.source.paths import join_under_root, secure_join
 
 
@@ -150,5 +150,5 @@ def test_bootstrap_url_is_this_repository_despite_stale_paths(suffix, root):
     url = "ssh://git@example.com/acme/fleet"
     files = {"prod/flux-system/gotk-sync.yaml": f"spec:\n  url: {url}{suffix}\n"}
     references = [ReferencedPath(url, path) for path in ("./prod", "./gone", "./moved")]
-    roots = resolve_source_roots(LocalRepository([*files], files.get, "1.36"), references)
+    roots = resolve_source_roots(LocalRepository([*files], files.get), references)
     assert roots.find_root(url) == root

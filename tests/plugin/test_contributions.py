@@ -14,7 +14,8 @@ from qoslint.plugin import hooks
 from qoslint.project import builtin_plugin
 from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins, load_plugins
-from qoslint.project.request import Request, Selection
+from qoslint.project.request import Request
+from qoslint.project.selection_types import Selection
 
 
 def test_hooks_match_contribution_fields():

@@ -36,6 +36,7 @@ def compare_cold_and_warm_cache(monkeypatch, tmp_path_factory):
         options = options._replace(cache=options.cache or tmp_path_factory.mktemp("cache"))
         scanner = Scanner(tree, paths, kind_filter, options, shared, named)
         cold = scanner.discover()
+        shared.save_plans()
         if shared.entries:
             warm = Scanner(tree, paths, kind_filter, options, SharedRenders(), named).discover()
             assert _describe_discovery(warm) == _describe_discovery(cold)

@@ -5,8 +5,6 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from dataclasses import replace
-from enum import Enum, auto
-from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 import click
@@ -80,49 +78,6 @@ def _locate_baseline(file: str, config: Config) -> str:
     return os.path.relpath(file, config.root / (config.file.directory if config.file else ""))
 
 
-class HookScope(Enum):
-    """The part of the repository that a Git hook must check."""
-
-    NOTHING = auto()
-    CHANGE = auto()
-    EVERYTHING = auto()
-
-
-class HookRun(NamedTuple):
-    """The scope and revision range of a hook run. `since` is None for staged changes."""
-
-    scope: HookScope
-    since: str | None = None
-    until: str | None = None
-    """None for the working tree."""
-
-
-def _detect_hook_run(root: Path) -> HookRun:
-    """Work out what to check from the environment set by Git, pre-commit or prek.
-
-    On a push, pre-commit and prek pass a revision range, which may belong to another branch and
-    excludes staged changes. During a commit, Git sets GIT_INDEX_FILE. If that is unset and nothing
-    is staged, the hook was run manually (`pre-commit run --all-files`).
-    """
-    from qoslint.git.listing import select_relevant_files
-    from qoslint.git.process import find_git
-    from qoslint.git.revisions import find_commit, list_staged_files, list_tracked_files
-
-    git = find_git(root)
-    staged_files = list_staged_files(git)
-    if since := os.environ.get("PRE_COMMIT_FROM_REF"):
-        until = os.environ.get("PRE_COMMIT_TO_REF") or "HEAD"
-        is_checked_out = find_commit(git, until) == find_commit(git, "HEAD") and not staged_files
-        return HookRun(HookScope.CHANGE, since, None if is_checked_out else until)
-    is_manual = "GIT_INDEX_FILE" not in os.environ
-    if is_manual and not staged_files:
-        return HookRun(HookScope.EVERYTHING)
-    if is_manual and "PRE_COMMIT" in os.environ:  # It does not tell hooks about --all-files.
-        print_stderr("qoslint: checking only the staged changes; --all-files needs a clean index")
-    is_relevant = select_relevant_files(staged_files, (*staged_files, *list_tracked_files(git)))
-    return HookRun(HookScope.CHANGE if is_relevant else HookScope.NOTHING)
-
-
 _EVERYDAY_OPTIONS = {
     "--fetch": "Download remote sources and missing renderers.",
     "--since": "Report only what changed since REF.",
@@ -186,16 +141,22 @@ def run_check(options: CheckOptions, needs: Needs) -> CheckRun | None:
     formats = load_plugins().formats
     for output in options.list_outputs():
         load_reporter(output.format_name, formats)  # fail early on an unknown format
-    hook = HookRun(HookScope.CHANGE if options.is_change else HookScope.EVERYTHING)
-    if options.staged:
-        root = find_project(options.paths, options.overrides["config"]).root
-        hook = _detect_hook_run(root)
+    if not options.staged:
+        if options.since is None:
+            return _check_working_tree(options, needs)
+        return _check_change(options, options.since, None, needs)
+
+    from qoslint.git.hook import NOTHING_STAGED, HookScope, detect_hook_run
+
+    hook = detect_hook_run(find_project(options.paths, options.overrides["config"]).root)
+    for message in hook.messages:
+        print_stderr(message)
     if hook.scope is HookScope.NOTHING and not options.overrides["allow_exec"]:
-        print_stderr("qoslint: no staged file affects pods")
+        print_stderr(NOTHING_STAGED)
         return None
     if hook.scope is HookScope.EVERYTHING:
         return _check_working_tree(options, needs)
-    return _check_change(options, options.since or hook.since, hook.until, needs)
+    return _check_change(options, hook.since, hook.until, needs)
 
 
 def _check_change(
@@ -212,6 +173,7 @@ def _check_change(
         options.config_from,
         staged=options.staged and since is None,
         context=options.context,
+        is_hook=options.staged,
     )
     cluster = options.cluster or ""
     with show_progress():

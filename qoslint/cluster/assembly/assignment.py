@@ -229,7 +229,7 @@ def _collect_detected(
     # A hub that only deploys to other clusters has nothing to check.
     clusters, variants = set(by_cluster), set(standalone.by_variant)
     working = {target.route for target in inventory.targets if not target.reason}
-    for route in {target.route for target in inventory.targets}:
+    for route in inventory.skipped_routes.union(target.route for target in inventory.targets):
         # A bootstrap chart that fails without its install-time values is no evidence of a cluster.
         if route in working or not _is_default_render(route) or len(graph.evidence) == 1:
             clusters.update(router.find_detected(route))

@@ -111,8 +111,6 @@ class Cluster:
     _scaling: Mapping[ScaleTarget, Sequence[HorizontalAutoscaler]]
     _target_webhooks: Mapping[TargetKey, Webhooks]
     _base: _BaseContext
-    _kustomize_namespaces: Mapping[str, tuple[str, ...]]
-    """The namespaces that kustomizations set for each file."""
     _loader: ScopeLoader
     _context: Sequence[InventoryItem]
     _finder: _ObjectFinder
@@ -210,7 +208,7 @@ class Cluster:
         """Return the namespaces that unbuilt kustomizations give the object."""
         if obj.is_rendered or not is_namespaced(obj.kind):
             return ()
-        return self._kustomize_namespaces.get(obj.file, ())
+        return self._finder.inventory.layout.namespaces.get(obj.file, ())
 
     def get_alternative_scope(self, obj: KubeObject, namespace: str) -> NamespaceScope:
         """Return the admission scope that the object would have in another namespace."""
@@ -445,7 +443,6 @@ def _build_cluster(
         _scaling=index_horizontal_autoscalers(finder.list_present(*SCALER_KINDS), spec.namespace),
         _target_webhooks=_load_target_webhooks(spec, members, finder, loader),
         _base=base,
-        _kustomize_namespaces=inventory.kustomize_namespaces,
         _loader=loader,
         _context=members.context,
         _finder=finder,

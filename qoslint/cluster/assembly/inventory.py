@@ -120,8 +120,6 @@ class Inventory:
     """All objects without a pod template, including supporting objects."""
     by_kind: Mapping[tuple[str, str], tuple[KubeObject, ...]]
     """All parsed objects by API group and kind."""
-    kustomize_namespaces: Mapping[str, tuple[str, ...]]
-    """The namespaces that kustomizations set for each file."""
 
     def __init__(self, discovery: Discovery, kinds: KindRegistry) -> None:
         """Index the discovered objects in file and document order."""
@@ -146,7 +144,13 @@ class Inventory:
         for obj in (item.object for item in all_items):
             by_kind.setdefault((obj.group, obj.kind), []).append(obj)
         self.by_kind = {key: tuple(group) for key, group in by_kind.items()}
-        self.kustomize_namespaces = plan.layout.namespaces
+        self.layout = plan.layout
+        self.skipped_routes = {
+            part.route
+            for part in plan.skipped
+            if part.target is None and part.summary.has_any_kind(kinds.names)
+        }
+        """The routes of the plain files that may have relevant objects, but are not loaded."""
         self.graph = plan.graph
         self.targets = plan.targets
         self.failed_routes = plan.failed_routes

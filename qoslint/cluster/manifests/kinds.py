@@ -45,6 +45,8 @@ _LOOKUP_PATTERNS = (
     r"lookup\('(\w+)[^)]*True\)",
 )
 """Match the texts by which an operator model finds an object in any namespace."""
+_LOCAL_LOOKUP = r"(?:lookup\('|search\('(?![^']*', '))(\w+)"
+"""Matches the kind of any other object that a model looks for."""
 _OTHER_KINDS = frozenset({"Namespace", "PodDisruptionBudget", *(kind for _, kind in SCALER_KINDS)})
 """Further kinds that rules inspect."""
 
@@ -162,6 +164,15 @@ class KindRegistry:
         """
         workloads = frozenset(kind for _, kind in self.table)
         return workloads | SCOPE_KINDS | _OTHER_KINDS
+
+    @functools.cached_property
+    def looked_up_kinds(self) -> Mapping[str, set[str]]:
+        """The kinds that the operator model of each kind reads in its own namespace."""
+        found: dict[str, set[str]] = {}
+        for kind in self.table.values():
+            model = json.dumps([kind.roles, dict(kind.variables)])
+            found.setdefault(kind.kind, set()).update(re.findall(_LOCAL_LOOKUP, model))
+        return found
 
     @functools.cached_property
     def lookup_keywords(self) -> frozenset[str]:

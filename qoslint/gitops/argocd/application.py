@@ -36,7 +36,8 @@ class ArgoContext(NamedTuple):
     repository: LocalRepository
     sources: SourceRoots
     budget: ScanBudget
-    clusters: tuple[ArgoCluster, ...]
+    clusters: tuple[ArgoCluster, ...] = ()
+    """Only ApplicationSets need these."""
 
     @property
     def has_all_clusters(self) -> bool:

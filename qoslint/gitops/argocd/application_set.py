@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Hashable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
-from functools import cached_property
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import chain
+from typing import NamedTuple
 
 from qoslint.core.fields import (
     Fields,
@@ -18,7 +19,8 @@ from qoslint.core.fields import (
     iter_strings,
 )
 from qoslint.core.findings import Notice, NoticeKind
-from qoslint.core.span import FieldPath, get_at_path
+from qoslint.core.serialization import register_types
+from qoslint.core.span import FieldPath, FileLine, get_at_path
 from qoslint.core.text import format_count, join_truncated
 from qoslint.gitops.argocd.application import Application, ArgoContext, iter_application_paths
 from qoslint.gitops.argocd.clusters import PLACEHOLDER_NAME, PLACEHOLDER_VALUE
@@ -47,7 +49,7 @@ from qoslint.gitops.repository import (
 from qoslint.remote.references import format_remedy, normalize_repo_url
 from qoslint.render.errors import TemplateError
 from qoslint.render.secrets import iter_scalars
-from qoslint.source.document import Document, RemoteDependency, load_yaml
+from qoslint.source.document import RemoteDependency, load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import join_under_root
 
@@ -62,28 +64,17 @@ _ASSUMED_CLUSTER = f"The cluster is a placeholder; {_CLUSTERS_ADVICE}"
 _NAME_FIELDS = ("name", "namespace", "releaseName", "namePrefix", "nameSuffix")
 
 
-@dataclass(frozen=True, eq=False)
-class Expansion:
-    """The Applications of one top-level generator, or the reason why it has none."""
+class GeneratorGap(NamedTuple):
+    """A generator that assumes clusters, or selects none. One notice summarizes all of these."""
 
-    owner: GitOpsObject
-    context: ArgoContext
-    items: Sequence[Application | TargetResolution]
+    owner: str
+    """The title of the ApplicationSet."""
+    location: FileLine
     assumed: tuple[str, ...] = ()
-    """The names of the clusters that are not in Git."""
-    is_unmatched: bool = False
-    """Whether the generator selects none of the known clusters."""
+    """The names of the clusters that are not in Git; none if it selects no known cluster."""
 
-    @cached_property
-    def resolutions(self) -> Sequence[TargetResolution]:
-        """The items, with each Application replaced by its targets."""
-        resolutions: list[TargetResolution] = []
-        for item in self.items:
-            if isinstance(item, Application):
-                resolutions += resolve_application(item, self.context)
-            else:
-                resolutions.append(item)
-        return resolutions
+
+register_types(GeneratorGap)
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,48 +95,26 @@ class GeneratorOutput:
     assumed: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
-class ExpansionCache:
-    """Work that every round of discovery, and both revisions of a comparison, would repeat."""
-
-    outputs: dict[Hashable, GeneratorOutput] = field(default_factory=dict)
-    """By content, for generators that read no files. Revisions can share it."""
-    expansions: dict[tuple[Document, FieldPath, int], Expansion] = field(default_factory=dict)
-    """By the position of the ApplicationSet and its generator, in one revision."""
-
-
-def resolve_application_sets(
-    application_sets: Sequence[tuple[GitOpsObject, ArgoContext]],
-    context: ArgoContext,
-    cache: ExpansionCache,
-) -> Iterator[TargetResolution]:
-    """Yield the generated targets, the failed generators and the assumptions made.
-
-    Each ApplicationSet comes with `context`, limited to the clusters of its Argo CD instance.
-    """
-    generators = []
-    for obj, instance in application_sets:
-        yield from _check_fields(obj)
-        for number in range(len(as_list(get_field(obj.data, "spec", "generators")))):
-            generators.append((obj, number, instance))
-    expander = _Expander(cache)
-    assumed: dict[str, GitOpsObject] = {}
-    unmatched: dict[str, GitOpsObject] = {}
-    for expansion in context.repository.templates.run(
-        lambda job: expander.expand(*job), generators
-    ):
-        yield from expansion.resolutions
-        assumed |= dict.fromkeys(expansion.assumed, expansion.owner)
-        if expansion.is_unmatched:
-            unmatched.setdefault(expansion.owner.title, expansion.owner)
+def summarize_generator_gaps(
+    gaps: Sequence[GeneratorGap], clusters: Sequence[str]
+) -> Iterator[Notice]:
+    """Yield a notice about the generators that select no known cluster, and one about the rest."""
+    unmatched = {gap.owner: gap for gap in reversed(gaps) if not gap.assumed}
     if unmatched:
-        yield _summarize_unmatched([obj for _, obj in sorted(unmatched.items())], context)
-    if assumed:
-        names = join_truncated(assumed)
+        first = unmatched[min(unmatched)]
+        count = len(unmatched)
+        subject = format_count(count, "ApplicationSet") if count > 1 else first.owner
         yield Notice(
-            f"The Argo CD clusters are not in Git, so the clusters generator assumes {names}. "
-            f"To check the real clusters, {_CLUSTERS_ADVICE}.",
-            *next(iter(assumed.values())).locate("spec", "generators"),
+            f"A generator of {subject} produces no Applications for the known clusters "
+            f"({join_truncated(clusters)}). To check other clusters, {_CLUSTERS_ADVICE}.",
+            *first.location,
+        )
+    assumed = {name: gap for gap in gaps for name in gap.assumed}
+    if assumed:
+        yield Notice(
+            "The Argo CD clusters are not in Git, so the clusters generator assumes "
+            f"{join_truncated(assumed)}. To check the real clusters, {_CLUSTERS_ADVICE}.",
+            *next(iter(assumed.values())).location,
         )
 
 
@@ -156,37 +125,38 @@ def _check_fields(obj: GitOpsObject) -> Iterator[Notice]:
         yield from report_unknown_fields(obj, "ApplicationSet generator", generator, *path)
 
 
-def _summarize_unmatched(objects: Sequence[GitOpsObject], context: ArgoContext) -> Notice:
-    """Report the generators that select none of the known clusters."""
-    subject = format_count(len(objects), "ApplicationSet") if objects[1:] else objects[0].title
-    known = join_truncated([cluster.name for cluster in context.clusters])
-    return Notice(
-        f"A generator of {subject} produces no Applications for the known clusters ({known}). "
-        f"To check other clusters, {_CLUSTERS_ADVICE}.",
-        *objects[0].locate("spec", "generators"),
-    )
+class Expander:
+    """An expander of ApplicationSets, with one size limit for all of them."""
 
-
-class _Expander:
-    """An expander of top-level generators, with one size limit for all of them."""
-
-    def __init__(self, cache: ExpansionCache) -> None:
-        self._cache = cache
+    def __init__(self, outputs: dict[Hashable, GeneratorOutput]) -> None:
+        """`outputs` has those of generators that read no files. Revisions can share it."""
+        self._outputs = outputs
         self._characters = 0
 
-    def expand(self, obj: GitOpsObject, number: int, argo: ArgoContext) -> Expansion:
-        """Expand a generator, unless an earlier round did with the same clusters and sources."""
-        key = obj.document, obj.root, number
-        known = self._cache.expansions.get(key)
-        if (
-            known is None
-            or known.context.clusters != argo.clusters
-            or known.context.sources.roots != argo.sources.roots
-        ):
-            self._cache.expansions[key] = self._run_generator(obj, number, argo)
-        return self._cache.expansions[key]
+    @property
+    def is_exceeded(self) -> bool:
+        """Whether the generated Applications exceed the limit."""
+        return self._characters > _MAX_CHARACTERS
 
-    def _run_generator(self, obj: GitOpsObject, number: int, argo: ArgoContext) -> Expansion:
+    def resolve(
+        self, obj: GitOpsObject, argo: ArgoContext
+    ) -> Iterator[TargetResolution | GeneratorGap]:
+        """Yield the generated targets, the failed generators and the assumptions made.
+
+        Call this below `GoTemplateEngine.run`.
+        """
+        numbers = range(len(as_list(get_field(obj.data, "spec", "generators"))))
+        expansions = gather(lambda number: self._run_generator(obj, number, argo), numbers)
+        yield from _check_fields(obj)
+        for item in chain.from_iterable(expansions):
+            if isinstance(item, Application):
+                yield from resolve_application(item, argo)
+            else:
+                yield item
+
+    def _run_generator(
+        self, obj: GitOpsObject, number: int, argo: ArgoContext
+    ) -> list[Application | TargetResolution | GeneratorGap]:
         path: FieldPath = ("spec", "generators", number)
         spec = as_mapping(get_field(obj.data, "spec"))
         generator = as_mapping(get_at_path(obj.data, path))
@@ -214,32 +184,32 @@ class _Expander:
                 for item in report_revision_mismatch(obj, path, revision, argo.repository)
             ]
             if applications or mismatches:
-                items = [*_drop_refuted(applications, argo), *mismatches]
-                return Expansion(obj, argo, items, tuple(context.assumed))
+                gaps = [_build_gap(obj, context.assumed)] if context.assumed else []
+                return [*_drop_refuted(applications, argo), *mismatches, *gaps]
             message = "the generator produces no Applications"
             if not context.assumed:
                 if not argo.clusters or "clusters" not in iter_scalars(generator):
-                    return Expansion(obj, argo, ())
+                    return []
                 message = f"{obj.title}: {message} for the known clusters."
                 notice = Notice(message, *obj.locate(*path), kind=NoticeKind.ASSUMPTION)
-                return Expansion(obj, argo, [notice], is_unmatched=True)
+                return [notice, _build_gap(obj, ())]
         if context.assumed:
             message = f"{message}. {_ASSUMED_CLUSTER}"
         unresolved = obj.build_unresolved(message, *path, remote=remote)
-        return Expansion(obj, argo, [add_destination(unresolved, obj)])
+        return [add_destination(unresolved, obj)]
 
     def _list_applications(
         self, obj: GitOpsObject, number: int, generator: Fields, context: GeneratorContext
     ) -> list[Application]:
         argo = context.argo
         key = obj.document.text, obj.root, number, repr(argo.clusters), argo.has_all_clusters
-        if output := self._cache.outputs.get(key):
+        if output := self._outputs.get(key):
             self._count_characters(output.characters)
             context.assumed.update(dict.fromkeys(output.assumed))
         else:
             output = self._generate(generator, context)
             if "git" not in iter_scalars(generator):
-                self._cache.outputs[key] = output
+                self._outputs[key] = output
         assumed_owner = obj._replace(assumption=_ASSUMED_CLUSTER)
         return [
             Application(assumed_owner if item.is_assumed else obj, item.data, _TEMPLATE_PATH)
@@ -258,7 +228,7 @@ class _Expander:
 
     def _count_characters(self, count: int) -> None:
         self._characters += count
-        if self._characters > _MAX_CHARACTERS:
+        if self.is_exceeded:
             raise LimitError("the generated Applications exceed 50 MB")
 
     def _build_application(
@@ -276,6 +246,10 @@ class _Expander:
         if PLACEHOLDER_VALUE.search(text):
             data = as_mapping(_make_names_valid(data))
         return GeneratedApplication(data, _is_for_assumed_cluster(parameters, context))
+
+
+def _build_gap(obj: GitOpsObject, assumed: Iterable[str]) -> GeneratorGap:
+    return GeneratorGap(obj.title, obj.locate("spec", "generators"), tuple(assumed))
 
 
 def _drop_refuted(

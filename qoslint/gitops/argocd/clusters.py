@@ -24,7 +24,7 @@ def is_hub(cluster: ArgoCluster) -> bool:
     return IN_CLUSTER.name in (cluster.name, normalize_destination(cluster.server))
 
 
-def _is_cluster_secret(data: object) -> bool:
+def is_cluster_secret(data: object) -> bool:
     """Return whether an object is a Secret that registers a cluster."""
     secret_type = get_str(data, "metadata", "labels", SECRET_TYPE_LABEL)
     return get_str(data, "kind") == "Secret" and secret_type == "cluster"
@@ -35,7 +35,7 @@ def read_cluster_secret(data: object) -> ArgoCluster | None:
 
     If the name is missing or encrypted, the name of the Secret is used.
     """
-    if not _is_cluster_secret(data):
+    if not is_cluster_secret(data):
         return None
     entries = {k: v for k, v in read_data_entries(data).items() if not is_encrypted_value(v)}
     return ArgoCluster(

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import re
 
-from qoslint.gitops.repository import LocalRepository
 from qoslint.source.worktree import MANIFEST_SUFFIXES
 
 LOAD_RESTRICTOR_NONE = "restrictor"
@@ -31,11 +30,12 @@ _PATTERNS = {
 }
 
 
-def has_argocd_option(repository: LocalRepository, option: str) -> bool:
-    """Return whether any file turns on an option. Its name is a word that such a file contains."""
-    for file in repository.files:
-        if file.endswith((*MANIFEST_SUFFIXES, ".tf", ".env")):
-            text = repository.read(file) or ""
-            if (option in text or option.upper() in text) and _PATTERNS[option].search(text):
-                return True
-    return False
+def may_set_argocd_option(file: str) -> bool:
+    """Return whether a file has a suffix that is searched."""
+    return file.endswith((*MANIFEST_SUFFIXES, ".tf", ".env"))
+
+
+def has_argocd_option(text: str, option: str) -> bool:
+    """Return whether a text turns on an option. Its name is a word that such a text contains."""
+    has_name = option in text or option.upper() in text
+    return has_name and _PATTERNS[option].search(text) is not None

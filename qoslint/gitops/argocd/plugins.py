@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from itertools import chain
 
 from qoslint.core.fields import Fields, get_field, get_str, iter_mappings, iter_strings
 from qoslint.gitops.argocd.application import ApplicationSource
@@ -28,28 +29,31 @@ _PLUGIN_VARIABLE = re.compile(r"\$\{?ARGOCD_ENV_(\w+)\}?")
 _MAX_COMMAND_LENGTH = 2000
 
 
-def find_plugin_commands(repository: LocalRepository) -> Mapping[str, str]:
+def find_plugin_commands(texts: Iterable[str]) -> Mapping[str, str]:
     """Return the command of each plugin by name, without a final argocd-vault-plugin filter.
 
     A definition may be a `plugin.yaml`, a ConfigMap entry or a value of the argo-cd chart. The
     command is "" if definitions conflict, or if `init` does more than download dependencies.
     """
     commands = defaultdict(set)
-    for file in repository.files:
-        if file.endswith((".yaml", ".yml")):
-            for name, spec in _iter_definitions(repository.read(file) or ""):
-                command = re.sub(rf" ?\| ?{_VAULT}$", "", _join_command(spec.get("generate")))
-                is_plain = _INIT.fullmatch(_join_command(spec.get("init")))
-                full_name = "-".join(filter(None, (name, get_str(spec, "version"))))
-                commands[full_name].add(command if is_plain else "")
+    for name, spec in chain.from_iterable(map(_iter_definitions, texts)):
+        command = re.sub(rf" ?\| ?{_VAULT}$", "", _join_command(spec.get("generate")))
+        is_plain = _INIT.fullmatch(_join_command(spec.get("init")))
+        full_name = "-".join(filter(None, (name, get_str(spec, "version"))))
+        commands[full_name].add(command if is_plain else "")
     return {name: min(found) if len(found) == 1 else "" for name, found in commands.items() if name}
+
+
+def has_plugin_definition(text: str) -> bool:
+    """Return whether a YAML text defines a plugin."""
+    return any(_iter_definitions(text))
 
 
 def translate_plugin(
     plugin: object, source: ApplicationSource, repository: LocalRepository
 ) -> tuple[str, Fields] | None:
     """Return the built-in tool and options that are equivalent to a source's `plugin`, or None."""
-    command = repository.find_plugin_commands().get(get_str(plugin, "name"), "")
+    command = repository.find_plugin_command(get_str(plugin, "name"))
     variables = {
         get_str(item, "name"): get_str(item, "value")
         for item in iter_mappings(get_field(plugin, "env"))

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
-from itertools import chain
+from collections.abc import Hashable, Iterator, Sequence
+from functools import cache, partial
 
-from qoslint.core.fields import get_field, get_str, iter_mappings
+from qoslint.core.serialization import compute_digest, register_types
 from qoslint.gitops.argocd.application import (
     GROUP,
     Application,
@@ -14,94 +14,143 @@ from qoslint.gitops.argocd.application import (
     iter_application_paths,
 )
 from qoslint.gitops.argocd.application_set import (
-    ExpansionCache,
+    Expander,
+    GeneratorGap,
+    GeneratorOutput,
     iter_application_set_paths,
-    resolve_application_sets,
+    summarize_generator_gaps,
 )
 from qoslint.gitops.argocd.clusters import SECRET_TYPE_LABEL, is_hub, read_cluster_secret
 from qoslint.gitops.argocd.sources import resolve_application
-from qoslint.gitops.objects import GitOpsObject, TargetResolution, iter_gitops_objects
+from qoslint.gitops.deployer_rows import DeployerRows, Job
+from qoslint.gitops.handles import ObjectHandle
+from qoslint.gitops.objects import TargetResolution
 from qoslint.gitops.repository import (
     LocalRepository,
+    ReferencedPath,
     ScanBudget,
     limit_targets,
+    redact_paths,
     resolve_source_roots,
 )
 from qoslint.render.records import ArgoCluster
-from qoslint.source.document import Document
+from qoslint.source.recorder import Recorder
+from qoslint.source.remote import redact_url
+
+register_types(ArgoCluster)
 
 
 def resolve_argocd_targets(
-    documents: Sequence[Document], repository: LocalRepository, cache: ExpansionCache | None = None
+    objects: Sequence[ObjectHandle],
+    repository: LocalRepository,
+    rows: DeployerRows,
+    generator_outputs: dict[Hashable, GeneratorOutput],
 ) -> Iterator[TargetResolution]:
-    """Yield the targets that the Applications and ApplicationSets deploy.
+    """Yield outlines of the targets that the Applications and ApplicationSets deploy.
 
-    Nothing is rendered here. The output of a target may contain more Applications, and `cache`
-    saves expanding the same ApplicationSets again when they are resolved.
+    Nothing is rendered here. The output of a target may contain more Applications. For
+    `generator_outputs`, see `Expander`.
     """
-    declared = list(iter_gitops_objects(documents))
-    objects = _drop_exports([obj for obj in declared if obj.group == GROUP])
-    applications = [Application(obj, obj.data) for obj in objects if obj.kind == "Application"]
-    application_sets = [obj for obj in objects if obj.kind == "ApplicationSet"]
-    paths = chain(
-        chain.from_iterable(map(iter_application_paths, applications)),
-        chain.from_iterable(map(iter_application_set_paths, application_sets)),
-    )
+    declared = _drop_exports([obj for obj in objects if obj.outline.group == GROUP])
+    applications = [obj for obj in declared if obj.kind == "Application"]
+    application_sets = [obj for obj in declared if obj.kind == "ApplicationSet"]
+    deployers = (*applications, *application_sets)
+    paths = rows.resolve([(("paths", obj.key), partial(_list_paths, obj)) for obj in deployers])
     sources = resolve_source_roots(repository, paths)
     yield from sources.notices
-    context = ArgoContext(repository, sources, ScanBudget(), _list_clusters(declared, repository))
-    instances = _assign_instances(application_sets, declared, context)
-    resolutions = chain(
-        chain.from_iterable(resolve_application(item, context) for item in applications),
-        resolve_application_sets(instances, context, cache or ExpansionCache()),
-    )
-    yield from limit_targets(resolutions)
+
+    context = ArgoContext(repository, sources, ScanBudget())
+    expander = Expander(generator_outputs)
+    secrets = [obj for obj in objects if obj.outline.is_cluster_secret]
+    list_clusters = cache(partial(_list_clusters, repository=repository))
+
+    def resolve_set(obj: ObjectHandle, known: tuple[ObjectHandle, ...]) -> Iterator[object]:
+        return expander.resolve(obj.load(), context._replace(clusters=list_clusters(known)))
+
+    roots_key = compute_digest(sources.roots)
+    jobs: list[Job] = [
+        (("argocd", obj.key, roots_key), partial(_resolve_application, obj, context))
+        for obj in applications
+    ]
+    for obj, known in _assign_instances(application_sets, secrets, rows.recorder):
+        key = "argocd", obj.key, roots_key, [secret.key for secret in known]
+        jobs.append((key, partial(resolve_set, obj, known)))
+    items = rows.resolve(jobs)
+    if context.budget.is_exceeded or expander.is_exceeded:
+        rows.recorder.store.is_reliable = False
+
+    names = [cluster.name for cluster in list_registered_clusters(secrets, rows.recorder)]
+    names += (cluster.name for cluster in repository.argo_clusters)
+    gaps = [item for item in items if isinstance(item, GeneratorGap)]
+    resolutions = [item for item in items if not isinstance(item, GeneratorGap)]
+    yield from limit_targets((*resolutions, *summarize_generator_gaps(gaps, sorted(set(names)))))
 
 
-def _drop_exports(objects: Sequence[GitOpsObject]) -> list[GitOpsObject]:
+def list_registered_clusters(
+    objects: Sequence[ObjectHandle], recorder: Recorder
+) -> list[ArgoCluster]:
+    """Return the name and server of each cluster that a Secret among `objects` registers."""
+    return [
+        recorder.get_row(("cluster", obj.key), partial(_read_address, obj))
+        for obj in objects
+        if obj.outline.is_cluster_secret
+    ]
+
+
+def _read_address(secret: ObjectHandle) -> ArgoCluster:
+    cluster = read_cluster_secret(secret.load().data)
+    assert cluster is not None
+    return ArgoCluster(cluster.name, redact_url(cluster.server))
+
+
+def _list_paths(handle: ObjectHandle) -> list[ReferencedPath]:
+    obj = handle.load()
+    if obj.kind == "ApplicationSet":
+        return redact_paths(iter_application_set_paths(obj))
+    return redact_paths(iter_application_paths(Application(obj, obj.data)))
+
+
+def _resolve_application(handle: ObjectHandle, context: ArgoContext) -> Iterator[TargetResolution]:
+    obj = handle.load()
+    return resolve_application(Application(obj, obj.data), context)
+
+
+def _drop_exports(objects: Sequence[ObjectHandle]) -> list[ObjectHandle]:
     """Drop saved `kubectl get` output for objects that Git also declares or generates."""
-
-    def is_export(obj: GitOpsObject) -> bool:
-        return obj.document.source.rendered is None and bool(get_str(obj.data, "metadata", "uid"))
-
-    def has_original(obj: GitOpsObject) -> bool:
-        owners = iter_mappings(get_field(obj.data, "metadata", "ownerReferences"))
-        keys = [(get_str(owner, "kind"), get_str(owner, "name")) for owner in owners]
-        return not originals.isdisjoint([(obj.kind, obj.name), *keys])
-
-    originals = {(obj.kind, obj.name) for obj in objects if not is_export(obj)}
-    return [obj for obj in objects if not (is_export(obj) and has_original(obj))]
+    originals = {(obj.kind, obj.name) for obj in objects if obj.outline.exported_owners is None}
+    kept = []
+    for obj in objects:
+        owners = obj.outline.exported_owners
+        if owners is None or originals.isdisjoint([(obj.kind, obj.name), *owners]):
+            kept.append(obj)
+    return kept
 
 
 def _assign_instances(
-    application_sets: Sequence[GitOpsObject], declared: Sequence[GitOpsObject], context: ArgoContext
-) -> list[tuple[GitOpsObject, ArgoContext]]:
-    """Pair each ApplicationSet with the clusters that its own Argo CD instance knows.
+    application_sets: Sequence[ObjectHandle], secrets: Sequence[ObjectHandle], recorder: Recorder
+) -> list[tuple[ObjectHandle, tuple[ObjectHandle, ...]]]:
+    """Pair each ApplicationSet with the cluster Secrets that its own Argo CD instance knows.
 
     An instance has one hub. If several entry points bring a Secret for it, as `overlays/dev` and
     `overlays/prod` may, they are separate instances, and none sees the Secret of another.
     """
-    hubs: dict[str, list[GitOpsObject]] = defaultdict(list)
+    hubs: dict[str, list[ObjectHandle]] = defaultdict(list)
     shared = []
-    for obj in declared:
-        if cluster := read_cluster_secret(obj.data):
-            if is_hub(cluster) and obj.document.source.rendered:
-                hubs[obj.file].append(obj)
-            else:
-                shared.append(obj)
-    contexts = {obj.file: context for obj in application_sets}
-    if len(hubs) > 1 and not hubs.keys().isdisjoint(contexts):
-        for file in contexts:
-            clusters = _list_clusters([*shared, *hubs[file]], context.repository)
-            contexts[file] = context._replace(clusters=clusters)
-    return [(obj, contexts[obj.file]) for obj in application_sets]
+    for secret, cluster in zip(secrets, list_registered_clusters(secrets, recorder), strict=True):
+        if is_hub(cluster) and secret.place.source_id:
+            hubs[secret.place.file].append(secret)
+        else:
+            shared.append(secret)
+    if len(hubs) > 1 and any(obj.place.file in hubs for obj in application_sets):
+        return [(obj, (*shared, *hubs[obj.place.file])) for obj in application_sets]
+    return [(obj, tuple(secrets)) for obj in application_sets]
 
 
 def _list_clusters(
-    objects: Sequence[GitOpsObject], repository: LocalRepository
+    objects: Sequence[ObjectHandle], repository: LocalRepository
 ) -> tuple[ArgoCluster, ...]:
     """Return the clusters of the Secrets. The configuration adds clusters and metadata."""
-    secrets = filter(None, (read_cluster_secret(obj.data) for obj in objects))
+    secrets = filter(None, (read_cluster_secret(obj.load().data) for obj in objects))
     clusters = {cluster.name: cluster for cluster in secrets}
     for cluster in repository.argo_clusters:
         base = clusters.get(cluster.name, cluster)

@@ -126,7 +126,7 @@ def _build_chart_spec(
         directory=directory,
         release=release,
         namespace=get_str(helm, "namespace") or _get_destination_namespace(source) or "default",
-        kubernetes=version or context.repository.kubernetes,
+        kubernetes=version,
         layers=layers,
         parameters=parameters,
         has_unknown_values=any(map(PLACEHOLDER_VALUE.search, texts)),
@@ -365,11 +365,16 @@ def _build_directory_spec(
     return spec
 
 
-def iter_deployed_files(spec: DirectorySpec, repository: LocalRepository) -> Iterator[str]:
-    """Yield the deployed manifests (reposerver/repository getPotentiallyValidManifestFile)."""
-    for path in _iter_matching_files(spec, repository):
-        if path.endswith(MANIFEST_SUFFIXES) and _SKIP_MARKER not in (repository.read(path) or ""):
-            yield path
+def iter_manifest_files(spec: DirectorySpec, repository: LocalRepository) -> Iterator[str]:
+    """Yield the manifests by name (reposerver/repository getPotentiallyValidManifestFile)."""
+    files = [spec.file] if spec.file else _iter_matching_files(spec, repository)
+    return (path for path in files if path.endswith(MANIFEST_SUFFIXES))
+
+
+def read_deployed_text(file: str, repository: LocalRepository) -> str | None:
+    """Return the text of a manifest, or None if it is unreadable or tells Argo CD to skip it."""
+    text = repository.read(file)
+    return None if _SKIP_MARKER in (text or "") else text
 
 
 def _iter_matching_files(spec: DirectorySpec, repository: LocalRepository) -> Iterator[str]:

@@ -80,7 +80,7 @@ def _resolve_artifact_path(
     context: FluxContext,
     *field_path: str | int,
 ) -> str:
-    definition = context.artifacts.find(source_ref.name, source_ref.namespace, owner)
+    definition = context.artifacts.find(source_ref.name, source_ref.namespace, owner.place)
     if definition is None:
         owner.reject(
             f"no ArtifactGenerator in the repository produces {source_ref.title}; {PIPE_ADVICE}",
@@ -223,7 +223,7 @@ def iter_source_paths(
     if source_ref.kind in _FILE_SOURCE_KINDS:
         yield ReferencedPath(find_source_url(source_ref, owner, context.objects), secure_join(path))
     elif source_ref.kind == "ExternalArtifact":
-        definition = context.artifacts.find(source_ref.name, source_ref.namespace, owner)
+        definition = context.artifacts.find(source_ref.name, source_ref.namespace, owner.place)
         for copy in _iter_copy_operations(*definition) if definition else ():
             if copy.source.kind in _FILE_SOURCE_KINDS:
                 yield ReferencedPath(

@@ -306,7 +306,7 @@ def _build_chart_spec(
         directory=directory,
         release=shorten_release_name(get_str(spec, "releaseName") or default_name),
         namespace=target_namespace or obj.namespace or "default",
-        kubernetes=context.repository.kubernetes,
+        kubernetes="",
         layers=values.layers,
         parameters=values.parameters,
         skip_crds=get_str(install, "crds") == "Skip" or is_true(install, "skipCRDs"),

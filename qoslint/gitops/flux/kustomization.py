@@ -161,16 +161,16 @@ def _build_additions(
     if not any(
         repository.is_file(posixpath.join(directory, name)) for name in KUSTOMIZATION_FILE_NAMES
     ):
-        if (directory, rules) not in context.resources_cache:
-            context.budget.spend(len(repository.list_files(directory)))
-            files = [
-                file
-                for file in repository.list_files(directory)
-                if not rules.is_ignored(file, context)
-            ]
-            context.resources_cache[directory, rules] = list(_scan_manifests(directory, files))
-        fields["resources"] = context.resources_cache[directory, rules]
+        fields["resources"] = context.list_resources((directory, rules))
     return {key: value for key, value in fields.items() if value or key == "resources"}
+
+
+def list_resources(directory: str, rules: IgnoreRules, context: FluxContext) -> list[str]:
+    """Return the resources of the kustomization that Flux generates for a directory."""
+    files = context.repository.list_files(directory)
+    context.budget.spend(len(files))
+    kept = [file for file in files if not rules.is_ignored(file, context)]
+    return list(_scan_manifests(directory, kept))
 
 
 def _scan_manifests(directory: str, files: list[str]) -> Iterator[str]:

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from typing import NamedTuple
+import json
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import Any, NamedTuple
 
-from qoslint.core.fields import Fields, as_list, as_string_map, get_field, get_str, iter_mappings
+from qoslint.core.fields import Fields, as_string_map, get_field, get_str
 from qoslint.core.span import FieldPath
+from qoslint.gitops.handles import ObjectHandle
 from qoslint.gitops.objects import (
     GitOpsObject,
-    GitOpsObjectIndex,
+    Place,
     ProximityIndex,
     build_object_key,
     format_title,
@@ -25,9 +27,8 @@ from qoslint.render.kustomize.inputs import KustomizationLoader
 from qoslint.render.secrets import is_encrypted_value, read_data_entries
 from qoslint.render.target import UnresolvedTarget
 from qoslint.source.document import LocationQuery
+from qoslint.source.recorder import Recorder
 from qoslint.source.remote import RemoteSource, strip_credentials
-
-SOURCE_GROUP = "source.toolkit.fluxcd.io"
 
 
 class ArtifactDefinition(NamedTuple):
@@ -37,16 +38,39 @@ class ArtifactDefinition(NamedTuple):
     artifact: Fields
 
 
+class ObjectIndex:
+    """Objects by the key from `build_object_key`. A row depends only on those that it looks up."""
+
+    def __init__(self, objects: Iterable[ObjectHandle], recorder: Recorder) -> None:
+        """Index the objects without loading them."""
+        self._index = ProximityIndex(
+            (build_object_key(obj.kind, obj.name), obj, obj) for obj in objects
+        )
+        self._recorder = recorder
+        recorder.define_question("object", self._identify_match)
+
+    def find(self, key: str, namespace: str | None, near: GitOpsObject) -> GitOpsObject | None:
+        """Return the object nearest to `near`; see `ProximityIndex.find`."""
+        self._recorder.record("object", json.dumps([key, namespace, *near.place]))
+        handle = self._index.find(key, namespace, near.place)
+        return handle.load() if handle else None
+
+    def _identify_match(self, query: str) -> str:
+        key, namespace, *place = json.loads(query)
+        handle = self._index.find(key, namespace, Place(*place))
+        return handle.key if handle else ""
+
+
 class FluxContext(NamedTuple):
     """The repository state that Flux objects are resolved against."""
 
     repository: LocalRepository
-    objects: GitOpsObjectIndex
+    objects: ObjectIndex
     artifacts: ProximityIndex[ArtifactDefinition]
     budget: ScanBudget
-    resources_cache: dict[object, list[str]]
-    """The generated `resources` of each directory that has no kustomization."""
     kustomizations: KustomizationLoader
+    list_resources: Callable[[tuple[str, Any]], list[str]]
+    """A cached `kustomization.list_resources`, for a directory and its ignore rules."""
     sources: SourceRoots = SourceRoots({})
 
 
@@ -71,16 +95,14 @@ def parse_source_ref(owner: GitOpsObject, data: object) -> FluxSourceRef:
 
 
 def find_source(
-    source_ref: FluxSourceRef, owner: GitOpsObject, objects: GitOpsObjectIndex
+    source_ref: FluxSourceRef, owner: GitOpsObject, objects: ObjectIndex
 ) -> GitOpsObject | None:
     """Return the object that `owner` refers to, or None if it is not in the repository."""
     key = build_object_key(source_ref.kind, source_ref.name)
     return objects.find(key, source_ref.namespace, owner)
 
 
-def find_source_url(
-    source_ref: FluxSourceRef, owner: GitOpsObject, objects: GitOpsObjectIndex
-) -> str:
+def find_source_url(source_ref: FluxSourceRef, owner: GitOpsObject, objects: ObjectIndex) -> str:
     """Return the URL of a source, or its title if the object is not found."""
     obj = find_source(source_ref, owner, objects)
     if obj is None:
@@ -92,7 +114,7 @@ def find_source_url(
 
 
 def find_remote_source(
-    source_ref: FluxSourceRef, owner: GitOpsObject, objects: GitOpsObjectIndex
+    source_ref: FluxSourceRef, owner: GitOpsObject, objects: ObjectIndex
 ) -> RemoteSource | None:
     """Return the repository or artifact to fetch for a source, or None if that is not possible."""
     obj = find_source(source_ref, owner, objects)
@@ -100,7 +122,7 @@ def find_remote_source(
 
 
 def find_version_field(
-    source_ref: FluxSourceRef, owner: GitOpsObject, objects: GitOpsObjectIndex
+    source_ref: FluxSourceRef, owner: GitOpsObject, objects: ObjectIndex
 ) -> LocationQuery | None:
     """Return the field that selects the revision of a source, if the object is found."""
     obj = find_source(source_ref, owner, objects)
@@ -144,15 +166,3 @@ def find_data_object(
     }
     plain = {key: value for key, value in entries.items() if not is_encrypted_value(value)}
     return DataObject(obj, plain, tuple(key for key in entries if key not in plain), paths)
-
-
-def iter_data_references(data: object) -> Iterator[tuple[str, str]]:
-    """Yield (kind, name) of each `valuesFrom` and `substituteFrom` entry of an object."""
-    for item in as_list(get_field(data, "items")):
-        yield from iter_data_references(item)
-    for field in (
-        get_field(data, "spec", "valuesFrom"),
-        get_field(data, "spec", "postBuild", "substituteFrom"),
-    ):
-        for reference in iter_mappings(field):
-            yield get_str(reference, "kind"), get_str(reference, "name")

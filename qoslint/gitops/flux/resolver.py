@@ -3,23 +3,26 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from itertools import chain
+from functools import partial
 
 from qoslint.core.fields import get_field, get_str
 from qoslint.core.findings import Notice
+from qoslint.core.serialization import compute_digest
+from qoslint.gitops.deployer_rows import DeployerRows
 from qoslint.gitops.destinations import add_destination
 from qoslint.gitops.flux import artifacts, helm_release, kustomization
-from qoslint.gitops.flux.kustomization import KUSTOMIZATION_GROUP
-from qoslint.gitops.flux.references import SOURCE_GROUP, FluxContext, check_source_revision
+from qoslint.gitops.flux.references import (
+    FluxContext,
+    ObjectIndex,
+    check_source_revision,
+)
 from qoslint.gitops.flux.resource_set import OPERATOR_GROUP, PROVIDER_KIND, resolve_resource_set
+from qoslint.gitops.handles import ObjectHandle
 from qoslint.gitops.known_fields import report_unknown_fields
 from qoslint.gitops.objects import (
     GitOpsObject,
-    ProximityIndex,
     TargetResolution,
     UnresolvedTargetError,
-    build_object_key,
-    iter_gitops_objects,
 )
 from qoslint.gitops.repository import (
     LimitError,
@@ -27,39 +30,11 @@ from qoslint.gitops.repository import (
     ReferencedPath,
     ScanBudget,
     limit_targets,
+    redact_paths,
     resolve_source_roots,
 )
 from qoslint.render.kustomize.inputs import KustomizationLoader
 from qoslint.render.target import RenderTarget
-from qoslint.source.document import Document
-
-
-def _expand_flux_instance(obj: GitOpsObject) -> Iterator[GitOpsObject]:
-    """Yield the source and Kustomization created for a FluxInstance's `sync`, if any."""
-    sync = get_field(obj.data, "spec", "sync")
-    if obj.kind != "FluxInstance" or not get_str(sync, "url"):
-        return
-    kind = get_str(sync, "kind") or "GitRepository"
-    namespace = obj.namespace or "flux-system"
-    metadata = {"name": get_str(sync, "name") or namespace, "namespace": namespace}
-    source = {
-        "apiVersion": f"{SOURCE_GROUP}/v1",
-        "kind": kind,
-        "metadata": metadata,
-        "spec": {"url": get_str(sync, "url"), "ref": {"name": get_str(sync, "ref")}},
-    }
-    sync_kustomization = {
-        "apiVersion": f"{KUSTOMIZATION_GROUP}/v1",
-        "kind": "Kustomization",
-        "metadata": metadata,
-        "spec": {
-            "path": get_str(sync, "path"),
-            "sourceRef": {"kind": kind, "name": metadata["name"]},
-        },
-    }
-    yield obj._replace(data=source)
-    yield obj._replace(data=sync_kustomization)
-
 
 _Resolve = Callable[[GitOpsObject, FluxContext], Iterator[RenderTarget | Notice]]
 _IterPaths = Callable[[GitOpsObject, FluxContext], Iterator[ReferencedPath]]
@@ -74,6 +49,7 @@ _HANDLERS: Mapping[tuple[str, str], tuple[_IterPaths, _Resolve]] = {
         helm_release.resolve_release,
     ),
 }
+_GROUP_SUFFIXES = (".fluxcd.io", OPERATOR_GROUP)
 _ACTIVE_KINDS = frozenset(
     {"FluxInstance", "GitRepository", "HelmRelease", "Kustomization", "ResourceSet"}
 )
@@ -81,77 +57,93 @@ _ACTIVE_KINDS = frozenset(
 
 
 def resolve_flux_targets(
-    documents: Sequence[Document], repository: LocalRepository
+    objects: Sequence[ObjectHandle], repository: LocalRepository, rows: DeployerRows
 ) -> Iterator[TargetResolution]:
-    """Yield the targets that the Kustomizations, HelmReleases and ResourceSets deploy.
+    """Yield outlines of the targets that the Kustomizations, HelmReleases and ResourceSets deploy.
 
-    Sources, ConfigMaps and Secrets are looked up in `documents`. Nothing is rendered here. The
+    Sources, ConfigMaps and Secrets are looked up in `objects`. Nothing is rendered here. The
     output of a target may contain more Flux objects.
     """
-    declared = list(iter_gitops_objects(documents))
-    if not any(obj.kind in _ACTIVE_KINDS for obj in declared):
+    if not any(obj.kind in _ACTIVE_KINDS for obj in objects):
         return
-    objects = [*declared, *chain.from_iterable(map(_expand_flux_instance, declared))]
-    context = FluxContext(
+    generators = [obj for obj in objects if obj.kind == "ArtifactGenerator"]
+    providers = [obj.name for obj in objects if obj.kind == PROVIDER_KIND]
+    context: FluxContext = FluxContext(
         repository,
-        ProximityIndex((build_object_key(obj.kind, obj.name), obj, obj) for obj in objects),
-        artifacts.index_artifacts(objects),
+        ObjectIndex(objects, rows.recorder),
+        artifacts.index_artifacts(obj.load() for obj in generators),
         ScanBudget(),
-        {},
-        KustomizationLoader(repository.read),
+        KustomizationLoader(repository.read, rows.recorder.memoize),
+        rows.recorder.memoize(lambda key: kustomization.list_resources(*key, context)),
     )
-    deployers = [obj for obj in objects if (obj.group, obj.kind) in _HANDLERS]
-    paths = chain.from_iterable(
-        _HANDLERS[obj.group, obj.kind][0](obj, context) for obj in deployers
+    generators_key = compute_digest([obj.key for obj in generators])
+    deployers = [obj for obj in objects if (obj.outline.group, obj.kind) in _HANDLERS]
+    paths = rows.resolve(
+        [
+            (("paths", obj.key, generators_key), partial(_list_paths, obj, context))
+            for obj in deployers
+        ]
     )
     sources = resolve_source_roots(repository, paths)
     yield from sources.notices
-    resolutions = chain(
-        _check_fields(declared),
-        _check_git_repositories(objects, context._replace(sources=sources)),
-        _resolve_resource_sets(objects, context),
-        _resolve_all(deployers, context._replace(sources=sources)),
+
+    context = context._replace(sources=sources)
+    shared_key = compute_digest(generators_key, providers, sources.roots)
+    resolutions = rows.resolve(
+        [
+            (("flux", obj.key, shared_key), partial(_resolve_object, obj, providers, context))
+            for obj in sorted(filter(_is_flux_object, objects), key=_rank_kind)
+        ]
     )
+    if context.budget.is_exceeded:
+        rows.recorder.store.is_reliable = False
     yield from limit_targets(resolutions)
 
 
-def _check_fields(objects: Sequence[GitOpsObject]) -> Iterator[Notice]:
-    for obj in objects:
-        if obj.group.endswith((".fluxcd.io", OPERATOR_GROUP)):
-            yield from report_unknown_fields(obj, obj.kind, obj.data.get("spec"), "spec")
+def _is_flux_object(obj: ObjectHandle) -> bool:
+    return obj.kind == "GitRepository" or obj.outline.group.endswith(_GROUP_SUFFIXES)
 
 
-def _check_git_repositories(
-    objects: Sequence[GitOpsObject], context: FluxContext
+def _rank_kind(obj: ObjectHandle) -> tuple[bool, bool]:
+    return obj.kind != "GitRepository", obj.kind != "ResourceSet"
+
+
+def _list_paths(handle: ObjectHandle, context: FluxContext) -> list[ReferencedPath]:
+    obj = handle.load()
+    iter_paths, _ = _HANDLERS[obj.group, obj.kind]
+    return redact_paths(iter_paths(obj, context))
+
+
+def _resolve_object(
+    handle: ObjectHandle, providers: Sequence[str], context: FluxContext
 ) -> Iterator[TargetResolution]:
-    for obj in objects:
-        url = get_str(obj.data, "spec", "url")
-        if obj.kind == "GitRepository" and context.sources.find_root(url) == "":
-            if get_field(obj.data, "spec", "include"):
-                message = "spec.include is not supported, so the included files are not checked"
-                yield add_destination(obj.build_unresolved(message, "spec", "include"), obj)
-            for item in check_source_revision(obj, context):
-                yield add_destination(item, obj)
+    obj = handle.load()
+    if obj.group.endswith(_GROUP_SUFFIXES):
+        yield from report_unknown_fields(obj, obj.kind, obj.data.get("spec"), "spec")
+    try:
+        for resolution in _iter_resolutions(obj, providers, context):
+            yield add_destination(resolution, obj)
+    except UnresolvedTargetError as error:
+        yield add_destination(error.unresolved, obj)
+    except LimitError as error:
+        yield add_destination(obj.build_unresolved(str(error), "spec"), obj)
 
 
-def _resolve_all(
-    deployers: Sequence[GitOpsObject], context: FluxContext
+def _iter_resolutions(
+    obj: GitOpsObject, providers: Sequence[str], context: FluxContext
 ) -> Iterator[TargetResolution]:
-    for obj in deployers:
-        try:
-            for resolution in _HANDLERS[obj.group, obj.kind][1](obj, context):
-                yield add_destination(resolution, obj)
-        except UnresolvedTargetError as error:
-            yield add_destination(error.unresolved, obj)
-        except LimitError as error:
-            yield add_destination(obj.build_unresolved(str(error), "spec"), obj)
+    if obj.kind == "GitRepository":
+        yield from _check_git_repository(obj, context)
+    elif (obj.group, obj.kind) == (OPERATOR_GROUP, "ResourceSet"):
+        yield resolve_resource_set(obj, providers, context)
+    elif (obj.group, obj.kind) in _HANDLERS:
+        _, resolve = _HANDLERS[obj.group, obj.kind]
+        yield from resolve(obj, context)
 
 
-def _resolve_resource_sets(
-    objects: Sequence[GitOpsObject], context: FluxContext
-) -> list[TargetResolution]:
-    providers = [obj for obj in objects if obj.kind == PROVIDER_KIND]
-    return context.repository.templates.run(
-        lambda obj: add_destination(resolve_resource_set(obj, providers, context), obj),
-        [obj for obj in objects if (obj.group, obj.kind) == (OPERATOR_GROUP, "ResourceSet")],
-    )
+def _check_git_repository(obj: GitOpsObject, context: FluxContext) -> Iterator[TargetResolution]:
+    if context.sources.find_root(get_str(obj.data, "spec", "url")) == "":
+        if get_field(obj.data, "spec", "include"):
+            message = "spec.include is not supported, so the included files are not checked"
+            yield obj.build_unresolved(message, "spec", "include")
+        yield from check_source_revision(obj, context)

@@ -47,9 +47,12 @@ _DIALECT = Dialect(strict=True, delimiters=("<<", ">>"), functions=_FUNCTIONS)
 
 
 def resolve_resource_set(
-    obj: GitOpsObject, providers: Sequence[GitOpsObject], context: FluxContext
+    obj: GitOpsObject, providers: Sequence[str], context: FluxContext
 ) -> TargetResolution:
-    """Return a target with the generated objects. Call this below `GoTemplateEngine.run`."""
+    """Return a target with the generated objects. Call this below `GoTemplateEngine.run`.
+
+    `providers` has the names of all ResourceSetInputProviders.
+    """
     try:
         templates = dict(_iter_templates(obj))
         inputs = _combine_inputs(obj, [obj, *_find_providers(obj, providers, context)])
@@ -71,7 +74,7 @@ def resolve_resource_set(
         return obj.build_unresolved(str(error), "spec")
     except YamlError as error:
         return obj.build_unresolved(f"a template produces invalid YAML: {error.message}", "spec")
-    return obj.build_target(InlineSpec(obj.document, tuple(manifests.values())), "spec")
+    return obj.build_target(InlineSpec(obj.file, obj.document, tuple(manifests.values())), "spec")
 
 
 def _iter_templates(obj: GitOpsObject) -> Iterator[tuple[FieldPath, str]]:
@@ -97,16 +100,16 @@ def _parse_objects(text: str, owner: GitOpsObject) -> Iterator[GitOpsObject]:
 
 
 def _find_providers(
-    obj: GitOpsObject, providers: Sequence[GitOpsObject], context: FluxContext
+    obj: GitOpsObject, providers: Sequence[str], context: FluxContext
 ) -> list[GitOpsObject]:
     found: dict[str, GitOpsObject] = {}
     for reference in iter_mappings(get_field(obj.data, "spec", "inputsFrom")):
         name, selector = get_str(reference, "name"), parse_selector(reference.get("selector"))
         context.budget.spend(len(providers))
         nearest = (
-            context.objects.find(build_object_key(PROVIDER_KIND, item.name), obj.namespace, obj)
+            context.objects.find(build_object_key(PROVIDER_KIND, item), obj.namespace, obj)
             for item in providers
-            if name in ("", item.name)
+            if name in ("", item)
         )
         matches = {
             item.name: item

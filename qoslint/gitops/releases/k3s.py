@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import partial
 
 from qoslint.core.fields import as_mapping, get_field, get_str
+from qoslint.gitops.deployer_rows import DeployerRows, Job
 from qoslint.gitops.destinations import add_destination
+from qoslint.gitops.handles import ObjectHandle
 from qoslint.gitops.objects import (
     GitOpsObject,
     ProximityIndex,
     TargetResolution,
-    iter_gitops_objects,
 )
 from qoslint.gitops.releases.release import (
     COMMAND_ADVICE,
@@ -22,24 +24,32 @@ from qoslint.gitops.releases.release import (
 )
 from qoslint.gitops.repository import LocalRepository, limit_targets
 from qoslint.render.records import HelmParameter
-from qoslint.source.document import Document
 
 
 def resolve_k3s_targets(
-    documents: Sequence[Document], repository: LocalRepository
+    objects: Sequence[ObjectHandle], repository: LocalRepository, rows: DeployerRows
 ) -> Iterator[TargetResolution]:
-    """Yield a target for each HelmChart, and each HelmChartConfig of a chart that k3s ships."""
-    objects = [obj for obj in iter_gitops_objects(documents) if obj.group == "helm.cattle.io"]
+    """Yield an outline for each HelmChart, and each HelmChartConfig of a chart that k3s ships."""
+    objects = [obj for obj in objects if obj.outline.group == "helm.cattle.io"]
     charts, configs = (
         ProximityIndex((obj.name, obj, obj) for obj in objects if obj.kind == kind)
         for kind in ("HelmChart", "HelmChartConfig")
     )
-    return limit_targets(
-        add_destination(item, obj)
-        for obj in objects
-        if obj.kind == "HelmChart" or not charts.find(obj.name, obj.namespace, obj)
-        for item in _resolve_chart(obj, configs.find(obj.name, obj.namespace, obj), repository)
-    )
+    jobs: list[Job] = []
+    for obj in objects:
+        if obj.kind == "HelmChart" or not charts.find(obj.name, obj.namespace, obj.place):
+            config = configs.find(obj.name, obj.namespace, obj.place)
+            key = "k3s", obj.key, config and config.key
+            jobs.append((key, partial(_resolve_object, obj, config, repository)))
+    return limit_targets(rows.resolve(jobs))
+
+
+def _resolve_object(
+    handle: ObjectHandle, config: ObjectHandle | None, repository: LocalRepository
+) -> Iterator[TargetResolution]:
+    obj = handle.load()
+    for item in _resolve_chart(obj, config.load() if config else None, repository):
+        yield add_destination(item, obj)
 
 
 def _resolve_chart(

@@ -115,7 +115,7 @@ def resolve_release(
         chart,
         release.name,
         release.namespace,
-        release.kubernetes or repository.kubernetes,
+        release.kubernetes,
         release.layers,
         release.parameters,
         release.api_versions,

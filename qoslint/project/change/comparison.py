@@ -104,7 +104,11 @@ def compare_revisions(pair: RevisionPair, head: ProjectState) -> ComparedRevisio
     """Compare a loaded revision with its base, and map the differences to source locations."""
     base = head.base
     assert base is not None
-    files = ChangedFiles(base.discovery.files, base.read_text, head.read_text)
+    before, after = base.loader.tree, head.loader.tree
+    edited = (
+        file for file in base.discovery.files if before.identify(file) != after.identify(file)
+    )
+    files = ChangedFiles(edited, base.read_text, head.read_text)
     head = promote_new_failures(base, head, files)
     comparison = attribute_upgrades(compare_clusters(base.clusters, head.clusters), base, head)
     sided_refs = dict.fromkeys(iter_comparison_refs(comparison))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from functools import cache, cached_property
 from itertools import chain, islice, takewhile
 
@@ -25,11 +25,14 @@ class ChangedFiles:
 
     def __init__(
         self,
-        base_files: Collection[str],
+        base_files: Iterable[str],
         read_base: SourceTextLookup,
         read_head: SourceTextLookup,
     ) -> None:
-        """Store both revisions without comparing them yet."""
+        """Store both revisions without comparing them yet.
+
+        `base_files` must include those that the change edits or deletes.
+        """
         self._base_files = base_files
         self._read_base, self._read_head = read_base, read_head
         self._line_budget = _MAX_COMPARED_LINES

@@ -12,7 +12,7 @@ from qoslint.cluster.manifests.objects import KubeObject, iter_objects
 from qoslint.core.findings import FieldPart, Location, Notice, NoticeKind
 from qoslint.diff.coverage import CoverageLoss, find_lost_objects, find_lost_workloads
 from qoslint.project.change.files import ChangedFiles
-from qoslint.project.selection import get_route
+from qoslint.project.selection_types import get_route
 from qoslint.project.state import ProjectState
 from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.parsing import UnreadReason
@@ -49,8 +49,9 @@ def select_coverage_losses(base: ProjectState, head: ProjectState) -> Iterator[C
     entry_points = {route.file for route in plan.graph.routes}
     # A target that is skipped or fails may still deploy its inputs.
     unloaded = {
-        file for item in plan.targets if item.summary or item.reason for file in item.inputs
+        file for item in plan.targets if item.is_skipped or item.reason for file in item.inputs
     }
+    unloaded.update(part.file for part in plan.skipped)
 
     def locate(obj: KubeObject) -> Location | None:
         file = obj.origin_file
@@ -185,7 +186,7 @@ def _iter_gaps(state: ProjectState) -> Iterator[tuple[Hashable, str]]:
     # The files of a withheld target count as read, so an edit shows only in its content.
     for target in discovery.plan.targets:
         if target.blocked_by:
-            yield (target.name, target.content), target.name
+            yield (target.name, target.digest), target.name
     files = {
         **discovery.not_understood,
         "in no cluster": coverage.unassigned_files,

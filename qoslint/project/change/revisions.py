@@ -28,7 +28,7 @@ from qoslint.config.overrides import (
     load_configured_baseline,
     needs_chart_directory,
 )
-from qoslint.config.paths import find_git_root, format_relative_path, is_regular_file, make_absolute
+from qoslint.config.paths import format_relative_path, is_regular_file, make_absolute
 from qoslint.config.plugins import PluginRegistry
 from qoslint.config.snapshot import is_default_name
 from qoslint.core.errors import ConfigError, QoslintError, UsageError
@@ -48,11 +48,13 @@ from qoslint.git.revisions import (
     resolve_revision,
 )
 from qoslint.project.change.scope import has_same_settings
-from qoslint.project.request import Needs, Request, Selection
+from qoslint.project.request import Needs, Request
+from qoslint.project.selection_types import Selection
 from qoslint.remote.lock import read_lock
 from qoslint.render.options import RenderOptions
 from qoslint.reports.diff.document import WORK_TREE, ComparedRevision
 from qoslint.source.encoding import read_text
+from qoslint.source.git_metadata import find_git_root
 from qoslint.source.paths import iter_parents
 from qoslint.source.worktree import WorkTree
 
@@ -83,6 +85,8 @@ class RevisionArguments(NamedTuple):
     """The remedy to suggest if the revisions have unrelated histories."""
     context: tuple[str, ...] = ()
     """The arguments of --context."""
+    is_hook: bool = False
+    """See `FetchOptions.is_hook`."""
 
     @property
     def config_file(self) -> str | None:
@@ -493,6 +497,7 @@ def _load_revision(
         _, external = split_context(arguments.context, checkouts.root)
         project = project._replace(context_paths=context, external_context=external)
         config = configure(project, plugins, arguments.options, checkouts.root, config_root)
+        config = config.with_fetch(config.rendering.fetch._replace(is_hook=arguments.is_hook))
         if arguments.baseline:
             settings = config.rules._replace(
                 baseline=_load_baseline(arguments.baseline, checkouts, config_root),

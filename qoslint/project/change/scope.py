@@ -1,40 +1,55 @@
 """The part of a project that a change can affect, for `--since` and `--staged`.
 
-Targets are compared by the hash of their inputs, not by a list of edited files. That also finds a
-release whose values come from an edited ConfigMap, and a directory that a glob now matches. The
-objects that differ then give the footprint: a new LimitRange selects its namespace, and a new
-PriorityClass its cluster.
+The plans of the two revisions are compared first, by the digests of their parts, and not by a list
+of edited files. That also finds a release whose values come from an edited ConfigMap, and a
+directory that a glob now matches. Suppose that a commit edits one tag in an app-of-apps chart:
+
+    parts       the chart, and the one Application whose values differ; only these are loaded
+    objects     that Application, and its Deployment
+    footprints  their names in their namespaces, which the Deployment's autoscaler reads
+
+A new LimitRange would select its whole namespace, and a new PriorityClass its cluster.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Hashable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from itertools import chain
-from typing import TypeVar
+from typing import TypeAlias, TypeVar
 
+from qoslint.cluster.manifests.suppressions import COMMENT_MARKER
 from qoslint.config.loader import Config
 from qoslint.core.progress import stage
-from qoslint.diff.references import find_provided_data
-from qoslint.discovery.plan import Plan
+from qoslint.core.span import split_lines
+from qoslint.discovery.path_filter import PathFilter
+from qoslint.discovery.plan import Part, Plan
 from qoslint.engine.kinds import Extent
-from qoslint.gitops.flux.references import iter_data_references
-from qoslint.project.footprint import Footprint, collect_context_paths
+from qoslint.gitops.objects import find_provided_data
 from qoslint.project.loader import RevisionLoader
-from qoslint.project.selection import Change, Selector
+from qoslint.project.request import Request
+from qoslint.project.selection import Selector
+from qoslint.project.selection_types import Change, Footprint, TargetName, identify_document
 from qoslint.render.parsing import UnreadReason
-from qoslint.render.summary import ANY
+from qoslint.render.records import ChartSpec
 from qoslint.source.document import Document, Route, SkippedDocument
 from qoslint.source.encoding import read_text
-from qoslint.source.stream import CRD_KIND
+from qoslint.source.line_diff import find_changed_lines
+from qoslint.source.paths import PathSet
 
 _Value = TypeVar("_Value")
+_PartName: TypeAlias = tuple[str, Route, str]
+"""The name of a target ("" for a plain file), its route, and `Part.file`."""
+
+_FORMATTING = re.compile(r"""#.*|["' \t]""")
 
 
-def narrow_to_change(before: RevisionLoader, after: RevisionLoader) -> None:
-    """Select, at both revisions, only what the change can affect, unless that may be anything.
+def narrow_to_change(before: RevisionLoader, after: RevisionLoader) -> tuple[Request, Request]:
+    """Return the requests of both revisions for only what the change can affect.
 
-    Context that changes under the paths also selects the objects that it affects elsewhere.
+    Nothing is left out if that may be anything. Context that changes under the paths also selects
+    the objects that it affects elsewhere. This loads the changed parts in both revisions.
     """
     request = after.request
     is_narrowed = (
@@ -43,18 +58,38 @@ def narrow_to_change(before: RevisionLoader, after: RevisionLoader) -> None:
         and has_same_settings(before.request.config, request.config)
     )
     if not is_narrowed and request.has_all_paths:
-        return
+        return before.request, request
     change = _find_change(before, after)
     reach = frozenset(() if request.has_all_paths else _find_reach(before, after, change))
     former = frozenset() if request.has_all_paths else change.targets & _select_targets(before)
-    for revision in (before, after):
+
+    def narrow(whole: Request) -> Request:
         selection = replace(
-            revision.request.selection,
+            whole.selection,
             change=change if is_narrowed else None,
             reach=reach,
             former_targets=former,
         )
-        revision.request = replace(revision.request, selection=selection)
+        return replace(whole, selection=selection)
+
+    return narrow(before.request), narrow(request)
+
+
+def load_counterparts(before: RevisionLoader, after: RevisionLoader) -> bool:
+    """Load at each revision the parts that only the other has loaded. Return whether any were.
+
+    A new workload needs its quota, and so the quota's other users, only at the head. Without them
+    at the base, their findings would look new.
+    """
+    has_loaded = False
+    for revision, other in ((before, after), (after, before)):
+        loaded = {_name_part(part) for part in other.discovery.plan.parts if part.is_loaded}
+        if parts := [
+            item for item in revision.discovery.plan.skipped if _name_part(item) in loaded
+        ]:
+            revision.load_parts(parts)
+            has_loaded = True
+    return has_loaded
 
 
 def has_same_settings(base: Config, head: Config) -> bool:
@@ -72,27 +107,236 @@ def _build_selector(revision: RevisionLoader) -> Selector:
     return Selector(revision.request, revision.discovery)
 
 
-def _select_targets(revision: RevisionLoader) -> set[tuple[str, Route]]:
+def _select_targets(revision: RevisionLoader) -> set[TargetName]:
     targets = filter(_build_selector(revision).has_target, revision.discovery.plan.targets)
     return {(target.name, target.route) for target in targets}
 
 
 @stage("finding the change")
 def _find_change(before: RevisionLoader, after: RevisionLoader) -> Change:
-    """Return what differs between two revisions. This loads the changed targets in both."""
-    targets = _load_changed_targets(before, after)
-    targets |= _find_blockers(after.discovery.plan, targets)
-    files = frozenset(_iter_differences(_index_files(before), _index_files(after)))
-    change = Change(targets, files)
+    revisions = before, after
+    parts = _load_changed_parts(before, after)
+    _load_other_deployments(before.discovery.plan, after)
+    targets = frozenset((name, route) for name, route, _ in parts if name)
+    files = frozenset(file for name, _, file in parts if not name)
+    files |= {*_iter_differences(_index_unread_files(before), _index_unread_files(after))}
 
-    objects = (
-        _index_objects(revision, _iter_changed(revision, change)) for revision in (before, after)
+    selectors = [*map(_build_selector, revisions)]
+    documents = [[*_iter_documents(revision, parts)] for revision in revisions]
+    differing = list(_iter_differences(*map(_index_objects, selectors, documents)))
+    edited = PathSet.from_paths((*files, *_list_edited_inputs(before, after, parts)))
+    selected = [document for document, _ in differing]
+    for revision, own_documents in zip(revisions, documents, strict=True):
+        selected += _iter_touched(revision, own_documents, edited)
+
+    # An edit to a file that a chart only may read, such as an image tag, is in no source line.
+    unedited = _find_unedited(before.discovery.plan, after.discovery.plan, targets, edited)
+    targets -= unedited.difference(_name_target(document) for document in selected)
+    targets |= _find_blockers(after.discovery.plan, targets)
+
+    footprints = {footprint for _, footprint in differing}
+    if max(selector.reader.extent for selector in selectors) >= Extent.CLUSTER:
+        footprints = {_widen_to_clusters(footprints, targets, selectors[-1])}
+    identities = frozenset(map(identify_document, selected))
+    return Change(targets, unedited, files, identities, frozenset(footprints))
+
+
+def _load_changed_parts(before: RevisionLoader, after: RevisionLoader) -> set[_PartName]:
+    """Load the parts that differ at both revisions, and return their names."""
+    while True:  # A chart that fails is tried with other values, as another target.
+        parts = set(_iter_differences(_index_parts(before), _index_parts(after)))
+        parts.update(_iter_reformatted_releases(before, after, parts))
+        plans = before.discovery.plan, after.discovery.plan
+        _load_parts(before, parts)
+        _load_parts(after, parts)
+        if before.discovery.plan is plans[0] and after.discovery.plan is plans[1]:
+            return parts
+
+
+def _load_other_deployments(before: Plan, after: RevisionLoader) -> None:
+    """Load the targets that still read the inputs of a removed entry point; see `diff.coverage`."""
+    plan = after.discovery.plan
+    entry_points = {item.route.file for item in plan.targets}
+    removed = (item for item in before.targets if item.declared_by)
+    inputs = {
+        file for item in removed if item.route.file not in entry_points for file in item.inputs
+    }
+    if parts := [
+        part for part in plan.skipped if part.target and not inputs.isdisjoint(part.target.inputs)
+    ]:
+        after.load_parts(parts)
+
+
+def _name_part(part: Part) -> _PartName:
+    return part.target.name if part.target else "", part.route, part.file
+
+
+def _index_parts(revision: RevisionLoader) -> dict[Hashable, _PartName]:
+    selector, plan = _build_selector(revision), revision.discovery.plan
+    index: dict[Hashable, _PartName] = {}
+    for part in plan.parts:
+        settings = None
+        if definition := part.target and part.target.definition:
+            settings = definition.namespace, definition.server_side_apply, definition.caveat
+        name = _name_part(part)
+        index[name, part.digest, selector.locate_route(part.route), settings] = name
+    return index
+
+
+def _index_unread_files(revision: RevisionLoader) -> dict[Hashable, str]:
+    """Index the other files by content and role. An edit of another file can change the role."""
+    discovery = revision.discovery
+    unread = {
+        **discovery.not_understood,
+        UnreadReason.VALUES: discovery.skipped.get(UnreadReason.VALUES, ()),
+        UnreadReason.CONFIG: discovery.skipped.get(UnreadReason.CONFIG, ()),
+        UnreadReason.UNSUPPORTED: discovery.tool_files,
+    }
+    return {
+        (reason, file, revision.tree.identify(file)): file
+        for reason, files in unread.items()
+        for file in files
+    }
+
+
+def _load_parts(revision: RevisionLoader, changed: set[_PartName]) -> None:
+    """Load the changed parts, and those that relate the pods of a cluster to each other."""
+    request, needed = revision.request, []
+    reads_clusters = request.reads(Extent.CLUSTER, ())
+    for part in revision.discovery.plan.skipped:
+        # Only its output can tell whether a rule reads the whole cluster because of this part.
+        may_widen = not reads_clusters and request.reads(Extent.CLUSTER, [part.summary])
+        if may_widen or _name_part(part) in changed:
+            needed.append(part)
+    if needed:
+        revision.load_parts(needed)
+
+
+def _list_edited_inputs(
+    before: RevisionLoader, after: RevisionLoader, changed: set[_PartName]
+) -> list[str]:
+    inputs: set[str] = set()
+    for part in chain(before.discovery.plan.parts, after.discovery.plan.parts):
+        if part.target and _name_part(part) in changed:
+            inputs.update([part.file] if part.file else part.target.inputs)
+    return [file for file in inputs if before.tree.identify(file) != after.tree.identify(file)]
+
+
+def _iter_reformatted_releases(
+    before: RevisionLoader, after: RevisionLoader, changed: set[_PartName]
+) -> Iterator[_PartName]:
+    """Yield the releases whose values may be written differently, although they are the same.
+
+    The parent of such a release renders it unchanged. But a finding on an edited line is reported,
+    and so is one whose suppression comment is gone.
+    """
+    reformatted = {
+        file
+        for file in _list_edited_inputs(before, after, changed)
+        if _is_reformatted(read_text(before.tree, file) or "", read_text(after.tree, file) or "")
+    }
+    if reformatted:
+        plan = after.discovery.plan
+        parents = (item for item in plan.targets if not reformatted.isdisjoint(item.inputs))
+        for item in plan.list_values_users(parents, reformatted):
+            yield item.name, item.route, ""
+
+
+def _is_reformatted(old: str, new: str) -> bool:
+    """Return whether an edit changes only the form of a line, or may change a suppression."""
+    if not old or not new:
+        return False
+    bare = _FORMATTING.sub("", new)
+    in_form = find_changed_lines(old, new).edited
+    in_form -= find_changed_lines(_FORMATTING.sub("", old), bare).edited
+    has_content = (number for number, line in enumerate(split_lines(bare), start=1) if line)
+    if not in_form.isdisjoint(has_content):
+        return True
+    return _has_edited_comment(old, new) or _has_edited_comment(new, old)
+
+
+def _has_edited_comment(other: str, text: str) -> bool:
+    """Return whether a suppression comment of a text is on or next to a line that differs."""
+    changes = find_changed_lines(other, text)
+    differing = changes.edited | changes.deleted_after
+    return any(
+        COMMENT_MARKER in line and not differing.isdisjoint((number - 1, number, number + 1))
+        for number, line in enumerate(split_lines(text), start=1)
     )
-    footprints = set(_iter_differences(*objects))
-    extent = max(_build_selector(revision).reader.extent for revision in (before, after))
-    if extent >= Extent.CLUSTER:
-        footprints = {_widen_to_clusters(footprints, targets, after)}
-    return replace(change, footprints=frozenset(footprints))
+
+
+def _find_unedited(
+    before: Plan, after: Plan, changed: frozenset[TargetName], edited: PathSet
+) -> frozenset[TargetName]:
+    """Return the changed charts that render at both revisions, with the same values and inputs."""
+
+    def index(plan: Plan) -> dict[TargetName, object]:
+        return {
+            (item.name, item.route): (item.definition, item.inputs, [*item.missing_values])
+            for item in plan.targets
+            if (item.name, item.route) in changed
+            if item.definition and isinstance(item.definition.spec, ChartSpec)
+            if not (item.reason or edited.contains_any(item.inputs))
+        }
+
+    old = index(before)
+    return frozenset(name for name, state in index(after).items() if old.get(name) == state)
+
+
+def _name_target(document: Document | SkippedDocument) -> TargetName:
+    source = document.source
+    return source.rendered.target if source.rendered else "", source.route
+
+
+def _find_blockers(plan: Plan, changed: frozenset[TargetName]) -> set[TargetName]:
+    """Return the failed targets that keep changed ones from being checked."""
+    files = {item.blocked_by for item in plan.unrendered if (item.name, item.route) in changed}
+    return {(item.name, item.route) for item in plan.unrendered if item.files[0] in files}
+
+
+def _iter_documents(
+    revision: RevisionLoader, parts: set[_PartName]
+) -> Iterator[Document | SkippedDocument]:
+    """Yield the objects in the parts."""
+    discovery = revision.discovery
+    documents: Iterable[Document | SkippedDocument] = (*discovery.documents, *discovery.unparsed)
+    for document in documents:
+        name, route = _name_target(document)
+        file = document.source.name if name else document.source.path
+        if (name, route, file) in parts or (name, route, "") in parts:
+            yield document
+
+
+def _index_objects(
+    selector: Selector, documents: Iterable[Document | SkippedDocument]
+) -> dict[Hashable, tuple[Document | SkippedDocument, Footprint]]:
+    """Index objects and their footprints by all that their results depend on."""
+    index: dict[Hashable, tuple[Document | SkippedDocument, Footprint]] = {}
+    for document in documents:
+        footprint, info = selector.reader.read_effect(document), document.source.rendered
+        settings = info and (info.server_side_apply, info.uncertainty, info.is_partial)
+        place = selector.locate_route(document.source.route), footprint.namespaces
+        index[identify_document(document), place, settings] = document, footprint
+    return index
+
+
+def _iter_touched(
+    revision: RevisionLoader, documents: Iterable[Document | SkippedDocument], edited: PathSet
+) -> Iterator[Document | SkippedDocument]:
+    """Yield the documents whose findings may be on an edited line, even if they are unchanged."""
+    plan = revision.discovery.plan
+    sources = (item.source for item in revision.discovery.documents)
+    path_filter = PathFilter(edited, sources, plan.layout.kustomizations)
+    # Values can come from other objects than the one that declares the release.
+    releases = {
+        (target.name, target.route)
+        for target in plan.targets
+        if not all(layer.is_file for layer in target.values_layers)
+    }
+    for document in documents:
+        is_release = _name_target(document) in releases
+        if is_release or path_filter.has_document(document.source, document.number):
+            yield document
 
 
 def _find_reach(
@@ -101,71 +345,33 @@ def _find_reach(
     """Yield the footprints of the context objects that differ under the selected paths."""
     indexes = []
     for revision in (before, after):
-        selector = _build_selector(revision)
-        read_by_flux = {
-            name
-            for item in revision.discovery.documents
-            for name in iter_data_references(item.data)
-        }
+        selector, discovery = _build_selector(revision), revision.discovery
         context, data = [], []
-        for document in filter(selector.has_document, _iter_changed(revision, change)):
-            if not isinstance(document, Document):
+        for document in discovery.documents:
+            if not (change.has_source_of(document) and selector.has_document(document)):
                 continue
-            if find_provided_data(document.data) in read_by_flux:
+            if find_provided_data(document.data) in discovery.plan.data_references:
                 data.append(document)
             elif selector.reader.is_context(document):
                 context.append(document)
-        index = _index_objects(revision, context)
-        for key, footprint in _index_objects(revision, data).items():
+        index = {key: item for key, (_, item) in _index_objects(selector, context).items()}
+        for key, (_, footprint) in _index_objects(selector, data).items():
             index[key] = replace(footprint, is_cluster_wide=True)  # A release can be anywhere.
         indexes.append(index)
     return _iter_differences(*indexes)
 
 
-def _load_changed_targets(
-    before: RevisionLoader, after: RevisionLoader
-) -> frozenset[tuple[str, Route]]:
-    """Load the targets that differ at both revisions, and return their names and routes."""
-    while True:  # A chart that fails is tried with other values, as another target.
-        targets = frozenset(_iter_differences(_index_targets(before), _index_targets(after)))
-        has_loaded_before = _load_targets(before, targets)
-        has_loaded_after = _load_targets(after, targets)
-        if not has_loaded_before and not has_loaded_after:
-            return targets
-
-
-def _find_blockers(plan: Plan, changed: frozenset[tuple[str, Route]]) -> set[tuple[str, Route]]:
-    """Return the failed targets that keep changed ones from being checked."""
-    files = {item.blocked_by for item in plan.unrendered if (item.name, item.route) in changed}
-    return {(item.name, item.route) for item in plan.unrendered if item.files[0] in files}
-
-
 def _widen_to_clusters(
-    footprints: Iterable[Footprint], targets: Iterable[tuple[str, Route]], head: RevisionLoader
+    footprints: Iterable[Footprint], targets: Iterable[TargetName], head: Selector
 ) -> Footprint:
     """Return a footprint that covers all namespaces of the clusters that a change touches."""
-    router = _build_selector(head).router
     names: set[str] = set()
     for footprint in footprints:
         names |= footprint.clusters
     # Even a target without objects counts, because it may have failed.
     for _, route in targets:
-        names |= router.find_names(route)
+        names |= head.router.find_names(route)
     return Footprint(frozenset(names), frozenset(), is_cluster_wide=True)
-
-
-def _load_targets(revision: RevisionLoader, changed: frozenset[tuple[str, Route]]) -> bool:
-    """Load the changed targets, and those that relate pods. Return whether there were any."""
-    request, needed = revision.request, []
-    reads_clusters = request.reads(Extent.CLUSTER, ())
-    for target, summary in revision.discovery.plan.skipped:
-        # Only its output can tell whether a rule reads the whole cluster because of this target.
-        may_widen = not reads_clusters and request.reads(Extent.CLUSTER, [summary])
-        if may_widen or (target.name, target.route) in changed:
-            needed.append(target)
-    if needed:
-        revision.load_targets(needed)
-    return bool(needed)
 
 
 def _iter_differences(
@@ -174,73 +380,3 @@ def _iter_differences(
     """Yield the values whose key is in only one of the mappings."""
     yield from (before[key] for key in before.keys() - after.keys())
     yield from (after[key] for key in after.keys() - before.keys())
-
-
-def _index_targets(revision: RevisionLoader) -> dict[Hashable, tuple[str, Route]]:
-    selector = _build_selector(revision)
-    index: dict[Hashable, tuple[str, Route]] = {}
-    for target in revision.discovery.plan.targets:
-        settings = None
-        if definition := target.definition:
-            settings = definition.namespace, definition.server_side_apply, definition.caveat
-        # Without output, only the inputs show an edit.
-        texts = tuple(
-            read_text(revision.tree, file)
-            for file in target.inputs
-            if target.reason and not target.is_remote
-        )
-        key = target.name, _locate(target.route, selector), target.content, settings, texts
-        index[key] = target.name, target.route
-    return index
-
-
-def _index_files(revision: RevisionLoader) -> dict[Hashable, str]:
-    """Index the plain files by content and role. An edit of another file can change the role."""
-    discovery, selector = revision.discovery, _build_selector(revision)
-    index: dict[Hashable, str] = {}
-    for documents in (discovery.documents, discovery.invalid, discovery.unparsed):
-        for source in (item.source for item in documents if item.source.rendered is None):
-            index[_locate(source.route, selector), source.text] = source.path
-    unread = {
-        **discovery.not_understood,
-        UnreadReason.VALUES: discovery.skipped.get(UnreadReason.VALUES, ()),
-        UnreadReason.CONFIG: discovery.skipped.get(UnreadReason.CONFIG, ()),
-        UnreadReason.UNSUPPORTED: discovery.tool_files,
-    }
-    for reason, files in unread.items():
-        for file in files:
-            index[reason, file, read_text(revision.tree, file)] = file
-    return index
-
-
-def _iter_changed(revision: RevisionLoader, change: Change) -> Iterator[Document | SkippedDocument]:
-    """Yield the objects of the changed targets and files."""
-    documents: Iterator[Document | SkippedDocument] = chain(
-        revision.discovery.documents, revision.discovery.unparsed
-    )
-    return filter(change.has_source_of, documents)
-
-
-def _index_objects(
-    revision: RevisionLoader, documents: Iterable[Document | SkippedDocument]
-) -> dict[Hashable, Footprint]:
-    """Index the footprints of objects by their content."""
-    discovery, selector = revision.discovery, _build_selector(revision)
-    context = collect_context_paths(revision.request.config)
-    index: dict[Hashable, Footprint] = {}
-    for document in documents:
-        source = document.source
-        footprint = selector.reader.read_document(document)
-        if isinstance(document, SkippedDocument) and document.kind == CRD_KIND:
-            footprint = replace(footprint, is_cluster_wide=True)  # Charts test for it.
-        is_shared = selector.router.is_standalone(source.route) or discovery.plan.graph.environments
-        if is_shared or context.contains(source.path):
-            footprint = replace(footprint, clusters=frozenset([ANY]))
-        target = source.rendered.target if source.rendered else ""
-        index[target, _locate(source.route, selector), footprint, document.text] = footprint
-    return index
-
-
-def _locate(route: Route, selector: Selector) -> Hashable:
-    """Return all that decides where the objects of a route apply."""
-    return route, selector.router.find_names(route), selector.reader.graph.is_ignored(route)

@@ -59,5 +59,5 @@ def _find_source(evaluated: EvaluatedWorkload, state: ProjectState) -> ResolvedS
     if rendered is None or not any(map(is_mounted, rendered.inputs)):
         return None
     location = rendered.source_map.guess_location(LocationQuery(document, ("kind",), FieldPart.KEY))
-    stored = state.loader.mounts.find(split_mount(location.remote_file)[0])
+    stored = state.loader.fetcher.mounts.find(split_mount(location.remote_file)[0])
     return stored.resolved if stored else None

@@ -158,6 +158,26 @@ def _normalize_member_path(member: str, display_path: str) -> str:
     return path
 
 
+_FILES_ACCESS = re.compile(
+    rb"""[.\"`]Files\b(?:\.(?:Get|GetBytes|Glob|Lines)\s+(?:\(\s*printf\s+)?"([\w./-]*))?"""
+)
+
+
+def iter_readable_prefixes(content: bytes) -> Iterator[str]:
+    """Yield how each path starts that a template, or an archive of them, asks `.Files` for.
+
+    `.Files.Get (printf "tags/%s" .Values.env)` gives `tags/`. Any use that does not start with a
+    literal gives "", which every path starts with.
+    """
+    if content.startswith(b"\x1f\x8b"):
+        with suppress(zlib.error):
+            content = zlib.decompressobj(_GZIP_WBITS).decompress(content, MAX_CHART_BYTES)
+        if b".tgz" in content:  # It may hold another archive.
+            yield ""
+    if b"Files" in content:
+        yield from (prefix.decode() for prefix in _FILES_ACCESS.findall(content))
+
+
 MAX_SUBCHART_DEPTH = 16
 _CHART_OVERHEAD_BYTES = 500_000
 """Charged for every chart, so that nested aliases cannot multiply without bound."""

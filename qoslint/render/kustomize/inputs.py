@@ -5,9 +5,9 @@ from __future__ import annotations
 import posixpath
 import re
 from collections.abc import Callable, Mapping
-from functools import lru_cache
+from functools import cache, lru_cache
 from types import MappingProxyType
-from typing import NamedTuple, TypeAlias
+from typing import Any, NamedTuple, TypeAlias
 
 from qoslint.core.fields import as_list, as_mapping, get_field
 from qoslint.core.findings import FieldPart
@@ -117,23 +117,13 @@ class BuildInputs(NamedTuple):
 class KustomizationLoader:
     """A cache of kustomizations by directory, including negative lookups."""
 
-    def __init__(self, read: TextReader) -> None:
-        """Create an empty cache."""
+    def __init__(self, read: TextReader, memoize: Callable[[Any], Any] = cache) -> None:
+        """Create an empty cache, with `memoize` as the decorator for its functions."""
         self.read = read
-        self._cache: dict[str, tuple[str, Document | None]] = {}
-        self._readable: dict[str, bool] = {}
-
-    def is_readable(self, path: str) -> bool:
-        """Return whether `path` is a text file. A base is visited for each of its overlays."""
-        if path not in self._readable:
-            self._readable[path] = self.read(path) is not None
-        return self._readable[path]
-
-    def load(self, directory: str) -> tuple[str, Document | None]:
-        """Return the kustomization's path and document (None if missing or invalid)."""
-        if directory not in self._cache:
-            self._cache[directory] = self._load_uncached(directory)
-        return self._cache[directory]
+        self.is_readable: Callable[[str], bool] = memoize(lambda path: read(path) is not None)
+        """Whether a path is a text file. A base is visited for each of its overlays."""
+        self.load: Callable[[str], tuple[str, Document | None]] = memoize(self._load_uncached)
+        """Returns the path and document (None if missing or invalid) of a kustomization."""
 
     def _load_uncached(self, directory: str) -> tuple[str, Document | None]:
         paths = [f"{directory}/{name}" if directory else name for name in KUSTOMIZATION_FILE_NAMES]

@@ -7,9 +7,15 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import islice
 from typing import NamedTuple
 
-from qoslint.core.fields import iter_strings
-from qoslint.render.kustomize.kustomization import PLUGIN_FIELDS, InputRole, iter_path_references
+from qoslint.core.fields import get_str, iter_strings
+from qoslint.render.kustomize.kustomization import (
+    PLUGIN_FIELDS,
+    InputRole,
+    is_inline_config,
+    iter_path_references,
+)
 from qoslint.source.paths import join_path
+from qoslint.source.remote import redact_url
 
 # These fields list files of complete objects. Only the first two are deployed.
 _OBJECT_FIELDS = ("resources", "bases", "crds", "generators", "transformers", "validators")
@@ -40,33 +46,35 @@ def is_kustomization(data: object) -> bool:
     return not (isinstance(api_version, str) and api_version.startswith(f"{_FLUX_GROUP}/"))
 
 
-def collect_referenced_files(
-    kustomizations: Iterable[tuple[str, Mapping[str, object]]],
-) -> ReferencedFiles:
-    """Classify the files referenced by (directory, kustomization) pairs.
+def find_referenced_files(directory: str, content: Mapping[str, object]) -> ReferencedFiles:
+    """Classify the files that one kustomization references."""
+    resources: set[str] = set()
+    others: defaultdict[InputRole, set[str]] = defaultdict(set)
+    for value, role, field in iter_path_references(content):
+        path = join_path(directory, redact_url(value))
+        if field[0] in _OBJECT_FIELDS:
+            resources.add(path)
+        # By default, Kustomize does not load files from outside the directory.
+        elif role is InputRole.PATCH or not directory or path.startswith(f"{directory}/"):
+            others[role].add(path)
+    is_renaming = content.get("namePrefix") or content.get("nameSuffix")
+    return ReferencedFiles(
+        patches=frozenset(others[InputRole.PATCH]),
+        data=frozenset(others[InputRole.DATA]),
+        values=frozenset(others[InputRole.VALUES]),
+        applied=frozenset(resources),
+        renamed=frozenset(resources if is_renaming else ()),
+    )
+
+
+def merge_referenced_files(items: Iterable[ReferencedFiles]) -> ReferencedFiles:
+    """Join the references of all kustomizations.
 
     A file that is listed as a resource anywhere counts as one, even if it is also used as a patch.
     """
-    resources: set[str] = set()
-    renamed: set[str] = set()
-    others: defaultdict[InputRole, set[str]] = defaultdict(set)
-    for directory, content in kustomizations:
-        for value, role, field in iter_path_references(content):
-            path = join_path(directory, value)
-            if field[0] in _OBJECT_FIELDS:
-                resources.add(path)
-                if content.get("namePrefix") or content.get("nameSuffix"):
-                    renamed.add(path)
-            # By default, Kustomize does not load files from outside the directory.
-            elif role is InputRole.PATCH or not directory or path.startswith(f"{directory}/"):
-                others[role].add(path)
-    return ReferencedFiles(
-        patches=frozenset(others[InputRole.PATCH] - resources),
-        data=frozenset(others[InputRole.DATA] - resources),
-        values=frozenset(others[InputRole.VALUES] - resources),
-        applied=frozenset(resources),
-        renamed=frozenset(renamed),
-    )
+    columns = zip(ReferencedFiles(), *items, strict=True)
+    patches, data, values, applied, renamed = (frozenset[str]().union(*sets) for sets in columns)
+    return ReferencedFiles(patches - applied, data - applied, values - applied, applied, renamed)
 
 
 Kustomizations = Mapping[str, Mapping[str, object]]
@@ -75,6 +83,15 @@ Kustomizations = Mapping[str, Mapping[str, object]]
 _INCLUDE_FIELDS = ("resources", "bases", "components")
 _ALL_INCLUDE_FIELDS = (*_INCLUDE_FIELDS, *PLUGIN_FIELDS)
 _MAX_NAMESPACE_ASSIGNMENTS = 100_000
+
+
+def outline_kustomization(content: Mapping[str, object]) -> dict[str, object]:
+    """Return the fields that the functions below read, which hold only names and paths."""
+    outline: dict[str, object] = {key: get_str(content, key) for key in ("kind", "namespace")}
+    for key in _ALL_INCLUDE_FIELDS:
+        entries = iter_strings(content.get(key))
+        outline[key] = [redact_url(item) for item in entries if not is_inline_config(item)]
+    return {key: value for key, value in outline.items() if value}
 
 
 def find_namespace_overrides(kustomizations: Kustomizations) -> Mapping[str, tuple[str, ...]]:

@@ -10,12 +10,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import quote, urlencode
 
-from qoslint.config.paths import find_git_root
 from qoslint.core.errors import SnapshotError
 from qoslint.core.process import MIB, ExceededLimit, ProcessLimits, run_process
 from qoslint.core.programs import find_on_path
 from qoslint.core.schema import Json
 from qoslint.core.text import truncate
+from qoslint.source.git_metadata import find_git_root
 
 _PAGE_SIZE = 500
 _STATUS_REASON = re.compile(r"Error from server \((\w+)\)")

@@ -14,6 +14,7 @@ from qoslint.cluster.manifests.kinds import build_kind_registry, load_builtin_ki
 from qoslint.discovery.layout import read_layout
 from qoslint.discovery.result import RenderBatch, build_discovery
 from qoslint.render.parsing import parse_file_text
+from qoslint.source.recorder import Recorder, RecordingTree
 from qoslint.source.worktree import WorkTree
 
 pytestmark = pytest.mark.slow
@@ -54,7 +55,7 @@ def test_arbitrary_objects_assemble_into_clusters(objects):
     discovery = build_discovery(
         [("a.yaml", parse_file_text("a.yaml", text, build_kind_filter(KINDS, ())))],
         RenderBatch(),
-        read_layout(WorkTree(Path()), ()),
+        read_layout(RecordingTree(WorkTree(Path()), Recorder()), ()),
     )
     inventory = Inventory(discovery, KINDS)
     for spec in (ClusterSpec(complete=False, declared=False), ClusterSpec(name="all")):

@@ -54,9 +54,10 @@ def check_since(history, *arguments):
     return findings, report
 
 
-def test_omits_and_counts_existing_findings(history):
-    history.commit({"old.yaml": OLD})
-    history.commit({"new.yaml": BARE.replace("NAME", "new")})
+def test_omits_existing_findings_and_counts_those_of_edited_objects(history):
+    history.commit({"old.yaml": OLD, "other.yaml": BARE.replace("NAME", "other")})
+    edited = OLD.replace("app:1", "app:2")
+    history.commit({"old.yaml": edited, "new.yaml": BARE.replace("NAME", "new")})
     findings, report = check_since(history, "HEAD~1")
     assert findings == [("QOS103", "new.yaml", 8, ["Pod shop/new"])]
     assert "1 existing finding hidden (unchanged since HEAD~1)." in {

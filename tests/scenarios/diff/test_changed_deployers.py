@@ -1,11 +1,12 @@
-"""The head of a change reuses the discovery of its base, unless the change touches a deployer."""
+"""A change resolves only the deployers whose object or inputs it touches."""
 
 import json
 from unittest import mock
 
 import pytest
 
-from qoslint.discovery import gitops_resolver, scanner
+from qoslint.discovery import scanner
+from qoslint.gitops.argocd.application_set import Expander
 from qoslint.project import loader
 from tests.scenarios.diff.test_gate import INVALID_POD, POD, list_errors, make_application
 
@@ -50,16 +51,16 @@ def fleet(request, history, monkeypatch):
     return history.commit(FLEET | ROOTS[request.param])
 
 
-def count_resolutions(history, *arguments):
-    resolve = gitops_resolver.resolve_argocd_targets
-    with mock.patch.object(gitops_resolver, resolve.__name__, wraps=resolve) as spy:
+def count_expansions(history, *arguments):
+    with mock.patch.object(Expander, "resolve", autospec=True, side_effect=Expander.resolve) as spy:
         history.run("check", "web", *arguments)
     return spy.call_count
 
 
-def test_edited_workload_is_checked_without_resolving_again(fleet):
+def test_edited_workload_is_checked_without_expanding_other_deployers(fleet):
+    assert count_expansions(fleet) > 0
     fleet.commit({"web/pod.yaml": INVALID_POD.replace("bad,", "api,")})
-    assert count_resolutions(fleet, "--since=HEAD~1") == count_resolutions(fleet) > 0
+    assert count_expansions(fleet, "--since=HEAD~1") == 0
     (error,) = list_errors(fleet, "--since=HEAD~1")
     assert (error["at"]["file"], error["objects"]) == ("web/pod.yaml", ["Pod shop/api"])
 

@@ -1,0 +1,411 @@
+"""The targets of one revision, each known by its rows until its output is needed.
+
+Two rows describe a target. The first has its input files and their digest. The second is keyed by
+that digest, and has the `Contents` of its output. A target that was never rendered lacks the second
+row, and has an estimated summary instead.
+
+Discovery renders a target only if it may define or change other targets, and its contents are not
+known. Any other is presumed to render until it is loaded, even if the cache knows that it fails:
+otherwise a cold and a warm run would have different plans.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from functools import cache, partial
+from typing import NamedTuple
+
+from qoslint.core.serialization import compute_digest, register_types
+from qoslint.discovery.contents import Contents, describe_contents, parse_objects
+from qoslint.discovery.failures import list_target_inputs
+from qoslint.discovery.plan import PartKey
+from qoslint.gitops.argocd.sources import iter_manifest_files, read_deployed_text
+from qoslint.gitops.deployer_rows import DeployerRows
+from qoslint.gitops.handles import ObjectHandle, ObjectOutline
+from qoslint.gitops.objects import DATA_KINDS, GITOPS_KINDS, GitOpsObject, Place
+from qoslint.gitops.repository import LocalRepository
+from qoslint.render.options import RenderOptions
+from qoslint.render.parsing import ParsedFile
+from qoslint.render.records import ChartSpec, Overlay
+from qoslint.render.summary import ANY_LINK, GITOPS_KEYWORDS, TargetSummary
+from qoslint.render.target import (
+    DirectorySpec,
+    InlineSpec,
+    RenderOutput,
+    RenderResult,
+    RenderTarget,
+)
+from qoslint.source.stream import CRD_KIND
+from qoslint.targets.estimates import estimate_output, list_existing_inputs
+from qoslint.targets.local_dependencies import DEPENDENCY_FILES
+from qoslint.targets.runner import RenderRunner
+
+# Kustomize has a kind Kustomization too, so that of Flux is recognized by its API group.
+_DEPLOYER_KINDS = GITOPS_KINDS - DATA_KINDS - {"Kustomization"}
+
+
+class DiscoveryNeeds(NamedTuple):
+    """The objects, apart from GitOps objects, that other targets are known to depend on."""
+
+    has_api_tests: bool = False
+    """Whether a chart looks for CRDs."""
+    data_references: frozenset[tuple[str, str]] = frozenset()
+    """The kind and name of each ConfigMap and Secret that Flux reads."""
+
+
+class _Inputs(NamedTuple):
+    files: tuple[str, ...] = ()
+    digests: tuple[tuple[str, str], ...] = (("", ""),)
+    """The `file` and `digest` of each part."""
+    may_lack_sources: bool = False
+    """Whether a render may name a source to fetch."""
+
+
+register_types(_Inputs)
+
+
+@dataclass(eq=False)
+class BuildPart:
+    """What is loaded as one: a file of a directory target, or else the whole output."""
+
+    build: Build = field(repr=False)
+    file: str
+    digest: str
+    """It identifies the output. It is "" until it is rendered, if the inputs do not."""
+    contents: Contents | None = None
+    estimate: TargetSummary | None = None
+    rendered: RenderResult | None = None
+    unredacted: RenderResult | None = None
+    is_loaded: bool = False
+    """Whether its documents and failures are part of the result of discovery."""
+    is_needed: bool = False
+    """Whether other targets may depend on its objects."""
+    handles: list[ObjectHandle] | None = None
+
+    @property
+    def key(self) -> PartKey:
+        """The name by which it can be loaded."""
+        return self.build.target.id, self.file
+
+    @property
+    def summary(self) -> TargetSummary:
+        """What it contains, or may contain."""
+        return self.contents.summary if self.contents else self.estimate or TargetSummary()
+
+
+@dataclass(eq=False)
+class Build:
+    """A target, and as much of its output as is loaded."""
+
+    target: RenderTarget
+    """For a target of a deployer, only its outline."""
+    inputs: _Inputs
+    parts: list[BuildPart] = field(default_factory=list)
+    result: RenderResult | None = None
+    """None if it must be brought up to date."""
+
+
+class Builds:
+    """The builds of one revision, by the id of their target."""
+
+    def __init__(
+        self,
+        runner: RenderRunner,
+        rows: DeployerRows,
+        repository: LocalRepository,
+        options: RenderOptions,
+    ) -> None:
+        """Start without targets."""
+        self._runner, self._rows, self._recorder = runner, rows, rows.recorder
+        self._checkout, self._tree = runner.context.checkout, runner.context.tree
+        self._repository = repository
+        self._options = options
+        self._required: set[PartKey] = set()
+        self.by_id: dict[str, Build] = {}
+        self.declarers: dict[str, PartKey] = {}
+        """The part that each rendered text with GitOps objects belongs to, by its source id."""
+        self.needs = DiscoveryNeeds()
+
+    def add_needs(self, results: Iterable[RenderResult], objects: Iterable[ObjectHandle]) -> None:
+        """Record what the results of a round and their GitOps objects need from other targets."""
+        needs = DiscoveryNeeds(
+            self.needs.has_api_tests or any(result.output.tested_groups for result in results),
+            self.needs.data_references.union(*(obj.outline.data_references for obj in objects)),
+        )
+        if needs != self.needs:
+            self.needs = needs
+            for build in self.by_id.values():
+                build.result = None
+
+    def require(self, keys: Iterable[PartKey]) -> None:
+        """Load these parts with the next `describe`.
+
+        The renders of a standalone chart go together: one that fails is replaced by another.
+        """
+        for target_id, file in set(keys) - self._required:
+            self._required.add((target_id, file))
+            if build := self.by_id.get(target_id):
+                build.result = None
+                if build.target.is_standalone_chart:
+                    self._require_chart(build.target.file)
+
+    def _require_chart(self, file: str) -> None:
+        self._required.add((file, ""))
+        for build in self.by_id.values():
+            if build.target.file == file:
+                build.result = None
+
+    def describe(self, targets: Sequence[RenderTarget]) -> list[RenderResult]:
+        """Return a result for each target, which has only the loaded parts of its output."""
+        builds = [*map(self._get_build, targets)]
+        outdated = [build for build in dict.fromkeys(builds) if build.result is None]
+        parts = [part for build in outdated for part in build.parts]
+        self._render([part for part in parts if self._must_render(part)])
+        for part in parts:
+            part.is_needed = self._is_wanted(part) or self._is_needed(part)
+        self._unredact([part for part in parts if part.is_loaded and self._is_referenced(part)])
+        for build in outdated:
+            build.result = self._build_result(build)
+        return [build.result for build in builds if build.result]
+
+    def _get_build(self, target: RenderTarget) -> Build:
+        build = self.by_id.get(target.id)
+        if build is None or build.target != target:
+            inputs = self._recorder.get_row(
+                _identify_inputs(target), partial(self._find_inputs, target)
+            )
+            build = self.by_id[target.id] = Build(target, inputs)
+            for file, digest in inputs.digests:
+                part = BuildPart(build, file, digest)
+                part.contents = self._recorder.find_row(_identify_contents(part))
+                build.parts.append(part)
+        return build
+
+    def _find_inputs(self, outline: RenderTarget) -> _Inputs:
+        [target] = self._rows.complete([outline])
+        spec = target.spec
+        if isinstance(spec, DirectorySpec) and not target.post_renderers:
+            ids = {
+                file: self._tree.identify(file)
+                for file in iter_manifest_files(spec, self._repository)
+            }
+            files = self._recorder.search_files(
+                "deployed", ids, lambda file: read_deployed_text(file, self._repository) is not None
+            )
+            digests = tuple((file, ids[file]) for file in files)
+            return _Inputs(self._add_link_targets(files), digests)
+        if isinstance(spec, InlineSpec):
+            rendered = spec.document.source.rendered
+            return _Inputs(rendered.inputs if rendered else (), (("", outline.digest),))
+        digest = self._runner.hash_inputs(target)
+        if digest is None:
+            return _Inputs()
+        files = list_existing_inputs(target, self._checkout)
+        may_lack_sources = any(
+            file.endswith(DEPENDENCY_FILES) and "repository" in (self._repository.read(file) or "")
+            for file in files
+        )
+        if isinstance(spec, Overlay):
+            found = self._checkout.find_inputs(spec)
+            may_lack_sources |= bool(found.omissions or found.errors)
+        return _Inputs(self._add_link_targets(files), (("", digest),), may_lack_sources)
+
+    def _add_link_targets(self, files: Sequence[str]) -> tuple[str, ...]:
+        return tuple(dict.fromkeys((*files, *filter(None, map(self._tree.resolve, files)))))
+
+    def _is_wanted(self, part: BuildPart) -> bool:
+        return self._options.wanted.contains(part.build.target.file)
+
+    def _must_render(self, part: BuildPart) -> bool:
+        """Return whether a part is to be rendered now, and decide whether it is loaded."""
+        target, contents = part.build.target, part.contents
+        is_required = part.key in self._required or (
+            target.is_standalone_chart and (target.file, "") in self._required
+        )
+        # Only its render can name the sources that it lacks.
+        is_fetching = self._options.fetch.is_exhaustive and part.build.inputs.may_lack_sources
+        may_fetch = is_fetching and (contents is None or contents.is_partial)
+        part.is_loaded |= is_required or may_fetch or not part.digest or self._is_wanted(part)
+        if part.is_loaded or contents:
+            return part.is_loaded
+        if not isinstance(target.spec, ChartSpec | Overlay):
+            return True  # It needs no renderer.
+        part.estimate = part.estimate or self._recorder.get_row(
+            ("estimate", part.digest), partial(self._estimate, target)
+        )
+        return self._is_needed(part)
+
+    def _estimate(self, outline: RenderTarget) -> TargetSummary:
+        return estimate_output(self._rows.complete([outline])[0], self._runner.context)
+
+    def _is_needed(self, part: BuildPart) -> bool:
+        target, summary, needs = part.build.target, part.summary, self.needs
+        if not isinstance(target.spec, ChartSpec | Overlay):
+            return True
+        if summary.has_any_kind(_DEPLOYER_KINDS) or summary.keywords & GITOPS_KEYWORDS:
+            return True
+        if needs.has_api_tests and CRD_KIND in summary.kinds and not target.is_standalone_chart:
+            return True
+        if not needs.data_references or not summary.has_any_kind(DATA_KINDS):
+            return False
+        if isinstance(target.spec, Overlay):
+            return True
+        names = sorted(name for _, name in needs.data_references)
+        key = "mentions", part.digest, names
+        return self._recorder.get_row(key, partial(self._mentions_any, part.build, names))
+
+    def _mentions_any(self, build: Build, names: Sequence[str]) -> bool:
+        """Return whether a chart may create an object with one of the names."""
+        [target] = self._rows.complete([build.target])
+        assert isinstance(target.spec, ChartSpec)
+        if any(name.startswith(target.spec.release) for name in names):
+            return True
+        texts = [self._checkout.read_text(file) or "" for file in build.inputs.files]
+        texts += (layer.text for layer in target.spec.layers)
+        return any(name in text for text in texts for name in names)
+
+    def _render(self, parts: Iterable[BuildPart]) -> None:
+        """Render the parts that are not rendered yet, and record their contents."""
+        pending = [part for part in parts if part.rendered is None]
+        with self._recorder.pause():
+            targets = self._rows.complete([part.build.target for part in pending])
+            whole = [item for item, part in zip(targets, pending, strict=True) if not part.file]
+            results = iter(self._runner.render(whole))
+            for part, target in zip(pending, targets, strict=True):
+                if isinstance(target.spec, DirectorySpec) and part.file:
+                    only_file = target._replace(spec=target.spec._replace(file=part.file))
+                    [result] = self._runner.render([only_file])
+                else:
+                    result = next(results)
+                self._record_contents(part, result)
+
+    def _record_contents(self, part: BuildPart, result: RenderResult) -> None:
+        part.rendered = result
+        if not part.digest:
+            inputs = list_target_inputs(result.target, self._checkout)
+            errors = [error.message for error in result.errors]
+            texts = result.output.texts or [*map(self._tree.identify, inputs)]
+            part.digest = compute_digest(texts, errors)
+            part.contents = self._describe_contents(result)
+        elif _is_broken(result):
+            # It is not stored. A failure may not recur, and a cold run does not know of it.
+            part.is_loaded, part.contents = True, self._describe_contents(result)
+        elif part.contents is None:
+            describe = partial(self._describe_contents, result)
+            part.contents = self._recorder.add_row(_identify_contents(part), describe)
+
+    def _describe_contents(self, result: RenderResult) -> Contents:
+        contents = describe_contents(result.parsed_files, self._runner.context.kind_filter)
+        output = result.output
+        if output.omitted:  # What it lacks may be context.
+            contents = contents._replace(summary=contents.summary._replace(provides=(ANY_LINK,)))
+        return contents._replace(
+            is_partial=bool(output.omitted), tested_groups=output.tested_groups
+        )
+
+    def _is_referenced(self, part: BuildPart) -> bool:
+        """Return whether Flux reads data that the render cache has removed from a part."""
+        return bool(part.rendered and part.rendered.redacted & self.needs.data_references)
+
+    def _unredact(self, parts: Iterable[BuildPart]) -> None:
+        pending = {part: part.rendered for part in parts if part.rendered and not part.unredacted}
+        with self._recorder.pause():
+            results = self._runner.render_unredacted([item.target for item in pending.values()])
+        for part, result in zip(pending, results, strict=True):
+            part.unredacted = result
+
+    def _build_result(self, build: Build) -> RenderResult:
+        parts = build.parts
+        digest = compute_digest([part.digest for part in parts])
+        loaded = [self._get_loaded(part) for part in parts if part.is_loaded]
+        if loaded and not parts[0].file:
+            return loaded[0]._replace(digest=digest)
+        known = [(part, part.contents) for part in parts if part.contents and part.is_needed]
+        tested_groups = frozenset[str]().union(*(item.tested_groups for _, item in known))
+        return RenderResult(
+            build.target,
+            build.inputs.files,
+            parsed_files=tuple(parsed for result in loaded for parsed in result.parsed_files),
+            output=RenderOutput(tested_groups=tested_groups),
+            unread={part.file: item.reason for part, item in known if part.file and item.reason},
+            is_skipped=len(loaded) < len(parts),
+            has_deployers=any(item.has_deployers for _, item in known),
+            digest=digest,
+        )
+
+    def _get_loaded(self, part: BuildPart) -> RenderResult:
+        result = part.unredacted if self._is_referenced(part) else part.rendered
+        assert result is not None
+        return result._replace(has_deployers=bool(part.contents and part.contents.has_deployers))
+
+    def parse_part(self, part: BuildPart) -> Sequence[ParsedFile]:
+        """Return the documents of a part, without making it loaded."""
+        self._render([part])
+        assert part.rendered is not None
+        return part.rendered.parsed_files
+
+    def list_parts(self, results: Iterable[RenderResult]) -> list[BuildPart]:
+        """Return the parts of the targets that `describe` gave these results for."""
+        return [part for result in results for part in self.by_id[result.target.id].parts]
+
+    def iter_objects(self, results: Iterable[RenderResult]) -> Iterator[ObjectHandle]:
+        """Yield the GitOps objects in the output of the targets, loaded or not."""
+        for part in self.list_parts(results):
+            if part.is_needed and part.contents:
+                if part.handles is None:
+                    part.handles = list(self._iter_handles(part, part.contents))
+                yield from part.handles
+
+    def _iter_handles(self, part: BuildPart, contents: Contents) -> Iterator[ObjectHandle]:
+        target = part.build.target
+        # The objects inherit from the target, but its values reach them only through their text.
+        parent = compute_digest(target._replace(spec=Overlay(target.directory), digest=""))
+        for name, outlines in contents.objects:
+            source_id = target.get_source_id(name)
+            self.declarers[source_id] = part.key
+            place = Place(target.file, source_id, str(target.route))
+            parse = cache(partial(self._parse_objects, part, name))
+            for index, outline in enumerate(outlines):
+                # A redacted text does not show an edit to data, and a ResourceSet has the inputs.
+                needs_part = outline.kind in DATA_KINDS or outline.kind == "ResourceSet"
+                key = f"{parent} {name} {outline.digest} {part.digest if needs_part else ''}"
+                namespace = outline.namespace or target.namespace or None
+                load = partial(self._load_object, parse, outline, index)
+                yield ObjectHandle(outline, place, namespace, key, load)
+
+    def _parse_objects(self, part: BuildPart, name: str, needs_data: bool) -> list[GitOpsObject]:
+        self._render([part])
+        result = part.rendered
+        if needs_data and result and result.redacted:
+            self._unredact([part])
+            result = part.unredacted
+        sources = [source for source in result.sources if source.name == name] if result else []
+        return parse_objects(sources[0]) if sources else []
+
+    def _load_object(
+        self, parse: Callable[[bool], Sequence[GitOpsObject]], outline: ObjectOutline, index: int
+    ) -> GitOpsObject:
+        objects = parse(outline.kind in DATA_KINDS and not outline.is_cluster_secret)
+        if index >= len(objects) or objects[index].kind != outline.kind:
+            self._recorder.store.discard()
+        return objects[index]
+
+
+def _identify_inputs(target: RenderTarget) -> tuple[object, ...]:
+    """Return what `compute_cache_key` takes from a target. Other targets can share the row."""
+    variables = target.all_variables_known, target.use_variable_defaults
+    return "inputs", target.spec, target.digest, variables, target.post_renderers and target.id
+
+
+def _identify_contents(part: BuildPart) -> str:
+    # Deployers skip different objects, and a file is parsed under its name.
+    target = part.build.target
+    return compute_digest("contents", part.digest, part.file, target.deployer, target.namespace)
+
+
+def _is_broken(result: RenderResult) -> bool:
+    """Return whether a render failed, in whole or in part, other than for a remote source."""
+    if result.errors or any(error.remote is None for error in result.output.omitted):
+        return True
+    return any(item.reason is None for parsed in result.parsed_files for item in parsed.invalid)

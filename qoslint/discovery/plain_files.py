@@ -1,0 +1,308 @@
+"""The files that no target reads. The stored plan describes each until its documents are needed."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Container, Iterable, Iterator
+from dataclasses import dataclass
+from enum import StrEnum
+from functools import cache, partial
+from typing import NamedTuple
+
+from qoslint.core.fields import get_field
+from qoslint.core.serialization import compute_digest
+from qoslint.discovery.contents import (
+    Contents,
+    describe_contents,
+    has_deploying_object,
+    parse_objects,
+)
+from qoslint.discovery.layout import RepositoryLayout, classify_by_path, read_kustomization
+from qoslint.gitops.handles import ObjectHandle
+from qoslint.gitops.objects import DEPLOYING_KINDS, GitOpsObject, Place
+from qoslint.gitops.releases.file_names import is_manifest
+from qoslint.render.parsing import (
+    KindFilter,
+    ParsedFile,
+    UnreadReason,
+    get_kind,
+    has_relevant_objects,
+    parse_file_text,
+    parse_source,
+    preload_texts,
+)
+from qoslint.source.document import AnyDocument, Source
+from qoslint.source.encoding import NotTextError, decode_text
+from qoslint.source.loader import AliasBudget
+from qoslint.source.paths import PathSet
+from qoslint.source.recorder import RecordingTree
+from qoslint.source.templates import has_bare_variable, is_ytt_template
+from qoslint.source.worktree import (
+    MANIFEST_SUFFIXES,
+    STDIN,
+    ManifestFile,
+    SkippedFile,
+    SkipReason,
+    UnreadableFileError,
+)
+
+# These files can look like complete objects. Files with any other role are still read if they
+# contain a workload.
+NEVER_PARSED = (UnreadReason.PATCH, UnreadReason.CHART_TEMPLATE, UnreadReason.TEST_INPUT)
+
+_KIND = re.compile(r"""^[ \t{-]*+"?kind"?: *+["']?(\w*)""", re.MULTILINE)
+_POD_SETTING = re.compile(r"""containers|\b(?:cpu|memory)["']?:""")
+
+
+class _Role(NamedTuple):
+    """What the layout says about a file, which is all that its parsing depends on."""
+
+    reason: UnreadReason | None
+    is_release_file: bool
+    is_kustomization: bool
+    is_unlisted: bool
+    """Whether it is next to a kustomization or patch, but not applied."""
+
+
+@dataclass(eq=False)
+class PlainFile:
+    """A file, and its documents once it is parsed."""
+
+    path: str
+    contents: Contents
+    role: _Role | None = None
+    """None if it is not read at all."""
+    parsed: ParsedFile | None = None
+    is_loaded: bool = False
+    """Whether its documents are part of the result of discovery."""
+    handles: list[ObjectHandle] | None = None
+
+    @property
+    def result(self) -> ParsedFile:
+        """Its documents if it is loaded, and otherwise only its status."""
+        if self.is_loaded and self.parsed:
+            return self.parsed
+        contents = self.contents
+        return ParsedFile(reason=contents.reason, has_skipped_documents=contents.has_documents)
+
+
+class PlainFiles:
+    """The plain files of one revision. More are added as builds turn out not to read them."""
+
+    def __init__(
+        self,
+        tree: RecordingTree,
+        layout: RepositoryLayout,
+        kind_filter: KindFilter,
+        wanted: PathSet,
+    ) -> None:
+        """Start without files. Those under `wanted` are loaded as they are added."""
+        self._tree, self._layout, self._kind_filter, self._wanted = (
+            tree,
+            layout,
+            kind_filter,
+            wanted,
+        )
+        self.alias_budget = AliasBudget()
+        self.by_path: dict[str, PlainFile] = {}
+
+    def add(self, entries: Iterable[ManifestFile | SkippedFile]) -> None:
+        """Describe the files. Only those that are new to the plan, wanted or broken are parsed."""
+        recorder, files, keys = self._tree.recorder, [], {}
+        for item in entries:
+            file = self.by_path[item.path] = self._classify_file(item)
+            if file.role:
+                files.append(file)
+                key = compute_digest("file", file.path, file.role)
+                if contents := recorder.find_row(key):
+                    file.contents = contents
+                else:
+                    keys[file] = key
+                file.is_loaded = self._wanted.contains(file.path) or file.contents.has_syntax_error
+        self._parse([file for file in files if file.is_loaded or file in keys])
+        for file in files:
+            if file in keys:
+                file.contents = recorder.add_row(keys[file], partial(self._describe, file))
+                file.is_loaded |= file.contents.has_syntax_error
+            elif file.contents.has_syntax_error:  # The alias budget of that run may have caused it.
+                file.contents = self._describe(file)
+
+    def load(self, paths: Iterable[str]) -> None:
+        """Make the documents of the files part of the result."""
+        files = [self.by_path[path] for path in sorted(paths) if path in self.by_path]
+        self._parse([file for file in files if file.role])
+        for file in files:
+            file.is_loaded = True
+
+    def parse_file(self, file: PlainFile) -> ParsedFile:
+        """Return the documents of a file, without making it loaded."""
+        self._parse([file])
+        assert file.parsed is not None
+        return file.parsed
+
+    def iter_objects(self, inputs: Container[str]) -> Iterator[ObjectHandle]:
+        """Yield the GitOps objects, except those in the `inputs` of targets."""
+        for path, file in self.by_path.items():
+            if file.contents.objects and path not in inputs:
+                if file.handles is None:
+                    file.handles = self._build_handles(file)
+                yield from file.handles
+
+    def _build_handles(self, file: PlainFile) -> list[ObjectHandle]:
+        @cache
+        def parse() -> list[GitOpsObject]:
+            return parse_objects(self.parse_file(file).documents[0].source)
+
+        def load(index: int) -> GitOpsObject:
+            return parse()[index]
+
+        [(_, outlines)] = file.contents.objects
+        place = Place(file.path)
+        return [
+            ObjectHandle(
+                item,
+                place,
+                item.namespace or None,
+                f"{file.path} {item.digest}",
+                partial(load, index),
+            )
+            for index, item in enumerate(outlines)
+        ]
+
+    def _classify_file(self, item: ManifestFile | SkippedFile) -> PlainFile:
+        path, layout = item.path, self._layout
+        if isinstance(item, SkippedFile):
+            return PlainFile(path, _describe_skipped(item.reason))
+        reason = None if path == STDIN else classify_by_path(path, layout)
+        if reason in NEVER_PARSED:
+            return PlainFile(path, _describe_skipped(reason))
+        directory = path.rpartition("/")[0]
+        is_beside = directory in layout.kustomizations or directory in layout.patch_directories
+        role = _Role(
+            reason,
+            path in layout.release_files,
+            path in layout.kustomization_files,
+            is_beside and path not in layout.references.applied,
+        )
+        return PlainFile(path, _describe_skipped(None), role)
+
+    def _describe(self, file: PlainFile) -> Contents:
+        self._tree.identify(file.path)  # It was read before, with the others.
+        return describe_contents([self.parse_file(file)], self._kind_filter)
+
+    def _parse(self, files: Iterable[PlainFile]) -> None:
+        pending = [(file, file.role) for file in files if file.role and file.parsed is None]
+        with self._tree.recorder.pause():
+            texts = [self._read_file(file.path, role) for file, role in pending]
+            preload_texts(text for text in texts if isinstance(text, str))
+            for (file, role), text in zip(pending, texts, strict=True):
+                file.parsed = (
+                    self._parse_text(file.path, text, role) if isinstance(text, str) else text
+                )
+
+    def _read_file(self, path: str, role: _Role) -> str | ParsedFile:
+        """Return the text to parse, or the result for a file that has none."""
+        try:
+            return decode_text(self._tree.read(path))
+        except UnreadableFileError as error:
+            return ParsedFile(reason=error.reason)
+        except NotTextError as error:
+            return ParsedFile(reason=role.reason or error.reason)
+
+    def _parse_text(self, path: str, text: str, role: _Role) -> ParsedFile:
+        kind_filter, alias_budget = self._kind_filter, self.alias_budget
+        if role.is_release_file and not is_manifest(text):
+            return ParsedFile(reason=UnreadReason.NO_KIND)
+        parsed_file = parse_file_text(path, text, kind_filter, alias_budget)
+        if path == STDIN:
+            return parsed_file
+        if role.is_kustomization and (kustomization := read_kustomization(self._tree, path)):
+            return _drop_kustomization(kustomization, parsed_file)
+        source = Source(path, path, text, is_template=True)
+        parsed_file = _parse_template(source, parsed_file, kind_filter, alias_budget) or parsed_file
+        if parsed_file.reason is SkipReason.TEMPLATE and _has_only_other_kinds(text, kind_filter):
+            return ParsedFile(parsed_file.documents, unparsed=parsed_file.unparsed)
+        if role.reason and not has_relevant_objects(parsed_file, kind_filter.relevant):
+            return ParsedFile(reason=role.reason)
+        if role.is_unlisted and _has_cluster_object(parsed_file, kind_filter.relevant):
+            # It is usually a disabled patch, which can look like a complete object.
+            return ParsedFile(reason=UnreadReason.UNREFERENCED)
+        if _is_patch(parsed_file):
+            return ParsedFile(reason=UnreadReason.PATCH)
+        return parsed_file
+
+
+@cache
+def _describe_skipped(reason: StrEnum | None) -> Contents:
+    return Contents(reason=reason)
+
+
+def _has_cluster_object(parsed_file: ParsedFile, kinds: Container[str]) -> bool:
+    # Without `metadata`, it configures a tool, as the `kind: Cluster` of kind does.
+    return any(
+        get_kind(document.data) in kinds and get_field(document.data, "metadata")
+        for document in parsed_file.documents
+    )
+
+
+def may_affect_pods(text: str, kind_filter: KindFilter) -> bool:
+    """Return whether a text, which may be a template, looks like a relevant manifest."""
+    kinds = set(_KIND.findall(text)) if "apiVersion" in text else set()
+    # A Service is relevant only if it is Knative's, which has containers.
+    is_known = any(
+        kind in kind_filter.relevant or kind in DEPLOYING_KINDS for kind in kinds - {"Service"}
+    )
+    return is_known or (bool(kinds) and _POD_SETTING.search(text) is not None)
+
+
+def _has_only_other_kinds(text: str, kind_filter: KindFilter) -> bool:
+    """Return whether a template states its kinds, and all are as harmless as an Ingress."""
+    kinds = _KIND.findall(text)
+    is_literal = bool(kinds) and all(kind and not kind.endswith("List") for kind in kinds)
+    return is_literal and "apiVersion" in text and not may_affect_pods(text, kind_filter)
+
+
+def _is_patch(parsed_file: ParsedFile) -> bool:
+    """Return whether each document has a `$patch` directive, even if nothing applies the file."""
+    directives = [get_field(document.data, "$patch") for document in parsed_file.documents]
+    return bool(directives) and all(directives) and not parsed_file.invalid
+
+
+def _parse_template(
+    source: Source, as_yaml: ParsedFile, kind_filter: KindFilter, alias_budget: AliasBudget
+) -> ParsedFile | None:
+    """Parse a file again with placeholders, or return None if the result `as_yaml` stands."""
+    if is_ytt_template(source.text):  # It is valid YAML, but its comments are code.
+        template = parse_source(source, kind_filter, alias_budget)
+        return None if as_yaml.invalid else template._replace(invalid=())
+    is_yaml = source.path.lower().endswith(MANIFEST_SUFFIXES)
+    reasons = {item.reason for item in as_yaml.invalid}
+    has_expressions = reasons == {SkipReason.TEMPLATE}
+    has_variables = bool(as_yaml.documents or reasons) and has_bare_variable(source.text)
+    if is_yaml and not (has_expressions or has_variables):
+        return None
+    template = parse_source(source, kind_filter, alias_budget)
+    # Placeholders in an Application would invent clusters and missing directories.
+    if has_deploying_object(template):
+        return None if is_yaml else ParsedFile(reason=SkipReason.TEMPLATE)
+    # A syntax error that the variables do not explain stays an error.
+    tolerated = len(as_yaml.invalid) if has_expressions else 0
+    if is_yaml and len(template.invalid) > tolerated:
+        return None
+    return template
+
+
+def _drop_kustomization(kustomization: ParsedFile, parsed_file: ParsedFile) -> ParsedFile:
+    """Return the rest of a file whose first document is a kustomization, valid or not."""
+    first = (kustomization.documents or kustomization.invalid)[0]
+
+    def is_other(document: AnyDocument) -> bool:
+        return document.number != first.number
+
+    return ParsedFile(
+        # The kustomization itself is not a cluster object.
+        documents=tuple(filter(is_other, parsed_file.documents)),
+        invalid=(*kustomization.invalid, *filter(is_other, parsed_file.invalid)),
+        unparsed=tuple(filter(is_other, parsed_file.unparsed)),
+        reason=kustomization.reason,
+    )

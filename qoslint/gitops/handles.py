@@ -1,0 +1,112 @@
+"""GitOps objects as the stored plan knows them: by name, until their content is needed."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from qoslint.core.fields import get_field, get_str, iter_mappings
+from qoslint.core.serialization import compute_digest, register_types
+from qoslint.gitops.argocd.clusters import is_cluster_secret
+from qoslint.gitops.objects import GitOpsObject, Place, iter_data_references, iter_gitops_objects
+from qoslint.source.document import Document
+
+
+class ObjectOutline(NamedTuple):
+    """What is needed of a GitOps object to resolve the others."""
+
+    group: str
+    kind: str
+    name: str
+    namespace: str
+    """The declared namespace, or ""."""
+    digest: str
+    """It identifies the content of the object, and the file and line that it comes from."""
+    data_references: tuple[tuple[str, str], ...] = ()
+    """The kind and name of each ConfigMap and Secret that it reads."""
+    is_cluster_secret: bool = False
+    exported_owners: tuple[tuple[str, str], ...] | None = None
+    """If it is saved `kubectl get` output, the kind and name of each owner."""
+
+
+register_types(ObjectOutline)
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class ObjectHandle:
+    """A GitOps object in a file or in the output of a target, which may not be parsed yet."""
+
+    outline: ObjectOutline
+    place: Place
+    namespace: str | None
+    """As `GitOpsObject.namespace`."""
+    key: str
+    """It identifies all that `load` returns, for the keys of rows."""
+    load: Callable[[], GitOpsObject]
+
+    @property
+    def kind(self) -> str:
+        """The kind of the object."""
+        return self.outline.kind
+
+    @property
+    def name(self) -> str:
+        """The name of the object."""
+        return self.outline.name
+
+
+def list_objects(documents: Iterable[Document]) -> list[GitOpsObject]:
+    """Return the objects in the documents, and those that the Flux Operator creates for them."""
+    declared = list(iter_gitops_objects(documents))
+    return [*declared, *(item for obj in declared for item in _expand_flux_instance(obj))]
+
+
+def outline_object(obj: GitOpsObject) -> ObjectOutline:
+    """Return the outline of an object."""
+    document, metadata = obj.document, get_field(obj.data, "metadata")
+    rendered = document.source.rendered
+    origin: object = document.line
+    if rendered:
+        origin = rendered.origins[document.number :][:1], rendered.has_unknown_variables
+    owners = None
+    if rendered is None and get_str(metadata, "uid"):
+        references = iter_mappings(get_field(metadata, "ownerReferences"))
+        owners = tuple((get_str(item, "kind"), get_str(item, "name")) for item in references)
+    return ObjectOutline(
+        obj.group,
+        obj.kind,
+        obj.name,
+        get_str(metadata, "namespace"),
+        compute_digest(document.text, document.number, obj.root, obj.kind, origin),
+        tuple(iter_data_references(obj.data)),
+        is_cluster_secret(obj.data),
+        owners,
+    )
+
+
+def _expand_flux_instance(obj: GitOpsObject) -> Iterator[GitOpsObject]:
+    """Yield the source and Kustomization created for a FluxInstance's `sync`, if any."""
+    sync = get_field(obj.data, "spec", "sync")
+    if obj.kind != "FluxInstance" or not get_str(sync, "url"):
+        return
+    kind = get_str(sync, "kind") or "GitRepository"
+    namespace = obj.namespace or "flux-system"
+    metadata = {"name": get_str(sync, "name") or namespace, "namespace": namespace}
+    source = {
+        "apiVersion": "source.toolkit.fluxcd.io/v1",
+        "kind": kind,
+        "metadata": metadata,
+        "spec": {"url": get_str(sync, "url"), "ref": {"name": get_str(sync, "ref")}},
+    }
+    sync_kustomization = {
+        "apiVersion": "kustomize.toolkit.fluxcd.io/v1",
+        "kind": "Kustomization",
+        "metadata": metadata,
+        "spec": {
+            "path": get_str(sync, "path"),
+            "sourceRef": {"kind": kind, "name": metadata["name"]},
+        },
+    }
+    yield obj._replace(data=source)
+    yield obj._replace(data=sync_kustomization)

@@ -1,0 +1,127 @@
+"""What a command selects, as plain data. `project.selection` applies it to a revision."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable
+from dataclasses import dataclass
+from functools import cached_property
+from typing import TypeAlias
+
+from qoslint.render.summary import ANY, ANY_LINK
+from qoslint.source.document import AnyDocument, Document, InvalidDocument, Route, SkippedDocument
+
+TargetName: TypeAlias = tuple[str, Route]
+"""The name and route of a target, which identify it across revisions."""
+
+CHART_NAMESPACES = frozenset({"default"})
+
+
+@dataclass(frozen=True, slots=True)
+class Footprint:
+    """Where something is. Both sets may contain `ANY`."""
+
+    clusters: frozenset[str]
+    namespaces: frozenset[str]
+    is_cluster_wide: bool
+    """Whether it also concerns the other namespaces of those clusters."""
+    is_independent_chart: bool = False
+    """Whether its objects in `default` are hidden from other standalone charts."""
+    provides: frozenset[int] = frozenset()
+    reads: frozenset[int] = frozenset()
+    """With `provides`, its links to other objects of those namespaces; see `TargetSummary`."""
+
+    def shares_namespace(self, other: Footprint) -> bool:
+        """Return whether both may have an object in the same namespace."""
+        own, others = self.namespaces, other.namespaces
+        if self.is_independent_chart and other.is_independent_chart:
+            own, others = own - CHART_NAMESPACES, others - CHART_NAMESPACES
+            if not own or not others:
+                return False
+        return may_overlap(own, others)
+
+    def depends_on(self, other: Footprint) -> bool:
+        """Return whether its results can depend on the objects of `other`, in the same cluster."""
+        if other.is_cluster_wide:
+            return True
+        has_link = ANY_LINK in other.provides or ANY_LINK in self.reads
+        return (has_link or not self.reads.isdisjoint(other.provides)) and self.shares_namespace(
+            other
+        )
+
+    def affects(self, other: Footprint) -> bool:
+        """Return whether a change with this footprint can alter the results in `other`."""
+        is_same_cluster = ANY in self.clusters or not self.clusters.isdisjoint(other.clusters)
+        return is_same_cluster and other.depends_on(self)
+
+
+def may_overlap(names: frozenset[str], others: frozenset[str]) -> bool:
+    """Return whether two sets of names, which may contain `ANY`, can have one in common."""
+    return ANY in names or ANY in others or not names.isdisjoint(others)
+
+
+@dataclass(frozen=True)
+class Change:
+    """What differs between two revisions; see `project.change.scope`."""
+
+    targets: frozenset[TargetName]
+    """The targets that were added, removed or changed."""
+    unedited: frozenset[TargetName]
+    """The charts among them in which only a file other than templates and values differs."""
+    files: frozenset[str]
+    """As `targets`, for the files that no target reads."""
+    documents: frozenset[Hashable]
+    """The objects of those targets that differ, or whose source does; see `identify_document`."""
+    footprints: frozenset[Footprint]
+    """Those of the objects that differ."""
+
+    def has_source_of(self, document: AnyDocument) -> bool:
+        """Return whether a document, or the text that it is written in, changed."""
+        rendered = document.source.rendered
+        if rendered is None:
+            return document.source.path in self.files
+        if (rendered.target, get_route(document)) not in self.targets:
+            return False
+        # A failure, or a document without a text, stands for the whole target.
+        if isinstance(document, InvalidDocument) or not document.source.text:
+            return True
+        return identify_document(document) in self.documents
+
+    def may_affect_clusters(self, names: frozenset[str]) -> bool:
+        """Return whether the change can alter any result in these clusters."""
+        return may_overlap(self._clusters, names)
+
+    @cached_property
+    def _clusters(self) -> frozenset[str]:
+        return frozenset[str]().union(*(item.clusters for item in self.footprints))
+
+    def affects(self, footprint: Footprint) -> bool:
+        """Return whether the change can alter the results within a footprint."""
+        return any(changed.affects(footprint) for changed in self.footprints)
+
+
+@dataclass(frozen=True)
+class Selection:
+    """What to report. The paths, cluster and change narrow each other; see `project.selection`."""
+
+    paths: tuple[str, ...] = (".",)
+    """Files and directories, relative to the root."""
+    cluster: str = ""
+    """The name of a cluster or variant; "" for all."""
+    change: Change | None = None
+    reach: frozenset[Footprint] = frozenset()
+    """Where context that changed under the paths applies. It extends the paths."""
+    former_targets: frozenset[TargetName] = frozenset()
+    """The changed targets that the paths selected at the base. Their failures stay selected."""
+
+
+def identify_document(document: Document | SkippedDocument) -> Hashable:
+    """Return a value that is equal at two revisions if a target renders the same object."""
+    source = document.source
+    return source.rendered and source.rendered.target, source.route, document.text
+
+
+def get_route(document: AnyDocument) -> Route:
+    """Return the route of a document, or of the target that failed to render it."""
+    if isinstance(document, InvalidDocument) and document.route:
+        return document.route
+    return document.source.route

@@ -1,0 +1,195 @@
+"""With a warm cache, the work of the hook follows the change, and not the size of the project."""
+
+import json
+import subprocess
+import sys
+
+import pytest
+
+from tests.conftest import Repository
+from tests.project import sources
+
+pytestmark = pytest.mark.slow
+
+REJECTED = "2Gi"
+COUNTER = """
+import json, sys
+from qoslint.cli.main import run_command
+from qoslint.discovery.work_list import WorkList
+from qoslint.git.blobs import BlobReader
+from qoslint.source import document
+
+counts = {"renders": [], "processes": 0, "blobs": set(), "rounds": 0}
+
+def count_process(event, arguments):
+    if event == "subprocess.Popen" and not str(arguments[1][0]).endswith("git"):
+        counts["processes"] += 1
+
+def spy(owner, name, record):
+    function = getattr(owner, name)
+    setattr(owner, name, lambda *args, **kwargs: (record(*args), function(*args, **kwargs))[1])
+
+sys.addaudithook(count_process)
+renders = counts["renders"]
+spy(WorkList, "_render_by_kind", lambda _, items, __: renders.extend(item.name for item in items))
+spy(WorkList, "run_rounds", lambda _: counts.update(rounds=counts["rounds"] + 1))
+spy(BlobReader, "read_blob", lambda _, blob: counts["blobs"].add(blob.path))
+counts["status"] = run_command(sys.argv[1:])
+counts["parsed"] = document._index_chunks.cache_info().misses
+counts["blobs"] = len(counts["blobs"])
+print(json.dumps(counts), file=sys.stderr)
+"""
+
+
+def list_names(count):
+    return [f"app{number:03}" for number in range(count)]
+
+
+def generate_plain(count, memory):
+    files = {"platform/limits.yaml": sources.limit_range("1Gi")}
+    for name in list_names(count):
+        own = memory if name == "app002" else "256Mi"
+        files[f"apps/{name}/deployment.yaml"] = sources.deployment(name, own)
+        files[f"apps/{name}/autoscaler.yaml"] = sources.autoscaler(name)
+        files[f"apps/{name}/budget.yaml"] = sources.disruption_budget(name)
+    return files
+
+
+def generate_applications(count, memory):
+    files = generate_plain(count, memory)
+    files["root.yaml"] = sources.application("root", "argocd")
+    files["argocd/platform.yaml"] = sources.application("platform", "platform")
+    for name in list_names(count):
+        files[f"argocd/{name}.yaml"] = sources.application(name, f"apps/{name}")
+    return files
+
+
+def generate_inline_values(count, memory):
+    files = generate_applications(0, memory) | sources.chart("charts/web")
+    for name in list_names(count):
+        helm = {"valuesObject": sources.size(memory if name == "app002" else "256Mi")}
+        files[f"argocd/{name}.yaml"] = sources.application(name, "charts/web", helm=helm)
+    return files
+
+
+def generate_releases(count, memory):
+    files = generate_plain(0, memory) | sources.chart("charts/web")
+    files["clusters/prod/source.yaml"] = sources.GIT_REPOSITORY
+    files["clusters/prod/platform.yaml"] = sources.flux_kustomization("platform", "platform")
+    for name in list_names(count):
+        own = memory if name == "app002" else "256Mi"
+        files[f"clusters/prod/{name}.yaml"] = sources.flux_kustomization(name, f"apps/{name}")
+        files[f"apps/{name}/kustomization.yaml"] = "resources: [release.yaml]\n"
+        files[f"apps/{name}/release.yaml"] = sources.helm_release(name, own)
+    return files
+
+
+def generate_app_of_apps(count, memory):
+    files = generate_applications(0, memory) | sources.chart("charts/web") | sources.APP_OF_APPS
+    files["argocd/apps.yaml"] = sources.application("apps", "charts/apps")
+    memory_by_name = dict.fromkeys(list_names(count), "256Mi") | {"app002": memory}
+    return files | {"charts/apps/values.yaml": sources.list_applications(memory_by_name)}
+
+
+def run_counted(repository, *arguments):
+    command = [sys.executable, "-c", COUNTER, "check", "--jobs=1", "--format=json", *arguments]
+    result = subprocess.run(
+        command, cwd=repository.root, capture_output=True, text=True, check=True
+    )
+    return json.loads(result.stderr.splitlines()[-1]), json.loads(result.stdout)
+
+
+def check_edit(repository, before, after):
+    """Fill the cache, stage an edit, and return the counts and the report of the hook."""
+    repository.write(before).commit()
+    subprocess.run(["git", "remote", "add", "origin", sources.URL], cwd=repository.root, check=True)
+    command = [sys.executable, "-m", "qoslint", "check"]
+    subprocess.run(command, cwd=repository.root, capture_output=True, check=True)
+    repository.write(after)
+    subprocess.run(["git", "add", "-A"], cwd=repository.root, check=True)
+    return run_counted(repository, "--staged")
+
+
+@pytest.mark.parametrize(
+    "generate",
+    [
+        generate_plain,
+        generate_applications,
+        generate_inline_values,
+        generate_releases,
+        generate_app_of_apps,
+    ],
+)
+def test_edit_costs_the_same_among_5_and_200_applications(tmp_path, monkeypatch, generate):
+    results = []
+    for count in (5, 200):
+        monkeypatch.setenv("QOSLINT_CACHE_DIR", str(tmp_path / f"cache-{count}"))
+        before, after = generate(count, "512Mi"), generate(count, REJECTED)
+        counts, report = check_edit(Repository(tmp_path / str(count)), before, after)
+        assert [pod["name"] for pod in report["pods"]] == ["app002"]
+        assert counts["status"] == 1
+        assert counts["rounds"] <= 2, "loading must not repeat discovery"
+        results.append(counts)
+    assert results[0] == results[1]
+
+
+@pytest.mark.parametrize(
+    ("access", "expected"),
+    [
+        ("", {"prod"}),
+        ('.Files.Get "robots.txt"', {"prod"}),
+        ('.Files.Get (printf "tags/%s" "a")', {"prod"}),
+        ('.Files.Get "values-prod.yaml"', {"dev", "prod"}),
+        ('.Files.Get (printf "%s.yaml" "a")', {"dev", "prod"}),
+        ('(index . "Files").Get "a"', {"dev", "prod"}),
+    ],
+)
+def test_edit_to_values_renders_the_environments_that_can_read_them(repository, access, expected):
+    files = sources.chart("web") | {
+        "web/values-dev.yaml": json.dumps(sources.size("256Mi")),
+        "web/values-prod.yaml": json.dumps(sources.size("512Mi")),
+        "web/templates/NOTES.txt": f"{{{{ {access or 1} }}}}",
+    }
+    edit = {"web/values-prod.yaml": json.dumps(sources.size("1Gi"))}
+    counts, _ = check_edit(repository, files, edit)
+    variants = {name.removeprefix("web").strip(" ()") for name in counts["renders"]}
+    assert variants == {f"values-{name}.yaml" for name in expected}
+
+
+def test_edit_to_a_file_that_a_nested_dependency_reads_is_checked(repository):
+    dependency = "dependencies: [{name: sub, version: 1.0.0, repository: 'file://./sub'}]\n"
+    files = {
+        "web/Chart.yaml": f"apiVersion: v2\nname: web\nversion: 1.0.0\n{dependency}",
+        "web/sub/Chart.yaml": "apiVersion: v2\nname: sub\nversion: 1.0.0\n",
+        "web/sub/templates/all.yaml": '{{ .Files.Get "text.yaml" | replace "KIND" "kind" }}',
+        "web/sub/text.yaml": sources.deployment("web").replace("kind", "KIND"),
+    }
+    edit = {"web/sub/text.yaml": files["web/sub/text.yaml"].replace("256Mi", "512Mi")}
+    _, report = check_edit(repository, files, edit)
+    assert {pod["name"] for pod in report["pods"]} == {"web"}
+
+
+def test_edit_in_one_environment_selects_no_other(repository):
+    files = {}
+    for name in ("dev", "staging", "prod"):
+        files[f"root-{name}.yaml"] = sources.application(f"root-{name}", f"web/{name}")
+        files[f"web/{name}/web.yaml"] = sources.deployment("web")
+        files[f"web/{name}/limits.yaml"] = sources.limit_range("1Gi")
+    _, report = check_edit(repository, files, {"web/dev/limits.yaml": sources.limit_range("2Gi")})
+    assert [pod["cluster"] for pod in report["pods"]] == ["dev"]
+
+
+@pytest.mark.parametrize("is_added", [True, False])
+def test_neighbors_under_a_quota_are_loaded_at_both_revisions(repository, is_added):
+    quota = {"hard": {"requests.memory": "100Gi"}}
+    files = {
+        "quota.yaml": sources.manifest("v1", "ResourceQuota", "q", "shop", spec=quota),
+        "old.yaml": sources.deployment("old", "100m"),
+        "web.yaml": sources.deployment("web"),
+    }
+    without = files | {"web.yaml": ""}
+    repository.write(without if is_added else files).commit()
+    repository.write(files if is_added else without)
+    subprocess.run(["git", "add", "-A"], cwd=repository.root, check=True)
+    counts, report = run_counted(repository, "--staged", "--require-complete")
+    assert (counts["status"], report["findings"]) == (0, [])

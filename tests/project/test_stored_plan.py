@@ -1,0 +1,351 @@
+"""The stored plan changes no result, whatever has happened to the repository or to the cache."""
+
+import json
+import os
+import random
+import subprocess
+import sys
+from pathlib import Path
+from unittest import mock
+
+import pytest
+from click.testing import CliRunner
+
+from qoslint.cli.main import cli
+from qoslint.core.cache import Cache
+from qoslint.gitops.deployer_rows import DeployerRows
+from qoslint.source.recorder import PlanStore, Recorder
+from qoslint.source.worktree import SkipReason
+from tests.project import sources
+from tests.render.cache_helpers import CANARY
+
+pytestmark = pytest.mark.slow
+
+SEEDS = range(int(os.environ.get("QOSLINT_TEST_PLAN_SEEDS", "1")))
+MEMORY = ("256Mi", "512Mi", "2Gi", "100m")
+
+
+def format_values(memory):
+    return f"resources:\n  limits:\n    memory: {memory}\n"
+
+
+def format_config_map(name, namespace, data):
+    return sources.manifest("v1", "ConfigMap", name, namespace, data=data)
+
+
+def format_application_set(generator, path):
+    spec = json.loads(sources.application("", path))["spec"]
+    template = {"metadata": {"name": "{{path.basename}}"}, "spec": spec}
+    content = {"generators": [{"git": {"repoURL": sources.URL, **generator}}], "template": template}
+    name = next(iter(generator))
+    return sources.manifest("argoproj.io/v1alpha1", "ApplicationSet", name, "argocd", spec=content)
+
+
+# Each project has fixed files, and files whose text is a function of an amount of memory. Those in
+# the third group are absent at first: their appearance changes a lookup, a listing or a glob.
+
+
+def build_plain():
+    variable = {
+        "apps/prod/web.yaml": lambda memory: sources.deployment("web", memory),
+        "apps/dev/web.yaml": lambda memory: sources.deployment("web", memory),
+        "limits.yaml": sources.limit_range,
+    }
+    absent = {
+        "apps/prod/kustomization.yaml": lambda _: "resources: [web.yaml]\nnamePrefix: a-\n",
+        "apps/prod/scaler.yaml": lambda _: sources.autoscaler("web"),
+        "apps/broken.yaml": lambda _: "kind: LimitRange\napiVersion: [\n",
+        "deploy/values.yaml": format_values,
+    }
+    return {}, variable, absent
+
+
+def build_helm():
+    fixed = sources.chart("web") | {"web/templates/extra.yaml": '{{ .Files.Get "files/a.yaml" }}'}
+    variable = {"web/values-prod.yaml": format_values, "limits.yaml": sources.limit_range}
+    absent = {
+        "web/files/a.yaml": lambda memory: sources.deployment("extra", memory),
+        "web/values-dev.yaml": format_values,
+        "env/qa/values.yaml": format_values,
+        "web/templates/limits.yaml": sources.limit_range,
+        "helmfile.yaml": lambda _: "releases: [{name: h, chart: ./web, values: [h.yaml]}]\n",
+        "h.yaml": format_values,
+    }
+    return fixed, variable, absent
+
+
+def build_kustomize():
+    fixed = {
+        "base/kustomization.yaml": "resources: [web.yaml]\n",
+        "overlays/prod/kustomization.yaml": "resources: [../../base, late.yaml]\n",
+    }
+    variable = {
+        "base/web.yaml": lambda memory: sources.deployment("web", memory),
+        "limits.yaml": sources.limit_range,
+    }
+    absent = {
+        "overlays/prod/late.yaml": lambda memory: sources.deployment("late", memory),
+        "overlays/dev/kustomization.yaml": lambda _: "resources: [../../base]\nnamespace: lab\n",
+        "base/unlisted.yaml": lambda memory: sources.deployment("unlisted", memory),
+    }
+    return fixed, variable, absent
+
+
+def build_argocd():
+    values_files = ["/values/*.yaml", "/settings/optional.yaml"]
+    optional = {"valueFiles": values_files, "ignoreMissingValueFiles": True}
+    fixed = sources.chart("charts/web") | sources.APP_OF_APPS
+    fixed |= {
+        "root.yaml": sources.application("root", "argocd"),
+        "argocd/apps.yaml": sources.application("apps", "charts/apps"),
+        "argocd/web.yaml": sources.application("web", "charts/web", helm=optional),
+        "argocd/teams.yaml": format_application_set(
+            {"directories": [{"path": "teams/*"}]}, "{{path}}"
+        ),
+    }
+    variable = {
+        "charts/apps/values.yaml": lambda item: sources.list_applications({"a": item, "b": "100m"}),
+        "teams/platform/limits.yaml": sources.limit_range,
+    }
+    absent = {
+        "settings/optional.yaml": format_values,
+        "values/more.yaml": format_values,
+        "charts/web/.argocd-source-b.yaml": lambda memory: json.dumps(
+            {"helm": {"valuesObject": sources.size(memory)}}
+        ),
+        "teams/new/web.yaml": lambda memory: sources.deployment("new", memory),
+        "teams/platform/kustomization.yaml": lambda _: "resources: []\n",
+        "argocd/direct.yaml": lambda memory: sources.deployment("direct", memory),
+    }
+    return fixed, variable, absent
+
+
+def build_flux():
+    settings = {"substituteFrom": [{"kind": "ConfigMap", "name": "settings"}]}
+    values_from = [{"kind": "ConfigMap", "name": "values", "optional": True}]
+    fixed = sources.chart("charts/web") | {
+        "clusters/prod/source.yaml": sources.GIT_REPOSITORY,
+        "clusters/prod/apps.yaml": sources.flux_kustomization("apps", "apps", postBuild=settings),
+        "apps/from.yaml": sources.helm_release("from", None, valuesFrom=values_from),
+        "apps/web.yaml": sources.deployment("web", "${MEMORY:=64Mi}"),
+    }
+    variable = {
+        "apps/release.yaml": lambda memory: sources.helm_release("inline", memory),
+        "apps/limits.yaml": sources.limit_range,
+    }
+    absent = {
+        ".sourceignore": lambda _: "apps/limits.yaml\n",
+        "clusters/prod/settings.yaml": lambda memory: format_config_map(
+            "settings", "flux-system", {"MEMORY": memory}
+        ),
+        "apps/values.yaml": lambda memory: format_config_map(
+            "values", "shop", {"values.yaml": format_values(memory)}
+        ),
+        "apps/kustomization.yaml": lambda _: "resources: [web.yaml, from.yaml]\n",
+    }
+    return fixed, variable, absent
+
+
+PROJECTS = [build_plain, build_helm, build_kustomize, build_argocd, build_flux]
+
+
+class History:
+    """A repository that is changed at random, and one cache for all of its states."""
+
+    def __init__(self, repository, build, seed):
+        self.repository, self.rng = repository, random.Random(seed)
+        fixed, self.variable, self.absent = build()
+        self.formats = self.variable | self.absent
+        repository.write(fixed | {file: write("512Mi") for file, write in self.variable.items()})
+        repository.commit()
+        self.git("remote", "add", "origin", sources.URL)
+        self.git("branch", "other")
+
+    def git(self, *arguments):
+        subprocess.run(
+            ["git", *arguments], cwd=self.repository.root, check=True, capture_output=True
+        )
+
+    def write(self, file):
+        text = "\n" * self.rng.randrange(2) + self.formats[file](self.rng.choice(MEMORY))
+        path = self.repository.root / file
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(text)
+
+    def choose_file(self):
+        files = [item for item in self.formats if Path(item).exists()]
+        if not files:
+            self.edit()
+        return self.rng.choice(files) if files else self.choose_file()
+
+    def edit(self):
+        self.write(self.rng.choice(list(self.variable)))
+
+    def delete(self):
+        Path(self.choose_file()).unlink()
+
+    def rename(self):
+        file = self.choose_file()
+        Path(file).rename(file.replace(".yaml", "-old.yaml"))
+
+    def switch_branch(self):
+        self.repository.write({"README.md": str(self.rng.random())}).commit()
+        self.git("checkout", "other")
+        self.git("branch", "--force", "previous", "@{-1}")
+        self.git("checkout", "--detach")
+        self.git("branch", "--force", "other", "previous")
+        self.edit()
+
+    def iter_steps(self):
+        """Make each kind of change, and add each absent file. Yield a name for each step."""
+        steps = [(f"add {file}", lambda file=file: self.write(file)) for file in self.absent]
+        others = (self.edit, self.edit, self.delete, self.rename, self.switch_branch)
+        steps += ((step.__name__, step) for step in others)
+        self.rng.shuffle(steps)
+        for name, step in steps:
+            step()
+            self.git("add", "--all")
+            yield name
+            if self.rng.random() < 0.7:
+                self.repository.write({"README.md": name}).commit()
+
+
+def check(*arguments):
+    options = ("check", "--format=json", "--allow-empty", *arguments)
+    result = CliRunner().invoke(cli, options, standalone_mode=False, catch_exceptions=False)
+    return result.return_value, json.loads(result.stdout)
+
+
+def check_without_rows(argument):
+    """Check with --no-cache, and keep the revisions of a change from sharing their rows too."""
+    with mock.patch("qoslint.discovery.scanner._open_store", lambda *_: PlanStore()):
+        return check(argument, "--no-cache")
+
+
+def assert_cache_changes_nothing(history):
+    check()
+    for name in history.iter_steps():
+        change = history.rng.choice(["--staged", "--since=HEAD"])
+        other = history.rng.choice([".", history.choose_file()])
+        for argument in history.rng.sample([change, other], 2):
+            assert check(argument) == check_without_rows(argument), (name, argument)
+
+
+@pytest.fixture(autouse=True)
+def enter_repository(repository, monkeypatch):
+    monkeypatch.chdir(repository.root)
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("build", PROJECTS)
+def test_every_result_equals_that_without_a_cache(repository, build, seed):
+    assert_cache_changes_nothing(History(repository, build, seed))
+
+
+def test_property_fails_if_absent_files_are_not_recorded(repository, monkeypatch):
+    record = Recorder.record
+
+    def record_if_present(recorder, name, argument=""):
+        absent = {"content": SkipReason.UNREADABLE, "is-file": "False"}.get(name)
+        if recorder._asked is not None and absent:
+            read = recorder._ask(f"{name} {argument}")
+            if recorder.store.reads[read][1] == absent:
+                return
+        record(recorder, name, argument)
+
+    monkeypatch.setattr(Recorder, "record", record_if_present)
+    with pytest.raises(AssertionError, match="add "):
+        assert_cache_changes_nothing(History(repository, build_argocd, 0))
+
+
+@pytest.fixture
+def staged(repository, tmp_path_factory, monkeypatch):
+    """Stage an edit that fails, with a warm cache. Return the file of the stored plan."""
+    directory = tmp_path_factory.mktemp("cache")
+    monkeypatch.setenv("QOSLINT_CACHE_DIR", str(directory))
+    history = History(repository, build_argocd, 0)
+    check()
+    repository.write({"teams/platform/limits.yaml": sources.limit_range("64Mi")})
+    history.git("add", "--all")
+    [plan] = [
+        path for path in directory.glob("*.json") if b'"content root.yaml"' in path.read_bytes()
+    ]
+    return plan
+
+
+def test_damaged_store_is_rebuilt_without_a_message(staged):
+    expected, content = check("--staged", "--no-cache"), staged.read_bytes()
+    assert expected[0] == 1
+    foreign = max(set(staged.parent.glob("*.json")) - {staged}).read_bytes()
+    edited = content.replace(b"LimitRange", b"LimitRangs")
+    for damaged in (b"", content[: len(content) // 2], edited, foreign, b"\xff" * 99):
+        staged.write_bytes(damaged)
+        assert check("--staged") == expected
+        assert len(staged.read_bytes()) > len(content) // 2
+
+
+def test_cache_that_cannot_be_written_changes_nothing(staged, monkeypatch):
+    def refuse(*_):
+        raise PermissionError
+
+    content = staged.read_bytes()
+    monkeypatch.setattr(Cache, "_prepare", refuse)
+    assert check("--staged") == check("--staged") == check("--staged", "--no-cache")
+    assert staged.read_bytes() == content
+
+
+def test_concurrent_runs_and_a_killed_one_change_nothing(staged):
+    expected = check("--staged", "--no-cache")
+    arguments = ["check", "--staged", "--format=json"]
+    dying = "import os, pathlib; pathlib.Path.replace = lambda *_: os._exit(9)\n"
+    script = "from qoslint.cli.main import main; main()"
+    commands = (
+        [sys.executable, "-c", code, *arguments] for code in (dying + script, script, script)
+    )
+    killed = subprocess.run(next(commands), capture_output=True, check=False)
+    assert killed.returncode == 9
+    for process in [subprocess.Popen(command, stdout=subprocess.PIPE) for command in commands]:
+        output, _ = process.communicate()
+        assert (process.returncode, json.loads(output)) == expected
+    assert check("--staged") == expected
+
+
+def test_plan_is_rebuilt_if_a_row_cannot_be_reproduced(staged, monkeypatch):
+    """That happens if the render cache is lost, and a chart's output depends on chance."""
+    expected, complete = check("--staged", "--no-cache"), DeployerRows.complete
+
+    def fail_once(rows, _):
+        monkeypatch.setattr(DeployerRows, "complete", complete)
+        rows.recorder.store.discard()
+
+    monkeypatch.setattr(DeployerRows, "complete", fail_once)
+    assert check("--staged") == expected
+    assert DeployerRows.complete is complete
+
+
+def test_store_holds_no_document_data(repository, monkeypatch):
+    fixed, variable, _ = build_flux()
+    data = {"values.yaml": f"token: {CANARY}\n"}
+    patches = [{"patch": sources.deployment("web").replace("app:1", CANARY)}]
+    files = fixed | {file: write("1Gi") for file, write in variable.items()}
+    files |= {
+        "apps/values.yaml": format_config_map("values", "shop", data),
+        "apps/secret.yaml": sources.manifest("v1", "Secret", "s", "shop", stringData=data),
+        "apps/release.yaml": sources.helm_release("inline", None, values={"token": CANARY}),
+        "clusters/prod/settings.yaml": format_config_map("settings", "flux-system", {"A": CANARY}),
+        "clusters/prod/patched.yaml": sources.flux_kustomization(
+            "patched", "apps", patches=patches
+        ),
+        "other/kustomization.yaml": f"secretGenerator: [{{name: s, literals: [a={CANARY}]}}]\n"
+        f"resources: ['https://user:{CANARY}@git.example/base?token={CANARY}']\n",
+        "argocd/app.yaml": sources.application(
+            "a", "charts/web", helm={"parameters": [{"name": "a", "value": CANARY}]}
+        ).replace("https://", f"https://user:{CANARY}@"),
+    }
+    repository.write(files).commit()
+    plans = []
+    monkeypatch.setattr(Cache, "put", lambda _, key, value: plans.append((key, json.dumps(value))))
+    check()
+    [text] = [text for key, text in plans if key.startswith("plan ")]
+    assert "HelmRelease shop/inline" in text
+    assert CANARY not in text

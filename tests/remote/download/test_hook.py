@@ -1,0 +1,74 @@
+"""The Git hook fetches only what a change needs, and waits for no host twice."""
+
+import subprocess
+import time
+
+import pytest
+
+from tests.remote.download.manifests import BURSTABLE, application, chart, pod
+
+pytestmark = pytest.mark.slow
+
+
+def run_hook(project, files):
+    """Stage the files, check them as the hook does, and commit them. Return the report."""
+    project.write(files)
+    subprocess.run(["git", "add", "-A"], cwd=project.root, check=True)
+    report = project.run_json("check", "--staged", "--fetch")
+    project.commit()
+    return report
+
+
+def deploy(server, version, name="a", replicas=1):
+    values = f"helm: {{valuesObject: {{replicas: {replicas}}}}}"
+    return {f"{name}.yaml": application(server.url, version, "chart: web", values, name=name)}
+
+
+@pytest.mark.parametrize("version", ["1.0.0", "1.x"])
+def test_nothing_new_to_download_makes_no_request(project, server, other_server, version):
+    server.add_chart("web", "1.0.0", chart(resources=BURSTABLE))
+    project.write(deploy(server, version) | deploy(other_server, "1.0.0", "other")).commit()
+
+    first = run_hook(project, deploy(server, version, replicas=2))
+    assert [item["name"] for item in first["pods"]] == ["a-web"]
+    assert server.requests
+    server.requests.clear()
+
+    second = run_hook(project, deploy(server, version, replicas=3))
+    third = run_hook(project, {"pod.yaml": pod("plain", BURSTABLE)})
+    assert [item["name"] for item in (*second["pods"], *third["pods"])] == ["a-web", "plain"]
+    assert server.requests == other_server.requests == []
+    assert not any(report["coverage"]["unchecked"] for report in (first, second, third))
+
+
+def test_gate_fetches_every_source_because_any_may_hold_context(project, server):
+    limits = (
+        "apiVersion: v1\nkind: LimitRange\nmetadata: {name: l, namespace: default}\n"
+        "spec: {limits: [{type: Container, max: {memory: 64Mi}}]}\n"
+    )
+    files = {"limits/limits.yaml": limits, "limits/kustomization.yaml": "resources: [limits.yaml]"}
+    server.commit("platform", files, "v1.0.0")
+    remote = f"resources: ['{server.url}/org/platform.git//limits?ref=v1.0.0']"
+    project.write({"platform/kustomization.yaml": remote}).commit()
+    project.write({"pod.yaml": pod("plain", BURSTABLE)})
+    report = project.run_json("check", "--since=HEAD", "--fetch")
+    assert any("LimitRange" in finding["message"] for finding in report["findings"])
+
+
+def test_unreachable_host_is_left_alone_for_an_hour(project, server, monkeypatch):
+    server.routes["/index.yaml"] = lambda request: request.connection.close()
+    project.write(deploy(server, "1.0.0")).commit()
+    run_hook(project, deploy(server, "1.0.1"))
+    assert server.requests
+    server.requests.clear()
+
+    report = run_hook(project, deploy(server, "1.0.2"))
+    assert server.requests == []
+    assert [group["cause"] for group in report["coverage"]["unchecked"]] == ["fetch failed"]
+
+    later = time.time() + 3601
+    monkeypatch.setattr(time, "time", lambda: later)
+    server.add_chart("web", "1.0.3", chart())
+    assert [item["name"] for item in run_hook(project, deploy(server, "1.0.3"))["pods"]] == [
+        "a-web"
+    ]

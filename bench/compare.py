@@ -2,7 +2,6 @@
 
 import argparse
 import shutil
-import subprocess
 import sys
 import tempfile
 from pathlib import Path
@@ -29,7 +28,7 @@ def main() -> None:
     parser.add_argument("other", help="the qoslint executable to compare with")
     parser.add_argument("repository", type=Path, help="a clean Git work tree")
     parser.add_argument("path", help="one component of it")
-    parser.add_argument("file", help="a manifest with a container, to change one line of")
+    parser.add_argument("file", help="a manifest in it, to check on its own")
     parser.add_argument("--runs", type=int, default=3)
     parser.add_argument("--cache", type=Path, help="a directory in which to keep both caches")
     options = parser.parse_args()
@@ -41,9 +40,6 @@ def main() -> None:
         compare("Everything, warm", copy, options)
         compare("One component, warm", copy, options, options.path)
         file = copy / options.file
-        file.write_text(file.read_text("utf-8").replace("Mi\n", "0Mi\n", 1), "utf-8")
-        subprocess.run(["git", "add", options.file], cwd=copy, check=True)
-        compare("One-line `--staged`, warm", copy, options, "--staged")
         single = write_files(root / "single", {"a.yaml": file.read_text("utf-8")})
         compare("One plain file", single, options, "a.yaml")
         compare(

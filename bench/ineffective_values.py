@@ -85,7 +85,7 @@ def measure_precision(clones: Path, directories: list[Path]) -> None:
         state = load_with_charts(clones, directory).state
         if state.discovery.find_unread_values is None:
             continue
-        checkout = Checkout(state.tree.with_mounts(state.mounts.open))
+        checkout = Checkout(state.loader.tree.with_mounts(state.loader.fetcher.mounts.open))
         statuses = state.discovery.plan.targets
         releases = [item for item in statuses if not item.reason and list_charts(item, checkout)]
         for file in {file for item in releases for file in item.inputs if is_mounted(file)}:

@@ -8,12 +8,12 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.rejections import WorkloadRejection
 from qoslint.cluster.admission.steps import AdmissionStep
 from qoslint.cluster.admission.wording import format_container_clause, locate_defaults
-from qoslint.core.errors import correct_typo, format_suggestion_sentence
+from qoslint.core.errors import correct_typo, find_closest_match
 from qoslint.core.findings import OBJECT, Problem, Severity
 from qoslint.core.span import get_at_path
 from qoslint.k8s.admission.runtime_classes import RUNTIME_CLASS_KIND
 from qoslint.k8s.api.admission_outcome import RejectionReason
-from qoslint.k8s.api.priority import PRIORITY_CLASS_KIND
+from qoslint.k8s.api.priority import PRIORITY_CLASS_KIND, SYSTEM_PREFIX
 
 _CLASS_REFERENCES = {
     PRIORITY_CLASS_KIND: ("priorityClassName", "priority", RejectionReason.NO_PRIORITY_CLASS),
@@ -78,13 +78,20 @@ def report_missing_class(
         message = f"{kind} {name!r} was not found for {OBJECT}, so its {effect} is unknown."
     else:
         return
-    # Suggesting a system class for an application would exempt it from eviction.
-    typo = correct_typo(name, known)
-    is_system = name.startswith("system")
-    candidates = [
-        item for item in known if is_system or item == typo or not item.startswith("system-")
-    ]
-    suggestion = format_suggestion_sentence(name, candidates).strip()
+    match = suggest_class_name(name, known)
+    suggestion = f"Did you mean {match!r}?" if match else ""
+    if kind == PRIORITY_CLASS_KIND and name.startswith(SYSTEM_PREFIX) and not match:
+        suggestion = f"Use a class of your own; its name cannot start with `{SYSTEM_PREFIX}`."
     yield Problem(
         evaluated.workload.field_ref((field,)), message, severity=severity, help=suggestion
     )
+
+
+def suggest_class_name(name: str, known: Collection[str]) -> str | None:
+    """Return the known class that is closest to a name, or None.
+
+    A system class exempts pods from eviction, so it is suggested only for a typo of its name.
+    """
+    typo = correct_typo(name, known)
+    candidates = [item for item in known if item == typo or not item.startswith(SYSTEM_PREFIX)]
+    return find_closest_match(name, candidates)

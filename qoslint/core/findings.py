@@ -134,6 +134,8 @@ class Problem:
     """Internal: the amounts that `--unsafe-fixes` writes; only for `check_usage`."""
     contributors: tuple[ObjectId, ...] = ()
     """Other objects that cause the problem. A PATH that selects one also selects the problem."""
+    is_pedantic: bool = False
+    """Internal: whether to report it only where a rule of the pedantic preset would be."""
 
 
 @dataclass(frozen=True, slots=True, order=True)

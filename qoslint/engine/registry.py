@@ -35,6 +35,8 @@ class Rule:
     page: RulePage
     configured_severity: Severity | None
     options: RuleOptions
+    is_pedantic: bool = False
+    """Whether it would be selected as a pedantic rule, so that its pedantic problems count."""
 
     @property
     def severity(self) -> Severity:
@@ -102,9 +104,15 @@ def select_rules(settings: RuleSettings, packs: Iterable[RulePack]) -> tuple[Rul
         if code.startswith(settings.strict) and code.startswith(settings.ignore):
             raise UsageError(f"{code} is in rules.strict and cannot be ignored")
     return tuple(
-        Rule(page, _find_configured_severity(page, settings), _resolve_rule_options(page, settings))
+        Rule(
+            page,
+            _find_configured_severity(page, settings),
+            _resolve_rule_options(page, settings),
+            _is_selected(page.code, "pedantic", settings),
+        )
         for page in pages
-        if _is_selected(page, settings) and not page.code.startswith(settings.ignore)
+        if _is_selected(page.code, page.preset, settings)
+        and not page.code.startswith(settings.ignore)
     )
 
 
@@ -116,12 +124,12 @@ def filter_runnable(rules: Iterable[Rule], inputs: Collection[Input]) -> tuple[R
     return tuple(rule for rule in rules if rule.check.kind.requires in (None, *inputs))
 
 
-def _is_selected(page: RulePage, settings: RuleSettings) -> bool:
-    if page.code.startswith(settings.extend):
+def _is_selected(code: str, preset: str, settings: RuleSettings) -> bool:
+    if code.startswith(settings.extend):
         return True
     if settings.select:
-        return page.code.startswith(settings.select)
-    return _PRESET_LEVELS[page.preset] <= _PRESET_LEVELS[settings.preset]
+        return code.startswith(settings.select)
+    return _PRESET_LEVELS[preset] <= _PRESET_LEVELS[settings.preset]
 
 
 def _resolve_rule_options(page: RulePage, settings: RuleSettings) -> RuleOptions:

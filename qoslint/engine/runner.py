@@ -184,7 +184,8 @@ def _call_checks(
                     on_failure(f"{rule.page.code} on {label}: {type(error).__name__}: {error}")
                     continue
                 for problem in problems:
-                    if _is_selected(subject, problem):
+                    is_enabled = rule.is_pedantic or not problem.is_pedantic
+                    if is_enabled and _is_selected(subject, problem):
                         yield rule, subject, problem
 
 

@@ -1,14 +1,14 @@
 """Keys and entries of the render cache.
 
-The data of ConfigMaps and Secrets, and the schemas of CRDs, are never stored. Fresh renders are
-redacted in the same way, so a cache hit cannot change a result.
+The data of Secrets, that of ConfigMaps apart from heap settings, and the schemas of CRDs are never
+stored. Fresh renders are redacted in the same way, so a cache hit cannot change a result.
 """
 
 from __future__ import annotations
 
 import hashlib
 import json
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Set
 from dataclasses import astuple
 from functools import cache, lru_cache
 from pathlib import Path
@@ -16,6 +16,7 @@ from pathlib import Path
 from qoslint.core.cache import CachedJson
 from qoslint.core.fields import Fields, as_list, as_mapping, as_string_map, get_field, get_str
 from qoslint.core.findings import Location, Notice, NoticeKind
+from qoslint.core.heap_flags import HEAP_SETTINGS_FIELD, read_heap_settings
 from qoslint.gitops.argocd.clusters import read_cluster_secret, strip_credentials
 from qoslint.gitops.objects import DATA_KINDS
 from qoslint.render.errors import RenderError
@@ -166,9 +167,10 @@ def build_cache_entry(result: RenderResult, context: RenderContext) -> RenderOut
     if result.errors:
         return result.output if all(error.cacheable for error in result.errors) else None
     redacted: list[Fields] = []
+    kinds, heap_keys = context.kind_filter, _find_heap_keys(result)
     try:
         texts = tuple(
-            RenderedText(name, _redact_text(content, parsed_file, context.kind_filter, redacted))
+            RenderedText(name, _redact_text(content, parsed_file, kinds, heap_keys, redacted))
             for (name, content), parsed_file in zip(
                 result.output.texts, result.parsed_files, strict=True
             )
@@ -248,8 +250,24 @@ def _iter_unread_reasons(result: RenderResult) -> Iterator[object]:
     return (parsed_file.reason for parsed_file in result.parsed_files)
 
 
+def _find_heap_keys(result: RenderResult) -> set[str]:
+    """Return the keys with a heap setting. All ConfigMaps keep them, as one can override another."""
+    keys = set()
+    for parsed_file in result.parsed_files:
+        for document in parsed_file.documents:
+            for obj in (document.data, *as_list(get_field(document.data, "items"))):
+                if get_kind(obj) == "ConfigMap":
+                    settings = read_heap_settings(as_mapping(obj))
+                    keys.update(key for key, value in settings.items() if value)
+    return keys
+
+
 def _redact_text(
-    content: str, parsed_file: ParsedFile, kind_filter: KindFilter, redacted: list[Fields]
+    content: str,
+    parsed_file: ParsedFile,
+    kind_filter: KindFilter,
+    heap_keys: Set[str],
+    redacted: list[Fields],
 ) -> str:
     """Redact a text, preserving document numbers. Append stripped objects to `redacted`."""
     parsed: Iterable[Document | SkippedDocument] = (*parsed_file.documents, *parsed_file.unparsed)
@@ -257,7 +275,7 @@ def _redact_text(
     documents = []
     for number, piece in enumerate(split_documents(content)):
         item = by_number.get(number)
-        document = _redact_document(piece.text, item, kind_filter, redacted)
+        document = _redact_document(piece.text, item, kind_filter, heap_keys, redacted)
         is_separated = number == 0 or document.startswith("---")
         documents.append(document if is_separated else f"---\n{document}")
     joined = "".join(documents)
@@ -270,6 +288,7 @@ def _redact_document(
     content: str,
     item: Document | SkippedDocument | None,
     kind_filter: KindFilter,
+    heap_keys: Set[str],
     redacted: list[Fields],
 ) -> str:
     if item is None:  # not a Kubernetes object
@@ -293,8 +312,8 @@ def _redact_document(
     if any(map(read_cluster_secret, data_objects)):
         raise _UncacheableError
     if not kind_filter.may_affect_pods(get_kind(data), content):
-        return _dump_document(_keep_identity(as_mapping(data)))
-    return _dump_document(_strip_data(data))
+        return _dump_document(_reduce_object(as_mapping(data), heap_keys))
+    return _dump_document(_strip_data(data, heap_keys))
 
 
 def _dump_document(data: object) -> str:
@@ -324,23 +343,29 @@ def _iter_data_objects(value: object) -> Iterator[Fields]:
         yield from _iter_data_objects(item)
 
 
-def _strip_data(value: object) -> object:
+def _strip_data(value: object, heap_keys: Set[str]) -> object:
     """Remove the data of a ConfigMap or Secret, or of those in a List."""
     if not isinstance(value, dict) or not any(_iter_data_objects(value)):
         return value
     if get_kind(value).endswith("List") and not any(_iter_data_objects({**value, "items": None})):
-        return {**value, "items": [_strip_data(item) for item in as_list(value.get("items"))]}
+        items = as_list(value.get("items"))
+        return {**value, "items": [_strip_data(item, heap_keys) for item in items]}
     if not _is_data_object(value) or "items" in value:
         # The data is mixed with other content, such as the values of a HelmRelease.
         raise _UncacheableError
-    return _keep_identity(value)
+    return _reduce_object(value, heap_keys)
 
 
-def _keep_identity(obj: Fields) -> Fields:
+def _reduce_object(obj: Fields, heap_keys: Set[str]) -> Fields:
+    """Keep an object's identity and, of a ConfigMap, the heap settings."""
+
     def select(fields: object) -> dict[str, str]:
         return {key: item for key, item in as_string_map(fields).items() if key in _IDENTITY_FIELDS}
 
-    return {**select(obj), "metadata": select(obj.get("metadata"))}
+    identity = {**select(obj), "metadata": select(obj.get("metadata"))}
+    settings = read_heap_settings(obj) if heap_keys and get_kind(obj) == "ConfigMap" else {}
+    kept = {key: value for key, value in settings.items() if key in heap_keys}
+    return {**identity, HEAP_SETTINGS_FIELD: kept} if kept else identity
 
 
 def _iter_searchable_texts(texts: Iterable[RenderedText]) -> Iterator[str]:

@@ -18,9 +18,10 @@ from typing import NamedTuple
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.cluster import Cluster
-from qoslint.cluster.manifests.heaps import HeapLimit, iter_heap_limits
+from qoslint.cluster.manifests.heaps import resolve_program_inputs
 from qoslint.cluster.manifests.objects import iter_authored_containers
-from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str
+from qoslint.core.fields import Fields, as_list, get_str
+from qoslint.core.heap_flags import JVM_HINT, HeapLimit
 from qoslint.core.measurements import MeasuredRange, UsageResource
 from qoslint.k8s.api.qos import QOSClass
 
@@ -34,7 +35,6 @@ _MIN_HEAP_SAVING_PERCENT = 25
 OOM_KILLED = "it was OOM-killed"
 _AUTOSCALED = "an autoscaler's utilization target depends on the request"
 _CACHE = "the rest of the usage is page cache, which the kernel reclaims"
-_JVM = re.compile(r"(?<![a-z])(?:java|jvm|jdk|jre|openjdk)(?![a-z])|-Xm[sx]", re.IGNORECASE)
 _HEADER = re.compile(r"(?:[ \t]*+(?:#.*+|---.*+)?\r?\n){0,50}")
 _GENERATED = re.compile(
     r"do not (?:edit|modify)|@generated|auto-?generated|automatically generated"
@@ -180,9 +180,11 @@ class Guards:
         if self.resource is not UsageResource.MEMORY or wanted.request >= current.request:
             return wanted, reason
         least, moves_limit = wanted.request, wanted.limit < current.limit
-        for container in map(self._resolve_env, self._iter_containers()):
-            heaps = list(iter_heap_limits(container))
-            if not heaps and _JVM.search(str(container)):
+        for container in self._iter_containers():
+            # A heap that the container only may get must fit too.
+            inputs = resolve_program_inputs(container, self.evaluated.find_config_maps)
+            heaps = [heap for item in inputs for heap in item.list_heap_limits()]
+            if not heaps and JVM_HINT.search(str([container, *(item.value for item in inputs)])):
                 return current, "it may run a JVM, whose maximum heap is not declared"
             for heap in heaps:
                 if (needed := self._measure_heap(heap, moves_limit=moves_limit)) > least:
@@ -205,16 +207,6 @@ class Guards:
         smaller_part = min(heap.resolve_bytes(limit), limit - heap.resolve_bytes(limit))
         # Only a soft limit, such as GOMEMLIMIT, can be the whole memory limit.
         return peak * limit // smaller_part if smaller_part > 0 else 0
-
-    def _resolve_env(self, container: Fields) -> Fields:
-        """Add the variables that `envFrom` takes from ConfigMaps in Git."""
-        env = list(as_list(container.get("env")))
-        for source in as_list(container.get("envFrom")):
-            for obj in self.cluster.list_objects("ConfigMap", self.evaluated.namespace):
-                if obj.name == get_field(source, "configMapRef", "name"):
-                    data = as_mapping(obj.data.get("data"))
-                    env += [{"name": name, "value": value} for name, value in data.items()]
-        return {**container, "env": env}
 
     def _would_end_guarantee(self, wanted: Amounts) -> bool:
         effective, (request, limit) = self.evaluated.effective, self.current

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.analysis.priorities import infer_importance
 from qoslint.analysis.volumes import find_scratch_disks
-from qoslint.plugin import EPHEMERAL_STORAGE, OBJECT, Problem, RuleOptions, WorkloadView
+from qoslint.plugin import EPHEMERAL_STORAGE, OBJECT, Problem, RuleOptions, Severity, WorkloadView
 
 
 def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Problem]:
@@ -29,10 +29,15 @@ def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Pro
                     ref,
                     f"{volume} can fill the node's disk: it has no sizeLimit and the pod has no "
                     f"{EPHEMERAL_STORAGE} limit.",
+                    severity=Severity.NOTE,
+                    is_pedantic=True,
                 )
         elif limit is not None and size.exceeds(limit):
             yield Problem(
                 ref,
                 f"{volume} has sizeLimit {size}, but the pod is evicted at its "
                 f"{EPHEMERAL_STORAGE} limit of {limit}.",
+                related=pod.find_defaults(*disk.writer, "resources", "limits", EPHEMERAL_STORAGE),
+                help=f"Raise limits.{EPHEMERAL_STORAGE} above {size}, leaving room for logs, or "
+                f"lower sizeLimit below {limit}.",
             )

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.cluster.manifests.heaps import HeapLimit, find_heap_limit
+from qoslint.cluster.manifests.heaps import ProgramInput, find_heap_limit, resolve_program_inputs
+from qoslint.core.heap_flags import HeapLimit
 from qoslint.plugin import (
     MEMORY,
     OBJECT,
     ContainerView,
-    PodView,
     Problem,
+    RelatedField,
     RuleOptions,
     WorkloadView,
 )
@@ -19,30 +20,47 @@ from qoslint.plugin import (
 def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Problem]:
     """Report each heap that can exceed its memory limit, or reach `percent` of it."""
     pod = workload.pod
-    if pod is None or workload.is_changed_by_operator:
+    # A Helm test runs for just a moment, and shares ConfigMaps for their other entries.
+    if pod is None or workload.is_changed_by_operator or "test" in workload.evaluated.workload.tags:
         return
     for container in pod.containers:
         limit = container.limit(MEMORY)
-        heap = find_heap_limit(workload.get_container_fields(container)) if limit.nanos else None
-        if heap is None:
+        found = _find_heap(workload, container) if limit.nanos else None
+        if found is None:
             continue
+        heap, source = found
         size = heap.resolve_bytes(limit.value())
         percent = size * 100 // limit.value()
         is_near = options["percent"] is not None and percent >= options["percent"]
-        if (size > limit.value() or is_near) and not _is_copied(workload, pod, container, heap):
-            yield Problem(
-                container.ref(*heap.path),
-                f"The heap of {container.label} of {OBJECT} can grow to {percent}% of its memory "
-                f"limit {limit} ({heap.setting}).",
-                related=pod.find_defaults(*container.path, "resources", "limits", MEMORY),
-            )
+        if size <= limit.value() and not is_near:
+            continue
+        if source.name and _is_copied(workload, container, pod.main_container, heap):
+            continue
+        related = pod.find_defaults(*container.path, "resources", "limits", MEMORY)
+        if source.config_map:
+            ref = source.config_map.field_ref(source.path)
+            limit_ref = container.ref("resources", "limits", MEMORY)
+            related = related or (RelatedField(limit_ref, "memory limit"),)
+        else:
+            ref = container.ref(*source.path)
+        yield Problem(
+            ref,
+            f"The heap of {container.label} of {OBJECT} can grow to {percent}% of its memory "
+            f"limit {limit} ({heap.setting}).",
+            related=related,
+        )
+
+
+def _find_heap(
+    workload: WorkloadView, container: ContainerView
+) -> tuple[HeapLimit, ProgramInput] | None:
+    fields = workload.get_container_fields(container)
+    return find_heap_limit(resolve_program_inputs(fields, workload.evaluated.find_config_maps))
 
 
 def _is_copied(
-    workload: WorkloadView, pod: PodView, container: ContainerView, heap: HeapLimit
+    workload: WorkloadView, container: ContainerView, main: ContainerView, heap: HeapLimit
 ) -> bool:
     """Return whether a helper only shares the environment of the main container, as charts do."""
-    if container.path == pod.main_container.path or heap.path[0] != "env":
-        return False
-    main = find_heap_limit(workload.get_container_fields(pod.main_container))
-    return main is not None and main.setting == heap.setting
+    found = _find_heap(workload, main) if container.path != main.path else None
+    return found is not None and found[0].setting == heap.setting

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from qoslint.cluster.admission.wording import describe_container, format_resource_name
 from qoslint.cluster.manifests.autoscalers import HorizontalAutoscaler
@@ -20,42 +21,51 @@ from qoslint.plugin import (
 )
 
 
+class _MissingRequest(NamedTuple):
+    scaler: HorizontalAutoscaler
+    target: UtilizationTarget
+    block: ResourceBlock
+
+
 def check_workload(workload: WorkloadView) -> Iterator[Problem]:
-    """Report each utilization target that the controller cannot compute."""
+    """Report, in one problem, the utilization targets that the controller cannot compute."""
     pod = workload.pod if workload.evaluated.scalers else None
     if pod is None or workload.is_changed_by_operator or pod.effective.unknown_mutators:
         return
+    missing = []
     for scaler in workload.evaluated.scalers:
         for target in scaler.utilization:
-            if missing := target.find_missing_requests(pod.effective.pod, pod.effective.features):
-                missing.sort(key=lambda block: block.path[:2] != pod.main_container.path)
-                yield _build_problem(workload, pod, scaler, target, missing)
+            for block in target.find_missing_requests(pod.effective.pod, pod.effective.features):
+                missing.append(_MissingRequest(scaler, target, block))
+    if missing:
+        missing.sort(key=lambda item: item.block.path[:2] != pod.main_container.path)
+        yield _build_problem(workload, pod, missing)
 
 
-def _build_problem(
-    workload: WorkloadView,
-    pod: PodView,
-    scaler: HorizontalAutoscaler,
-    target: UtilizationTarget,
-    missing: list[ResourceBlock],
-) -> Problem:
-    name = format_resource_name(target.resource)
-    owners = [describe_container(block.container) for block in missing]
-    refs, remedies = [], []
-    for block in missing:
+def _build_problem(workload: WorkloadView, pod: PodView, missing: list[_MissingRequest]) -> Problem:
+    targets, requests, remedies = [], [], []
+    owners: dict[str, list[str]] = {}
+    for scaler, target, block in missing:
+        name, owner = format_resource_name(target.resource), describe_container(block.container)
         ref, remedy = _find_remedy(workload, pod, block, target.resource)
-        refs.append(ref)
+        metric = scaler.object.field_ref(target.path)
+        targets.append(RelatedField(metric, f"{name} utilization target"))
+        requests.append(RelatedField(ref, f"{owner} has no {name} request", needs_same_fix=True))
         remedies.append(remedy)
-    related = [RelatedField(scaler.object.field_ref(target.path), f"{name} utilization target")]
-    for ref, owner in zip(refs[1:], owners[1:], strict=True):
-        related.append(RelatedField(ref, f"{owner} has no {name} request", needs_same_fix=True))
+        owners.setdefault(name, []).append(owner)
+    causes = (
+        f"no {name} request for {join_truncated(dict.fromkeys(owners[name]))}" for name in owners
+    )
+    # With a fixed number of replicas, an autoscaler has nothing to decide.
+    is_fixed = all(item.scaler.min_replicas == item.scaler.max_replicas for item in missing)
+    first, *others = dict.fromkeys(requests)
     return Problem(
-        refs[0],
-        f"The {scaler.object.kind} of {OBJECT} cannot scale on {name} utilization: "
-        f"no {name} request for {join_truncated(owners)}.",
-        related=tuple(related),
-        # With a fixed number of replicas, the autoscaler has nothing to decide.
-        severity=Severity.NOTE if scaler.min_replicas == scaler.max_replicas else None,
+        first.ref,
+        f"The {missing[0].scaler.object.kind} of {OBJECT} cannot scale on {' or '.join(owners)} "
+        f"utilization: {'; '.join(causes)}.",
+        related=(*dict.fromkeys(targets), *others),
+        severity=Severity.NOTE if is_fixed else None,
+        group_key=workload.evaluated.shared_label,
         help=" ".join(dict.fromkeys(remedies)),
     )
 

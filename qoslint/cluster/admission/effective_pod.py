@@ -11,6 +11,7 @@ Here `admitted` is None, and the first line is the primary outcome, which rules 
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
@@ -20,6 +21,7 @@ from qoslint.cluster.admission.steps import AdmissionStep, build_admission_step
 from qoslint.cluster.assembly.expectations import Expectation
 from qoslint.cluster.assembly.scopes import NamespaceScope
 from qoslint.cluster.manifests.autoscalers import HorizontalAutoscaler
+from qoslint.cluster.manifests.heaps import ConfigMapFinder, ConfigMapMatch
 from qoslint.cluster.manifests.kinds import ModelGap
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.cluster.manifests.workloads import UNKNOWN_KIND, Workload
@@ -32,6 +34,8 @@ from qoslint.k8s.api.admission_outcome import AdmissionOutcome
 from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.pod import Pod, is_critical_pod
 from qoslint.k8s.api.qos import QOSClass
+
+_WORD_SEPARATOR = re.compile(r"[-_./]")
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -176,6 +180,8 @@ class EvaluatedWorkload:
     """The scope objects that may apply and would change the result, each with the pod then."""
     scalers: tuple[HorizontalAutoscaler, ...] = ()
     """The horizontal autoscalers of a workload whose pod is known."""
+    find_config_maps: ConfigMapFinder = lambda _: ConfigMapMatch()
+    """Looks up the ConfigMaps that its containers name."""
 
     @property
     def admitted(self) -> bool | None:
@@ -274,6 +280,14 @@ class EvaluatedWorkload:
         """The display name, such as `Deployment shop/api`."""
         obj = self.workload.object
         return truncate_label(f"{obj.kind} {self.namespace}/{self.workload.name}")
+
+    @property
+    def shared_label(self) -> str:
+        """The label without the cluster's name, so that shop-dev/api matches shop-prod/api."""
+        own = _WORD_SEPARATOR.split(self.cluster)
+        names = (_WORD_SEPARATOR.split(name) for name in (self.namespace, self.workload.name))
+        kept = ("-".join(word for word in words if word not in own) for words in names)
+        return f"{self.workload.object.kind} {'/'.join(kept)}"
 
 
 def get_common_qos(outcomes: Iterable[AdmissionOutcome]) -> QOSClass | None:

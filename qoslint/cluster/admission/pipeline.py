@@ -11,7 +11,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
-from functools import cache, lru_cache
+from functools import cache, lru_cache, partial
 from itertools import islice
 
 from qoslint.cluster.admission.effective_pod import (
@@ -390,6 +390,7 @@ def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
             effective,
             alternatives=alternatives,
             scalers=cluster.find_scalers(workload.object),
+            find_config_maps=partial(cluster.find_config_maps, workload.object),
         )
 
     select_expectations = build_expectation_lookup(cluster.expectations)

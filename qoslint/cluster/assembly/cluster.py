@@ -40,6 +40,7 @@ from qoslint.cluster.manifests.autoscalers import (
     ScaleTarget,
     index_horizontal_autoscalers,
 )
+from qoslint.cluster.manifests.heaps import ConfigMapMatch
 from qoslint.cluster.manifests.kinds import WorkloadKind
 from qoslint.cluster.manifests.objects import KubeObject, TargetKey
 from qoslint.cluster.manifests.workloads import Workload, build_operator_workloads
@@ -201,6 +202,20 @@ class Cluster:
             if self.is_applied_with(scaler.object, workload) and not has_rival:
                 found.append(scaler)
         return tuple(found)
+
+    def find_config_maps(self, workload: KubeObject, name: str) -> ConfigMapMatch:
+        """Return the ConfigMaps with a name in a workload's target, or else in its namespace."""
+        by_target = self._finder.inventory.config_maps.get(name, {})
+        namespace = self.resolve_namespace(workload)
+
+        def select(objects: Iterable[KubeObject]) -> list[KubeObject]:
+            in_namespace = (obj for obj in objects if self.resolve_namespace(obj) == namespace)
+            return list(filter(self._finder.is_present, in_namespace))
+
+        own = select(by_target.get(workload.target, ()))
+        # Collections of examples reuse names in every file.
+        own = [obj for obj in own if obj.id.source == workload.id.source] or own
+        return ConfigMapMatch(own or select(chain(*by_target.values())), len(own) == 1)
 
     def get_webhooks(self, obj: KubeObject) -> Webhooks:
         """Return the mutators of an object, including those that stay within its target."""

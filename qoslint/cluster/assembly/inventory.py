@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 import bisect
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import cached_property
 from itertools import chain, groupby
 from operator import attrgetter
 from typing import Any, TypeAlias
 
 from qoslint.cluster.assembly.scopes import is_namespaced, is_scope_object
 from qoslint.cluster.manifests.kinds import KindRegistry, WorkloadKind
-from qoslint.cluster.manifests.objects import KubeObject, iter_objects
+from qoslint.cluster.manifests.objects import KubeObject, TargetKey, iter_objects
 from qoslint.cluster.manifests.workloads import KUSTOMIZED, PATCHED, Workload, extract_workloads
 from qoslint.core.fields import as_str
 from qoslint.discovery.layout import RepositoryLayout
@@ -152,6 +153,14 @@ class Inventory:
         self.failed_routes = plan.failed_routes
         self.detected_variants = plan.detected_variants
         self._files = [item.object.file for item in self.items]
+
+    @cached_property
+    def config_maps(self) -> Mapping[str, Mapping[TargetKey, Sequence[KubeObject]]]:
+        """The ConfigMaps by name and target."""
+        index: dict[str, dict[TargetKey, list[KubeObject]]] = {}
+        for obj in self.by_kind.get(("", "ConfigMap"), ()):
+            index.setdefault(obj.name, {}).setdefault(obj.target, []).append(obj)
+        return index
 
     def build_item(self, obj: KubeObject) -> InventoryItem:
         """Return an item for an object from outside the repository, without indexing it."""

@@ -1,97 +1,118 @@
-"""Heap limits of language runtimes, read from container arguments and environment.
+"""The arguments and environment of a container, and the heap limits that they declare.
 
-The JVM uses `-Xmx` and `-XX:MaxRAMPercentage` (`src/hotspot/share/runtime/arguments.cpp
-set_heap_size`), Go uses GOMEMLIMIT (`src/runtime/mgcpacer.go readGOMEMLIMIT`), and Node.js uses
-`--max-old-space-size` in MiB.
+Variables follow `pkg/kubelet/kubelet_pods.go makeEnvironmentVariables` (v1.34): the sources in
+`envFrom` apply in order, then the entries of `env`, and the last definition of a name wins.
+
+    envFrom   ConfigMap defaults   JAVA_OPTS=-Xmx4g   NODE_OPTIONS=--max-old-space-size=512
+    env                            JAVA_OPTS=-Xmx1g
+    result                         JAVA_OPTS=-Xmx1g   NODE_OPTIONS=--max-old-space-size=512
+
+Secrets are never read. One in `envFrom` is assumed to override nothing.
 """
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterator
-from typing import NamedTuple
+from collections.abc import Callable, Iterable, Sequence
+from typing import NamedTuple, TypeAlias
 
-from qoslint.core.fields import Fields, as_list, as_mapping, as_str
+from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.core.fields import Fields, as_list, as_mapping, as_str, get_field, get_str
+from qoslint.core.heap_flags import MILLION, HeapLimit, parse_heap_limits, read_heap_settings
 from qoslint.core.span import FieldPath
 
-_MAX_TEXT_LENGTH = 20_000
-"""Longer arguments and variables are scripts with embedded data, and are skipped."""
 
-_XMX = re.compile(r"(?<![\w-])-(?:Xmx|XX:MaxHeapSize=)(\d{1,18})([kKmMgGtT]?)(?![\w.])")
-_VARIABLE_SIZE = re.compile(r"-Xmx\d{0,18}[${<%@]")
-_PERCENTAGE = re.compile(r"(?<![\w-])-XX:MaxRAMPercentage=(\d{1,3})(?:\.(\d{1,4})\d{0,20})?(?!\w)")
-_OLD_SPACE = re.compile(r"(?<![\w-])--max[-_]old[-_]space[-_]size[= ](\d{1,9})(?![\w.])")
-_GO_LIMIT = re.compile(r"(\d{1,18})(?:B|([KMGT])iB)?")
+class ConfigMapMatch(NamedTuple):
+    """The ConfigMaps that a workload can mean by a name; none if it is missing."""
 
-_POWERS = {"": 0, "k": 1, "m": 2, "g": 3, "t": 4}
-_MILLION = 1_000_000
+    objects: Sequence[KubeObject] = ()
+    is_certain: bool = False
+    """Whether there is exactly one, and it is in the workload's own target."""
 
 
-class HeapLimit(NamedTuple):
-    """A heap limit in bytes, or in millionths of the container's memory limit."""
+ConfigMapFinder: TypeAlias = Callable[[str], ConfigMapMatch]
 
+
+class ProgramInput(NamedTuple):
+    """An argument or environment variable of a container."""
+
+    name: str
+    """Empty for an argument."""
+    value: str
+    """For the entry of a ConfigMap, only what `read_heap_settings` keeps."""
     path: FieldPath
-    """The argument or variable, relative to the container."""
-    setting: str
-    """The flag or variable as written, such as `-Xmx2g`."""
-    bytes: int = 0
-    millionths: int = 0
+    """Relative to the container, or to `config_map` if there is one."""
+    config_map: KubeObject | None = None
+    is_certain: bool = True
+    """False if the container may not get it, or it looks like a file rather than a setting."""
+    is_memory_limit: bool = False
+    """Whether the value is the container's own memory limit in bytes."""
 
-    def resolve_bytes(self, limit: int) -> int:
-        """Return the heap size in bytes under a container memory limit of `limit` bytes."""
-        return self.bytes or limit * self.millionths // _MILLION
+    def list_heap_limits(self) -> list[HeapLimit]:
+        """Return the heap limits that it declares."""
+        if self.is_memory_limit and self.name == "GOMEMLIMIT":
+            return [HeapLimit("GOMEMLIMIT from its memory limit", millionths=MILLION)]
+        return list(parse_heap_limits(self.name, self.value))
 
 
-def find_heap_limit(container: Fields) -> HeapLimit | None:
-    """Return the smallest heap limit that a container declares, or None.
+def find_heap_limit(inputs: Iterable[ProgramInput]) -> tuple[HeapLimit, ProgramInput] | None:
+    """Return the smallest heap limit and its source, or None if there is no certain one.
 
-    It is unknown which variable a start script uses. Within one string the last flag wins, and
-    absolute sizes take precedence over percentages.
+    It is unknown which variable a start script uses. Absolute sizes take precedence over
+    percentages.
     """
-    limits = list(iter_heap_limits(container))
-    sizes = [limit for limit in limits if limit.bytes]
-    smallest = min(sizes, key=lambda limit: limit.bytes, default=None)
-    return smallest or min(limits, key=lambda limit: limit.millionths, default=None)
+    found = [(limit, source) for source in inputs for limit in source.list_heap_limits()]
+    sizes = [item for item in found if item[0].bytes]
+    smallest = min(
+        sizes or found, key=lambda item: item[0].bytes or item[0].millionths, default=None
+    )
+    return smallest if smallest and smallest[1].is_certain else None
 
 
-def iter_heap_limits(container: Fields) -> Iterator[HeapLimit]:
-    """Yield every heap limit that a container declares."""
+def resolve_program_inputs(container: Fields, find: ConfigMapFinder) -> list[ProgramInput]:
+    """Return a container's arguments, and the variables that remain after all overrides."""
+    inputs = []
     for field in ("command", "args"):
         for index, argument in enumerate(as_list(container.get(field))):
-            yield from _parse_flags((field, index), as_str(argument))
-    for index, entry in enumerate(as_list(container.get("env"))):
-        variable = as_mapping(entry)
-        path = ("env", index)
-        if variable.get("name") == "GOMEMLIMIT":
-            yield from _parse_gomemlimit(path, variable)
-        else:
-            yield from _parse_flags((*path, "value"), as_str(variable.get("value")))
+            inputs.append(ProgramInput("", as_str(argument), (field, index)))
+
+    variables: dict[str, list[ProgramInput]] = {}
+    for source in as_list(container.get("envFrom")):
+        match = find(get_str(source, "configMapRef", "name"))
+        for key, entries in _read_entries(match).items():
+            name = get_str(source, "prefix") + key
+            is_certain = match.is_certain and name.isidentifier()
+            earlier = [] if match.is_certain else variables.get(name, [])
+            variables[name] = [
+                item._replace(name=name, is_certain=is_certain) for item in (*earlier, *entries)
+            ]
+    for index, variable in enumerate(map(as_mapping, as_list(container.get("env")))):
+        name = as_str(variable.get("name"))
+        # `JAVA_OPTS=$(JAVA_OPTS) -ea` extends the earlier value.
+        extended = variables.get(name, []) if f"$({name})" in as_str(variable.get("value")) else []
+        values = _resolve_variable(variable, ("env", index), find)
+        variables[name] = [*extended, *(item._replace(name=name) for item in values)]
+    return inputs + [item for items in variables.values() for item in items]
 
 
-def _parse_flags(path: FieldPath, argument: str) -> Iterator[HeapLimit]:
-    has_flag = "-X" in argument or "--max" in argument  # The patterns are much slower.
-    if not has_flag or len(argument) > _MAX_TEXT_LENGTH or _VARIABLE_SIZE.search(argument):
-        return
-    if sizes := [*_XMX.finditer(argument)]:
-        number, unit = sizes[-1].groups()
-        yield HeapLimit(path, sizes[-1][0], int(number) * 1024 ** _POWERS[unit.lower()])
-    elif percentages := [*_PERCENTAGE.finditer(argument)]:
-        whole, fraction = percentages[-1].groups("")
-        yield HeapLimit(path, percentages[-1][0], millionths=int(whole + fraction.ljust(4, "0")))
-    if sizes := [*_OLD_SPACE.finditer(argument)]:
-        yield HeapLimit(path, sizes[-1][0], int(sizes[-1][1]) * 1024**2)
+def _read_entries(match: ConfigMapMatch) -> dict[str, list[ProgramInput]]:
+    by_key: dict[str, list[ProgramInput]] = {}
+    for obj in match.objects:
+        for key, value in read_heap_settings(obj.data).items():
+            entry = ProgramInput(key, value, ("data", key), obj, match.is_certain)
+            by_key.setdefault(key, []).append(entry)
+    return by_key
 
 
-def _parse_gomemlimit(path: FieldPath, variable: Fields) -> Iterator[HeapLimit]:
-    value = as_str(variable.get("value"))
-    if match := _GO_LIMIT.fullmatch(value):
-        number, unit = match.groups("")
-        yield HeapLimit(
-            (*path, "value"), f"GOMEMLIMIT={value}", int(number) * 1024 ** _POWERS[unit.lower()]
-        )
-    source = as_mapping(as_mapping(variable.get("valueFrom")).get("resourceFieldRef"))
+def _resolve_variable(
+    variable: Fields, path: FieldPath, find: ConfigMapFinder
+) -> list[ProgramInput]:
+    """Return the possible values of an entry of `env`. An unknown one is empty."""
+    if selector := get_field(variable, "valueFrom", "configMapKeyRef"):
+        entries = _read_entries(find(get_str(selector, "name"))).get(get_str(selector, "key"))
+        return entries or [ProgramInput("", "", path)]
+    source = as_mapping(get_field(variable, "valueFrom", "resourceFieldRef"))
     in_bytes = source.get("divisor") in (None, "", "0", "1", 0, 1)
-    same_container = not source.get("containerName")
-    if same_container and in_bytes and source.get("resource") == "limits.memory":
-        field_path = (*path, "valueFrom", "resourceFieldRef", "resource")
-        yield HeapLimit(field_path, "GOMEMLIMIT from its memory limit", millionths=_MILLION)
+    if in_bytes and not source.get("containerName") and source.get("resource") == "limits.memory":
+        field = (*path, "valueFrom", "resourceFieldRef", "resource")
+        return [ProgramInput("", "", field, is_memory_limit=True)]
+    return [ProgramInput("", as_str(variable.get("value")), (*path, "value"))]

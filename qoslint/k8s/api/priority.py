@@ -47,7 +47,7 @@ HIGHEST_USER_DEFINABLE_PRIORITY = 1_000_000_000
 PREEMPT_LOWER_PRIORITY = "PreemptLowerPriority"
 PREEMPTION_POLICIES = (PREEMPT_LOWER_PRIORITY, "Never")
 
-_SYSTEM_PREFIX = "system-"
+SYSTEM_PREFIX = "system-"
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,11 +93,11 @@ def validate_priority_class(priority_class: PriorityClass) -> Iterator[FieldErro
     """Yield the errors for which the API server would reject the PriorityClass."""
     field = ROOT_FIELD.child("metadata")
     yield from validate_object_meta(priority_class.metadata, field, is_dns1123_subdomain)
-    if priority_class.name.startswith(_SYSTEM_PREFIX):
+    if priority_class.name.startswith(SYSTEM_PREFIX):
         for problem in _validate_system_class(priority_class):
             yield forbidden(
                 field.child("name"),
-                f"priority class names with '{_SYSTEM_PREFIX}' prefix are reserved for system use "
+                f"priority class names with '{SYSTEM_PREFIX}' prefix are reserved for system use "
                 f"only. error: {problem}",
             ).with_reason(RejectionReason.RESERVED_PRIORITY)
     elif priority_class.value > HIGHEST_USER_DEFINABLE_PRIORITY:

@@ -8,6 +8,7 @@ from itertools import groupby
 from typing import Annotated, Final, Literal, TypedDict
 
 from qoslint.analysis.protection import classify_workload, find_protection
+from qoslint.analysis.rejections import suggest_class_name
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload
 from qoslint.cluster.admission.rejections import WorkloadRejection
@@ -575,7 +576,7 @@ def _suggest_class_name(rejection: WorkloadRejection, effective: EffectivePod | 
     pod, namespace_scope = effective.authored, effective.namespace_scope
     match rejection.reason:
         case RejectionReason.NO_PRIORITY_CLASS:
-            return find_closest_match(
+            return suggest_class_name(
                 pod.priority_class_name, list_priority_class_names(namespace_scope)
             )
         case RejectionReason.NO_RUNTIME_CLASS:

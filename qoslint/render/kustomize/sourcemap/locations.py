@@ -16,6 +16,7 @@ Missing resources that an input does set map to the patch that drops them; see `
 from __future__ import annotations
 
 import json
+import re
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -26,7 +27,7 @@ from typing import NamedTuple
 
 from qoslint.core.findings import FieldPart, Location
 from qoslint.core.process import DEFAULT_LIMITS
-from qoslint.core.span import FILE_START, FieldPath, get_at_path
+from qoslint.core.span import FILE_START, FieldPath, get_at_path, get_line_span
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize import documents as kustomize_documents
 from qoslint.render.kustomize.build import collect_overlay_inputs, run_build
@@ -291,7 +292,7 @@ class _BuildSources:
         """Return a field's location, preferring matches in the object's source document."""
         proven = [target for target, _ in self.iter_targets(field) if target in matches]
         if not proven:
-            return self._locate_by_structure(field)
+            return self._locate_generator_entry(field) or self._locate_by_structure(field)
         target = proven[0]
         if origin := self._get_origin_document(field.document.number):
             in_origin = (item for item in proven if _is_same_document(matches[item].source, origin))
@@ -380,6 +381,22 @@ class _BuildSources:
         inline_documents = parse_valid_documents(origin.file, source.document.source.text)
         inline = InputDocument(inline_documents[source.document.number], (owner, owner_path))
         return locate_input_field(inline, path, part)
+
+    def _locate_generator_entry(self, field: LocationQuery) -> Location | None:
+        """Locate `KEY=value` in the literals or env files of a generator, for `data.KEY`."""
+        value = get_at_path(self.load_built(field.document.number), field.path)
+        if field.path[:-1] != ("data",) or not isinstance(value, str):
+            return None
+        key, text = re.escape(str(field.path[-1])), re.escape(value.partition("\n")[0])
+        entry = re.compile(rf"""(?:^[^#]*[\s\[,"']|^){key}=["']?{text}\s*(?:["',\]#]|$)""")
+        found = []
+        for file, role in self._inputs.files.items():
+            if role in (InputRole.KUSTOMIZATION, InputRole.DATA):
+                content = read_checkout_file(self._checkout, file) or ""
+                for number, line in enumerate(content.split("\n"), 1):
+                    if entry.search(line):
+                        found.append(Location(file, get_line_span(content, number)))
+        return replace(found[0], exact=len(found) == 1) if found else None
 
     def _locate_by_structure(self, field: LocationQuery) -> Location:
         """Locate a field that the search did not match, such as a name or a missing field."""

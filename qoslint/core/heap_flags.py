@@ -1,0 +1,95 @@
+"""The flags and variables that limit the heap of a language runtime.
+
+The JVM uses `-Xmx` and `-XX:MaxRAMPercentage` (`src/hotspot/share/runtime/arguments.cpp
+set_heap_size`), Go uses GOMEMLIMIT (`src/runtime/mgcpacer.go readGOMEMLIMIT`), and Node.js uses
+`--max-old-space-size` in MiB.
+
+A ConfigMap can hold passwords, so its values are reduced to these settings before they are used or
+cached:
+
+    JAVA_OPTS: -Xms1g -Xmx3g -Ddb.password=s3cret    ->    JAVA_OPTS: -Xmx3g
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from qoslint.core.fields import Fields, as_string_map
+
+HEAP_SETTINGS_FIELD = "qoslint.dev/heap-settings"
+"""The field that replaces the `data` of a ConfigMap in the render cache."""
+
+JVM_HINT = re.compile(r"(?<![a-z])(?:java|jvm|jdk|jre|openjdk)(?![a-z])|-Xm[sx]", re.IGNORECASE)
+"""Matches text which suggests that a container runs a JVM."""
+
+_MAX_TEXT_LENGTH = 20_000
+"""Longer arguments and variables are scripts with embedded data, and are skipped."""
+
+_XMX = re.compile(r"(?<![\w-])-(?:Xmx|XX:MaxHeapSize=)(\d{1,18})([kKmMgGtT]?)(?![\w.])")
+_VARIABLE_SIZE = re.compile(r"-Xmx\d{0,18}[${<%@]")
+_PERCENTAGE = re.compile(r"(?<![\w-])-XX:MaxRAMPercentage=(\d{1,3})(?:\.(\d{1,4})\d{0,20})?(?!\w)")
+_OLD_SPACE = re.compile(r"(?<![\w-])--max[-_]old[-_]space[-_]size[= ](\d{1,9})(?![\w.])")
+_GO_LIMIT = re.compile(r"(\d{1,18})(?:B|([KMGT])iB)?")
+_PLACEHOLDER = re.compile(r"\$[{(]|\{\{|<path:")
+
+_POWERS = {"": 0, "k": 1, "m": 2, "g": 3, "t": 4}
+MILLION = 1_000_000
+
+
+class HeapLimit(NamedTuple):
+    """A heap limit in bytes, or in millionths of the container's memory limit."""
+
+    setting: str
+    """The flag or variable as written, such as `-Xmx2g`."""
+    bytes: int = 0
+    millionths: int = 0
+
+    def resolve_bytes(self, limit: int) -> int:
+        """Return the heap size in bytes under a container memory limit of `limit` bytes."""
+        return self.bytes or limit * self.millionths // MILLION
+
+
+def parse_heap_limits(name: str, text: str) -> Iterator[HeapLimit]:
+    """Yield the heap limits in the variable `name`, or in an argument if the name is empty.
+
+    The last flag wins, and an absolute size takes precedence over a percentage.
+    """
+    if name == "GOMEMLIMIT" and (match := _GO_LIMIT.fullmatch(text)):
+        number, unit = match.groups("")
+        yield HeapLimit(f"GOMEMLIMIT={text}", int(number) * 1024 ** _POWERS[unit.lower()])
+    has_flag = "-X" in text or "--max" in text  # The patterns are much slower.
+    if not has_flag or len(text) > _MAX_TEXT_LENGTH or _VARIABLE_SIZE.search(text):
+        return
+    if sizes := [*_XMX.finditer(text)]:
+        number, unit = sizes[-1].groups()
+        yield HeapLimit(sizes[-1][0], int(number) * 1024 ** _POWERS[unit.lower()])
+    elif percentages := [*_PERCENTAGE.finditer(text)]:
+        whole, fraction = percentages[-1].groups("")
+        yield HeapLimit(percentages[-1][0], millionths=int(whole + fraction.ljust(4, "0")))
+    if sizes := [*_OLD_SPACE.finditer(text)]:
+        yield HeapLimit(sizes[-1][0], int(sizes[-1][1]) * 1024**2)
+
+
+def read_heap_settings(config_map: Fields) -> dict[str, str]:
+    """Return what each entry of a ConfigMap says about the heap, which is "" for most.
+
+    An entry that suggests a JVM, but states no certain size, gives "java".
+    """
+    if HEAP_SETTINGS_FIELD in config_map:
+        return as_string_map(config_map[HEAP_SETTINGS_FIELD])
+    entries = as_string_map(config_map.get("data"))
+    return {key: _reduce_entry(key, value) for key, value in entries.items()}
+
+
+def _reduce_entry(key: str, value: str) -> str:
+    if len(value) > _MAX_TEXT_LENGTH:
+        return ""
+    # `configMapKeyRef` can give any key the name GOMEMLIMIT, but a bare number could be a PIN.
+    if _GO_LIMIT.fullmatch(value) and (value.endswith("iB") or "MEMLIMIT" in key.upper()):
+        return value
+    flags = " ".join(limit.setting for limit in parse_heap_limits("", value))
+    if flags and not _PLACEHOLDER.search(value):  # A placeholder can add a flag that wins.
+        return flags
+    return "java" if JVM_HINT.search(f"{key} {value}") else ""

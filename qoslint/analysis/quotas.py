@@ -16,6 +16,7 @@ from itertools import chain
 from typing import NamedTuple
 
 from qoslint.analysis.availability import needs_surge_pod
+from qoslint.analysis.smallest_pods import shrink_cluster
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, EvaluatedNamespace
 from qoslint.cluster.admission.effective_pod import (
     EffectivePod,
@@ -172,9 +173,11 @@ class QuotaLoad:
 def compute_quota_loads(cluster: EvaluatedCluster) -> Iterator[QuotaLoad]:
     """Yield the load of each quota that may be too small for its long-running workloads and Jobs.
 
-    Uncertain usage is ignored: CronJobs, hooks, bare pods that terminate, objects that a
-    kustomization may still change, and targets of a VerticalPodAutoscaler.
+    Uncertain usage is ignored: CronJobs, hooks, bare pods that terminate, and objects that a
+    kustomization may still change. The target of a VerticalPodAutoscaler counts with its smallest
+    pod, if that is known.
     """
+    cluster = shrink_cluster(cluster)
     # Fast path: most clusters have no quota.
     with_quotas = []
     for evaluation, workloads in cluster.evaluations:
@@ -190,7 +193,8 @@ def compute_quota_loads(cluster: EvaluatedCluster) -> Iterator[QuotaLoad]:
         pod = remove_assumed_containers(evaluation.effective.pod, evaluation.effective.gaps)
         usage = compute_quota_usage(pod, evaluation.features)
         for evaluated in workloads:
-            if evaluated not in counted or _get_workload_key(evaluated) in resized:
+            is_unknown = not evaluated.scaled and _get_workload_key(evaluated) in resized
+            if evaluated not in counted or is_unknown:
                 continue
             pods = count_pods(evaluated, evaluation.effective.pod, cluster)
             share = _build_share(evaluated, usage, pods)

@@ -81,6 +81,8 @@ class MeasuredUsage(NamedTuple):
     node: str = ""
     """The name of the pod's node, if the measurement is part of a `NodeSample`."""
     evidence: Evidence = Evidence()
+    may_be_peak: bool = False
+    """Whether it looks like one sample, but a query may have computed it from many."""
 
     @property
     def range(self) -> MeasuredRange:

@@ -251,7 +251,7 @@ def _iter_unread_reasons(result: RenderResult) -> Iterator[object]:
 
 
 def _find_heap_keys(result: RenderResult) -> set[str]:
-    """Return the keys with a heap setting. All ConfigMaps keep them, as one can override another."""
+    """Return the keys that have a heap setting. An empty value can override it, so is kept too."""
     keys = set()
     for parsed_file in result.parsed_files:
         for document in parsed_file.documents:

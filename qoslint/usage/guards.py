@@ -19,11 +19,12 @@ from typing import NamedTuple
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.manifests.heaps import resolve_program_inputs
-from qoslint.cluster.manifests.objects import iter_authored_containers
+from qoslint.cluster.manifests.objects import KubeObject, iter_authored_containers
 from qoslint.core.fields import Fields, as_list, get_str
 from qoslint.core.heap_flags import JVM_HINT, HeapLimit
 from qoslint.core.measurements import MeasuredRange, UsageResource
 from qoslint.k8s.api.qos import QOSClass
+from qoslint.k8s.api.utilization import UtilizationTarget
 
 MIN_HISTORY_DAYS = 7
 """A shorter history misses the weekly peak."""
@@ -34,6 +35,7 @@ _MIN_HEAP_SAVING_PERCENT = 25
 
 OOM_KILLED = "it was OOM-killed"
 _AUTOSCALED = "an autoscaler's utilization target depends on the request"
+MEMORY_TARGET_FIXES = "by hand, you can raise the request, raise the target, or drop the metric"
 _CACHE = "the rest of the usage is page cache, which the kernel reclaims"
 _HEADER = re.compile(r"(?:[ \t]*+(?:#.*+|---.*+)?\r?\n){0,50}")
 _GENERATED = re.compile(
@@ -53,17 +55,30 @@ def is_autoscaled(
     evaluated: EvaluatedWorkload, container: str | None, resource: UsageResource
 ) -> bool:
     """Return whether the utilization target of an autoscaler in Git depends on a request."""
+    return any(_iter_dependent_targets(evaluated, container, resource))
+
+
+def describe_memory_target(evaluated: EvaluatedWorkload, container: str | None) -> str:
+    """Name the memory target that depends on a request. One that is not in Git has no name."""
+    for scaler, target in _iter_dependent_targets(evaluated, container, UsageResource.MEMORY):
+        percent = f" {target.percent}%" if target.percent else ""
+        return f"the autoscaler's{percent} memory target ({scaler.kind} {scaler.name})"
+    return "the live autoscaler's memory target"
+
+
+def _iter_dependent_targets(
+    evaluated: EvaluatedWorkload, container: str | None, resource: UsageResource
+) -> Iterator[tuple[KubeObject, UtilizationTarget]]:
     effective = evaluated.effective
     if effective is None:
-        return False
+        return
     for scaler in evaluated.scalers:
         for target in scaler.utilization:
             if target.resource != resource:
                 continue
             for block in target.list_counted_blocks(effective.pod, effective.features):
                 if container in (None, block.container and block.container.name):
-                    return True
-    return False
+                    yield scaler.object, target
 
 
 class Amounts(NamedTuple):
@@ -141,7 +156,11 @@ class Guards:
         if not (is_in_git or self.usage.evidence.is_autoscaled) or not current.request:
             return wanted, ""
         limit = max(wanted.limit, current.limit) if self.risks_oom_kill else current.limit
-        return Amounts(current.request, limit), _AUTOSCALED
+        reason = _AUTOSCALED
+        if self.resource is UsageResource.MEMORY:
+            target = describe_memory_target(self.evaluated, self.container)
+            reason = f"{target} depends on the request ({MEMORY_TARGET_FIXES})"
+        return Amounts(current.request, limit), reason
 
     def _keep_cpu_limit(self, wanted: Amounts) -> tuple[Amounts, str]:
         """A percentile of five-minute averages shows neither bursts nor the start."""

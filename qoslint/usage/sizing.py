@@ -13,7 +13,7 @@ decides how much of a size is safe.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
@@ -23,7 +23,7 @@ from qoslint.cluster.admission.pod_names import PodOwner, build_pod_owner
 from qoslint.cluster.admission.wording import format_resource_name
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.core.findings import OBJECT, FieldRef, Problem, SuggestedSize
-from qoslint.core.measurements import MeasuredRange, UsageResource
+from qoslint.core.measurements import MeasuredRange, MeasuredUsage, UsageResource
 from qoslint.core.span import FieldPath
 from qoslint.core.text import join_with_and
 from qoslint.k8s.api.pod import MEMORY, Pod, ResourceList, Resources
@@ -60,6 +60,8 @@ class MeasuredRequest:
     """Whether the container ends before the others start."""
     risks_eviction: bool = False
     """Whether peak memory is above both this request and the pod's total request."""
+    usages: Sequence[MeasuredUsage] = ()
+    """All measurements of the workload, before they were merged."""
 
     @property
     def guards(self) -> Guards:
@@ -272,6 +274,7 @@ class _MeasuredPod:
             self.headroom,
             is_init=container in self.owner.completed,
             risks_eviction=is_above_request and self._is_pod_above_request(),
+            usages=self.measurements.usages[self.owner],
         )
 
     def _is_pod_above_request(self) -> bool:

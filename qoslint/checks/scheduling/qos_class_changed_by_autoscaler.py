@@ -63,16 +63,14 @@ def _index_workloads(cluster: EvaluatedCluster) -> _WorkloadIndex:
 
 def _check_bounds(autoscaler: VerticalAutoscaler) -> Iterator[Problem]:
     for policy in autoscaler.policies:
-        max_allowed = dict(policy.max_allowed)
-        for name, min_allowed in policy.min_allowed:
-            if name in max_allowed and max_allowed[name].nanos < min_allowed.nanos:
-                yield Problem(
-                    autoscaler.object.field_ref((*policy.path, "maxAllowed", name)),
-                    f"The VPA webhook rejects {OBJECT}: maxAllowed.{name} "
-                    f"{max_allowed[name]} is below minAllowed.{name} {min_allowed}.",
-                    severity=Severity.ERROR,
-                    help="Raise maxAllowed or lower minAllowed.",
-                )
+        for name, minimum, maximum in policy.iter_inverted_bounds():
+            yield Problem(
+                autoscaler.object.field_ref((*policy.path, "maxAllowed", name)),
+                f"The VPA webhook rejects {OBJECT}: maxAllowed.{name} {maximum} is below "
+                f"minAllowed.{name} {minimum}.",
+                severity=Severity.ERROR,
+                help="Raise maxAllowed or lower minAllowed.",
+            )
 
 
 def _check_qos_change(

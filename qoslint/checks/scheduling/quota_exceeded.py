@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
 
 from qoslint.analysis.quotas import (
     BlockedWorkload,
@@ -12,6 +13,7 @@ from qoslint.analysis.quotas import (
     compute_quota_loads,
     format_quota_amount,
 )
+from qoslint.analysis.smallest_pods import find_largest_growth, suggest_less_growth
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, include_context
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.findings import OBJECT, Problem, RelatedField
@@ -25,14 +27,34 @@ def check_quotas(cluster: EvaluatedCluster) -> Iterator[Problem]:
     for load in compute_quota_loads(include_context(cluster, namespaces)):
         name = f"ResourceQuota {cluster.cluster.qualified_name(load.object)}"
         if shortfalls := tuple(load.find_shortfalls()):
-            yield from _report_exceeded_quota(load, name, shortfalls, checked)
+            for problem in _report_exceeded_quota(load, name, shortfalls, checked):
+                yield _blame_autoscaler(problem, load, shortfalls)
             continue
         for blocked in load.find_blocked_scaling():
             if blocked.share.evaluated.workload.object in checked:
-                yield _report_blocked_scaling(load, name, blocked, cluster)
+                problem = _report_blocked_scaling(load, name, blocked, cluster)
+                yield _blame_autoscaler(problem, load, [blocked.shortfall])
         for blocked in load.find_blocked_rollouts():
             if blocked.share.evaluated.workload.object in checked:
-                yield _report_stalled_rollout(load, name, blocked)
+                problem = _report_stalled_rollout(load, name, blocked)
+                yield _blame_autoscaler(problem, load, [blocked.shortfall])
+
+
+def _blame_autoscaler(
+    problem: Problem, load: QuotaLoad, shortfalls: Iterable[QuotaShortfall]
+) -> Problem:
+    """Add the VerticalPodAutoscaler, if any, that makes pods need more than their manifest says."""
+    for key in (shortfall.key for shortfall in shortfalls):
+        for share in sorted(load.shares, key=lambda share: -share.compute_usage(key)):
+            if share.pods and (scaled := find_largest_growth(share.evaluated, key)):
+                cause = RelatedField(scaled.ref, f"raises {key} of {share.evaluated.label}")
+                return replace(
+                    problem,
+                    related=(*problem.related, cause),
+                    help=f"{problem.help} {suggest_less_growth(scaled, key)}",
+                    contributors=(*problem.contributors, scaled.ref.object),
+                )
+    return problem
 
 
 def _find_quota_namespaces(cluster: EvaluatedCluster, checked: set[KubeObject]) -> frozenset[str]:
@@ -76,7 +98,8 @@ def _report_exceeded_quota(
 
 def _describe_share(share: QuotaShare, key: str) -> str:
     per_pod = format_quota_amount(share.usage[key].nanos, key)
-    return f"{share.pods} x {per_pod} for {share.evaluated.label}"
+    origin = " at its VerticalPodAutoscaler's minimum" if share.evaluated.scaled else ""
+    return f"{share.pods} x {per_pod} for {share.evaluated.label}{origin}"
 
 
 def _report_blocked_scaling(

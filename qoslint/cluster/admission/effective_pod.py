@@ -20,7 +20,7 @@ from qoslint.cluster.admission.rejections import WorkloadRejection
 from qoslint.cluster.admission.steps import AdmissionStep, build_admission_step
 from qoslint.cluster.assembly.expectations import Expectation
 from qoslint.cluster.assembly.scopes import NamespaceScope
-from qoslint.cluster.manifests.autoscalers import HorizontalAutoscaler
+from qoslint.cluster.manifests.autoscalers import HorizontalAutoscaler, ScaledAmounts
 from qoslint.cluster.manifests.heaps import ConfigMapFinder, ConfigMapMatch
 from qoslint.cluster.manifests.kinds import ModelGap
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
@@ -180,6 +180,8 @@ class EvaluatedWorkload:
     """The scope objects that may apply and would change the result, each with the pod then."""
     scalers: tuple[HorizontalAutoscaler, ...] = ()
     """The horizontal autoscalers of a workload whose pod is known."""
+    scaled: tuple[ScaledAmounts, ...] = ()
+    """The least that a VerticalPodAutoscaler sets. `effective` has the amounts before that."""
     find_config_maps: ConfigMapFinder = lambda _: ConfigMapMatch()
     """Looks up the ConfigMaps that its containers name."""
 

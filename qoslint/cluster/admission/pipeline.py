@@ -26,6 +26,7 @@ from qoslint.cluster.admission.partial_pods import (
 )
 from qoslint.cluster.admission.rejections import WorkloadRejection, classify_rejection
 from qoslint.cluster.admission.steps import describe_admission_order, format_cause, locate_cause
+from qoslint.cluster.admission.vertical_scaling import iter_scaled_amounts
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.assembly.expectations import (
     build_expectation_lookup,
@@ -382,6 +383,8 @@ def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
         if workload.built and reported and effective.primary_outcome.validated is None:
             reported += tuple(check_operator_fields(workload, namespace_scope))
         alternatives = tuple(iter_alternatives(workload, rejections, effective))
+        # An autoscaler of an object with several roles sizes only the pods of one.
+        vertical_scalers = [] if workload.role else cluster.find_vertical_scalers(workload.object)
         return EvaluatedWorkload(
             workload,
             cluster.name,
@@ -390,6 +393,7 @@ def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
             effective,
             alternatives=alternatives,
             scalers=cluster.find_scalers(workload.object),
+            scaled=tuple(iter_scaled_amounts(vertical_scalers, effective)),
             find_config_maps=partial(cluster.find_config_maps, workload.object),
         )
 

@@ -36,9 +36,13 @@ from qoslint.cluster.assembly.scopes import (
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.manifests.autoscalers import (
     SCALER_KINDS,
+    VPA_GROUP,
+    VPA_KIND,
     HorizontalAutoscaler,
     ScaleTarget,
+    VerticalAutoscaler,
     index_horizontal_autoscalers,
+    index_vertical_autoscalers,
 )
 from qoslint.cluster.manifests.heaps import ConfigMapMatch
 from qoslint.cluster.manifests.kinds import WorkloadKind
@@ -110,6 +114,7 @@ class Cluster:
     """
     _index: ScopeIndex
     _scaling: Mapping[ScaleTarget, Sequence[HorizontalAutoscaler]]
+    _sizing: Mapping[ScaleTarget, Sequence[VerticalAutoscaler]]
     _target_webhooks: Mapping[TargetKey, Webhooks]
     _base: _BaseContext
     _kustomize_namespaces: Mapping[str, tuple[str, ...]]
@@ -193,15 +198,20 @@ class Cluster:
 
     def find_scalers(self, workload: KubeObject) -> tuple[HorizontalAutoscaler, ...]:
         """Return the horizontal autoscalers of a workload."""
-        found = []
-        name = workload.kind, workload.name
-        for scaler in self._scaling.get((self.resolve_namespace(workload), *name), ()):
-            home = scaler.object.target
-            # An autoscaler beside another workload of this name is meant for that one.
-            has_rival = home != workload.target and (home, *name) in self._finder.workload_names
-            if self.is_applied_with(scaler.object, workload) and not has_rival:
-                found.append(scaler)
-        return tuple(found)
+        named = self._scaling.get((self.resolve_namespace(workload), workload.kind, workload.name))
+        return tuple(item for item in named or () if self._is_meant_for(item.object, workload))
+
+    def find_vertical_scalers(self, workload: KubeObject) -> list[VerticalAutoscaler]:
+        """Return the VerticalPodAutoscalers that set the requests of a workload."""
+        named = self._sizing.get((self.resolve_namespace(workload), workload.kind, workload.name))
+        in_group = (item for item in named or () if item.target[0] in ("", workload.group))
+        return [item for item in in_group if self._is_meant_for(item.object, workload)]
+
+    def _is_meant_for(self, autoscaler: KubeObject, workload: KubeObject) -> bool:
+        home, names = autoscaler.target, self._finder.workload_names
+        # An autoscaler beside another workload of this name is meant for that one.
+        has_rival = home != workload.target and (home, workload.kind, workload.name) in names
+        return self.is_applied_with(autoscaler, workload) and not has_rival
 
     def find_config_maps(self, workload: KubeObject, name: str) -> ConfigMapMatch:
         """Return the ConfigMaps with a name in a workload's target, or else in its namespace."""
@@ -458,6 +468,9 @@ def _build_cluster(
         conflicts=tuple(tuple(item.object for item in items) for items in members.conflicts),
         _index=ScopeIndex(members, policies.generated, spec.namespace),
         _scaling=index_horizontal_autoscalers(finder.list_present(*SCALER_KINDS), spec.namespace),
+        _sizing=index_vertical_autoscalers(
+            finder.list_present((VPA_GROUP, VPA_KIND)), spec.namespace
+        ),
         _target_webhooks=_load_target_webhooks(spec, members, finder, loader),
         _base=base,
         _kustomize_namespaces=inventory.kustomize_namespaces,

@@ -14,18 +14,22 @@ from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
 from qoslint.cluster.manifests.objects import KubeObject
-from qoslint.core.fields import Fields, as_list, as_mapping, as_str
+from qoslint.cluster.manifests.placeholders import find_placeholders
+from qoslint.core.fields import Fields, as_list, as_mapping, as_str, get_field
+from qoslint.core.findings import FieldRef
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.k8s.api.pod import CPU, MEMORY
-from qoslint.k8s.api.quantity import Quantity, QuantityError, quantity_from_json
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, Quantity, QuantityError, quantity_from_json
 from qoslint.k8s.api.utilization import UtilizationTarget
 from qoslint.k8s.gocompat.integers import MAX_INT32
 
 VPA_GROUP, VPA_KIND = "autoscaling.k8s.io", "VerticalPodAutoscaler"
 VPA_IN_PLACE = "InPlaceOrRecreate"
+DEFAULT_TOLERANCE = 0.1
+"""The default of the controller manager's `--horizontal-pod-autoscaler-tolerance` (v1.34)."""
 
 _POLICIES_PATH: FieldPath = ("spec", "resourcePolicy", "containerPolicies")
-_UPDATING_MODES = frozenset({"Initial", "Recreate", "Auto", VPA_IN_PLACE})
+_UPDATING_MODES = frozenset({"Initial", "Recreate", "Auto", "InPlace", VPA_IN_PLACE})
 _ALL_CONTAINERS = "*"
 
 
@@ -42,6 +46,13 @@ class ContainerPolicy(NamedTuple):
     min_allowed: tuple[tuple[str, Quantity], ...] = ()
     max_allowed: tuple[tuple[str, Quantity], ...] = ()
 
+    def iter_inverted_bounds(self) -> Iterator[tuple[str, Quantity, Quantity]]:
+        """Yield the resource, minimum and maximum for which the VPA's webhook rejects it."""
+        max_allowed = dict(self.max_allowed)
+        for name, minimum in self.min_allowed:
+            if name in max_allowed and max_allowed[name].nanos < minimum.nanos:
+                yield name, minimum, max_allowed[name]
+
 
 @dataclass(frozen=True, slots=True, eq=False)
 class VerticalAutoscaler:
@@ -53,17 +64,57 @@ class VerticalAutoscaler:
     """The API group (empty if omitted), kind and name."""
     policies: tuple[ContainerPolicy, ...]
     by_container: Mapping[str, ContainerPolicy]
-    """The policies by container name. The last duplicate wins."""
+    """The policies by container name. The first duplicate wins, but the last wildcard."""
 
     @property
     def updates_pods(self) -> bool:
         """Whether it sets requests, rather than only recommending them."""
         return self.mode in _UPDATING_MODES
 
+    @property
+    def is_usable(self) -> bool:
+        """Whether its policies are valid, and free of placeholders."""
+        is_invalid = any(any(policy.iter_inverted_bounds()) for policy in self.policies)
+        return not is_invalid and not any(find_placeholders(self.object.data.get("spec")))
+
     def get_policy(self, container: str) -> ContainerPolicy:
         """Return the container's policy, else the wildcard policy, else the default."""
         policies = self.by_container
         return policies.get(container) or policies.get(_ALL_CONTAINERS) or ContainerPolicy()
+
+
+class ScaledAmounts(NamedTuple):
+    """The least of one resource that a VPA gives a container. A missing amount is zero."""
+
+    autoscaler: VerticalAutoscaler
+    container: str
+    resource: str
+    old_request: Quantity
+    """This and `old_limit` are what the VPA starts from, including LimitRange defaults."""
+    old_limit: Quantity
+    request: Quantity
+    limit: Quantity | None
+    """None if the VPA leaves the limit alone, or there is none."""
+
+    @property
+    def ref(self) -> FieldRef:
+        """The field that sets, or would set, the resource's `minAllowed`."""
+        policy = self.autoscaler.get_policy(self.container)
+        path = (*policy.path, "minAllowed", self.resource) if policy.path else ("spec",)
+        return self.autoscaler.object.field_ref(path)
+
+    @property
+    def ratio(self) -> float | None:
+        """The limit as a multiple of the request, to two decimals; None as for `limit`."""
+        base = self.old_request.nanos or self.old_limit.nanos
+        return None if self.limit is None else round(self.old_limit.nanos / base, 2)
+
+    def compute_growth(self, key: str) -> int:
+        """Return the billionths that it adds to a quota key, such as `cpu` or `limits.cpu`."""
+        if key == f"limits.{self.resource}" and self.limit:
+            return self.limit.nanos - self.old_limit.nanos
+        is_request = key.removeprefix("requests.") == self.resource
+        return self.request.nanos - self.old_request.nanos if is_request else 0
 
 
 def parse_vertical_autoscaler(obj: KubeObject) -> VerticalAutoscaler:
@@ -75,12 +126,13 @@ def parse_vertical_autoscaler(obj: KubeObject) -> VerticalAutoscaler:
         _parse_container_policy(as_mapping(item), (*_POLICIES_PATH, index))
         for index, item in enumerate(as_list(get_at_path(obj.data, _POLICIES_PATH)))
     )
+    wildcards = [policy for policy in policies if policy.name == _ALL_CONTAINERS]
     return VerticalAutoscaler(
         object=obj,
         mode="Auto" if mode is None else as_str(mode),
         target=(group, as_str(target.get("kind")), as_str(target.get("name"))),
         policies=policies,
-        by_container={policy.name: policy for policy in policies},
+        by_container={policy.name: policy for policy in (*reversed(policies), *wildcards)},
     )
 
 
@@ -102,10 +154,15 @@ def _parse_container_policy(data: object, path: FieldPath) -> ContainerPolicy:
 
 def _parse_quantities(data: object) -> Iterator[tuple[str, Quantity]]:
     for name, value in as_mapping(data).items():
-        try:
-            yield name, quantity_from_json(value)
-        except QuantityError:
-            continue
+        if quantity := _parse_quantity(value):
+            yield name, quantity
+
+
+def _parse_quantity(value: object) -> Quantity | None:
+    try:
+        return None if value is None else quantity_from_json(value)
+    except QuantityError:
+        return None
 
 
 ScaleTarget: TypeAlias = tuple[str, str, str]
@@ -124,8 +181,15 @@ class HorizontalAutoscaler(NamedTuple):
     """None if unknown."""
     max_path: FieldPath
     """The path of the field that sets `max_replicas`."""
-    utilization: tuple[UtilizationTarget, ...]
-    """The metrics that depend on requests."""
+    targets: tuple[UtilizationTarget, ...]
+    """The CPU and memory metrics."""
+    tolerances: tuple[float, float]
+    """The fractions by which a metric must miss its target to scale up, and to scale down."""
+
+    @property
+    def utilization(self) -> list[UtilizationTarget]:
+        """The metrics that depend on requests."""
+        return [target for target in self.targets if not target.average_bytes]
 
 
 class _ReplicaFields(NamedTuple):
@@ -165,6 +229,18 @@ def index_horizontal_autoscalers(
     return by_target
 
 
+def index_vertical_autoscalers(
+    objects: Iterable[KubeObject], default_namespace: str
+) -> Mapping[ScaleTarget, list[VerticalAutoscaler]]:
+    """Group the VerticalPodAutoscalers that set requests by the workload that they size."""
+    by_target: dict[ScaleTarget, list[VerticalAutoscaler]] = {}
+    for scaler in map(parse_vertical_autoscaler, objects):
+        if scaler.updates_pods:
+            target = (scaler.object.namespace or default_namespace, *scaler.target[1:])
+            by_target.setdefault(target, []).append(scaler)
+    return by_target
+
+
 def _parse_horizontal_autoscaler(obj: KubeObject) -> HorizontalAutoscaler:
     """Parse an object of one of `SCALER_KINDS`, treating fields of the wrong type as missing."""
     fields = _REPLICA_FIELDS[obj.group, obj.kind]
@@ -174,33 +250,55 @@ def _parse_horizontal_autoscaler(obj: KubeObject) -> HorizontalAutoscaler:
     minimums = [_parse_replicas(spec.get(fields.min_key, fields.default_min)) or 0]
     if "idleReplicaCount" in spec:
         minimums.append(_parse_replicas(spec["idleReplicaCount"]) or 0)
+    is_keda = obj.kind == "ScaledObject"
+    settings = get_field(spec, "advanced", "horizontalPodAutoscalerConfig") if is_keda else spec
     return HorizontalAutoscaler(
         object=obj,
         target=(kind, as_str(target.get("name"))),
         min_replicas=min(minimums),
         max_replicas=_parse_replicas(spec.get(fields.max_key, fields.default_max)),
         max_path=("spec", fields.max_key),
-        utilization=tuple(
-            _parse_triggers(spec) if obj.kind == "ScaledObject" else parse_metrics(spec)
-        ),
+        targets=tuple(_parse_triggers(spec) if is_keda else _parse_targets(spec)),
+        tolerances=(_parse_tolerance(settings, "scaleUp"), _parse_tolerance(settings, "scaleDown")),
     )
 
 
-def parse_metrics(spec: Fields) -> Iterator[UtilizationTarget]:
-    """Yield the utilization targets in the spec of a HorizontalPodAutoscaler.
+def _parse_tolerance(spec: object, direction: str) -> float:
+    tolerance = _parse_quantity(get_field(spec, "behavior", direction, "tolerance"))
+    return DEFAULT_TOLERANCE if tolerance is None else tolerance.nanos / NANOS_PER_UNIT
 
-    Follows `pkg/controller/podautoscaler/horizontal.go computeStatusForResourceMetricGeneric`.
-    """
+
+def parse_metrics(spec: Fields) -> Iterator[UtilizationTarget]:
+    """Yield the utilization targets in the spec of a HorizontalPodAutoscaler."""
+    return (target for target in _parse_targets(spec) if not target.average_bytes)
+
+
+def _parse_targets(spec: Fields) -> Iterator[UtilizationTarget]:
+    """Follow `pkg/controller/podautoscaler/horizontal.go computeStatusForResourceMetricGeneric`."""
     if not spec.get("metrics"):  # This is autoscaling/v1, or the default metric of v2.
         yield UtilizationTarget(CPU, path=("spec", "targetCPUUtilizationPercentage"))
     for index, metric in enumerate(map(as_mapping, as_list(spec.get("metrics")))):
         source = as_mapping(metric.get(_METRIC_SOURCES.get(as_str(metric.get("type")), "")))
         target, resource = as_mapping(source.get("target")), as_str(source.get("name"))
+        container = as_str(source.get("container"))
+        base = UtilizationTarget(resource, container, ("spec", "metrics", index))
         # The controller goes by which field is set, not by `type`.
-        is_relative = target.get("averageUtilization") and target.get("averageValue") is None
-        if is_relative and resource in (CPU, MEMORY):
-            container = as_str(source.get("container"))
-            yield UtilizationTarget(resource, container, ("spec", "metrics", index))
+        if target.get("averageValue") is not None:
+            yield from _add_average(base, target["averageValue"])
+        elif target.get("averageUtilization"):
+            yield from _add_percentage(base, target["averageUtilization"])
+
+
+def _add_percentage(target: UtilizationTarget, value: object) -> Iterator[UtilizationTarget]:
+    percent = _parse_quantity(value)
+    if target.resource in (CPU, MEMORY):
+        yield target._replace(percent=max(percent.value(), 0) if percent else 0)
+
+
+def _add_average(target: UtilizationTarget, value: object) -> Iterator[UtilizationTarget]:
+    average = _parse_quantity(value)
+    if target.resource == MEMORY and average and average.value() > 0:
+        yield target._replace(average_bytes=average.value())
 
 
 def _parse_triggers(spec: Fields) -> Iterator[UtilizationTarget]:
@@ -208,9 +306,12 @@ def _parse_triggers(spec: Fields) -> Iterator[UtilizationTarget]:
     for index, trigger in enumerate(map(as_mapping, as_list(spec.get("triggers")))):
         metadata, resource = as_mapping(trigger.get("metadata")), as_str(trigger.get("type"))
         metric_type = trigger.get("metricType") or metadata.get("type")
-        if metric_type == "Utilization" and resource in (CPU, MEMORY):
-            container = as_str(metadata.get("containerName"))
-            yield UtilizationTarget(resource, container, ("spec", "triggers", index))
+        container = as_str(metadata.get("containerName"))
+        base = UtilizationTarget(resource, container, ("spec", "triggers", index))
+        if metric_type == "Utilization":
+            yield from _add_percentage(base, metadata.get("value"))
+        elif metric_type == "AverageValue":
+            yield from _add_average(base, metadata.get("value"))
 
 
 def _parse_replicas(value: object) -> int | None:

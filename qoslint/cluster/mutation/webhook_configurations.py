@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cache
 
-from qoslint.cluster.manifests.autoscalers import VPA_GROUP, VPA_KIND, parse_vertical_autoscaler
+from qoslint.cluster.manifests.autoscalers import VPA_GROUP, VPA_KIND, index_vertical_autoscalers
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.manifests.selectors import (
     LabelRequirements,
@@ -85,6 +85,11 @@ def find_injector_name(webhook: str) -> str:
     return _find_profile(webhook).injector
 
 
+def is_autoscaler_webhook(name: str) -> bool:
+    """Return whether a webhook's name is that of the Vertical Pod Autoscaler."""
+    return _find_profile(name).is_autoscaled_only
+
+
 def _find_profile(name: str) -> _WebhookProfile:
     for entry in load_known_webhooks()["webhooks"]:
         if name.endswith(entry["suffix"]):
@@ -108,7 +113,10 @@ def _resolve_effect(profile: _WebhookProfile, context: PolicyContext) -> Mutatio
 
 
 def _build_matcher(webhook: Fields, profile: _WebhookProfile, context: PolicyContext) -> Matcher:
-    autoscaled = set(_iter_autoscaled(context)) if profile.is_autoscaled_only else None
+    autoscaled = None
+    if profile.is_autoscaled_only:
+        autoscalers = context.by_kind[VPA_GROUP, VPA_KIND]
+        autoscaled = index_vertical_autoscalers(autoscalers, context.default_namespace)
 
     def match(request: AdmissionRequest) -> Match:
         # An operator's own defaulting webhook is part of the model of its kind.
@@ -121,12 +129,3 @@ def _build_matcher(webhook: Fields, profile: _WebhookProfile, context: PolicyCon
         )
 
     return match
-
-
-def _iter_autoscaled(context: PolicyContext) -> Iterator[tuple[str, str, str]]:
-    """Yield the namespace, kind and name of each workload that an autoscaler resizes."""
-    for obj in context.by_kind[VPA_GROUP, VPA_KIND]:
-        autoscaler = parse_vertical_autoscaler(obj)
-        if autoscaler.updates_pods:
-            _, kind, name = autoscaler.target
-            yield obj.namespace or context.default_namespace, kind, name

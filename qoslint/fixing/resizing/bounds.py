@@ -10,7 +10,7 @@ from typing import NamedTuple
 from qoslint.analysis.quotas import iter_vpa_targets
 from qoslint.analysis.side_effects import ClusterSizes, WorkloadKey
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.core.findings import FieldRef
+from qoslint.core.findings import OBJECT, FieldRef
 from qoslint.core.measurements import UsageResource
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
 from qoslint.fixing.source_fixes import VALUE_CARRIERS
@@ -19,7 +19,7 @@ from qoslint.k8s.api.quantity import QuantityError, parse_quantity
 from qoslint.project.state import ProjectState
 from qoslint.render.parsing import get_kind, get_resource_id
 from qoslint.source.document import Document
-from qoslint.usage.guards import Amounts, is_autoscaled
+from qoslint.usage.guards import MEMORY_TARGET_FIXES, Amounts, describe_memory_target, is_autoscaled
 from qoslint.usage.sizing import SIZED_RESOURCES, MeasuredRequest, get_amounts, iter_resources
 
 _PROGRAM_INPUTS = frozenset({"command", "args", "env"})
@@ -108,7 +108,7 @@ class SizeBounds:
             for name, old in self.sizes.get_resources(key).items():
                 new = new_blocks.get(name, Resources())
                 if breach := next(self._iter_breaches(evaluated, name, old, new), ""):
-                    breaches[key] = f"it would also {breach} of {evaluated.label}"
+                    breaches[key] = f"it would also {breach.replace(OBJECT, evaluated.label)}"
         return breaches
 
     def iter_other_changes(self, after: ProjectSizes) -> Iterator[OtherChange]:
@@ -139,18 +139,22 @@ class SizeBounds:
             return
         for section, resource in before:
             if (section, resource) not in after:
-                yield f"remove {section}.{resource}"
+                yield f"remove {section}.{resource} of {OBJECT}"
         for sized in SIZED_RESOURCES:
             minimum = self._find_minimum(evaluated, name, sized, old)
             request, limit = get_amounts(new, sized)
             if request < minimum.request:
-                yield f"lower requests.{sized}"
+                yield f"lower requests.{sized} of {OBJECT}"
             # A missing limit is infinite.
             if (limit or math.inf) < (minimum.limit or math.inf):
-                yield f"lower limits.{sized}"
+                yield f"lower limits.{sized} of {OBJECT}"
             previous = get_amounts(old, sized).request
             if previous not in (0, request) and self._is_autoscaled(evaluated, name, sized):
-                yield f"move the {sized} threshold of the autoscaler"
+                if sized is UsageResource.MEMORY:
+                    target = describe_memory_target(evaluated, name)
+                    yield f"move the threshold of {target} of {OBJECT}; {MEMORY_TARGET_FIXES}"
+                else:
+                    yield f"move the {sized} threshold of the autoscaler of {OBJECT}"
 
     def _find_minimum(
         self,

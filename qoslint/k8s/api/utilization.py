@@ -15,13 +15,17 @@ from qoslint.k8s.api.qos import ResourceBlock
 
 
 class UtilizationTarget(NamedTuple):
-    """A metric that keeps usage at a percentage of the request."""
+    """A metric that keeps usage at a percentage of the request, or at a fixed amount."""
 
     resource: str
     container: str = ""
     """The only container that counts, or "" for the whole pod."""
     path: FieldPath = ()
     """The field of the autoscaler that states the metric."""
+    percent: int = 0
+    """The target utilization; 0 if it is unknown or the target is an amount."""
+    average_bytes: int = 0
+    """The target of a memory metric that does not depend on requests, and otherwise 0."""
 
     def list_counted_blocks(self, pod: Pod, features: Features) -> list[ResourceBlock]:
         """Return the `resources` blocks whose requests count; none if `container` is unknown."""

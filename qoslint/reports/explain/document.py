@@ -24,6 +24,7 @@ from qoslint.cluster.admission.what_if import (
     resolve_what_if_edits,
 )
 from qoslint.cluster.assembly.cluster import list_priority_class_names
+from qoslint.cluster.manifests.autoscalers import VPA_KIND, ScaledAmounts
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS
 from qoslint.cluster.manifests.workloads import Workload
 from qoslint.cluster.nodes.kubelet import Kubelet
@@ -292,6 +293,22 @@ class NodeScoresJson(TypedDict):
     """In the order of the pod's containers; empty on Windows."""
 
 
+class ScaledJson(TypedDict):
+    """The least of one resource that a VerticalPodAutoscaler gives a container."""
+
+    by: str
+    """The autoscaler, such as VerticalPodAutoscaler api."""
+    at: LocationJson
+    container: str
+    resource: Annotated[str, Choices("cpu", "memory")]
+    request: str
+    """0 if there is no minimum."""
+    limit: str | None
+    """None if the autoscaler leaves the limit alone, or there is none."""
+    ratio: float | None
+    """The limit as a multiple of the request; None as for `limit`."""
+
+
 class WhatIfJson(TypedDict):
     """The result after the `--what-if` edits. `cgroups` has each node's cgroup version."""
 
@@ -337,6 +354,8 @@ class PodExplanation(TypedDict):
     stages: list[StageJson]
     """Changes made during admission, in order."""
     result: AdmissionJson
+    scaled: list[ScaledJson]
+    """The amounts that a VerticalPodAutoscaler replaces. `result` has those before that."""
     usage: dict[str, ContainerUsageJson]
     """The highest measured usage of each container, by name."""
     totalRequests: QuantitiesJson | None
@@ -414,6 +433,7 @@ def _serialize_pod(
         "quotas": list(_serialize_quotas(effective)) if effective else [],
         "stages": list(_serialize_stages(effective)) if effective else [],
         "result": _serialize_result(evaluated, cluster),
+        "scaled": list(map(_serialize_scaled, evaluated.scaled)),
         "usage": serialize_usage(evaluated, measurements),
         "totalRequests": _serialize_total_requests(workload, created) if created else None,
         "qos": _serialize_qos(effective) if effective else None,
@@ -422,6 +442,18 @@ def _serialize_pod(
         "eviction": serialize_protection(protection, evaluated) if protection else None,
         "rank": _serialize_rank(evaluated, cluster, query),
         "whatIf": what_if,
+    }
+
+
+def _serialize_scaled(scaled: ScaledAmounts) -> ScaledJson:
+    return {
+        "by": f"{VPA_KIND} {scaled.autoscaler.object.name}",
+        "at": defer_location(scaled.ref),
+        "container": scaled.container,
+        "resource": scaled.resource,
+        "request": str(scaled.request),
+        "limit": str(scaled.limit) if scaled.limit else None,
+        "ratio": scaled.ratio,
     }
 
 

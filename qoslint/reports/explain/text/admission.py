@@ -11,6 +11,7 @@ from qoslint.reports.explain.document import (
     AuthoredJson,
     LocatedRejectionJson,
     PodExplanation,
+    ScaledJson,
     StageChangeJson,
     StageJson,
 )
@@ -79,6 +80,24 @@ def describe_unknowns(result: AdmissionJson, verbose: bool) -> Iterator[str]:
             ),
             verbose,
         )
+
+
+def describe_scaling(scaled: list[ScaledJson], verbose: bool) -> Iterator[str]:
+    """List the amounts that a VerticalPodAutoscaler replaces, those with a minimum first."""
+    if scaled:
+        yield f"{scaled[0]['by']} then sets:"
+        ordered = sorted(scaled, key=lambda item: item["request"] == "0")
+        yield from abridge(map(_format_scaled, ordered), verbose)
+
+
+def _format_scaled(item: ScaledJson) -> str:
+    has_minimum = item["request"] != "0"
+    request = f"at least {item['request']}" if has_minimum else "by usage"
+    text = f"{item['container']}: {item['resource']} request {request}"
+    if item["ratio"]:
+        text += f", limit {item['ratio']:g} times that"
+        text += f", so at least {item['limit']}" if has_minimum else ""
+    return append_parenthetical(text, format_file_line(item["at"]))
 
 
 def describe_manifest(pod: PodExplanation, authored: AuthoredJson) -> Iterator[str]:

@@ -20,6 +20,7 @@ from qoslint.reports.explain.text.admission import (
     describe_admission,
     describe_manifest,
     describe_rejections,
+    describe_scaling,
     describe_unknowns,
 )
 from qoslint.reports.explain.text.guaranteed import describe_guaranteed_edits
@@ -125,6 +126,7 @@ def _describe_pod(pod: PodExplanation, verbose: bool) -> Iterator[Block]:
         if warnings := abridge(dict.fromkeys(_list_warnings(pod, evaluation, verbose)), verbose):
             yield styled("Warning:", "warning")
             yield from warnings
+    yield from describe_scaling(pod["scaled"], verbose)
     if pod["guaranteed"]:
         yield from describe_guaranteed_edits(pod, pod["guaranteed"], verbose)
     if protection := pod["eviction"]:

@@ -1,0 +1,76 @@
+"""The smallest pods that VerticalPodAutoscalers can create, for the checks of quotas and nodes."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload
+from qoslint.cluster.admission.pod_evaluation import evaluate_pod
+from qoslint.cluster.manifests.autoscalers import ScaledAmounts
+from qoslint.cluster.mutation.webhook_configurations import is_autoscaler_webhook
+from qoslint.k8s.admission.limit_ranges import enforce_limit_ranges
+from qoslint.k8s.admission.resource_quotas import enforce_quotas
+from qoslint.k8s.api.defaults import map_containers
+from qoslint.k8s.api.pod import Container
+from qoslint.k8s.api.qos import QOSClass
+
+
+def shrink_cluster(cluster: EvaluatedCluster) -> EvaluatedCluster:
+    """Return the cluster with the smallest pod of each workload that has `scaled` amounts."""
+    replaced = {
+        item: replace(item, effective=_admit_smallest_pod(item.effective, item.scaled))
+        for item in cluster.workloads
+        if item.scaled and item.effective
+    }
+    if not replaced:
+        return cluster
+    evaluations = []
+    for evaluation, workloads in cluster.evaluations:
+        if kept := tuple(item for item in workloads if item not in replaced):
+            evaluations.append((evaluation, kept))
+    for item in replaced.values():
+        if item.effective and (smallest := evaluate_pod(item.effective, cluster.kubelets)):
+            evaluations.append((smallest, (item,)))
+    workloads = tuple(replaced.get(item, item) for item in cluster.workloads)
+    return replace(cluster, workloads=workloads, evaluations=tuple(evaluations))
+
+
+def _admit_smallest_pod(effective: EffectivePod, scaled: tuple[ScaledAmounts, ...]) -> EffectivePod:
+    def resize(container: Container) -> Container:
+        own = [item for item in scaled if item.container == container.name]
+        old = container.resources
+        new = old._replace(
+            requests=old.requests.with_items({item.resource: item.request for item in own}),
+            limits=old.limits.with_items({item.resource: item.limit for item in own if item.limit}),
+        )
+        return container._replace(resources=new)
+
+    pod, scope = map_containers(effective.pod, resize), effective.namespace_scope.scope
+    # Recommendations are above zero, and quota scopes only tell BestEffort from the other classes.
+    qos = QOSClass.BURSTABLE
+    # A larger pod may satisfy a minimum or a ratio, but never a maximum.
+    violations = enforce_limit_ranges(pod, scope.limit_ranges, scope.features)
+    rejections = [item for item in violations if item.cause and item.cause.path[-2] == "max"]
+    rejections += enforce_quotas(pod, qos, scope.quotas, scope.features)
+    outcome = effective.primary_outcome._replace(pod=pod, qos=qos, rejections=tuple(rejections))
+    plan = effective.injection
+    unknown = tuple(item for item in plan.unknown if not is_autoscaler_webhook(item.mutator))
+    plan = plan._replace(unknown=unknown)
+    return replace(effective, outcomes=(outcome,), primary_outcome=outcome, injection=plan)
+
+
+def find_largest_growth(evaluated: EvaluatedWorkload, key: str) -> ScaledAmounts | None:
+    """Return the amounts that raise a quota key, such as `limits.cpu`, most; None if none does."""
+    growing = [item for item in evaluated.scaled if item.compute_growth(key) > 0]
+    return max(growing, key=lambda item: item.compute_growth(key), default=None)
+
+
+def suggest_less_growth(scaled: ScaledAmounts, key: str) -> str:
+    """Return advice on making an autoscaler use less of a quota key."""
+    if key.startswith("limits.") and scaled.ratio and scaled.ratio > 1:
+        return (
+            f"The VerticalPodAutoscaler keeps the limit at {scaled.ratio:g} times the request. "
+            "Set `controlledValues: RequestsOnly`, lower minAllowed, or bring the two closer."
+        )
+    return f"Lower minAllowed.{scaled.resource} of the VerticalPodAutoscaler."

@@ -1,0 +1,127 @@
+"""QOS812: memory usage holds a horizontal autoscaler at its maximum.
+
+The controller multiplies the replicas by `usage / target`, unless that ratio is within its
+tolerance of 1 (`pkg/controller/podautoscaler/replica_calculator.go GetResourceReplicas`, v1.34).
+Four pods at 92% of their requests, with a target of 75%, ask for ceil(4 * 92 / 75) = 5 pods.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Set
+
+from qoslint.cluster.admission.pod_names import POD_KIND
+from qoslint.cluster.manifests.autoscalers import DEFAULT_TOLERANCE, HorizontalAutoscaler
+from qoslint.core.measurements import MeasuredUsage
+from qoslint.k8s.api.pod import ContainerType
+from qoslint.k8s.api.utilization import UtilizationTarget
+from qoslint.plugin import MEMORY, OBJECT, Problem, RelatedField
+from qoslint.usage.sizing import MeasuredRequest, get_amount
+
+
+def check_usage(measured: MeasuredRequest) -> Iterator[Problem]:
+    """Report each memory target that the pods exceed at the maximum, or at all times."""
+    # The requests that a VerticalPodAutoscaler sets are not those in Git.
+    is_resized = any(item.resource == MEMORY for item in measured.evaluated.scaled)
+    if measured.resource != MEMORY or is_resized:
+        return
+    for scaler in measured.evaluated.scalers:
+        # With a fixed number of replicas, the autoscaler has nothing to decide.
+        if (maximum := scaler.max_replicas or 0) > max(scaler.min_replicas, 1):
+            for target in scaler.targets:
+                if target.resource == MEMORY:
+                    yield from _check_target(measured, scaler, target, maximum)
+
+
+def _check_target(
+    measured: MeasuredRequest, scaler: HorizontalAutoscaler, target: UtilizationTarget, maximum: int
+) -> Iterator[Problem]:
+    effective = measured.evaluated.effective
+    assert effective is not None, "only a known pod is measured"
+    pod, features = effective.pod, effective.features
+    blocks = target.list_counted_blocks(pod, features)
+    requests = [get_amount(block.resources.requests, measured.resource) for block in blocks]
+    if not blocks or (effective.injection.unknown and not target.container):
+        return
+    largest = blocks[requests.index(max(requests))].container
+    if largest and measured.container not in (None, largest.name):
+        return  # The container with the largest request stands for the pod.
+    running = {
+        item.name for _, item in pod.containers_with_paths() if item.type is not ContainerType.INIT
+    }
+    used, evidence = _find_sustained_usage(measured.usages, target, running, maximum)
+
+    if target.average_bytes:
+        current, wanted, request = used, target.average_bytes, 0
+        level, goal = measured.format_amount(used), measured.format_amount(wanted)
+    elif target.percent and not target.find_missing_requests(pod, features):
+        request = sum(requests)
+        current, wanted = used * 100 // request, target.percent
+        level, goal = f"{current}% of the request", f"{wanted}%"
+    else:
+        return
+    up, down = scaler.tolerances
+    if not features.since(35):  # The API server drops both, unless a feature gate is set.
+        up, down = max(up, DEFAULT_TOLERANCE), max(down, DEFAULT_TOLERANCE)
+    if current / wanted <= 1 + up:
+        return
+
+    # The ratio at which the controller removes a pod.
+    ratio = max(min(1 - 1 / maximum, 0.99 - down), 0.01)
+    yield Problem(
+        measured.ref("requests") if request else measured.evaluated.workload.field_ref(),
+        f"Memory holds the {scaler.object.kind} of {OBJECT} at its maximum of {maximum} pods: "
+        f"{evidence} {level}, above the target of {goal}.",
+        (RelatedField(scaler.object.field_ref(target.path), "memory target"),),
+        help=_suggest_fixes(measured, target, request, used / ratio),
+    )
+
+
+def _find_sustained_usage(
+    usages: Iterable[MeasuredUsage], target: UtilizationTarget, running: Set[str], maximum: int
+) -> tuple[int, str]:
+    """Return the bytes that the average pod certainly uses, or 0, and a phrase for the evidence."""
+    by_file: dict[object, dict[str, list[MeasuredUsage]]] = defaultdict(lambda: defaultdict(list))
+    for usage in usages:
+        if usage.resource == target.resource and not usage.may_be_peak:
+            by_file[usage.ref.object][usage.name].append(usage)
+    found = [(0, "")]
+    for pods in by_file.values():
+        minimums = [_sum_minimums(own, target, running) for own in pods.values()]
+        items = [usage for own in pods.values() for usage in own]
+        if any(usage.has_history or usage.hi is None for usage in items):
+            # It is unknown which pods ran together, but no average is below the lowest one.
+            found.append((min(minimums), "they never use less than"))
+        elif len(pods) >= maximum and all(usage.kind == POD_KIND for usage in items):
+            found.append((sum(minimums) // len(pods), "they average"))
+    return max(found)
+
+
+def _sum_minimums(
+    usages: Iterable[MeasuredUsage], target: UtilizationTarget, running: Set[str]
+) -> int:
+    """Return the least that a target's containers use in one pod. An unmeasured one adds 0."""
+    lowest: dict[str | None, int] = {}
+    for usage in usages:  # A restarted container has several series.
+        lowest[usage.container] = min(usage.lo, lowest.get(usage.container, usage.lo))
+    if target.container:
+        return lowest.get(target.container, lowest.get(None, 0) if len(running) == 1 else 0)
+    total = sum(lowest.get(name, 0) for name in running)
+    return total or lowest.get(None, 0)
+
+
+def _suggest_fixes(
+    measured: MeasuredRequest, target: UtilizationTarget, request: int, needed: float
+) -> str:
+    """`needed` is the bytes per pod that the target must stand for."""
+    if not request:
+        amount = measured.format_amount(measured.resource.round_up(math.ceil(needed)))
+        return f"To let it scale down, raise the target to {amount}, or drop the memory metric."
+    total = measured.resource.round_up(math.ceil(needed * 100 / target.percent))
+    own = total - request + measured.request
+    fields = "request and limit" if 0 < measured.limit < own else "request"
+    return (
+        f"To let it scale down, raise the memory {fields} to {measured.format_amount(own)}, raise "
+        f"the target to {math.ceil(needed * 100 / request)}%, or drop the memory metric."
+    )

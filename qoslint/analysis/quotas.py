@@ -31,7 +31,7 @@ from qoslint.cluster.manifests.autoscalers import (
     VPA_KIND,
     HorizontalAutoscaler,
     ScaleTarget,
-    parse_vertical_autoscaler,
+    index_vertical_autoscalers,
 )
 from qoslint.cluster.manifests.kinds import GapExtent
 from qoslint.cluster.manifests.objects import KubeObject
@@ -321,14 +321,12 @@ def count_pods(evaluated: EvaluatedWorkload, pod: Pod, cluster: EvaluatedCluster
     return max(sum(counts), 1) if counts else 0
 
 
-def iter_vpa_targets(cluster: EvaluatedCluster) -> Iterator[ScaleTarget]:
-    """Yield the workloads whose requests a VerticalPodAutoscaler sets."""
-    for obj in cluster.cluster.objects:
-        if (obj.group, obj.kind) == (VPA_GROUP, VPA_KIND):
-            autoscaler = parse_vertical_autoscaler(obj)
-            if autoscaler.updates_pods:
-                _, kind, name = autoscaler.target
-                yield cluster.cluster.resolve_namespace(obj), kind, name
+def iter_vpa_targets(cluster: EvaluatedCluster) -> Iterable[ScaleTarget]:
+    """Return the workloads whose requests a VerticalPodAutoscaler sets."""
+    objects = (
+        obj for obj in cluster.cluster.objects if (obj.group, obj.kind) == (VPA_GROUP, VPA_KIND)
+    )
+    return index_vertical_autoscalers(objects, cluster.cluster.default_namespace)
 
 
 def _get_workload_key(evaluated: EvaluatedWorkload) -> ScaleTarget:

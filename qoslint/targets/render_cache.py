@@ -252,7 +252,7 @@ def _iter_unread_reasons(result: RenderResult) -> Iterator[object]:
 
 def _find_heap_keys(result: RenderResult) -> set[str]:
     """Return the keys that have a heap setting. An empty value can override it, so is kept too."""
-    keys = set()
+    keys: set[str] = set()
     for parsed_file in result.parsed_files:
         for document in parsed_file.documents:
             for obj in (document.data, *as_list(get_field(document.data, "items"))):

@@ -62,8 +62,8 @@ def describe_memory_target(evaluated: EvaluatedWorkload, container: str | None) 
     """Name the memory target that depends on a request. One that is not in Git has no name."""
     for scaler, target in _iter_dependent_targets(evaluated, container, UsageResource.MEMORY):
         percent = f" {target.percent}%" if target.percent else ""
-        return f"the autoscaler's{percent} memory target ({scaler.kind} {scaler.name})"
-    return "the live autoscaler's memory target"
+        return f"the autoscaler's{percent} memory utilization target ({scaler.kind} {scaler.name})"
+    return "the live autoscaler's memory utilization target"
 
 
 def _iter_dependent_targets(

@@ -9,14 +9,15 @@ from __future__ import annotations
 
 import math
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Set
+from collections.abc import Iterable, Iterator
 
 from qoslint.cluster.admission.pod_names import POD_KIND
 from qoslint.cluster.manifests.autoscalers import DEFAULT_TOLERANCE, HorizontalAutoscaler
 from qoslint.core.measurements import MeasuredUsage
-from qoslint.k8s.api.pod import ContainerType
+from qoslint.k8s.api.pod import ContainerType, Pod
 from qoslint.k8s.api.utilization import UtilizationTarget
 from qoslint.plugin import MEMORY, OBJECT, Problem, RelatedField
+from qoslint.usage.measurements import SANDBOX_CONTAINER
 from qoslint.usage.sizing import MeasuredRequest, get_amount
 
 
@@ -47,10 +48,7 @@ def _check_target(
     largest = blocks[requests.index(max(requests))].container
     if largest and measured.container not in (None, largest.name):
         return  # The container with the largest request stands for the pod.
-    running = {
-        item.name for _, item in pod.containers_with_paths() if item.type is not ContainerType.INIT
-    }
-    used, evidence = _find_sustained_usage(measured.usages, target, running, maximum)
+    used, evidence = _find_sustained_usage(measured.usages, target, pod, maximum)
 
     if target.average_bytes:
         current, wanted, request = used, target.average_bytes, 0
@@ -79,7 +77,7 @@ def _check_target(
 
 
 def _find_sustained_usage(
-    usages: Iterable[MeasuredUsage], target: UtilizationTarget, running: Set[str], maximum: int
+    usages: Iterable[MeasuredUsage], target: UtilizationTarget, pod: Pod, maximum: int
 ) -> tuple[int, str]:
     """Return the bytes that the average pod certainly uses, or 0, and a phrase for the evidence."""
     by_file: dict[object, dict[str, list[MeasuredUsage]]] = defaultdict(lambda: defaultdict(list))
@@ -88,7 +86,7 @@ def _find_sustained_usage(
             by_file[usage.ref.object][usage.name].append(usage)
     found = [(0, "")]
     for pods in by_file.values():
-        minimums = [_sum_minimums(own, target, running) for own in pods.values()]
+        minimums = [_sum_minimums(own, target, pod) for own in pods.values()]
         items = [usage for own in pods.values() for usage in own]
         if any(usage.has_history or usage.hi is None for usage in items):
             # It is unknown which pods ran together, but no average is below the lowest one.
@@ -98,17 +96,18 @@ def _find_sustained_usage(
     return max(found)
 
 
-def _sum_minimums(
-    usages: Iterable[MeasuredUsage], target: UtilizationTarget, running: Set[str]
-) -> int:
+def _sum_minimums(usages: Iterable[MeasuredUsage], target: UtilizationTarget, pod: Pod) -> int:
     """Return the least that a target's containers use in one pod. An unmeasured one adds 0."""
     lowest: dict[str | None, int] = {}
     for usage in usages:  # A restarted container has several series.
         lowest[usage.container] = min(usage.lo, lowest.get(usage.container, usage.lo))
-    if target.container:
-        return lowest.get(target.container, lowest.get(None, 0) if len(running) == 1 else 0)
-    total = sum(lowest.get(name, 0) for name in running)
-    return total or lowest.get(None, 0)
+    types = {item.name: item.type for _, item in pod.containers_with_paths()}
+    running = [name for name in types if types[name] is not ContainerType.INIT]
+    if target.container and running != [target.container]:
+        return lowest.get(target.container, 0)
+    if not target.container and lowest.keys() - {None, SANDBOX_CONTAINER, *types}:
+        return 0  # The request of a sidecar that is not in Git counts too.
+    return sum(lowest.get(name, 0) for name in running) or lowest.get(None, 0)
 
 
 def _suggest_fixes(
@@ -119,8 +118,9 @@ def _suggest_fixes(
         amount = measured.format_amount(measured.resource.round_up(math.ceil(needed)))
         return f"To let it scale down, raise the target to {amount}, or drop the memory metric."
     total = measured.resource.round_up(math.ceil(needed * 100 / target.percent))
-    own = total - request + measured.request
+    own = total - request + measured.request if measured.container else total
     fields = "request and limit" if 0 < measured.limit < own else "request"
+    fields += f" of {measured.container!r}" if measured.container else " of the pod"
     return (
         f"To let it scale down, raise the memory {fields} to {measured.format_amount(own)}, raise "
         f"the target to {math.ceil(needed * 100 / request)}%, or drop the memory metric."

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.analysis.smallest_pods import find_largest_growth, shrink_cluster, suggest_less_growth
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.steps import format_cause, locate_cause
@@ -20,7 +21,6 @@ def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
     # Imported here, because most runs have returned by now.
     from qoslint.analysis.limits import find_unreachable_limits
     from qoslint.analysis.scheduling import find_unschedulable
-    from qoslint.analysis.smallest_pods import shrink_cluster
 
     smallest = shrink_cluster(cluster)
     for evaluated in smallest.workloads:
@@ -59,8 +59,6 @@ def _report(
     *related: RelatedField,
 ) -> Iterator[Problem]:
     """Blame the container that grows most. If none does, other rules report the written pod."""
-    from qoslint.analysis.smallest_pods import find_largest_growth, suggest_less_growth
-
     if (scaled := find_largest_growth(evaluated, key)) is None:
         return
     noun, amount = ("limit", scaled.limit) if "limits." in key else ("request", scaled.request)

@@ -34,7 +34,7 @@ def iter_scaled_amounts(
         return
     is_admitted = len(effective.outcomes) == 1 and not effective.primary_outcome.rejections
     # The autoscaler supports neither pod-level resources nor init containers.
-    if not is_admitted or effective.gaps or effective.pod.resources is not None:
+    if not is_admitted or effective.gaps or any(effective.pod.resources or ()):
         return
     injected = {path for path, _ in effective.injected_containers}
     for index, container in enumerate(effective.pod.containers):

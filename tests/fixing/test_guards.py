@@ -188,6 +188,49 @@ def test_krr_lowers_nothing(resize):
     assert "needs the history" in output
 
 
+@pytest.mark.parametrize(
+    ("cause", "name"),
+    [
+        (
+            {"suffix": autoscaler("memory")},
+            "70% memory utilization target (HorizontalPodAutoscaler",
+        ),
+        ({"sections": {"autoscalers": {"shop/Deployment/web": ["memory"]}}}, "live autoscaler's"),
+    ],
+)
+def test_memory_target_is_named_with_its_fixes(fix, cause, name):
+    resources, output = fix(Case(memory(100), PEAK)._replace(**cause))
+    assert resources is None
+    assert name in output
+    assert "raise the request, raise the target, or drop the metric" in output
+
+
+def test_memory_target_of_a_container_that_shares_the_line_is_named(resize):
+    sidecar = "        - {name: log, image: log, resources: *same}\n"
+    text = deployment("web", f"&same {memory(100)}") + sidecar + autoscaler("memory", "log")
+    changed, output = resize({"web.yaml": text}, {"shop/web": PEAK})
+    assert not changed
+    assert "(HorizontalPodAutoscaler web) of Deployment shop/web; by hand, you can raise" in output
+
+
+def test_heap_guard_ignores_an_overridden_variable(fix):
+    suffix = env("-Xmx100m", "OPTS") + env_from(OPTS="-Xmx2g")
+    assert fix(Case(memory(2000, 4000), PEAK, suffix))[0] == memory(512, 4000)
+
+
+@pytest.mark.parametrize(
+    "place", ["other/settings.yaml", pytest.param("rendered/settings.yaml", marks=pytest.mark.slow)]
+)
+def test_heap_guard_reads_a_config_map_of_another_target(resize, place):
+    reference, config_map = env_from(OPTS="-Xmx2g").split("---\n")
+    files = {"web.yaml": deployment("web", memory(2000, 4000)) + reference, place: config_map}
+    if place.startswith("rendered"):
+        files["rendered/kustomization.yaml"] = "resources: [settings.yaml]"
+    changed, output = resize(files, {"shop/web": PEAK}, "--downsize")
+    assert not changed
+    assert "heap must fit (-Xmx2g)" in output
+
+
 def test_shared_line_does_not_move_the_threshold_of_another_container(resize):
     sidecar = "        - {name: log, image: log, resources: *same}\n"
     text = deployment("web", "&same {requests: {cpu: 50m}}") + sidecar

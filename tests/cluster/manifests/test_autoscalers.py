@@ -34,6 +34,12 @@ def test_named_policy_overrides_wildcard():
     assert not vpa.get_policy("b").enabled
 
 
+def test_first_named_policy_and_last_wildcard_win():
+    policies = ", ".join(f"{{containerName: '{name}'}}" for name in "a*a*")
+    vpa = parse_vpa(f"{{resourcePolicy: {{containerPolicies: [{policies}]}}}}")
+    assert [vpa.get_policy(name).path[-1] for name in "ab"] == [0, 3]
+
+
 @pytest.mark.parametrize(
     "spec",
     [

@@ -2,14 +2,19 @@
 
 import pytest
 
-from qoslint.cluster.manifests.heaps import find_heap_limit
+from qoslint.cluster.manifests.heaps import ConfigMapMatch, find_heap_limit, resolve_program_inputs
+from qoslint.core.heap_flags import read_heap_settings
 
 LIMIT = 1024**3
 
 
+def find_heap(container):
+    return find_heap_limit(resolve_program_inputs(container, lambda _: ConfigMapMatch()))
+
+
 def get_heap_size(container):
-    limit = find_heap_limit(container)
-    return limit and limit.resolve_bytes(LIMIT)
+    found = find_heap(container)
+    return found and found[0].resolve_bytes(LIMIT)
 
 
 @pytest.mark.parametrize(
@@ -69,16 +74,40 @@ def test_smallest_variable_and_last_flag_win():
         {"name": "A_OPTS", "value": "-Xmx1g -Xmx3g"},
         {"name": "B_OPTS", "value": "-Xmx2g -XX:MaxRAMPercentage=1"},
     ]
-    limit = find_heap_limit({"env": options})
-    assert (limit.setting, limit.path) == ("-Xmx2g", ("env", 1, "value"))
+    limit, source = find_heap({"env": options})
+    assert (limit.setting, source.path) == ("-Xmx2g", ("env", 1, "value"))
 
 
 @pytest.mark.parametrize(
-    "container", [{}, {"args": "-Xmx1g"}, {"env": {"name": 1}}, {"env": [None, "x", {"value": []}]}]
+    "container",
+    [
+        {},
+        {"args": "-Xmx1g"},
+        {"env": {"name": 1}},
+        {"env": [None, "x", {"value": []}, {"valueFrom": {"configMapKeyRef": ["x"]}}]},
+        {"envFrom": [None, "x", {"configMapRef": {"name": []}, "prefix": 1}]},
+    ],
 )
 def test_ignores_fields_of_wrong_type(container):
-    assert find_heap_limit(container) is None
+    assert find_heap(container) is None
 
 
 def test_skips_oversized_arguments():
-    assert find_heap_limit({"args": [" -Xmx1g" * 100_000]}) is None
+    assert find_heap({"args": [" -Xmx1g" * 100_000]}) is None
+
+
+@pytest.mark.parametrize(
+    ("key", "value", "kept"),
+    [
+        ("OPTS", "-Xms1g -Xmx3g -Dpassword=secret", "-Xmx3g"),
+        ("OPTS", "--inspect --max-old-space-size=64", "--max-old-space-size=64"),
+        ("OPTS", "-Xmx3g ${MORE}", "java"),
+        ("JAVA_OPTS", "-Dpassword=secret", "java"),
+        ("GOMEMLIMIT", "1000000", "1000000"),
+        ("limit", "1GiB", "1GiB"),
+        ("PIN", "1234", ""),
+        ("PASSWORD", "secret", ""),
+    ],
+)
+def test_config_map_is_reduced_to_its_heap_settings(key, value, kept):
+    assert read_heap_settings({"data": {key: value}}) == {key: kept}

@@ -76,6 +76,25 @@ TARGET = "{apiVersion: apps/v1, kind: Deployment, name: web}"
 AUTOSCALER = beside(
     "HorizontalPodAutoscaler", f"{{scaleTargetRef: {TARGET}, maxReplicas: 5}}", "autoscaling/v2"
 )
+MEMORY_AUTOSCALER = beside(
+    "HorizontalPodAutoscaler",
+    f"{{scaleTargetRef: {TARGET}, maxReplicas: 4, metrics: ["
+    "{type: Resource, resource: {name: memory, target: {averageUtilization: 75}}}, "
+    "{type: Resource, resource: {name: cpu, target: {averageValue: 1}}}]}",
+    "autoscaling/v2",
+)
+STEADY_USAGE = "usage: {shop/Deployment/web: {memory: {min: 940Mi, max: 950Mi}}}"
+WIDE = "{requests: {memory: 100Mi}, limits: {memory: 1000Mi}}"
+RAISING_AUTOSCALER = vertical_autoscaler("minAllowed: {memory: 1Gi}")
+LIMIT_QUOTA = beside("ResourceQuota", "{hard: {limits.memory: 6Gi}}")
+SHARED_HEAP = app("{limits: {memory: 2Gi}}", "envFrom: [{configMapRef: {name: a}}],") + beside(
+    "ConfigMap", "{JAVA_OPTS: -Xmx3g}"
+).replace("spec", "data")
+LARGE_VOLUME = app(
+    "{requests: {memory: 1Gi, ephemeral-storage: 1Gi}, limits: {ephemeral-storage: 2Gi}}",
+    "volumeMounts: [{name: spool, mountPath: /spool}],",
+    spec="volumes: [{name: spool, emptyDir: {sizeLimit: 20Gi}}]",
+)
 EQUAL = "{limits: {cpu: 1, memory: 1Gi}}"
 MEMORY = "{requests: {memory: 1Gi}}"
 MESHED = "annotations: {linkerd.io/inject: enabled}"
@@ -547,6 +566,87 @@ CASES = [
         ("inject: enabled", r"inject: enabled, \1: 10m"),
         "Burstable linkerd-init 10m/0 0/0 linkerd-proxy 10m/0 0/0 app 1/0 1Gi/0",
         "injectors: [linkerd]",
+    ),
+    Case(
+        "QOS810",
+        app("{}") + MEMORY_AUTOSCALER.replace("averageValue: 1", "averageUtilization: 70"),
+        r"Set requests\.(\w+) on each container. Set requests\.(\w+) on",
+        ("resources: {}", r"resources: {requests: {\1: 1Gi, \2: 1}}"),
+        "Burstable app 1/0 1Gi/0",
+    ),
+    Case(
+        "QOS405",
+        LARGE_VOLUME,
+        r"Raise limits.ephemeral-storage above (\d+)Gi",
+        ("storage: 2Gi", r"storage: \1.5Gi"),
+        "Burstable app 0/0 1Gi/0",
+    ),
+    Case(
+        "QOS405",
+        LARGE_VOLUME,
+        r"lower sizeLimit below 2Gi",
+        ("20Gi", "1Gi"),
+        "Burstable app 0/0 1Gi/0",
+    ),
+    Case(
+        "QOS504",
+        SHARED_HEAP,
+        "Lower the heap to at most 75%",
+        ("-Xmx3g", "-Xmx1536m"),
+        "Burstable app 0/0 2Gi/2Gi",
+    ),
+    Case(
+        "QOS803",
+        app(WIDE, replicas=4) + vertical_autoscaler("minAllowed: {memory: 200Mi}") + LIMIT_QUOTA,
+        r"4 x 2000Mi .* Set `(controlledValues: \w+)`",
+        ("minAllowed", r"\1, minAllowed"),
+        "Burstable app 0/0 100Mi/1000Mi",
+    ),
+    Case(
+        "QOS812",
+        app("{limits: {memory: 1152Mi}, requests: {memory: 1Gi}}") + MEMORY_AUTOSCALER,
+        r"raise the memory request and limit of 'app' to (\w+)",
+        ("1152Mi}, requests: {memory: 1Gi", r"\1}, requests: {memory: \1"),
+        "Burstable app 0/0 1792Mi/1792Mi",
+        usage=STEADY_USAGE,
+    ),
+    Case(
+        "QOS812",
+        app(MEMORY) + MEMORY_AUTOSCALER,
+        r"raise the target to (123)%",
+        ("75", r"\1"),
+        "Burstable app 0/0 1Gi/0",
+        usage=STEADY_USAGE,
+    ),
+    Case(
+        "QOS812",
+        app(MEMORY) + MEMORY_AUTOSCALER,
+        "drop the memory metric",
+        ("{type: Resource, resource: {name: memory, target: {averageUtilization: 75}}}, ", ""),
+        "Burstable app 0/0 1Gi/0",
+        usage=STEADY_USAGE,
+    ),
+    Case(
+        "QOS813",
+        app(WIDE) + RAISING_AUTOSCALER + LIMIT_QUOTA,
+        r"Set `(controlledValues: \w+)`",
+        ("minAllowed", r"\1, minAllowed"),
+        "Burstable app 0/0 100Mi/1000Mi",
+    ),
+    Case(
+        "QOS813",
+        app(WIDE) + RAISING_AUTOSCALER + limit_range("max: {memory: 4Gi}"),
+        "keeps the limit at 10 times the request.* lower that ratio",
+        ("100Mi", "500Mi"),
+        "Burstable app 0/0 500Mi/1000Mi",
+    ),
+    Case(
+        "QOS813",
+        app(MEMORY) + vertical_autoscaler("minAllowed: {memory: 64Gi}"),
+        "Lower minAllowed.memory",
+        ("64Gi", "8Gi"),
+        "Burstable app 0/0 1Gi/0",
+        NODES,
     ),
 ]
 

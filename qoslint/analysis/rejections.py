@@ -90,8 +90,13 @@ def report_missing_class(
 def suggest_class_name(name: str, known: Collection[str]) -> str | None:
     """Return the known class that is closest to a name, or None.
 
-    A system class exempts pods from eviction, so it is suggested only for a typo of its name.
+    A system class exempts pods from eviction, so it is suggested only for a typo or a short form of
+    its name, such as `system-critical`. A word of its own shows that a custom class is meant.
     """
-    typo = correct_typo(name, known)
-    candidates = [item for item in known if item == typo or not item.startswith(SYSTEM_PREFIX)]
+    typo, words = correct_typo(name, known), set(name.split("-"))
+    candidates = []
+    for item in known:
+        is_short_form = name.startswith(SYSTEM_PREFIX) and words <= set(item.split("-"))
+        if item == typo or is_short_form or not item.startswith(SYSTEM_PREFIX):
+            candidates.append(item)
     return find_closest_match(name, candidates)

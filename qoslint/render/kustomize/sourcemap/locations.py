@@ -16,7 +16,7 @@ Missing resources that an input does set map to the patch that drops them; see `
 from __future__ import annotations
 
 import json
-import re
+import posixpath
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -25,9 +25,10 @@ from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
+from qoslint.core.fields import as_list, get_field, get_str
 from qoslint.core.findings import FieldPart, Location
 from qoslint.core.process import DEFAULT_LIMITS
-from qoslint.core.span import FILE_START, FieldPath, get_at_path, get_line_span
+from qoslint.core.span import FILE_START, FieldPath, get_at_path, get_line_span, split_lines
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize import documents as kustomize_documents
 from qoslint.render.kustomize.build import collect_overlay_inputs, run_build
@@ -116,6 +117,7 @@ def _find_source_index(built: list[object], step: int, source: list[object]) -> 
 _MAX_LEAVES_PER_FIELD = 40
 _MAX_REMOVED_PATCHES = 20
 
+_GENERATORS = "configMapGenerator"
 _IDENTITY_FIELDS = frozenset({("metadata", "name"), ("kind",), ("apiVersion",)})
 
 
@@ -383,20 +385,34 @@ class _BuildSources:
         return locate_input_field(inline, path, part)
 
     def _locate_generator_entry(self, field: LocationQuery) -> Location | None:
-        """Locate `KEY=value` in the literals or env files of a generator, for `data.KEY`."""
-        value = get_at_path(self.load_built(field.document.number), field.path)
-        if field.path[:-1] != ("data",) or not isinstance(value, str):
+        """Locate `data.KEY` at `KEY=value` in a `configMapGenerator`, preferring the overlay's."""
+        if field.path[:-1] != ("data",):
             return None
-        key, text = re.escape(str(field.path[-1])), re.escape(value.partition("\n")[0])
-        entry = re.compile(rf"""(?:^[^#]*[\s\[,"']|^){key}=["']?{text}\s*(?:["',\]#]|$)""")
-        found = []
-        for file, role in self._inputs.files.items():
-            if role in (InputRole.KUSTOMIZATION, InputRole.DATA):
-                content = read_checkout_file(self._checkout, file) or ""
-                for number, line in enumerate(content.split("\n"), 1):
-                    if entry.search(line):
-                        found.append(Location(file, get_line_span(content, number)))
-        return replace(found[0], exact=len(found) == 1) if found else None
+        built = self.load_built(field.document.number)
+        key, value = field.path[-1], str(get_at_path(built, field.path))
+        for entry, location in self._iter_generator_entries(get_resource_id(built).name, f"{key}="):
+            if entry.partition("=")[2].strip("\"' ") == value.strip("\"' "):
+                return location
+        return None
+
+    def _iter_generator_entries(
+        self, built_name: str, start: str
+    ) -> Iterator[tuple[str, Location]]:
+        for directory, document in self._inputs.kustomizations.items():
+            source = InputDocument(document)
+            for index, generator in enumerate(as_list(get_field(document.data, _GENERATORS))):
+                if get_str(generator, "name") not in built_name:
+                    continue
+                for number, literal in enumerate(as_list(get_field(generator, "literals"))):
+                    if str(literal).startswith(start):
+                        path = (_GENERATORS, index, "literals", number)
+                        yield str(literal), locate_input_field(source, path, FieldPart.VALUE)
+                for name in as_list(get_field(generator, "envs")):
+                    file = posixpath.normpath(posixpath.join(directory, str(name)))
+                    text = read_checkout_file(self._checkout, file) or ""
+                    for number, line in enumerate(split_lines(text), 1):
+                        if line.lstrip().startswith(start):
+                            yield line, Location(file, get_line_span(text, number))
 
     def _locate_by_structure(self, field: LocationQuery) -> Location:
         """Locate a field that the search did not match, such as a name or a missing field."""

@@ -71,6 +71,7 @@ def suggest_less_growth(scaled: ScaledAmounts, key: str) -> str:
     if key.startswith("limits.") and scaled.ratio and scaled.ratio > 1:
         return (
             f"The VerticalPodAutoscaler keeps the limit at {scaled.ratio:g} times the request. "
-            "Set `controlledValues: RequestsOnly`, lower minAllowed, or lower that ratio."
+            "Lower that ratio or minAllowed, or set `controlledValues: RequestsOnly` and a limit "
+            "that is large enough."
         )
     return f"Lower minAllowed.{scaled.resource} of the VerticalPodAutoscaler."

@@ -11,6 +11,7 @@ from qoslint.cluster.admission.steps import format_cause, locate_cause
 from qoslint.cluster.admission.wording import format_resource_name
 from qoslint.core.findings import OBJECT, Problem, RelatedField
 from qoslint.core.span import get_at_path
+from qoslint.k8s.api.pod import MEMORY
 
 
 def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
@@ -61,7 +62,11 @@ def _report(
     """Blame the container that grows most. If none does, other rules report the written pod."""
     if (scaled := find_largest_growth(evaluated, key)) is None:
         return
-    noun, amount = ("limit", scaled.limit) if "limits." in key else ("request", scaled.request)
+    noun, amount = "request", str(scaled.request)
+    if key.startswith("limits."):
+        noun, amount = "limit", str(scaled.limit)
+    if scaled.resource == MEMORY and amount.isdecimal():  # Most ratios give an odd number of bytes.
+        amount = f"{int(amount) // 2**20}Mi"
     workload, autoscaler = evaluated.workload, scaled.autoscaler.object
     is_checked = not autoscaler.is_under(cluster.cluster.context_paths)
     yield Problem(

@@ -174,6 +174,7 @@ REJECTED = "limit of container 'app' to at least 10Gi, so ResourceQuota shop/quo
         (WIDE + quota("6Gi") + vertical() + vertical(name="rival", minAllowed={}), None),
         (WIDE + quota("6Gi") + vertical().replace('"*"', '"*", "mode": "Off"'), None),
         (WIDE + quota("20Gi") + vertical(), None),
+        (deployment(resources=memory(300, 1000)) + quota("2Gi") + vertical(), "at least 3413Mi"),
         (
             WIDE + quota("15Gi") + vertical(),
             "with 1 surge pod, ResourceQuota shop/quota would need 20Gi",

@@ -598,7 +598,7 @@ CASES = [
     Case(
         "QOS803",
         app(WIDE, replicas=4) + vertical_autoscaler("minAllowed: {memory: 200Mi}") + LIMIT_QUOTA,
-        r"4 x 2000Mi .* Set `(controlledValues: \w+)`",
+        r"4 x 2000Mi .* set `(controlledValues: \w+)`",
         ("minAllowed", r"\1, minAllowed"),
         "Burstable app 0/0 100Mi/1000Mi",
     ),
@@ -629,14 +629,14 @@ CASES = [
     Case(
         "QOS813",
         app(WIDE) + RAISING_AUTOSCALER + LIMIT_QUOTA,
-        r"Set `(controlledValues: \w+)`",
+        r"set `(controlledValues: \w+)`",
         ("minAllowed", r"\1, minAllowed"),
         "Burstable app 0/0 100Mi/1000Mi",
     ),
     Case(
         "QOS813",
         app(WIDE) + RAISING_AUTOSCALER + limit_range("max: {memory: 4Gi}"),
-        "keeps the limit at 10 times the request.* lower that ratio",
+        "keeps the limit at 10 times the request.* Lower that ratio",
         ("100Mi", "500Mi"),
         "Burstable app 0/0 500Mi/1000Mi",
     ),

@@ -409,7 +409,8 @@ class _BuildSources:
                         yield str(literal), locate_input_field(source, path, FieldPart.VALUE)
                 for name in as_list(get_field(generator, "envs")):
                     file = posixpath.normpath(posixpath.join(directory, str(name)))
-                    text = read_checkout_file(self._checkout, file) or ""
+                    is_input = file in self._inputs.files
+                    text = (is_input and read_checkout_file(self._checkout, file)) or ""
                     for number, line in enumerate(split_lines(text), 1):
                         if line.lstrip().startswith(start):
                             yield line, Location(file, get_line_span(text, number))

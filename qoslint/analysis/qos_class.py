@@ -138,9 +138,8 @@ def find_non_qos_resources(evaluation: PodEvaluation) -> Iterator[IgnoredAmount]
     Only the blocks that determine the QoS class are read.
     """
     for path, container, block in _iter_authored_blocks(evaluation):
-        amounts = block.limits.with_items(
-            block.requests
-        )  # A missing request defaults to the limit.
+        # A missing request defaults to the limit.
+        amounts = block.limits.with_items(block.requests)
         for name, quantity in amounts.items():
             if name not in _QOS_RESOURCES and quantity.nanos > 0:
                 field = "limits" if block.limits.get(name) == quantity else "requests"

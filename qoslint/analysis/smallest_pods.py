@@ -61,9 +61,15 @@ def _admit_smallest_pod(effective: EffectivePod, scaled: tuple[ScaledAmounts, ..
 
 
 def find_largest_growth(evaluated: EvaluatedWorkload, key: str) -> ScaledAmounts | None:
-    """Return the amounts that raise a quota key, such as `limits.cpu`, most; None if none does."""
-    growing = [item for item in evaluated.scaled if item.compute_growth(key) > 0]
-    return max(growing, key=lambda item: item.compute_growth(key), default=None)
+    """Return the largest amounts that an autoscaler raises for a quota key such as `limits.cpu`."""
+    section, _, resource = key.rpartition(".")
+    raised = {}
+    for item in evaluated.scaled:
+        new = item.limit if section == "limits" else item.request
+        old = item.old_limit if section == "limits" else item.old_request
+        if item.resource == resource and new and new.exceeds(old):
+            raised[new.nanos] = item
+    return raised[max(raised)] if raised else None
 
 
 def suggest_less_growth(scaled: ScaledAmounts, key: str) -> str:

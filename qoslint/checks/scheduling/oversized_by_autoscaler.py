@@ -59,7 +59,7 @@ def _report(
     effect: str,
     *related: RelatedField,
 ) -> Iterator[Problem]:
-    """Blame the container that grows most. If none does, other rules report the written pod."""
+    """Blame the largest container that grows. If none does, other rules report the pod."""
     if (scaled := find_largest_growth(evaluated, key)) is None:
         return
     noun, amount = "request", str(scaled.request)

@@ -109,13 +109,6 @@ class ScaledAmounts(NamedTuple):
         base = self.old_request.nanos or self.old_limit.nanos
         return None if self.limit is None else round(self.old_limit.nanos / base, 2)
 
-    def compute_growth(self, key: str) -> int:
-        """Return the billionths that it adds to a quota key, such as `cpu` or `limits.cpu`."""
-        if key == f"limits.{self.resource}" and self.limit:
-            return self.limit.nanos - self.old_limit.nanos
-        is_request = key.removeprefix("requests.") == self.resource
-        return self.request.nanos - self.old_request.nanos if is_request else 0
-
 
 def parse_vertical_autoscaler(obj: KubeObject) -> VerticalAutoscaler:
     """Parse a VerticalPodAutoscaler, treating fields of the wrong type as missing."""

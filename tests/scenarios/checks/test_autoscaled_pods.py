@@ -174,6 +174,13 @@ REJECTED = "limit of container 'app' to at least 10Gi, so ResourceQuota shop/quo
         (WIDE + quota("6Gi") + vertical() + vertical(name="rival", minAllowed={}), None),
         (WIDE + quota("6Gi") + vertical().replace('"*"', '"*", "mode": "Off"'), None),
         (WIDE + quota("20Gi") + vertical(), None),
+        (
+            deployment(resources=memory(100, 300))
+            + SIDECAR.replace(memory(1000), memory(900, 4000))
+            + dump(limit_range(max={"memory": "4Gi"}))
+            + vertical(),
+            "limit of container 'log'",
+        ),
         (deployment(resources=memory(300, 1000)) + quota("2Gi") + vertical(), "at least 3413Mi"),
         (
             WIDE + quota("15Gi") + vertical(),

@@ -59,10 +59,10 @@ class ClusterSizes:
         for cluster in self.clusters:
             if cluster.cluster.name != name:
                 continue
-            for evaluation, workloads in cluster.evaluations:
-                pod = evaluation.effective.pod
-                request = get_amount(pod_requests(pod, evaluation.features), resource)
-                total += sum(request * count_pods(item, pod, cluster) for item in workloads)
+            for evaluated in cluster.workloads:
+                if (effective := evaluated.effective) and effective.admitted is not False:
+                    request = get_amount(pod_requests(effective.pod, effective.features), resource)
+                    total += request * count_pods(evaluated, effective.pod, cluster)
         return total
 
     @cached_property
@@ -109,7 +109,7 @@ def find_side_effects(
             rejection = new.rejections[0]
             judge = rejection.cause_name or "the API server"
             effects[key] = f"{judge} would reject {old.label}: {rejection.message}"
-        elif old.qos is QOSClass.GUARANTEED and new.qos is not old.qos:
+        elif _may_be_guaranteed(old) and not _may_be_guaranteed(new):
             effects[key] = f"{old.label} would no longer be Guaranteed"
         elif key in breaches:
             effects[key] = breaches[key]
@@ -122,6 +122,11 @@ def find_side_effects(
             )
     # Quotas are shared, so they are judged only once nothing else is wrong.
     return effects or _blame_quota_excesses(before, after)
+
+
+def _may_be_guaranteed(evaluated: EvaluatedWorkload) -> bool:
+    effective = evaluated.effective
+    return effective is not None and QOSClass.GUARANTEED in effective.possible_classes
 
 
 def _blame_quota_excesses(before: ClusterSizes, after: ClusterSizes) -> dict[WorkloadKey, str]:

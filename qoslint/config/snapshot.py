@@ -25,7 +25,10 @@ from qoslint.k8s.api.features import KubernetesVersion
 from qoslint.source.document import Document
 
 MAX_AGE_DAYS = 30
-AUTOSCALERS = "horizontalpodautoscalers"
+_AUTOSCALERS = {
+    "horizontalpodautoscalers": "HorizontalPodAutoscalers",
+    "verticalpodautoscalers": "VerticalPodAutoscalers",
+}
 _DEFAULT_NAME = re.compile(r"qoslint-snapshot(?:-(.+))?\.yaml")
 _NUMBER_KEYS = ("days", "oomKills")
 _USAGE_KEYS = frozenset(
@@ -58,6 +61,11 @@ class Snapshot:
     def objects(self) -> tuple[KubeObject, ...]:
         """The Namespaces, LimitRanges, quotas, classes and DaemonSets."""
         return tuple(iter_listed_objects(self.document, "objects"))
+
+    @property
+    def vertically_scaled(self) -> set[tuple[str, ...]]:
+        """The namespace, kind and name of each workload that a VerticalPodAutoscaler sizes."""
+        return {tuple(key.split("/")) for key in self.file.data.get("verticalAutoscalers", ())}
 
     @property
     def version(self) -> KubernetesVersion:
@@ -171,9 +179,9 @@ def describe_incomplete(incomplete: Mapping[str, Sequence[str]]) -> str:
         scope = f" outside {join_truncated(namespaces)}" if namespaces else ""
         by_scope.setdefault(scope, []).append(resource)
     clauses = [join_with_and(resources) + scope for scope, resources in sorted(by_scope.items())]
-    effect = (
-        " Nothing is lowered where autoscalers are unknown." if AUTOSCALERS in incomplete else ""
-    )
+    effect = ""
+    if not _AUTOSCALERS.keys().isdisjoint(incomplete):
+        effect = " Nothing is lowered where autoscalers are unknown."
     return f"Not in the snapshot: {'; '.join(clauses)}.{effect}"
 
 
@@ -197,11 +205,12 @@ def _parse_snapshot(text: str, name: str) -> Snapshot:
     without_usage = file._replace(data={**file.data, "usage": {}}) if usage else file
     check_value_limit(name, without_usage.data)
     without_usage.validate("snapshot")
+    date = _parse_date(file, ("date",))
     usages: list[MeasuredUsage] = []
     for key, entry in usage.items():
         _validate_container(file, key, entry)
-        usages += _parse_container(file, key, entry)
-    return Snapshot(file, _parse_date(file, ("date",)), tuple(usages))
+        usages += _parse_container(file, key, entry, date)
+    return Snapshot(file, date, tuple(usages))
 
 
 def _validate_container(file: ConfigFile, key: str, entry: Json) -> None:
@@ -222,7 +231,9 @@ def _validate_container(file: ConfigFile, key: str, entry: Json) -> None:
         _parse_date(file, (*path, "oomKilled"))
 
 
-def _parse_container(file: ConfigFile, key: str, entry: Json) -> Iterator[MeasuredUsage]:
+def _parse_container(
+    file: ConfigFile, key: str, entry: Json, date: datetime.date
+) -> Iterator[MeasuredUsage]:
     """Yield the usage of a container. A sample is an exact amount; any other is only a maximum."""
     namespace, kind, name, container = key.split("/")
     path = ("usage", key)
@@ -231,7 +242,7 @@ def _parse_container(file: ConfigFile, key: str, entry: Json) -> Iterator[Measur
         amount = oom_limit = None
         if resource in entry:
             amount = parse_field(file, (*path, resource.value), resource)
-        evidence = _parse_evidence(file, path, resource)
+        evidence = _parse_evidence(file, path, resource, date)
         if resource is UsageResource.MEMORY and evidence.oom_kills:
             oom_limit = 0  # It was killed without having a limit.
             if "oomLimit" in entry:
@@ -252,8 +263,12 @@ def _parse_container(file: ConfigFile, key: str, entry: Json) -> Iterator[Measur
             )
 
 
-def _parse_evidence(file: ConfigFile, path: FieldPath, resource: UsageResource) -> Evidence:
+def _parse_evidence(
+    file: ConfigFile, path: FieldPath, resource: UsageResource, date: datetime.date
+) -> Evidence:
     entry = file.get_value(path)
+    workload, _, container = str(path[-1]).rpartition("/")
+    autoscaled = file.data.get("autoscalers", {}).get(workload, ())
     kills, resident = entry.get("oomKills"), None
     if resource is UsageResource.MEMORY and "resident" in entry:
         resident = parse_field(file, (*path, "resident"), resource)
@@ -262,17 +277,20 @@ def _parse_evidence(file: ConfigFile, path: FieldPath, resource: UsageResource) 
         oom_kills=(kills or 1) if "oomKilled" in entry else kills,
         resident=resident,
         has_tmpfs=entry.get("tmpfs") is True,
-        is_autoscaled=_is_autoscaled(file.data, str(path[-1]), resource),
+        is_autoscaled=resource in autoscaled or f"{container}/{resource}" in autoscaled,
+        date=date,
+        gap=_describe_gap(file.data, workload.partition("/")[0]),
     )
 
 
-def _is_autoscaled(data: Json, key: str, resource: UsageResource) -> bool | None:
-    workload, _, container = key.rpartition("/")
-    readable = data.get("incomplete", {}).get(AUTOSCALERS)
-    if readable is not None and key.partition("/")[0] not in readable:
-        return None
-    requests = data.get("autoscalers", {}).get(workload, ())
-    return resource in requests or f"{container}/{resource}" in requests
+def _describe_gap(data: Json, namespace: str) -> str:
+    if data.get("unconfirmed"):
+        return "no pod with a generated name showed that the metrics are of this cluster"
+    for resource, kind in _AUTOSCALERS.items():
+        readable = data.get("incomplete", {}).get(resource)
+        if readable is not None and namespace not in readable:
+            return f"lowering needs a snapshot that could list {kind}"
+    return ""
 
 
 def _parse_date(file: ConfigFile, path: FieldPath) -> datetime.date:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import datetime
 from enum import StrEnum
 from typing import NamedTuple
 
@@ -50,8 +51,12 @@ class Evidence(NamedTuple):
     """The peak of the bytes that the kernel cannot reclaim."""
     has_tmpfs: bool = False
     """Whether `resident` includes the files in memory-backed volumes."""
-    is_autoscaled: bool | None = None
+    is_autoscaled: bool = False
     """Whether the utilization target of a live autoscaler depends on the request."""
+    date: datetime.date | None = None
+    """The day of the snapshot."""
+    gap: str = ""
+    """A clause that says what the snapshot could not read or confirm, and lowering needs."""
 
 
 class MeasuredUsage(NamedTuple):

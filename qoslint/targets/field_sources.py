@@ -7,6 +7,7 @@ Source maps locate fields that exist. A missing one is placed in one of two ways
   `resources.requests.memory` is added to that patch.
 
 If other targets read that place too, an environment's own values or patch is preferred to it.
+Inline values never override a values file.
 These steps repeat if the values are themselves rendered, as in a HelmRelease that Kustomize builds.
 The result is a proposal: only rendering again shows that it has the intended effect.
 """
@@ -257,11 +258,28 @@ class FieldSources:
         depths = [_count_steps(_get_nested(item.text, item.path), key) for item in chart.layers]
         if current and len(key) not in depths:
             return [current]  # The key is one of the parent chart, and means nothing in this one.
-        layer = self._choose_layer(chart, key)
+        layers = self._list_layers(chart)
+        # Inline values take precedence, so they would silently override later edits of a file.
+        is_set_in_file = self._is_set_in_file(chart, key)
+        if is_set_in_file:
+            layers = list(filter(self._is_values_file, layers))
+        layer = self._choose_layer(layers, key)
         places = [layer and enter_layer(self._files, layer, key), current]
+        if is_set_in_file:
+            return places
         if layer is None or self._rank_layer(layer) > _EDITABLE_AND_UNSHARED:
             return [*self._find_in_declaration(target, key), *places]
         return places
+
+    def _is_set_in_file(self, chart: ChartSpec, key: FieldPath) -> bool:
+        """Return whether the value of a key comes from one of the release's values files."""
+        for layer in reversed(chart.layers):
+            if _get_nested(layer.text, (*layer.path, *key)) is not None:
+                return self._is_values_file(layer) and not is_mounted(layer.file)
+        return False
+
+    def _is_values_file(self, layer: ValuesLayer) -> bool:
+        return find_copied_layer(layer, self._files.read_text).is_file
 
     def _find_parameter(self, target: RenderTarget, key: FieldPath) -> LocationQuery | None:
         """Return the value of the last Helm parameter of an Application that sets a key."""
@@ -283,9 +301,9 @@ class FieldSources:
             return self._files.descend(field, key[len(field.path) :])
         return None
 
-    def _choose_layer(self, chart: ChartSpec, key: FieldPath) -> ValuesLayer | None:
+    def _choose_layer(self, layers: Sequence[ValuesLayer], key: FieldPath) -> ValuesLayer | None:
         candidates = []
-        for layer in reversed(self._list_layers(chart)):
+        for layer in reversed(layers):
             depth = _count_steps(_get_nested(layer.text, layer.path), key)
             # Helm replaces a list as a whole, so an item can be changed only where the list is.
             if not any(isinstance(step, int) for step in key[depth:]):

@@ -1,6 +1,8 @@
 """The guards that keep a suggested request or limit from causing an incident.
 
 Raising needs evidence of need, and lowering needs evidence of safety. Missing data is neither.
+No history shows that a limit is never needed, so only requests are lowered.
+
 The guards judge the admitted pod, and each gives a reason. For a container that requests 1Gi, is
 limited to 2Gi and peaks at 1.9Gi:
 
@@ -11,6 +13,7 @@ limited to 2Gi and peaks at 1.9Gi:
 
 from __future__ import annotations
 
+import datetime
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -20,8 +23,10 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.manifests.heaps import HeapLimit, iter_heap_limits
 from qoslint.cluster.manifests.objects import iter_authored_containers
+from qoslint.config.snapshot import MAX_AGE_DAYS
 from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str
 from qoslint.core.measurements import MeasuredRange, UsageResource
+from qoslint.gitops.argocd.clusters import PLACEHOLDER_NAME
 from qoslint.k8s.api.qos import QOSClass
 
 MIN_HISTORY_DAYS = 7
@@ -31,7 +36,6 @@ _LOW_RESIDENT_PERCENT = 75
 _MIN_HEAP_SAVING_PERCENT = 25
 """Smaller steps towards a heap would follow the noise of the peak forever."""
 
-OOM_KILLED = "it was OOM-killed"
 _AUTOSCALED = "an autoscaler's utilization target depends on the request"
 _CACHE = "the rest of the usage is page cache, which the kernel reclaims"
 _JVM = re.compile(r"(?<![a-z])(?:java|jvm|jdk|jre|openjdk)(?![a-z])|-Xm[sx]", re.IGNORECASE)
@@ -93,8 +97,8 @@ class Guards:
         for guard in (
             lambda wanted: self._ignore_cache(wanted, formula),
             self._keep_autoscaled_request,
-            self._keep_cpu_limit,
             self._require_evidence,
+            self._keep_limit,
             self._fit_heap,
         ):
             allowed, refusal = guard(amounts)
@@ -143,30 +147,38 @@ class Guards:
         limit = max(wanted.limit, current.limit) if self.risks_oom_kill else current.limit
         return Amounts(current.request, limit), _AUTOSCALED
 
-    def _keep_cpu_limit(self, wanted: Amounts) -> tuple[Amounts, str]:
-        """A percentile of five-minute averages shows neither bursts nor the start."""
-        if self.resource is not UsageResource.CPU:
-            return wanted, ""
-        limit = max(wanted.limit, self.current.limit)
-        return Amounts(wanted.request, limit), "a CPU limit is never lowered"
-
     def _require_evidence(self, wanted: Amounts) -> tuple[Amounts, str]:
+        reason = self._explain_missing_history() or self._explain_narrow_scope()
+        return Amounts(*map(max, wanted, self.current)) if reason else wanted, reason
+
+    def _explain_missing_history(self) -> str:
         evidence, is_memory = self.usage.evidence, self.resource is UsageResource.MEMORY
         if is_memory and self.usage.oom_limit is not None:
-            reason = OOM_KILLED
-        elif evidence.days is None or self.usage.hi is None:
-            reason = "lowering needs the history that `qoslint snapshot --prometheus` records"
-        elif evidence.days < MIN_HISTORY_DAYS or not self.usage.has_history:
-            reason = f"lowering needs {MIN_HISTORY_DAYS} days of history"
-        elif is_memory and evidence.oom_kills is None:
-            reason = "lowering memory needs the OOM history from kube-state-metrics"
-        elif evidence.is_autoscaled is None:
-            reason = "lowering needs a snapshot that could list HorizontalPodAutoscalers"
-        elif rival := self._find_unrendered_rival():
-            reason = f"the snapshot names no cluster, and may be of {rival}, which did not render"
-        else:
-            return wanted, ""
-        return Amounts(*map(max, wanted, self.current)), reason
+            return "it was OOM-killed"
+        if evidence.days is None or evidence.date is None or self.usage.hi is None:
+            return "lowering needs the history that `qoslint snapshot --prometheus` records"
+        if (datetime.date.today() - evidence.date).days > MAX_AGE_DAYS:
+            return f"lowering needs a snapshot that is at most {MAX_AGE_DAYS} days old"
+        if evidence.days < MIN_HISTORY_DAYS or not self.usage.has_history:
+            return f"lowering needs {MIN_HISTORY_DAYS} days of history"
+        if is_memory and evidence.oom_kills is None:
+            return "its OOM history is unknown (no kube-state-metrics, or an unexplained restart)"
+        return evidence.gap
+
+    def _explain_narrow_scope(self) -> str:
+        """Say why the usage may not be that of all the clusters that run the workload."""
+        # The configuration can rename the cluster, but not the destination.
+        names = (
+            self.cluster.name.rpartition("/")[2],
+            self.evaluated.workload.object.route.destination,
+        )
+        if any(name.startswith(PLACEHOLDER_NAME) for name in names):
+            return (
+                "its cluster is a placeholder that may stand for several; list them in `clusters`"
+            )
+        if rival := self._find_unrendered_rival():
+            return f"the snapshot names no cluster, and may be of {rival}, which did not render"
+        return ""
 
     def _find_unrendered_rival(self) -> str | None:
         """Return a target that may hide another workload that the measurement matches."""
@@ -174,37 +186,34 @@ class Guards:
             return None
         return next(self.cluster.iter_unrendered_elsewhere(), None)
 
+    def _keep_limit(self, wanted: Amounts) -> tuple[Amounts, str]:
+        """The formula lowers a limit only together with a request that equals it."""
+        amounts = self.current if wanted.limit < self.current.limit else wanted
+        return amounts, "its request equals its limit, and limits are never lowered"
+
     def _fit_heap(self, wanted: Amounts) -> tuple[Amounts, str]:
         """A heap may grow to its maximum, on top of other memory that is at most the peak."""
         current, reason = self.current, ""
         if self.resource is not UsageResource.MEMORY or wanted.request >= current.request:
             return wanted, reason
-        least, moves_limit = wanted.request, wanted.limit < current.limit
+        least = wanted.request
         for container in map(self._resolve_env, self._iter_containers()):
             heaps = list(iter_heap_limits(container))
             if not heaps and _JVM.search(str(container)):
                 return current, "it may run a JVM, whose maximum heap is not declared"
             for heap in heaps:
-                if (needed := self._measure_heap(heap, moves_limit=moves_limit)) > least:
+                if (needed := self._measure_heap(heap)) > least:
                     least, reason = needed, f"its declared heap must fit ({heap.setting})"
         least = self.resource.round_up(least)
         if reason and least * 100 > current.request * (100 - _MIN_HEAP_SAVING_PERCENT):
             return current, reason
-        return Amounts(least, least if moves_limit else wanted.limit), reason
+        return Amounts(least, wanted.limit), reason
 
-    def _measure_heap(self, heap: HeapLimit, *, moves_limit: bool) -> int:
+    def _measure_heap(self, heap: HeapLimit) -> int:
         """Return the bytes that hold a full heap and the peak."""
-        peak, limit = self.usage.peak, self.current.limit
-        if heap.bytes:
-            return heap.bytes + peak
-        if not limit:
+        if not (heap.bytes or self.current.limit):
             return self.current.request  # It is a share of the node's memory.
-        if not moves_limit:
-            return heap.resolve_bytes(limit) + peak
-        # The heap shrinks with the limit, and the peak may be inside or outside of it.
-        smaller_part = min(heap.resolve_bytes(limit), limit - heap.resolve_bytes(limit))
-        # Only a soft limit, such as GOMEMLIMIT, can be the whole memory limit.
-        return peak * limit // smaller_part if smaller_part > 0 else 0
+        return heap.resolve_bytes(self.current.limit) + self.usage.peak
 
     def _resolve_env(self, container: Fields) -> Fields:
         """Add the variables that `envFrom` takes from ConfigMaps in Git."""

@@ -251,13 +251,14 @@ def _merge_evidence(
     days = [item.days for item in items if item.days is not None]
     kills = [item.oom_kills for item in items if item.oom_kills is not None]
     residents = [item.resident for item in items if item.resident is not None]
-    autoscaled = [item.is_autoscaled for item in items if item.is_autoscaled is not None]
     return Evidence(
         days=min(days) if len(days) == len(items) else None,
         oom_kills=sum(kills) if len(kills) == len(items) or any(kills) else None,
         resident=combine(residents) if len(residents) == len(items) else None,
         has_tmpfs=all(item.has_tmpfs for item in items),
-        is_autoscaled=max(autoscaled, default=None),
+        is_autoscaled=any(item.is_autoscaled for item in items),
+        date=min((item.date for item in items if item.date), default=None),
+        gap=max(item.gap for item in items),
     )
 
 

@@ -17,8 +17,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.admission.pod_evaluation import PodEvaluation
+from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload
 from qoslint.cluster.admission.pod_names import PodOwner, build_pod_owner
 from qoslint.cluster.admission.wording import format_resource_name
 from qoslint.cluster.assembly.cluster import Cluster
@@ -78,6 +77,23 @@ class MeasuredRequest:
     def is_killed_at_limit(self) -> bool:
         """Whether the container was OOM-killed with this memory limit or a higher one."""
         return 0 < self.limit <= (self.usage.oom_limit or 0)
+
+    @property
+    def is_too_small(self) -> bool:
+        """Whether the usage is above the request, or close to the memory limit."""
+        return self.usage.peak > self.request or self.guards.risks_oom_kill
+
+    def is_oversized(self, min_utilization: int, min_saving: int) -> bool:
+        """Return whether less than `min_utilization` percent of the request is used.
+
+        `min_saving` is the smallest reduction that counts, in bytes or millicores.
+        """
+        usage = self.usage
+        if usage.hi is None and not usage.recommended:
+            return False
+        is_underused = max(usage.hi or 0, usage.recommended) * 100 < self.request * min_utilization
+        saving = self.request - self._add_headroom(usage.peak, self.headroom)
+        return is_underused and saving >= max(1, min_saving)
 
     def ref(self, section: str) -> FieldRef:
         """Return the field that sets, or would set, the amount in `requests` or `limits`."""
@@ -139,18 +155,13 @@ class MeasuredRequest:
         return f"Set the {total}{resource} {join_with_and(changes)}{refusal}."
 
     def report_oversized(self, min_utilization: int, min_saving: int) -> Iterator[Problem]:
-        """Report a request of which less than `min_utilization` percent is used.
-
-        `min_saving` is the smallest reduction to report, in bytes or millicores.
-        """
+        """Report a request for which `is_oversized` holds, unless the container was OOM-killed."""
         usage = self.usage
-        is_bounded = usage.hi is not None or usage.recommended
-        if self.is_init or not is_bounded or usage.oom_limit is not None:
+        if self.is_init or usage.oom_limit is not None:
             return
-        highest = max(usage.hi or 0, usage.recommended)
-        fitting = self._compute_from_request(usage.peak).request
-        is_underused = highest * 100 < self.request * min_utilization
-        if is_underused and self.request - fitting >= max(1, min_saving):
+        if self.is_oversized(min_utilization, min_saving):
+            highest = max(usage.hi or 0, usage.recommended)
+            fitting = self._compute_from_request(usage.peak).request
             size = self.fit_request()
             advice = f"A request of {self.format_amount(fitting)} would fit, but {size.refusal}."
             if size.is_change:
@@ -209,15 +220,21 @@ def iter_measured_requests(
     """Yield the known requests that have a measurement."""
     if not measurements.pods:
         return
-    for evaluation, workloads in cluster.evaluations:
-        for evaluated in workloads:
-            if not evaluated.workload.operator_changes:
-                owner = build_pod_owner(evaluated)
-                pod = _MeasuredPod(
-                    cluster.cluster, evaluated, owner, evaluation, measurements, headroom
-                )
-                for resource in SIZED_RESOURCES:
-                    yield from pod.pair_requests(resource)
+    for evaluated in cluster.workloads:
+        effective = evaluated.effective
+        if effective and not evaluated.workload.operator_changes and _has_known_amounts(effective):
+            owner = build_pod_owner(evaluated)
+            pod = _MeasuredPod(cluster.cluster, evaluated, owner, effective, measurements, headroom)
+            for resource in SIZED_RESOURCES:
+                yield from pod.pair_requests(resource)
+
+
+def _has_known_amounts(effective: EffectivePod) -> bool:
+    if effective.admitted is False:
+        return False
+    # An unknown sidecar can hide the class of the pod, but changes no other container.
+    is_only_extended = len(effective.outcomes) == 1 and not effective.unknown_mutators
+    return effective.qos is not None or (bool(effective.injection.unknown) and is_only_extended)
 
 
 @dataclass(frozen=True)
@@ -225,13 +242,13 @@ class _MeasuredPod:
     cluster: Cluster
     evaluated: EvaluatedWorkload
     owner: PodOwner
-    evaluation: PodEvaluation
+    effective: EffectivePod
     measurements: ClusterMeasurements
     headroom: int
 
     def pair_requests(self, resource: UsageResource) -> list[MeasuredRequest]:
         """Pair each measured container, or else the whole pod, with its usage."""
-        pod = self.evaluation.effective.pod
+        pod = self.effective.pod
         pod_usage = self.measurements.pods.get((self.owner, resource))
         if pod_usage is None:
             return []
@@ -242,12 +259,12 @@ class _MeasuredPod:
             if usage := self.measurements.containers.get((self.owner, container.name, resource)):
                 pairs.append(self._pair(container.name, path, container.resources, resource, usage))
         # An unknown sidecar adds to both the usage and the request of the pod.
-        if pairs or self.evaluation.effective.injection.unknown:
+        if pairs or self.effective.injection.unknown:
             return pairs
         if len(self.owner.running) == 1 and not pod.overhead:
             only = pod.containers[0]
             return [self._pair(only.name, ("containers", 0), only.resources, resource, pod_usage)]
-        total = Resources(requests=pod_requests(pod, self.evaluation.features))
+        total = Resources(requests=pod_requests(pod, self.effective.features))
         return [self._pair(None, None, total, resource, pod_usage)]
 
     def _pair(
@@ -275,7 +292,7 @@ class _MeasuredPod:
         )
 
     def _is_pod_above_request(self) -> bool:
-        effective = self.evaluation.effective
-        total = compute_eviction_requests(effective.pod, self.evaluation.features)[MEMORY]
+        effective = self.effective
+        total = compute_eviction_requests(effective.pod, effective.features)[MEMORY]
         usage = self.measurements.pods[self.owner, UsageResource.MEMORY]
         return not effective.injection.unknown and usage.peak > total.value()

@@ -117,6 +117,11 @@ def build_pod_owner(evaluated: EvaluatedWorkload) -> PodOwner:
     return owner
 
 
+def has_random_suffix(pod: str) -> bool:
+    """Return whether a pod's name ends like one that the API server generated."""
+    return _ENDS_RANDOM.fullmatch(pod) is not None
+
+
 class PodOwnerIndex:
     """A lookup of workloads by pod name, using the suffixes that controllers append."""
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from functools import cached_property
 from typing import NamedTuple
 
 from qoslint.analysis.quotas import iter_vpa_targets
@@ -18,7 +19,9 @@ from qoslint.k8s.api.pod import Resources
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
 from qoslint.project.state import ProjectState
 from qoslint.render.parsing import get_kind, get_resource_id
-from qoslint.source.document import Document
+from qoslint.render.target import RenderTarget
+from qoslint.source.document import Document, InvalidDocument
+from qoslint.targets.field_sources import get_document_target
 from qoslint.usage.guards import Amounts, is_autoscaled
 from qoslint.usage.sizing import SIZED_RESOURCES, MeasuredRequest, get_amounts, iter_resources
 
@@ -32,6 +35,20 @@ class ProjectSizes(ClusterSizes):
         """Index the workloads."""
         super().__init__(state.with_cluster("").clusters)
         self.documents = state.documents
+        self.snapshots = state.config.snapshots
+
+    def is_shared(self, file: str, target: RenderTarget) -> bool:
+        """Return whether another target reads a file too."""
+        return not self._readers.get(file, set()) <= {target.id}
+
+    @cached_property
+    def _readers(self) -> dict[str, set[str]]:
+        readers: dict[str, set[str]] = {}
+        sources = {item.source: item for item in self.documents.values()}
+        for source, document in sources.items():
+            for file in source.rendered.inputs if source.rendered else ():
+                readers.setdefault(file, set()).add(_get_target_id(document))
+        return readers
 
 
 class OtherChange(NamedTuple):
@@ -78,9 +95,19 @@ class SizeBounds:
         self.sizes = sizes
         self.measured = {(item.evaluated, item.container, item.resource): item for item in requests}
         self._exempt = set(exempt)
-        self._vpa_targets = {
-            item.cluster.name: set(iter_vpa_targets(item.whole or item)) for item in sizes.clusters
+        self._vpa_targets: dict[str, set[tuple[str, ...]]] = {}
+        for item in sizes.clusters:
+            snapshot = sizes.snapshots.get(item.cluster.snapshot)
+            live = snapshot.vertically_scaled if snapshot else ()
+            self._vpa_targets[item.cluster.name] = {*iter_vpa_targets(item.whole or item), *live}
+        self._measured_deployments = {
+            _get_deployment(item.evaluated) for item in self.measured.values()
         }
+        self._measured_targets = {target for _, target in self._measured_deployments}
+
+    def is_measured(self, document: Document) -> bool:
+        """Return whether the target that rendered a document has a measured workload."""
+        return _get_target_id(document) in self._measured_targets
 
     def is_vertically_scaled(self, evaluated: EvaluatedWorkload) -> bool:
         """Return whether a VerticalPodAutoscaler overrides the workload's requests."""
@@ -109,6 +136,13 @@ class SizeBounds:
                 new = new_blocks.get(name, Resources())
                 if breach := next(self._iter_breaches(evaluated, name, old, new), ""):
                     breaches[key] = f"it would also {breach} of {evaluated.label}"
+            if key not in breaches and (protection := self._explain_protection(evaluated)):
+                # The object can change although its pod is unknown, and the pod through another.
+                edited = after.workloads.get(key, evaluated).workload.object
+                is_resized = self.sizes.get_resources(key) != new_blocks
+                if is_resized or edited.data != evaluated.workload.object.data:
+                    subject = f"{evaluated.label} in {evaluated.cluster}"
+                    breaches[key] = f"it would also change {subject}, which {protection}"
         return breaches
 
     def iter_other_changes(self, after: ProjectSizes) -> Iterator[OtherChange]:
@@ -130,6 +164,12 @@ class SizeBounds:
                     continue
                 if "metadata" not in path and (*name, *path) not in amounts:
                     yield OtherChange(old, path, value)
+
+    def _explain_protection(self, evaluated: EvaluatedWorkload) -> str:
+        """Say why a workload must not change at all. A release or overlay is measured as one."""
+        if _get_deployment(evaluated) not in self._measured_deployments:
+            return "was not measured"
+        return "a VerticalPodAutoscaler sizes" if self.is_vertically_scaled(evaluated) else ""
 
     def _iter_breaches(
         self, evaluated: EvaluatedWorkload, name: str | None, old: Resources, new: Resources
@@ -161,14 +201,23 @@ class SizeBounds:
     ) -> Amounts:
         current = get_amounts(old, resource)
         measured = self.measured.get((evaluated, name, resource))
-        if measured is None or measured in self._exempt:
+        if measured is None or measured.is_init or measured in self._exempt:
             return current
-        size = measured.fit_request()
-        return Amounts(min(current.request, size.request), min(current.limit, size.limit))
+        return Amounts(min(current.request, measured.fit_request().request), current.limit)
 
     def _is_autoscaled(
         self, evaluated: EvaluatedWorkload, name: str | None, resource: UsageResource
     ) -> bool:
         measured = self.measured.get((evaluated, name, resource))
-        is_live = measured is not None and bool(measured.usage.evidence.is_autoscaled)
+        is_live = measured is not None and measured.usage.evidence.is_autoscaled
         return is_live or is_autoscaled(evaluated, name, resource)
+
+
+def _get_deployment(evaluated: EvaluatedWorkload) -> tuple[str, str]:
+    """Return a workload's cluster, and the id of the target that rendered it, or else ""."""
+    return evaluated.cluster, _get_target_id(evaluated.workload.object.document)
+
+
+def _get_target_id(document: Document | InvalidDocument) -> str:
+    target = get_document_target(document)
+    return target.id if target else ""

@@ -2,8 +2,8 @@
 
 Each amount goes to the narrowest source that can be edited. Several containers can still get it
 from one field. If the overlays dev and prod have no patches, share a base that requests 1Gi, and
-need 200Mi and 600Mi, the base gets 600Mi. If prod was not measured, it keeps 1Gi. Containers that
-are connected by shared fields form a `Resize`, applied whole or not at all.
+need 200Mi and 600Mi, the base gets 600Mi. If prod was not measured, the base stays as it is.
+Containers that are connected by shared fields form a `Resize`, applied whole or not at all.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from qoslint.render.records import Overlay
 from qoslint.source.document import Document, LocationQuery
 from qoslint.source.edit.fields import SourceField
 from qoslint.targets.field_sources import FieldSources, get_document_target
-from qoslint.usage.guards import OOM_KILLED, Amounts
+from qoslint.usage.guards import Amounts
 from qoslint.usage.sizing import MeasuredRequest
 
 
@@ -97,19 +97,6 @@ def merge_suggestions(
                 refusal = other.refusal or refusal
             proposals[measured] = Proposal(measured, amounts, refusal)
     return list(proposals.values())
-
-
-def list_killed(
-    requests: Iterable[MeasuredRequest], proposals: Iterable[Proposal]
-) -> list[Proposal]:
-    """Return refusals for OOM-killed containers that look oversized, which no rule reports."""
-    proposed = {proposal.measured for proposal in proposals}
-    killed = []
-    for item in requests:
-        is_underused = 2 * item.usage.peak < item.request
-        if item.usage.oom_limit is not None and is_underused and item not in proposed:
-            killed.append(Proposal(item, Amounts(item.request, item.limit), OOM_KILLED))
-    return killed
 
 
 class ResizePlanner:

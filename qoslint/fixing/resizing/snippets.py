@@ -12,12 +12,13 @@ from qoslint.core.fields import as_mapping, get_str
 from qoslint.core.findings import Location
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
+from qoslint.fixing.resizing.bounds import ProjectSizes
 from qoslint.fixing.resizing.planning import Proposal, ResizePlanner
 from qoslint.fixing.resizing.verification import NO_EFFECT
 from qoslint.render.parsing import get_resource_id
-from qoslint.render.records import Overlay
+from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.target import RenderTarget
-from qoslint.source.document import LocationQuery
+from qoslint.source.document import Document, LocationQuery
 from qoslint.source.edit.changes import UnsafeEditError
 from qoslint.source.edit.fields import SourceFiles
 from qoslint.source.edit.splices import format_block, format_flow
@@ -62,7 +63,8 @@ def build_snippets(
                 if planner.skipped.get(proposal) == NO_EFFECT:  # That value was already tried.
                     locations[query] = replace(locations[query], values_key=())
         with suppress(UnsafeEditError):  # A name with control characters cannot be printed.
-            snippets.update(dict.fromkeys(group, _build_snippet(texts, locations, files)))
+            snippet = _build_snippet(texts, locations, files, planner.bounds.sizes)
+            snippets.update(dict.fromkeys(group, snippet))
     return snippets
 
 
@@ -70,6 +72,7 @@ def _build_snippet(
     texts: Mapping[LocationQuery, str],
     locations: Mapping[LocationQuery, Location],
     files: SourceFiles,
+    project: ProjectSizes,
 ) -> Snippet:
     first = next(iter(texts))
     block_query, location = first._replace(path=first.path[:-2]), locations[first]
@@ -81,41 +84,81 @@ def _build_snippet(
 
     if target := get_document_target(first.document):
         if isinstance(target.spec, Overlay):
-            return _build_overlay_patch(block_query, block, target, files)
-        file = target.declared_at.file
+            return _build_overlay_patch(block_query, block, target, files, project)
         if all(locations[query].values_key for query in texts):
             values: dict[FieldPath, Json] = {
                 locations[query].values_key: text for query, text in texts.items()
             }
             if location.values_key[-2:] == first.path[-2:]:
                 values = {location.values_key[:-2]: block}
-            place = f"the Helm values of {target.name} alone, which {file} declares"
-            return Snippet(place, tuple(_format_values(values)))
+            return _build_values_snippet(values, location.file, target, files, project)
         if target.deployer == "HelmRelease":
             patch = _format_patch(block_query, block, get_resource_id(first.data).name)
             lines = ("postRenderers:", "  - kustomize:", *(f"      {line}" for line in patch))
-            return Snippet(f"`spec` of {target.name} in {file}", lines)
+            return Snippet(f"`spec` of {target.name} in {target.declared_at.file}", lines)
 
     place = f"{location.file}:{location.span.start.line}"
     if location.remote_file:
         place = f"a copy of {location.remote_file}, because its chart has no such value"
     elif is_generated(files.read_text(location.file)):
         place = f"the input of the tool that generates {location.file}"
+    elif target and project.is_shared(location.file, target):
+        place = f"a copy of {place} for this environment alone"
     return Snippet(place, tuple(format_block({str(block_query.path[-1]): block}, 0, 2)))
 
 
+def _build_values_snippet(
+    values: Mapping[FieldPath, Json],
+    source: str,
+    target: RenderTarget,
+    files: SourceFiles,
+    project: ProjectSizes,
+) -> Snippet:
+    """Choose a place that only this release reads. `source` is the file with the current value."""
+    layers = target.spec.layers if isinstance(target.spec, ChartSpec) else ()
+    is_values_file = any(layer.is_file and layer.file == source for layer in layers)
+    if is_values_file and _is_own_file(source, target, files, project):
+        return Snippet(source, tuple(_format_values(values)))
+    file = target.declared_at.file
+    # If environments share a HelmRelease, the overlay that builds it needs a patch.
+    release = project.documents.get(target.declared_by) if target.declared_by else None
+    overlay = get_document_target(release) if release and target.deployer == "HelmRelease" else None
+    is_in_base = overlay and isinstance(overlay.spec, Overlay) and project.is_shared(file, overlay)
+    if isinstance(release, Document) and overlay and is_in_base and len(values) == 1:
+        ((key, value),) = values.items()
+        query = LocationQuery(release, ("spec", "values", *key))
+        return _build_overlay_patch(query, value, overlay, files, project)
+    place = f"the Helm values of {target.name} alone, which {file} declares"
+    return Snippet(place, tuple(_format_values(values)))
+
+
 def _build_overlay_patch(
-    query: LocationQuery, block: Json, target: RenderTarget, files: SourceFiles
+    query: LocationQuery,
+    block: Json,
+    target: RenderTarget,
+    files: SourceFiles,
+    project: ProjectSizes,
 ) -> Snippet:
     name = get_resource_id(query.data).name
     for base_name in KUSTOMIZATION_FILE_NAMES:
         file = join_path(target.directory, base_name)
-        if files.read_text(file) and not (is_mounted(file) or is_generated(files.read_text(file))):
+        if _is_own_file(file, target, files, project):
             name = strip_affixes(name, files.get_value(files.find_document(file)))
             return Snippet(file, _format_patch(query, block, name))
     field = "spec.source.kustomize" if target.deployer == "Application" else "spec"
     place = f"`{field}` of {target.name} in {target.declared_at.file}"
+    if not target.deployer:
+        place = f"a new overlay that builds on {target.directory or '.'}"
     return Snippet(place, _format_patch(query, block, name))
+
+
+def _is_own_file(
+    file: str, target: RenderTarget, files: SourceFiles, project: ProjectSizes
+) -> bool:
+    """Return whether the user can edit a file without changing another environment."""
+    text = files.read_text(file)
+    is_editable = bool(text) and not is_mounted(file) and not is_generated(text)
+    return is_editable and not project.is_shared(file, target)
 
 
 def _format_patch(query: LocationQuery, block: Json, name: str) -> tuple[str, ...]:

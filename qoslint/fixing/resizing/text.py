@@ -7,15 +7,14 @@ from itertools import groupby
 from operator import attrgetter
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.core.measurements import UsageResource
+from qoslint.core.measurements import MeasuredRange, UsageResource
 from qoslint.core.style import PLAIN_STYLE
 from qoslint.core.text import join_with_and
-from qoslint.fixing.resizing.planning import Proposal
 from qoslint.fixing.resizing.summary import ResizedAmounts, ResizeSummary
 from qoslint.output.console import Table, render
-from qoslint.usage.sizing import MEBIBYTE, format_rounded
+from qoslint.usage.sizing import MEBIBYTE, MeasuredRequest, format_rounded
 
-_COLUMNS = ("", "BEFORE", "AFTER", "PEAK", "KILLS", "DAYS")
+_COLUMNS = ("", "BEFORE", "AFTER", "USAGE", "KILLS", "DAYS")
 _MAX_WIDTH = 80
 _UNKNOWN = "?"
 _GIBIBYTE = 2**30
@@ -26,9 +25,9 @@ def describe_resizes(summary: ResizeSummary) -> Iterator[str]:
     for cluster, totals in summary.totals.items():
         changes = [item for item in summary.changes if item.evaluated.cluster == cluster]
         yield f"Resized in {cluster} (request/limit):"
-        yield from render([_build_table(changes)], PLAIN_STYLE).splitlines()
-        if any(item.is_shared for item in changes):
-            yield "* Changes only because it shares the edited line with another container."
+        notes = list(dict.fromkeys(item.note for item in changes if item.note))
+        yield from render([_build_table(changes, notes)], PLAIN_STYLE).splitlines()
+        yield from (f"({number}) {note}." for number, note in enumerate(notes, 1))
         cpu, memory = totals[UsageResource.CPU], totals[UsageResource.MEMORY]
         yield f"Requests of all replicas: CPU {_format_cores(cpu)}, memory {_format_bytes(memory)}."
         yield ""
@@ -37,13 +36,7 @@ def describe_resizes(summary: ResizeSummary) -> Iterator[str]:
         for label, others in groupby(summary.others, attrgetter("label")):
             yield f"  {label}: {join_with_and(sorted({item.field for item in others}))}"
         yield ""
-    by_reason: dict[str, list[Proposal]] = {}
-    for proposal, reason in summary.refusals.items():
-        by_reason.setdefault(reason, []).append(proposal)
-    for reason, proposals in sorted(by_reason.items()):
-        yield f"Held back, because {reason}:"
-        yield from _list_containers(proposals)
-        yield ""
+    yield from _describe_refusals(summary)
     snippets = set()
     for proposal, snippet in summary.snippets.items():
         evaluated, container = proposal.measured.evaluated, proposal.measured.container
@@ -54,13 +47,37 @@ def describe_resizes(summary: ResizeSummary) -> Iterator[str]:
         yield ""
 
 
-def _build_table(changes: Sequence[ResizedAmounts]) -> Table:
+def _describe_refusals(summary: ResizeSummary) -> Iterator[str]:
+    by_reason: dict[str, list[str]] = {}
+    for item, reason in summary.refusals.items():
+        by_reason.setdefault(reason, []).append(_describe_request(item))
+    for evaluated in summary.unknown:
+        reason = "its pods are rejected, or their amounts are unknown; see `qoslint explain`"
+        by_reason.setdefault(reason, []).append(f"{evaluated.label} in {evaluated.cluster}")
+    for reason, lines in sorted(by_reason.items()):
+        yield f"Held back, because {reason}:"
+        yield from (f"  {line}" for line in sorted(lines))
+        yield ""
+
+
+def _describe_request(item: MeasuredRequest) -> str:
+    """Give the amounts that the owner needs to decide."""
+    amounts = "/".join(
+        _format_amount(amount, item.resource) for amount in (item.request, item.limit)
+    )
+    return (
+        f"{_format_container(item.evaluated, item.container)}: {item.resource} in "
+        f"{item.evaluated.cluster} (has {amounts}, uses {_format_usage(item.usage, item.resource)})"
+    )
+
+
+def _build_table(changes: Sequence[ResizedAmounts], notes: list[str]) -> Table:
     """Name each container once, on a line of its own if the table would be too wide."""
     rows: list[list[str]] = []
     names = {}
     for (evaluated, container), own in groupby(changes, attrgetter("evaluated", "container")):
         names[len(rows)] = _format_container(evaluated, container)
-        rows += map(_build_cells, own)
+        rows += (_build_cells(item, notes) for item in own)
     named_rows = [[names.get(index, ""), *row] for index, row in enumerate(rows)]
     table = Table(("CONTAINER", *_COLUMNS), named_rows)
     if table.measure_width() <= _MAX_WIDTH:
@@ -68,30 +85,25 @@ def _build_table(changes: Sequence[ResizedAmounts]) -> Table:
     return Table(_COLUMNS, rows, indent=2, headings=names)
 
 
-def _build_cells(item: ResizedAmounts) -> list[str]:
+def _build_cells(item: ResizedAmounts, notes: list[str]) -> list[str]:
     resource, usage = item.resource, item.usage
     kills, days = (usage.evidence.oom_kills, usage.evidence.days) if usage else (None, None)
     return [
-        f"{resource}*" if item.is_shared else resource.value,
+        f"{resource} ({notes.index(item.note) + 1})" if item.note else resource.value,
         "/".join(_format_amount(amount, resource) for amount in item.before),
         "/".join(_format_amount(amount, resource) for amount in item.after),
-        _format_amount(usage.peak, resource) if usage and usage.peak else _UNKNOWN,
+        _format_usage(usage, resource),
         _UNKNOWN if kills is None else f"{kills:g}",
         _UNKNOWN if days is None else f"{days:g}",
     ]
 
 
-def _list_containers(proposals: Sequence[Proposal]) -> Iterator[str]:
-    """Yield one line for each container, with its resources and clusters."""
-    by_container: dict[str, tuple[set[str], set[str]]] = {}
-    for proposal in proposals:
-        measured = proposal.measured
-        name = _format_container(measured.evaluated, measured.container)
-        resources, clusters = by_container.setdefault(name, (set(), set()))
-        resources.add(measured.resource)
-        clusters.add(measured.evaluated.cluster)
-    for name, (resources, clusters) in sorted(by_container.items()):
-        yield f"  {name}: {join_with_and(sorted(resources))} in {join_with_and(sorted(clusters))}"
+def _format_usage(usage: MeasuredRange | None, resource: UsageResource) -> str:
+    if usage is None or not usage.peak:
+        return _UNKNOWN
+    is_percentile = resource is UsageResource.CPU and usage.evidence.date is not None
+    statistic = "p95" if is_percentile else "peak"
+    return f"{format_rounded(usage.peak, resource)} {statistic if usage.has_history else 'sample'}"
 
 
 def _format_container(evaluated: EvaluatedWorkload, container: str | None) -> str:

@@ -88,7 +88,7 @@ class ResizeTrials:
         if effects:
             return self._halve(batch, next(iter(effects.values())), harmed)
         for change in self._planner.bounds.iter_other_changes(after):
-            if change.is_harmful:
+            if change.is_harmful or not self._planner.bounds.is_measured(change.document):
                 reason = f"it would also change {change.field} of {change.label}"
                 return self._halve(batch, reason, [change.document])
         self._accepted += batch

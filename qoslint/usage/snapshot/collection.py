@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import datetime
+import hashlib
 import re
 from collections.abc import Generator, Iterator, Sequence
 from dataclasses import dataclass
-from functools import cached_property, partial
+from functools import cached_property
 
-from qoslint.cluster.manifests.autoscalers import parse_metrics
+from qoslint.cluster.manifests.autoscalers import VPA_GROUP, VPA_KIND, parse_metrics
 from qoslint.config.amounts import parse_amount
 from qoslint.config.annotated_yaml import format_flow_value
-from qoslint.config.snapshot import AUTOSCALERS, Snapshot, describe_incomplete
+from qoslint.config.snapshot import Snapshot, describe_incomplete
 from qoslint.core.errors import SnapshotError, UsageError
+from qoslint.core.fields import get_str
 from qoslint.core.measurements import UsageResource
 from qoslint.core.progress import stage
 from qoslint.core.schema import Json
@@ -21,12 +23,13 @@ from qoslint.k8s.api.features import KubernetesVersion
 from qoslint.usage.snapshot.kubectl import Kubectl, RequestError
 from qoslint.usage.snapshot.objects import build_pool_profiles, reduce_object
 from qoslint.usage.snapshot.prometheus import Prometheus
-from qoslint.usage.snapshot.queries import read_kills, read_usages, require_one_cluster
+from qoslint.usage.snapshot.queries import read_kills, read_usages, require_own_cluster
 from qoslint.usage.snapshot.usage import ContainerUsage, UsageEntries, WorkloadUsage
 
 _HEADER = "# Written by `qoslint snapshot`. Run it again instead of editing this file."
 _WINDOW = re.compile(r"([1-9][0-9]{0,3})([mhdw])")
 _WINDOW_UNITS = {"m": "minutes", "h": "hours", "d": "days", "w": "weeks"}
+_UNREADABLE = ("Forbidden", "NotFound")
 
 
 @dataclass(frozen=True)
@@ -57,7 +60,10 @@ _CONTROLLERS = (
 )
 """Workloads that may have no pods at the moment. All others are found through their pods."""
 _AUTOSCALERS = ApiResource(
-    "autoscaling/v2", AUTOSCALERS, "HorizontalPodAutoscaler", tolerated=("Forbidden", "NotFound")
+    "autoscaling/v2", "horizontalpodautoscalers", "HorizontalPodAutoscaler", tolerated=_UNREADABLE
+)
+_VERTICAL_AUTOSCALERS = ApiResource(
+    f"{VPA_GROUP}/v1", "verticalpodautoscalers", VPA_KIND, tolerated=_UNREADABLE
 )
 _NODES = ApiResource("v1", "nodes", "Node", is_namespaced=False)
 _PODS = ApiResource("v1", "pods", "Pod")
@@ -69,11 +75,20 @@ _METRICS = ApiResource(
 )
 _EVIDENCE = {
     "oomKills": "No OOM history for {}, so their memory is not lowered; it needs "
-    "kube_pod_container_status_restarts_total and _last_terminated_reason of kube-state-metrics.",
+    "kube_pod_container_status_restarts_total of kube-state-metrics, and a "
+    "_last_terminated_reason for each restart.",
     "resident": "No resident memory for {}, so page cache can raise their limits; it needs "
     "container_memory_total_active_file_bytes, or container_memory_rss and _mapped_file.",
 }
 """The optional keys of a usage entry, each with the protection that depends on it."""
+_NO_DIGEST = (
+    "Cannot get the namespace kube-system, which identifies the cluster, so a snapshot of another "
+    "cluster can replace this one."
+)
+_UNCONFIRMED = (
+    "No running pod has a generated name that shows whose metrics these are, so nothing is "
+    "lowered; include a namespace with a Deployment or DaemonSet."
+)
 
 
 @dataclass(frozen=True)
@@ -97,18 +112,22 @@ def collect_snapshot(
     `cluster` is the name to record, and `previous` the snapshot that this one replaces.
 
     Raises:
-        SnapshotError: A server fails, or expected usage is missing altogether.
+        SnapshotError: A server fails, expected usage is missing altogether, or `previous` or
+            the metrics are of another cluster.
         UsageError: The window is invalid.
     """
     now = datetime.datetime.now(datetime.UTC)
     usage = WorkloadUsage((now - _parse_window(window)).date())
     version = _read_version(kubectl)
+    digest = _read_digest(kubectl)
+    recorded_digest = _require_same_cluster(previous, digest)
     reader = _ClusterReader(kubectl, sorted(set(namespaces)))
     nodes = build_pool_profiles(reader.list_objects(_NODES))
     objects = _read_objects(reader)
     autoscalers = _read_autoscalers(reader)
+    vertical_autoscalers = _read_vertical_autoscalers(kubectl, reader)
     _read_workloads(reader, usage)
-    if not (nodes or objects or usage.pods):
+    if not (nodes or objects or usage.unique_pods):
         raise SnapshotError("found nothing to read; check your permissions, or pass --namespace")
     if prometheus:
         _read_history(prometheus, window, usage)
@@ -124,16 +143,23 @@ def collect_snapshot(
     data = {
         "snapshotVersion": 1,
         "cluster": cluster,
+        "clusterDigest": digest or recorded_digest,
         "date": now.date().isoformat(),
         "kubernetes": version,
         "window": window,
+        "unconfirmed": prometheus is not None and not any(usage.unique_pods.values()),
         "incomplete": dict(sorted(reader.incomplete.items())),
         "nodes": nodes,
         "objects": objects,
         "autoscalers": autoscalers,
+        "verticalAutoscalers": vertical_autoscalers,
         "usage": entries,
     }
     notes = [*_describe_gaps(reader, usage, prometheus)]
+    if not digest:
+        notes.append(_NO_DIGEST)
+    if data["unconfirmed"]:
+        notes.append(_UNCONFIRMED)
     if prometheus:
         notes += _describe_missing_evidence(entries)
     return CollectedSnapshot(data, tuple(notes))
@@ -212,6 +238,28 @@ def _read_version(kubectl: Kubectl) -> str:
         raise SnapshotError("the server does not report a Kubernetes version") from error
 
 
+def _read_digest(kubectl: Kubectl) -> str:
+    """Identify the cluster by a namespace that lives as long as it; "" if that is unreadable."""
+    try:
+        uid = get_str(kubectl.get("/api/v1/namespaces/kube-system"), "metadata", "uid")
+    except RequestError as error:
+        if error.reason not in _UNREADABLE:
+            raise
+        return ""
+    return uid and f"sha256:{hashlib.sha256(uid.encode()).hexdigest()[:16]}"
+
+
+def _require_same_cluster(previous: Snapshot | None, digest: str) -> str:
+    """Return the digest that the previous snapshot records, or ""."""
+    recorded = get_str(previous.file.data, "clusterDigest") if previous else ""
+    if previous and digest and recorded not in ("", digest):
+        raise SnapshotError(
+            f"{previous.file.name} is of another cluster than the kubeconfig context; choose the "
+            "right one with --kube-context, or delete the file if the cluster was rebuilt"
+        )
+    return recorded
+
+
 def _read_objects(reader: _ClusterReader) -> list[Json]:
     objects = []
     for resource in _OBJECTS:
@@ -227,12 +275,26 @@ def _read_autoscalers(reader: _ClusterReader) -> dict[str, list[str]]:
     """Return the requests that utilization targets depend on. KEDA creates such autoscalers too."""
     by_workload: dict[str, set[str]] = {}
     for live in reader.list_objects(_AUTOSCALERS):
-        workload = live["spec"]["scaleTargetRef"]
-        key = f"{live['metadata']['namespace']}/{workload['kind']}/{workload['name']}"
-        requests = by_workload.setdefault(key, set())
+        requests = by_workload.setdefault(_format_target(live, "scaleTargetRef"), set())
         for target in parse_metrics(live["spec"]):
             requests.add(f"{target.container}/{target.resource}".removeprefix("/"))
     return {key: sorted(by_workload[key]) for key in sorted(by_workload)}
+
+
+def _read_vertical_autoscalers(kubectl: Kubectl, reader: _ClusterReader) -> list[str]:
+    """Return the workloads whose requests a VerticalPodAutoscaler sets."""
+    if not kubectl.may_serve(_VERTICAL_AUTOSCALERS.api_version, _VERTICAL_AUTOSCALERS.plural):
+        return []
+    workloads = set()
+    for live in reader.list_objects(_VERTICAL_AUTOSCALERS):
+        if get_str(live, "spec", "updatePolicy", "updateMode") != "Off":
+            workloads.add(_format_target(live, "targetRef"))
+    return sorted(workloads)
+
+
+def _format_target(autoscaler: Json, field: str) -> str:
+    kind, name = (get_str(autoscaler, "spec", field, key) for key in ("kind", "name"))
+    return f"{autoscaler['metadata']['namespace']}/{kind}/{name}"
 
 
 def _read_workloads(reader: _ClusterReader, usage: WorkloadUsage) -> None:
@@ -246,13 +308,13 @@ def _read_workloads(reader: _ClusterReader, usage: WorkloadUsage) -> None:
 
 
 def _read_history(prometheus: Prometheus, window: str, usage: WorkloadUsage) -> None:
-    namespaces = usage.pods
+    namespaces = usage.unique_pods
     with stage("querying Prometheus"):
-        require_one_cluster(prometheus, namespaces, window)
+        require_own_cluster(prometheus, namespaces, window)
     for number, namespace in enumerate(namespaces, 1):
         with stage(f"querying Prometheus, namespace {number} of {len(namespaces)}"):
-            query = partial(prometheus.query_containers, namespace=namespace, window=window)
-            usage.add_measurements(namespace, read_usages(query), read_kills(query))
+            usages = read_usages(prometheus, namespace, window)
+            usage.add_measurements(namespace, usages, read_kills(prometheus, namespace, window))
     if not usage.has_measurements:
         raise SnapshotError(
             "Prometheus has no values of container_memory_working_set_bytes for the workloads of "
@@ -267,7 +329,7 @@ def _read_sample(reader: _ClusterReader, usage: WorkloadUsage) -> None:
         for container in metrics.get("containers") or ():
             sample = ContainerUsage(
                 parse_amount(container["usage"].get("memory"), UsageResource.MEMORY),
-                parse_amount(container["usage"].get("cpu"), UsageResource.CPU),
+                {"": [parse_amount(container["usage"].get("cpu"), UsageResource.CPU)]},
             )
             by_namespace.setdefault(namespace, []).append((pod, container["name"], sample))
     for namespace, samples in by_namespace.items():

@@ -65,6 +65,16 @@ class Kubectl:
                 return
             query["continue"] = token
 
+    def may_serve(self, api_version: str, resource: str) -> bool:
+        """Return False if API discovery shows that the cluster lacks a resource of a group."""
+        try:
+            served = self.get(f"/apis/{api_version}").get("resources") or ()
+        except RequestError as error:
+            if error.reason not in ("Forbidden", "NotFound"):
+                raise
+            return error.reason == "Forbidden"
+        return any(item["name"] == resource for item in served)
+
     def find_default_namespace(self) -> str:
         """Return the namespace of the kubeconfig context."""
         output = self._run("config", "view", "--minify", "-o", "jsonpath={..namespace}")

@@ -5,13 +5,15 @@ from __future__ import annotations
 import math
 import os
 import re
-from collections.abc import Mapping
+from array import array
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 import requests
 
 from qoslint.core.errors import SnapshotError
 from qoslint.core.fields import get_str
+from qoslint.core.schema import Json
 from qoslint.core.text import truncate
 
 # The sandbox is named POD or has no name, like the cgroup of the whole pod.
@@ -39,12 +41,15 @@ class Prometheus:
     ) -> dict[tuple[str, str], float]:
         """Return the highest value by pod and container. Each restart is a separate series."""
         result = self.query(f"max by (pod, container) ({expression})", namespace, window)
-        return {(labels["pod"], labels.get("container", "")): value for labels, value in result}
+        values = {}
+        for labels, samples in result:
+            values[labels["pod"], labels.get("container", "")] = samples[0]
+        return values
 
     def query(
         self, expression: str, namespace: str, window: str
-    ) -> list[tuple[Mapping[str, str], float]]:
-        """Return the labels and value of each series of a pod, unless it is negative or not finite.
+    ) -> list[tuple[Mapping[str, str], Sequence[float]]]:
+        """Return the labels and values of each series of a pod that has a valid value.
 
         In `expression`, LABELS stands for the containers of `namespace`, and WINDOW for `window`.
 
@@ -56,15 +61,14 @@ class Prometheus:
         response = self._send(query.replace("LABELS", ",".join(filter(None, matchers))))
         values = []
         try:
-            body = response.json()
+            body = response.json(object_hook=_pack_samples)
             # Thanos and VictoriaMetrics answer even if a part of their storage is down.
             if body.get("warnings") or body.get("isPartial"):
                 detail = truncate(" ".join(body.get("warnings", ())), _MAX_MESSAGE_LENGTH)
                 raise SnapshotError(f"Prometheus returned partial data. {detail}".strip())
             for series in body["data"]["result"]:
-                labels, value = series["metric"], float(series["value"][1])
-                if 0 <= value < math.inf and "pod" in labels:
-                    values.append((labels, value))
+                if series["samples"] and "pod" in series["metric"]:
+                    values.append((series["metric"], series["samples"]))
         except (ValueError, LookupError, TypeError, AttributeError) as error:
             raise SnapshotError("--prometheus did not return a Prometheus query result") from error
         return values
@@ -94,6 +98,15 @@ class Prometheus:
             status = response.status_code
             raise SnapshotError(f"Prometheus returned HTTP {status}: {_explain_status(response)}")
         return response
+
+
+def _pack_samples(obj: Json) -> Json:
+    """Keep the valid values of a series as it is parsed. Lists would need far more memory."""
+    if not isinstance(obj.get("metric"), dict):
+        return obj
+    values = (float(text) for _, text in obj.get("values") or [obj["value"]])
+    samples = array("d", (value for value in values if 0 <= value < math.inf))
+    return {"metric": obj["metric"], "samples": samples}
 
 
 def _explain_status(response: requests.Response) -> str:

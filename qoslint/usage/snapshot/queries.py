@@ -8,13 +8,14 @@ from __future__ import annotations
 import datetime
 import math
 from collections import Counter
-from collections.abc import Callable, Container, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from functools import partial
 from typing import TypeAlias
 
 from qoslint.core.errors import SnapshotError
 from qoslint.core.text import join_truncated
 from qoslint.usage.snapshot.prometheus import Prometheus
-from qoslint.usage.snapshot.usage import ContainerUsage, History, OomKill
+from qoslint.usage.snapshot.usage import CPU_STEP_MINUTES, ContainerUsage, History, OomKill
 
 _Query: TypeAlias = Callable[[str], Mapping[tuple[str, str], float]]
 """`Prometheus.query_containers`, for one namespace and window."""
@@ -33,7 +34,11 @@ _OOM = _LAST_OOM.replace("last_", "")
 _LIMIT = '{__name__=~"kube_pod_(init_)?container_resource_limits",resource="memory",LABELS}'
 
 _MEMORY = f"max_over_time({_WORKING_SET}[WINDOW])"
-_CPU = "quantile_over_time(0.95, rate(container_cpu_usage_seconds_total{LABELS}[5m])[WINDOW:5m])"
+# PromQL has no percentile over both time and pods, so this returns the samples, in millicores.
+_CPU = (
+    "round(1000 * max by (pod, container, node) "
+    f"(rate(container_cpu_usage_seconds_total{{LABELS}}[5m])))[WINDOW:{CPU_STEP_MINUTES}m]"
+)
 _TIMES = f"({_BY_CONTAINER} ({_WORKING_SET}) * 0 + time())[WINDOW:15m]"
 _WATCHED = f"count_over_time(({_BY_CONTAINER} ({_RESTARTS}))[WINDOW:15m])"
 _UNEXPLAINED = (
@@ -73,36 +78,57 @@ _CLUSTER_LABELS = (
 )
 
 
-def require_one_cluster(
-    prometheus: Prometheus, pods: Mapping[str, Container[str]], window: str
+def require_own_cluster(
+    prometheus: Prometheus, pods: Mapping[str, Collection[str]], window: str
 ) -> None:
-    """Raise SnapshotError if the store has several clusters. `pods` are the live ones by namespace.
+    """Require that the store has the metrics of this cluster, and of no other.
 
-    The message names the selector that matches most of those pods.
+    `pods` has, by namespace, the running pods whose names no other cluster has.
+
+    Raises:
+        SnapshotError: The store has several clusters, or knows fewer than half of those pods.
     """
     names = [name for name in _CLUSTER_LABELS if not prometheus.is_selecting(name)]
     query = f"count by ({', '.join(['pod', *names])}) ({_MEMORY})"
-    live_pods: Counter[tuple[str, ...]] = Counter()
+    known_pods: Counter[tuple[str, ...]] = Counter()
     for namespace, own in pods.items():
         for labels, _ in prometheus.query(query, namespace, window):
-            live_pods[tuple(labels.get(name, "") for name in names)] += labels["pod"] in own
-    if len(live_pods) < 2:
-        return
-    differing = [n for n in range(len(names)) if len({values[n] for values in live_pods}) > 1]
+            known_pods[tuple(labels.get(name, "") for name in names)] += labels["pod"] in own
+    if len(known_pods) > 1:
+        remedy = _suggest_selector(names, known_pods)
+        raise SnapshotError(f"Prometheus has the metrics of {len(known_pods)} clusters; {remedy}")
+    known, running = known_pods.total(), sum(map(len, pods.values()))
+    if known_pods and 2 * known < running:
+        raise SnapshotError(
+            f"Prometheus knows only {known} of the cluster's {running} running pods with generated "
+            "names, so it may be that of another cluster; check --prometheus, "
+            "--prometheus-selector and --kube-context, or pass --namespace for those that it covers"
+        )
+
+
+def _suggest_selector(names: list[str], known_pods: Counter[tuple[str, ...]]) -> str:
+    """Name the values of the cluster labels `names` that match the most running pods."""
+    differing = [n for n in range(len(names)) if len({values[n] for values in known_pods}) > 1]
     selectors = {}
-    for values, count in live_pods.most_common():
+    for values, count in known_pods.most_common():
         matchers = ",".join(f'{names[n]}="{values[n]}"' for n in differing)
         selectors[f"'{matchers}'"] = count
     (best, most), (_, second), *_ = selectors.items()
-    remedy = f"pass --prometheus-selector {best}, which has the pods of this one"
     if most == second:
-        remedy = f"pass --prometheus-selector with one of {join_truncated(selectors)}"
-    raise SnapshotError(f"Prometheus has the metrics of {len(selectors)} clusters; {remedy}")
+        return f"pass --prometheus-selector with one of {join_truncated(selectors)}"
+    return f"pass --prometheus-selector {best}, which has the pods of this one"
 
 
-def read_usages(query: _Query) -> Iterator[tuple[str, str, ContainerUsage]]:
+def read_usages(
+    prometheus: Prometheus, namespace: str, window: str
+) -> Iterator[tuple[str, str, ContainerUsage]]:
     """Yield (pod, container, usage) for all that ran in the window."""
-    peaks, cores, histories = query(_MEMORY), query(_CPU), _read_histories(query)
+    query = partial(prometheus.query_containers, namespace=namespace, window=window)
+    peaks, histories = query(_MEMORY), _read_histories(query)
+    cpu: dict[tuple[str, str], dict[str, Sequence[float]]] = {}
+    for labels, samples in prometheus.query(_CPU, namespace, window):
+        by_node = cpu.setdefault((labels["pod"], labels.get("container", "")), {})
+        by_node[labels.get("node", "")] = samples
     rss, mapped, unreclaimable = map(query, (_RSS, _MAPPED, _UNRECLAIMABLE))
     for key, peak in peaks.items():
         resident = None
@@ -112,7 +138,7 @@ def read_usages(query: _Query) -> Iterator[tuple[str, str, ContainerUsage]]:
             resident = rss[key] + mapped[key]  # Shared memory counts as a mapped file.
         usage = ContainerUsage(
             memory=math.ceil(peak),
-            cpu=round(cores[key] * 1000) if key in cores else None,
+            cpu=cpu.get(key, {}),
             history=histories.get(key, History()),
             resident=None if resident is None else math.ceil(min(resident, peak)),
             has_tmpfs=key in unreclaimable,
@@ -120,8 +146,11 @@ def read_usages(query: _Query) -> Iterator[tuple[str, str, ContainerUsage]]:
         yield *key, usage
 
 
-def read_kills(query: _Query) -> Iterator[tuple[str, str, OomKill]]:
+def read_kills(
+    prometheus: Prometheus, namespace: str, window: str
+) -> Iterator[tuple[str, str, OomKill]]:
     """Yield (pod, container, kills) for each container that was OOM-killed in the window."""
+    query = partial(prometheus.query_containers, namespace=namespace, window=window)
     killed = query(_KILLED)
     if not killed:
         return

@@ -5,16 +5,27 @@ reference, and a replaced one through its name: `web-6d4cf56db6-x2k9l` belongs t
 
 Amounts are rounded up, and the previous amount stays while it is only a little too high. Peaks of
 505Mi, 510Mi and 495Mi in three weeks are all written as 512Mi.
+
+CPU is the 95th percentile of the samples of all pods together, so a pod that starts at two cores
+and is gone after an hour hardly counts. The replicas of a StatefulSet or DaemonSet do different
+work, so one of them sets the amount if it exceeds it for 5% of the workload's history.
 """
 
 from __future__ import annotations
 
 import datetime
+import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from itertools import chain
 from typing import NamedTuple, TypeAlias
 
-from qoslint.cluster.admission.pod_names import POD_KIND, PodOwner, PodOwnerIndex
+from qoslint.cluster.admission.pod_names import (
+    POD_KIND,
+    PodOwner,
+    PodOwnerIndex,
+    has_random_suffix,
+)
 from qoslint.cluster.manifests.owners import iter_controllers
 from qoslint.config.amounts import parse_amount
 from qoslint.core.fields import get_field, get_str
@@ -26,6 +37,13 @@ from qoslint.usage.sizing import MEBIBYTE, round_up
 UsageEntries: TypeAlias = dict[str, dict[str, Json]]
 """The `usage` section of a snapshot."""
 
+CPU_STEP_MINUTES = 11
+"""The time between CPU samples. A prime does not keep hitting, or missing, a scheduled task."""
+_CPU_PERCENTILE = 95
+_INTERCHANGEABLE_KINDS = frozenset(
+    {"Deployment", "Rollout", "DeploymentConfig", "ReplicaSet", "Job", "CronJob"}
+)
+"""The workloads whose pods share one load."""
 _MEMORY_BITS = 6
 """Significant bits, so that rounding adds at most 3%."""
 _TOLERANCES = {UsageResource.MEMORY: 0.05, UsageResource.CPU: 0.2}
@@ -52,7 +70,8 @@ class ContainerUsage:
     """The usage of one container of one pod, in bytes and millicores. None is unknown."""
 
     memory: int
-    cpu: int | None
+    cpu: Mapping[str, Sequence[float]]
+    """The samples by node, which is "" if the metrics do not name it."""
     history: History | None = None
     """None for a sample of the metrics API."""
     resident: int | None = None
@@ -83,16 +102,22 @@ class WorkloadUsage:
         self._window_start = window_start.isoformat()
         self._owners: dict[str, set[PodOwner]] = {}
         self._owners_by_pod: dict[tuple[str, str], PodOwner] = {}
-        self._measurements: dict[str, list[ContainerUsage]] = {}
+        self._running: set[tuple[str, str]] = set()
+        self._measurements: dict[str, list[tuple[str, ContainerUsage]]] = {}
+        """By entry, with the name of each pod."""
         self._kills: dict[str, dict[str, OomKill]] = {}
         """By entry and pod."""
 
     @property
-    def pods(self) -> dict[str, set[str]]:
-        """The names of the live pods, for each namespace that has workloads."""
+    def unique_pods(self) -> dict[str, set[str]]:
+        """The running pods with a generated name, for each namespace that has workloads.
+
+        Other names, such as `db-0`, are the same in every cluster. If no pod runs, all count.
+        """
         pods: dict[str, set[str]] = {namespace: set() for namespace in sorted(self._owners)}
-        for namespace, name in self._owners_by_pod:
-            pods[namespace].add(name)
+        for namespace, name in self._running or self._owners_by_pod:
+            if self._owners_by_pod[namespace, name].kind != POD_KIND and has_random_suffix(name):
+                pods[namespace].add(name)
         return pods
 
     @property
@@ -118,6 +143,8 @@ class WorkloadUsage:
             return  # The name of a static pod contains that of its node.
         owner = self.add_controller(namespace, group, kind, workload)
         self._owners_by_pod[namespace, name] = owner
+        if get_str(pod, "status", "phase") == "Running":
+            self._running.add((namespace, name))
         for container, kill in _find_oom_kills(pod):
             self._add_kill(_format_key(owner, container), name, kill)
 
@@ -136,7 +163,8 @@ class WorkloadUsage:
 
         for pod, container, usage in usages:
             if len(owners := find_owners(pod)) == 1:
-                self._measurements.setdefault(_format_key(owners[0], container), []).append(usage)
+                key = _format_key(owners[0], container)
+                self._measurements.setdefault(key, []).append((pod, usage))
         for pod, container, kill in kills:
             if len(owners := find_owners(pod)) == 1:
                 self._add_kill(_format_key(owners[0], container), pod, kill)
@@ -149,8 +177,8 @@ class WorkloadUsage:
     def build_entries(self, previous: UsageEntries) -> UsageEntries:
         """Return the sorted entries, changing as little of the `previous` ones as possible."""
         entries = {
-            key: _summarize(usages, previous.get(key, {}))
-            for key, usages in self._measurements.items()
+            key: _summarize(key.split("/")[1], by_pod, previous.get(key, {}))
+            for key, by_pod in self._measurements.items()
         }
         for key, by_pod in self._kills.items():
             entries.setdefault(key, {})["oomKills"] = sum(kill.count for kill in by_pod.values())
@@ -195,31 +223,63 @@ def _get_memory_limit(parent: Json) -> int:
     return parse_amount(get_field(parent, "resources", "limits", "memory"), UsageResource.MEMORY)
 
 
-def _summarize(usages: list[ContainerUsage], previous: Mapping[str, Json]) -> dict[str, Json]:
+def _summarize(
+    kind: str, by_pod: Sequence[tuple[str, ContainerUsage]], previous: Mapping[str, Json]
+) -> dict[str, Json]:
     """Combine the pods of a workload. What was not measured is left out."""
+    usages = [usage for _, usage in by_pod]
+    histories = [usage.history for usage in usages if usage.history is not None]
+    days = _count_days([(item.start, item.end, item.measured) for item in histories])
     peak = max(usage.memory for usage in usages)
     entry: dict[str, Json] = {
         "memory": _format_stable(peak, UsageResource.MEMORY, previous.get("memory"))
     }
-    # The CPU percentile of a pod that lived for minutes is that of its start.
-    long_lived = [usage for usage in usages if usage.is_long_lived]
-    if millicores := [usage.cpu for usage in long_lived or usages if usage.cpu is not None]:
-        entry["cpu"] = _format_stable(max(millicores), UsageResource.CPU, previous.get("cpu"))
+    if replicas := _group_cpu_samples(kind, by_pod):
+        millicores = _compute_cpu(replicas, days) if histories else max(chain(*replicas))
+        entry["cpu"] = _format_stable(round(millicores), UsageResource.CPU, previous.get("cpu"))
     if any(usage.resident is not None for usage in usages):
         resident = max(item.memory if item.resident is None else item.resident for item in usages)
         entry["resident"] = _format_stable(resident, UsageResource.MEMORY, previous.get("resident"))
         if all(usage.has_tmpfs for usage in usages):
             entry["tmpfs"] = True
-    if histories := [usage.history for usage in usages if usage.history is not None]:
-        days = _count_days([(item.start, item.end, item.measured) for item in histories])
+    if histories:
         watched = _count_days([(item.start, item.end, item.watched) for item in histories])
         entry["days"] = int(days) if days.is_integer() else days
         is_watched = watched and watched >= min(MIN_HISTORY_DAYS, days * _MIN_WATCHED_SHARE)
         if is_watched and not any(item.has_unexplained_restart for item in histories):
             entry["oomKills"] = 0
-    if not long_lived:
+    if not any(usage.is_long_lived for usage in usages):
         entry["sample"] = True
     return entry
+
+
+def _group_cpu_samples(
+    kind: str, by_pod: Iterable[tuple[str, ContainerUsage]]
+) -> list[list[float]]:
+    """Return the samples of each replica that has a load of its own."""
+    replicas: dict[str, list[float]] = {}
+    for pod, usage in by_pod:
+        for node, samples in usage.cpu.items():
+            # The pod of a DaemonSet gets a new name at each rollout, but stays on its node.
+            replica = node if kind == "DaemonSet" and node else pod
+            replicas.setdefault("" if kind in _INTERCHANGEABLE_KINDS else replica, []).extend(
+                samples
+            )
+    return list(replicas.values())
+
+
+def _compute_cpu(replicas: Sequence[Sequence[float]], days: float) -> float:
+    """Return the percentile of all samples, or that of one replica over `days` if it is higher."""
+    pooled = list(chain(*replicas))
+    steps = round(days * _DAY / (60 * CPU_STEP_MINUTES))
+    of_replicas = [_compute_percentile(samples, steps) for samples in replicas]
+    return max(min(pooled), _compute_percentile(pooled, 0), *of_replicas)
+
+
+def _compute_percentile(samples: Sequence[float], min_count: int) -> float:
+    """Return the percentile, as if the samples were padded with zeros to `min_count`."""
+    skipped = math.ceil(max(len(samples), min_count) * (100 - _CPU_PERCENTILE) / 100)
+    return sorted(samples, reverse=True)[skipped] if skipped < len(samples) else 0
 
 
 def _count_days(periods: Sequence[tuple[float, float, float]]) -> float:

@@ -193,7 +193,7 @@ function renderBlock(block, workload) {
   return html`<div>
     <h3>${formatBlock(block)}</h3>
     <table><tbody><tr><th>Resource</th><th>Request</th><th>Limit</th>
-      ${usage && html`<th>Peak</th>`}<th>Counts as</th></tr>${rows}</tbody></table>
+      ${usage && html`<th>Usage</th>`}<th>Counts as</th></tr>${rows}</tbody></table>
     ${usage?.oomKilled ? html`<small>OOM-killed recently</small>` : ""}
     ${Object.entries(block.sources).map(([field, source]) => html`<small>${field} from ${source}</small>`)}
   </div>`;

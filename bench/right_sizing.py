@@ -42,8 +42,11 @@ Subject = tuple[str, str, str, str]
 
 
 def iter_amounts(sizes: ClusterSizes) -> Iterator[tuple[Subject, Amounts]]:
+    """Skip the workloads that a cluster has twice, which no snapshot could tell apart."""
     for key, evaluated in sizes.workloads.items():
-        for container in evaluated.effective.pod.containers if evaluated.effective else ():
+        if evaluated.effective is None or (*key[:2], 1) in sizes.workloads:
+            continue
+        for container in evaluated.effective.pod.containers:
             for sized in SIZED_RESOURCES:
                 yield (
                     (*key[:2], container.name, sized.value),
@@ -172,7 +175,7 @@ def main() -> None:
             elif subject[:3] in with_snippet and merged[subject] != old:
                 outcomes["snippet that works"] += 1
             else:
-                outcomes[f"held back: {reason[:50]}" if reason else "NOT LISTED"] += 1
+                outcomes[f"held back: {reason[:30]}" if reason else f"NOT LISTED: {subject}"] += 1
         print(f"{outcomes.total()} requests")
         for outcome, count in outcomes.most_common():
             print(f"{count:6} {outcome}")

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from functools import cache
 from itertools import chain
 
-from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.admission.pod_names import build_pod_owner
 from qoslint.config.rule_pages import RuleTrait
 from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError
@@ -17,12 +15,7 @@ from qoslint.engine.fixes import apply_fixes
 from qoslint.fixing.resizing.bounds import ProjectSizes, SizeBounds
 from qoslint.fixing.resizing.planning import ResizePlanner, merge_suggestions
 from qoslint.fixing.resizing.snippets import build_snippets
-from qoslint.fixing.resizing.summary import (
-    ResizePass,
-    ResizeSummary,
-    explain_unreported,
-    summarize_resizes,
-)
+from qoslint.fixing.resizing.summary import ResizePass, ResizeSummary, summarize_resizes
 from qoslint.fixing.resizing.verification import ResizeTrials
 from qoslint.fixing.source_fixes import plan_fixes
 from qoslint.project.check import CheckResult, build_report, load_measured_requests, run_rules
@@ -37,8 +30,6 @@ from qoslint.source.worktree import WorkTree
 from qoslint.targets.field_sources import get_document_target
 from qoslint.targets.shared_renders import SharedRenders
 from qoslint.usage.guards import is_generated
-from qoslint.usage.readers.loader import load_usage
-from qoslint.usage.sizing import SIZED_RESOURCES
 
 _MAX_PASSES = 10
 """One fix can unblock another, or reveal a finding that a rejection hid."""
@@ -162,7 +153,7 @@ def _resize_containers(draft: _Draft, *, downsize: bool) -> ResizeSummary:
         passes.append(_run_resize_pass(draft, downsize=downsize))
         if draft.state is state:
             break
-    return summarize_resizes(passes, ProjectSizes(draft.state))
+    return summarize_resizes(passes, ProjectSizes(draft.state), downsize=downsize)
 
 
 def _run_resize_pass(draft: _Draft, *, downsize: bool) -> ResizePass:
@@ -190,25 +181,11 @@ def _run_resize_pass(draft: _Draft, *, downsize: bool) -> ResizePass:
     texts = trials.verify(planner.plan(proposals, downsize=downsize))
     snippets = build_snippets(proposals, planner, files)
     baselined = merge_suggestions(chain.from_iterable(draft.run.baseline_match.baselined), requests)
-    selected = [item for item in requests if draft.state.selector.has_cluster(item.cluster.name)]
-    unreported = dict(explain_unreported(selected, (*suppressed, *baselined), downsize=downsize))
-    unknown = list(_iter_unknown_workloads(draft.state, {item.evaluated for item in requests}))
+    silenced = {proposal.measured for proposal in (*suppressed, *baselined)}
+    result = ResizePass(draft.state, proposals, silenced, planner, snippets)
     if texts:
         draft.apply_edits(texts)
-    return ResizePass(proposals, planner, snippets, unreported, unknown)
-
-
-def _iter_unknown_workloads(
-    state: ProjectState, known: Container[EvaluatedWorkload]
-) -> Iterator[EvaluatedWorkload]:
-    """Yield the selected workloads that have CPU or memory usage, and are not `known`."""
-    usage = load_usage(state.config.usage, state.all_clusters, state.config.snapshots)
-    for cluster in state.clusters:
-        pods = usage.for_cluster(cluster).pods
-        measured = {owner for owner, resource in pods if resource in SIZED_RESOURCES}
-        for evaluated in cluster.workloads:
-            if evaluated not in known and build_pod_owner(evaluated) in measured:
-                yield evaluated
+    return result
 
 
 def _index_unseen_readers(state: ProjectState) -> dict[str, str]:

@@ -221,16 +221,17 @@ def iter_measured_requests(
     if not measurements.pods:
         return
     for evaluated in cluster.workloads:
-        effective = evaluated.effective
-        if effective and not evaluated.workload.operator_changes and _has_known_amounts(effective):
+        if (effective := evaluated.effective) and has_known_amounts(evaluated):
             owner = build_pod_owner(evaluated)
             pod = _MeasuredPod(cluster.cluster, evaluated, owner, effective, measurements, headroom)
             for resource in SIZED_RESOURCES:
                 yield from pod.pair_requests(resource)
 
 
-def _has_known_amounts(effective: EffectivePod) -> bool:
-    if effective.admitted is False:
+def has_known_amounts(evaluated: EvaluatedWorkload) -> bool:
+    """Return whether the pods may be admitted, with known requests and limits."""
+    effective = evaluated.effective
+    if effective is None or effective.admitted is False or evaluated.workload.operator_changes:
         return False
     # An unknown sidecar can hide the class of the pod, but changes no other container.
     is_only_extended = len(effective.outcomes) == 1 and not effective.unknown_mutators

@@ -6,7 +6,15 @@ from typing import NamedTuple
 import pytest
 
 from qoslint.source.document import load_yaml
-from tests.usage.snapshot.manifests import HISTORY, KILL, PEAK, build_object, deployment, memory
+from tests.usage.snapshot.manifests import (
+    HISTORY,
+    KILL,
+    PEAK,
+    build_object,
+    days_ago,
+    deployment,
+    memory,
+)
 
 CPU = {"cpu": "100m", **HISTORY}
 CACHE = {"memory": "980Mi", "resident": "300Mi", **HISTORY}
@@ -58,7 +66,7 @@ def fix(resize):
     return run
 
 
-LARGE = Case(memory(2000, 2000), PEAK)
+LARGE = Case(memory(2000, 2500), PEAK)
 FULL = Case(memory(1000, 1000), CACHE)
 BUSY = Case("{requests: {cpu: 50m}}", CPU)
 GUARANTEED = "{requests: {cpu: 2, memory: 420Mi}, limits: {cpu: 2, memory: 420Mi}}"
@@ -75,7 +83,6 @@ LIVE = {"autoscalers": {"shop/Deployment/web": ["cpu"]}}
         (LARGE, {"usage": {**PEAK, "oomKills": 2}}, "it was OOM-killed"),
         (LARGE, {"suffix": env("-Xmx1500m")}, "heap must fit (-Xmx1500m)"),
         (LARGE, {"suffix": env("-XX:MaxRAMPercentage=80")}, "heap must fit"),
-        (LARGE, {"suffix": env("-XX:MaxRAMPercentage=20")}, "heap must fit"),
         (LARGE, {"suffix": env("-Xmx$(HEAP)", "HEAP_OPTS")}, "may run a JVM"),
         (LARGE, {"suffix": "          command: [java, -jar, app.jar]\n"}, "may run a JVM"),
         (LARGE._replace(suffix=env_from(A="b")), {"suffix": env_from(A="-Xmx2g")}, "heap must fit"),
@@ -83,10 +90,25 @@ LIVE = {"autoscalers": {"shop/Deployment/web": ["cpu"]}}
         (Case(memory(2000, 4000), PEAK), {"suffix": env("-Xmx3g")}, "heap must fit"),
         (LARGE, {"suffix": autoscaler("memory")}, "utilization target"),
         (LARGE, {"sections": {"incomplete": {"horizontalpodautoscalers": []}}}, "could list"),
+        (
+            LARGE,
+            {"sections": {"incomplete": {"verticalpodautoscalers": ["jobs"]}}},
+            "list Vertical",
+        ),
+        (LARGE, {"sections": {"verticalAutoscalers": ["shop/Deployment/web"]}}, "VerticalPod"),
+        (BUSY, {"sections": {"verticalAutoscalers": ["shop/Deployment/web"]}}, "VerticalPod"),
+        (LARGE, {"sections": {"unconfirmed": True}}, "metrics are of this cluster"),
+        (
+            LARGE._replace(sections={"date": days_ago(29)}),
+            {"sections": {"date": days_ago(31)}},
+            "at most 30 days old",
+        ),
+        (LARGE, {"resources": memory(2000, 2000)}, "(has 2000Mi/2000Mi, uses 400Mi peak)"),
+        (LARGE, {"resources": memory(None, 2000)}, "limits are never lowered"),
         (BUSY, {"suffix": autoscaler("cpu")}, "utilization target"),
         (BUSY, {"suffix": autoscaler("cpu", "app")}, "utilization target"),
         (BUSY, {"sections": LIVE}, "utilization target"),
-        (Case("{limits: {cpu: 2}}", CPU), {"resources": GUARANTEED}, "must stay Guaranteed"),
+        (Case("{requests: {cpu: 2}}", CPU), {"resources": "{limits: {cpu: 2}}"}, "uses 100m p95"),
         (Case(GUARANTEED, PEAK), {"suffix": autoscaler("memory")}, "must stay Guaranteed"),
         (Case(FULL.resources, {**CACHE, "resident": "950Mi"}), {"usage": CACHE}, "page cache"),
     ],
@@ -113,12 +135,18 @@ def test_unnamed_snapshot_may_be_of_an_environment_that_fails(resize, sections, 
     ("case", "expected"),
     [
         (
-            Case("{requests: {cpu: 2}, limits: {cpu: 2}}", CPU),
-            "{requests: {cpu: 130m}, limits: {cpu: 2}}",
+            Case("{requests: {cpu: 1}, limits: {cpu: 2}}", CPU),
+            "{requests: {cpu: 120m}, limits: {cpu: 2}}",
         ),
         (Case("{requests: {cpu: 2}}", {"cpu": "100m", "days": 7}), "{requests: {cpu: 120m}}"),
-        (LARGE._replace(suffix=env("-Xmx512m")), memory(912, 912)),
-        (LARGE._replace(suffix=env("-XX:MaxRAMPercentage=50")), memory(800, 800)),
+        (LARGE._replace(suffix=env("-Xmx512m")), memory(912, 2500)),
+        (LARGE._replace(suffix=env("-XX:MaxRAMPercentage=20")), memory(912, 2500)),
+        # Old usage still shows a need, and so does usage without a list of autoscalers.
+        (BUSY._replace(sections={"date": days_ago(400)}), "{requests: {cpu: 120m}}"),
+        (
+            BUSY._replace(sections={"incomplete": {"verticalpodautoscalers": []}}),
+            "{requests: {cpu: 120m}}",
+        ),
         # An OOM risk raises the limit alone.
         (Case(memory(100, 420), PEAK, autoscaler("memory")), memory(100, 528)),
         (Case(memory(420, 420), PEAK, autoscaler("memory")), memory(420, 528)),
@@ -142,6 +170,49 @@ def test_unnamed_snapshot_may_be_of_an_environment_that_fails(resize, sections, 
 )
 def test_guard_allows_the_safe_part(fix, case, expected):
     assert fix(case)[0] == expected
+
+
+FLEET = """\
+apiVersion: argoproj.io/v1alpha1
+kind: ApplicationSet
+metadata: {name: web, namespace: argocd}
+spec:
+  generators: [{clusters: {selector: {matchLabels: {env: prod}}}}]
+  template:
+    metadata: {name: "web-{{name}}"}
+    spec:
+      destination: {server: "{{server}}", namespace: shop}
+      source: {repoURL: "https://git.example/repo", path: deploy}
+"""
+
+
+@pytest.mark.parametrize(
+    ("clusters", "name", "is_lowered"),
+    [
+        ([], None, False),
+        ([], "unknown-cluster-prod", False),
+        ([{"name": "eu", "destination": "unknown-cluster-prod"}], "eu", False),
+        ([{"name": "eu", "labels": {"env": "prod"}}], "eu", True),
+    ],
+)
+def test_one_cluster_does_not_lower_a_fleet(resize, clusters, name, is_lowered):
+    files = {"deploy/web.yaml": deployment("web", LARGE.resources), "apps/web.yaml": FLEET}
+    if clusters:
+        files[".qoslint.yaml"] = json.dumps({"clusters": clusters})
+    sections = {"cluster": name} if name else {}
+    changed, output = resize(files, {"shop/web": PEAK}, "--downsize", **sections)
+    assert bool(changed) is is_lowered
+    assert ("placeholder that may stand for several" in output) is not is_lowered
+
+
+def test_shared_line_does_not_change_a_workload_that_a_vertical_autoscaler_sizes(resize):
+    web, db = (json.dumps(load_yaml(deployment(name, name.upper()))) for name in ("web", "db"))
+    text = f"apiVersion: v1\nkind: List\nitems:\n  - {web}\n  - {db}\n"
+    files = {"all.yaml": text.replace('"WEB"', f"&same {memory(100)}").replace('"DB"', "*same")}
+    changed, output = resize(files, {"shop/web": PEAK}, verticalAutoscalers=["shop/Deployment/db"])
+    assert not changed
+    assert "shop/db in default, which a VerticalPodAutoscaler sizes" in output
+    assert resize(files, {"shop/web": PEAK})[0]
 
 
 def test_missing_request_of_an_autoscaled_container_is_added(resize):

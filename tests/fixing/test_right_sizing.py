@@ -9,7 +9,6 @@ import pytest
 from qoslint.source.document import load_yaml
 from tests.remote.download.manifests import application, chart_spec, flux_source, release
 from tests.usage.snapshot.manifests import (
-    HISTORY,
     KILL,
     PEAK,
     build_object,
@@ -32,13 +31,6 @@ from tests.usage.snapshot.manifests import (
         (memory(500, 1000), {**PEAK, **KILL}, [], memory(500, 1408)),
         (memory(500, 1000), KILL, [], memory(500, 1408)),
         (memory(2000, 3000), PEAK, ["--downsize"], memory(464, 3000)),
-        (memory(2000, 2000), PEAK, ["--downsize"], memory(528, 528)),
-        (
-            "{limits: {cpu: 2}}",
-            {"cpu": "100m", **HISTORY},
-            ["--downsize"],
-            "{limits: {cpu: 2}, requests: {cpu: 130m}}",
-        ),
         (
             "{requests: &same {memory: '420Mi'}, limits: *same} # why",
             PEAK,
@@ -331,14 +323,37 @@ class TestKustomize:
         files["api/api.yaml"] = deployment("api", memory(100))
         files["api/kustomization.yaml"] = "resources: [api.yaml]\ncomponents: [../extra]\n"
         files[PROD] += "components: [../../extra]\n"
-        assert list(resize(files, {"prod/web": PEAK})[0]) == ["base/web.yaml"]
+        usage = {f"{name}/web": PEAK for name in ("dev", "qa", "prod")}
+        assert list(resize(files, usage)[0]) == ["base/web.yaml"]
 
     @pytest.mark.parametrize("options", [[], ["--cluster=prod"]])
     def test_other_users_of_a_shared_line_are_named(self, resize, options):
-        _, output = resize(overlays(memory(100)), {"prod/web": PEAK}, *options)
-        assert re.search(
-            r"Resized in dev.*\n.*\nDeployment dev/web \[app] +memory\* +100Mi", output
-        )
+        usage = {"prod/web": PEAK, "dev/web": {"memory": "90Mi"}}
+        _, output = resize(overlays(memory(100)), usage, *options)
+        assert re.search(r"Resized in dev.*\n.*\n(.*\n)?.*memory \(1\) +100Mi", output)
+        assert "(1) Changes only because it shares the edited line" in output
+
+    @pytest.mark.parametrize("base", [None, memory(100), memory(400, 420)])
+    def test_unmeasured_environment_does_not_change(self, resize, repository, base):
+        files = overlays(base)
+        changed, output = resize(files, {"prod/web": PEAK})
+        assert not changed
+        assert "also change Deployment dev/web in dev, which was not measured" in output
+        repository.write({PROD: files[PROD] + read_snippet(output, PROD)})
+        assert resize({}, {"prod/web": PEAK})[1] == "0 containers resized in 0 files.\n"
+
+    def test_unmeasured_environment_with_an_unknown_pod_does_not_change(self, resize):
+        files = overlays(memory(100), deployment("web", "{limits: {cpu: '${CPU}'}}"))
+        changed, output = resize(files, {"dev/web": PEAK})
+        assert not changed
+        assert "prod/web in prod, which was not measured" in output
+
+    def test_patch_is_not_printed_for_an_overlay_that_another_builds_on(self, resize):
+        files = overlays(memory(100))
+        files["overlays/dev/kustomization.yaml"] = "namespace: dev\nresources: [../prod]\n"
+        changed, output = resize(files, {"prod/web": PEAK})
+        assert not changed
+        assert "merge this into a new overlay that builds on overlays/prod:" in output
 
     def test_printed_patch_works(self, resize, repository):
         files = overlays(None)
@@ -353,7 +368,8 @@ class TestKustomize:
 
     def test_printed_patch_keeps_the_edits_that_were_made(self, resize):
         files = overlays("{requests: {cpu: 10m, memory: 2000Mi}}")
-        changed, output = resize(files, {"prod/web": {**PEAK, "cpu": "100m"}}, "--downsize")
+        usage = {"prod/web": {**PEAK, "cpu": "100m"}, "dev/web": {"cpu": "5m"}}
+        changed, output = resize(files, usage, "--downsize")
         assert "{cpu: 120m, memory: 2000Mi}" in changed["base/web.yaml"]
         (patch,) = load_yaml(read_snippet(output, PROD))["patches"]
         (operation,) = load_yaml(patch["patch"])
@@ -495,6 +511,38 @@ class TestHelm:
             files[f"{name}.yaml"] = application(URL, "HEAD", *helm, name=name)
         changed, _ = resize(files, {"shop/a": PEAK})
         assert changed == {"a.yaml": files["a.yaml"] + textwrap.indent(ADDED, " " * 8)}
+
+    @pytest.mark.parametrize("inline", [(), ("  valuesObject: {tier: x}",)])
+    def test_inline_values_do_not_shadow_an_own_file(self, resize, repository, inline):
+        helm = ("path: web", "helm:", "  valueFiles: [/env/a.yaml]", *inline)
+        files = {**REMOTES, **chart(), "a.yaml": application(URL, "HEAD", *helm)}
+        files["env/a.yaml"] = ADDED.replace("464", "100")
+        files["env/kustomization.yaml"] = "resources: [a.yaml]\n"  # It does not build.
+        changed, output = resize(files, {"shop/a": PEAK}, "--fail-on=never")
+        assert not changed
+        assert read_snippet(output, "merge this into env/a.yaml") == ADDED
+
+    @pytest.mark.parametrize("measured", ["a", "ab"])
+    def test_inline_values_do_not_shadow_a_shared_file(self, resize, measured):
+        files = {**REMOTES, **chart(), "web/common.yaml": ADDED.replace("464", "100")}
+        for name in "ab":
+            helm = ("path: web", "helm:", "  valueFiles: [common.yaml]", "  valuesObject: {a: b}")
+            files[f"{name}.yaml"] = application(URL, "HEAD", *helm, name=name)
+        changed, output = resize(files, {f"shop/{name}": PEAK for name in measured})
+        assert changed == ({"web/common.yaml": ADDED} if measured == "ab" else {})
+        assert ("merge this into the Helm values of" in output) is (measured == "a")
+
+    def test_release_in_a_shared_base_gets_a_patch_that_works(self, resize, repository):
+        files = {**REMOTES, **chart(), "base/source.yaml": flux_source("GitRepository", URL)}
+        files["base/a.yaml"] = release(*chart_spec("*", "GitRepository"), name="a")
+        files["base/kustomization.yaml"] = "resources: [source.yaml, a.yaml]\n"
+        for name in ("dev", "prod"):
+            files[f"overlays/{name}/kustomization.yaml"] = "resources: [../../base]\n"
+        changed, output = resize(files, {"shop/a": PEAK}, cluster="prod")
+        assert not changed
+        repository.write({PROD: files[PROD] + read_snippet(output, PROD)})
+        _, output = resize({}, {"shop/a": PEAK}, cluster="prod")
+        assert output == "0 containers resized in 0 files.\n"
 
     def test_release_that_kustomize_builds(self, resize):
         files = {**REMOTES, **chart(), "apps/source.yaml": flux_source("GitRepository", URL)}

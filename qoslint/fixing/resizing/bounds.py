@@ -100,10 +100,11 @@ class SizeBounds:
             snapshot = sizes.snapshots.get(item.cluster.snapshot)
             live = snapshot.vertically_scaled if snapshot else ()
             self._vpa_targets[item.cluster.name] = {*iter_vpa_targets(item.whole or item), *live}
-        self._measured_deployments = {
-            _get_deployment(item.evaluated) for item in self.measured.values()
-        }
-        self._measured_targets = {target for _, target in self._measured_deployments}
+        self._measured_targets: dict[str, set[str]] = {}
+        """For each target with a measured workload, the clusters in which it has one."""
+        for evaluated, _, _ in self.measured:
+            target = _get_target_id(evaluated.workload.object.document)
+            self._measured_targets.setdefault(target, set()).add(evaluated.cluster)
 
     def is_measured(self, document: Document) -> bool:
         """Return whether the target that rendered a document has a measured workload."""
@@ -167,7 +168,8 @@ class SizeBounds:
 
     def _explain_protection(self, evaluated: EvaluatedWorkload) -> str:
         """Say why a workload must not change at all. A release or overlay is measured as one."""
-        if _get_deployment(evaluated) not in self._measured_deployments:
+        target = _get_target_id(evaluated.workload.object.document)
+        if evaluated.cluster not in self._measured_targets.get(target, ()):
             return "was not measured"
         return "a VerticalPodAutoscaler sizes" if self.is_vertically_scaled(evaluated) else ""
 
@@ -213,11 +215,7 @@ class SizeBounds:
         return is_live or is_autoscaled(evaluated, name, resource)
 
 
-def _get_deployment(evaluated: EvaluatedWorkload) -> tuple[str, str]:
-    """Return a workload's cluster, and the id of the target that rendered it, or else ""."""
-    return evaluated.cluster, _get_target_id(evaluated.workload.object.document)
-
-
 def _get_target_id(document: Document | InvalidDocument) -> str:
+    """Return an empty id for all plain manifests."""
     target = get_document_target(document)
     return target.id if target else ""

@@ -2,36 +2,37 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from qoslint.analysis.side_effects import WorkloadKey
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.pod_names import PodOwnerIndex, build_pod_owner
 from qoslint.core.measurements import MeasuredRange, UsageResource
 from qoslint.fixing.resizing.bounds import OtherChange, ProjectSizes
 from qoslint.fixing.resizing.planning import Proposal, ResizePlanner
 from qoslint.fixing.resizing.snippets import Snippet
+from qoslint.project.state import ProjectState
 from qoslint.usage.guards import Amounts
-from qoslint.usage.sizing import SIZED_RESOURCES, MeasuredRequest, get_amounts
+from qoslint.usage.measurements import find_owners
+from qoslint.usage.sizing import SIZED_RESOURCES, MeasuredRequest, get_amounts, has_known_amounts
 
 _MIN_UTILIZATION = 50
 """The default of the rules for oversized requests, in percent."""
 _SHARED = "Changes only because it shares the edited line with another container"
 
-_Subject: TypeAlias = tuple[WorkloadKey, str | None, UsageResource]
-
 
 class ResizePass(NamedTuple):
     """One round of planning and verifying edits."""
 
+    state: ProjectState
+    """The project before the edits."""
     proposals: Sequence[Proposal]
+    silenced: Container[MeasuredRequest]
+    """The requests whose findings are suppressed or in the baseline."""
     planner: ResizePlanner
     snippets: Mapping[Proposal, Snippet]
-    unreported: Mapping[MeasuredRequest, str]
-    """See `explain_unreported`."""
-    unknown: Sequence[EvaluatedWorkload]
-    """The workloads that have usage, but no known amounts to compare it with."""
 
 
 @dataclass(frozen=True)
@@ -55,7 +56,8 @@ class ResizeSummary:
     changes: tuple[ResizedAmounts, ...]
     others: tuple[OtherChange, ...]
     refusals: Mapping[MeasuredRequest, str]
-    unknown: Sequence[EvaluatedWorkload]
+    unmatched: Mapping[EvaluatedWorkload, str]
+    """The reason for each workload whose usage in a snapshot is compared with no request."""
     snippets: Mapping[Proposal, Snippet]
     totals: Mapping[str, Mapping[UsageResource, int]]
     """By cluster, the change in the bytes and millicores that all replicas request."""
@@ -66,44 +68,25 @@ class ResizeSummary:
         return len({(item.evaluated, item.container) for item in self.changes})
 
 
-def explain_unreported(
-    requests: Iterable[MeasuredRequest], silenced: Iterable[Proposal], *, downsize: bool
-) -> Iterator[tuple[MeasuredRequest, str]]:
-    """Yield each request that does not fit its usage, with the reason if no finding reports it.
-
-    `silenced` are the proposals of suppressed and baselined findings.
-    """
-    silenced_requests = {proposal.measured for proposal in silenced}
-    for item in requests:
-        if item in silenced_requests:
-            yield item, "its finding is suppressed, or in the baseline"
-        elif item.is_too_small or (downsize and item.is_oversized(_MIN_UTILIZATION, 1)):
-            size = item.fit_request()
-            if item.is_init:
-                yield item, "it is an init container, which runs too briefly to be measured"
-            elif size.refusal and not size.is_change:
-                yield item, size.refusal
-            else:
-                yield item, "the difference is below the threshold of its rule, or the rule is off"
-
-
-def summarize_resizes(passes: Sequence[ResizePass], after: ProjectSizes) -> ResizeSummary:
+def summarize_resizes(
+    passes: Sequence[ResizePass], after: ProjectSizes, *, downsize: bool
+) -> ResizeSummary:
     """Compare the resources of every container. A later pass replaces the reasons of an earlier."""
-    applied = set()
-    reasons: dict[_Subject, tuple[MeasuredRequest, str]] = {}
+    applied, last = set(), passes[-1]
+    reasons: dict[tuple[WorkloadKey, str | None, UsageResource], tuple[MeasuredRequest, str]] = {}
     for current in passes:
         planner = current.planner
         for proposal in current.proposals:
             item = proposal.measured
-            subject = _get_subject(item, planner)
+            subject = planner.bounds.sizes.keys[item.evaluated], item.container, item.resource
             reasons[subject] = item, planner.skipped.get(proposal, proposal.refusal)
             if proposal not in planner.skipped:
                 applied.add(subject)
-    last = passes[-1]
-    refusals = {
-        _get_subject(item, last.planner): (item, why) for item, why in last.unreported.items()
-    }
-    refusals.update(reasons)
+    for item in last.planner.bounds.measured.values():
+        subject = last.planner.bounds.sizes.keys[item.evaluated], item.container, item.resource
+        is_misfit = item.is_too_small or (downsize and item.is_oversized(_MIN_UTILIZATION, 1))
+        if is_misfit and last.state.selector.has_cluster(item.cluster.name):
+            reasons.setdefault(subject, (item, _explain_unreported(item, last.silenced)))
 
     bounds = passes[0].planner.bounds
     before, changes = bounds.sizes, []
@@ -118,10 +101,9 @@ def summarize_resizes(passes: Sequence[ResizePass], after: ProjectSizes) -> Resi
                 measured = bounds.measured.get((evaluated, name, resource))
                 usage = measured.usage if measured else None
                 subject = key, name, resource
-                refusals.pop(subject, None)
+                _, reason = reasons.pop(subject, (None, ""))
                 note = _SHARED
                 if subject in applied:
-                    _, reason = reasons[subject]
                     note = reason and f"Resized only in part, because {reason}"
                 changes.append(ResizedAmounts(evaluated, name, resource, old, new, usage, note))
     totals = {}
@@ -131,9 +113,30 @@ def summarize_resizes(passes: Sequence[ResizePass], after: ProjectSizes) -> Resi
             for resource in SIZED_RESOURCES
         }
     others = tuple(bounds.iter_other_changes(after))
-    held_back = dict(refusals.values())
-    return ResizeSummary(tuple(changes), others, held_back, last.unknown, last.snippets, totals)
+    refusals, unmatched = dict(reasons.values()), dict(_iter_unmatched(last))
+    return ResizeSummary(tuple(changes), others, refusals, unmatched, last.snippets, totals)
 
 
-def _get_subject(item: MeasuredRequest, planner: ResizePlanner) -> _Subject:
-    return planner.bounds.sizes.keys[item.evaluated], item.container, item.resource
+def _explain_unreported(item: MeasuredRequest, silenced: Container[MeasuredRequest]) -> str:
+    if item in silenced:
+        return "its finding is suppressed, or in the baseline"
+    if item.is_init:
+        return "it is an init container, which runs too briefly to be measured"
+    size = item.fit_request()
+    if size.refusal and not size.is_change:
+        return size.refusal
+    return "no enabled rule reports it, as when the saving is small"
+
+
+def _iter_unmatched(last: ResizePass) -> Iterator[tuple[EvaluatedWorkload, str]]:
+    matched = {item.evaluated for item in last.planner.bounds.measured.values()}
+    for cluster in last.state.clusters:
+        snapshot = last.state.config.snapshots.get(cluster.cluster.snapshot)
+        others = {build_pod_owner(item): item for item in cluster.workloads if item not in matched}
+        index = PodOwnerIndex(others)
+        for usage in snapshot.usages if snapshot else ():
+            for owner in find_owners(index, usage):
+                if has_known_amounts(others[owner]):
+                    yield others[owner], "its usage matches several workloads, or no container"
+                else:
+                    yield others[owner], "its pods are rejected, or their amounts are unknown"

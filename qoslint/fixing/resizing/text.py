@@ -51,8 +51,7 @@ def _describe_refusals(summary: ResizeSummary) -> Iterator[str]:
     by_reason: dict[str, list[str]] = {}
     for item, reason in summary.refusals.items():
         by_reason.setdefault(reason, []).append(_describe_request(item))
-    for evaluated in summary.unknown:
-        reason = "its pods are rejected, or their amounts are unknown; see `qoslint explain`"
+    for evaluated, reason in summary.unmatched.items():
         by_reason.setdefault(reason, []).append(f"{evaluated.label} in {evaluated.cluster}")
     for reason, lines in sorted(by_reason.items()):
         yield f"Held back, because {reason}:"

@@ -1,5 +1,6 @@
 """The parts of `qoslint snapshot` that the real servers of `tests/control_plane` cannot show."""
 
+import datetime
 import json
 import threading
 from http.server import BaseHTTPRequestHandler, HTTPServer
@@ -8,9 +9,10 @@ import pytest
 
 from qoslint.core.errors import SnapshotError
 from qoslint.source.document import load_yaml
-from qoslint.usage.snapshot.kubectl import Kubectl
+from qoslint.usage.snapshot.kubectl import Kubectl, RequestError
 from qoslint.usage.snapshot.objects import build_pool_profiles, reduce_object
 from qoslint.usage.snapshot.prometheus import Prometheus
+from qoslint.usage.snapshot.usage import ContainerUsage, History, WorkloadUsage
 from tests.usage.snapshot.manifests import (
     build_object,
     days_ago,
@@ -22,17 +24,27 @@ from tests.usage.snapshot.manifests import (
 
 PODS = "/api/v1/pods?limit=500"
 METRICS = "/apis/metrics.k8s.io/v1beta1/pods?limit=500"
+SYSTEM = "/api/v1/namespaces/kube-system"
+VPA_API = "/apis/autoscaling.k8s.io/v1"
 WEB = "shop/Deployment/web/app"
+FILE = "qoslint-snapshot.yaml"
 
 
 @pytest.fixture
 def api(monkeypatch):
-    """The responses of the API server by path. Other lists are empty."""
+    """The responses of the API server by path, or the reason of an error. Other lists are empty."""
     responses = {
         "/version": {"gitVersion": "v1.33.5-eks-113cf36"},
         PODS: {"items": [live_pod("web")]},
     }
-    monkeypatch.setattr(Kubectl, "get", lambda _, path: responses.get(path, {}))
+
+    def get(_, path):
+        if isinstance(response := responses.get(path, {}), str):
+            raise RequestError(f"Error from server ({response}): no")
+        return response
+
+    monkeypatch.setattr(Kubectl, "get", get)
+    monkeypatch.setattr(Kubectl, "find_default_namespace", lambda _: "shop")
     return responses
 
 
@@ -91,6 +103,97 @@ def test_other_file_is_not_overwritten(api, repository, qoslint):
     repository.write({"web.yaml": deployment()})
     assert "not written by `qoslint snapshot`" in qoslint("snapshot", "-o", "web.yaml").stderr
     assert (repository.root / "web.yaml").read_text() == deployment()
+
+
+def test_snapshot_of_another_cluster_is_replaced_only_once_it_is_deleted(api, qoslint, tmp_path):
+    api[SYSTEM] = {"metadata": {"uid": "first"}}
+    assert "kube-system" not in qoslint("snapshot").stderr
+    text = (tmp_path / FILE).read_text()
+    assert "first" not in text
+    # A user who cannot read the identity neither checks nor erases it.
+    api[SYSTEM] = "Forbidden"
+    assert "another cluster can replace this one" in qoslint("snapshot").stderr
+    api[SYSTEM] = {"metadata": {"uid": "second"}}
+    result = qoslint("snapshot")
+    assert "delete the file if the cluster was rebuilt" in result.stderr
+    assert (result.returncode, (tmp_path / FILE).read_text()) == (2, text)
+    (tmp_path / FILE).unlink()
+    assert qoslint("snapshot").returncode == 0
+
+
+@pytest.mark.parametrize(
+    ("discovery", "is_unknown"),
+    [
+        ("NotFound", False),
+        ({"resources": [{"name": "verticalpodautoscalercheckpoints"}]}, False),
+        ({"resources": [{"name": "verticalpodautoscalers"}]}, True),
+        ("Forbidden", True),
+    ],
+)
+def test_refused_list_matters_only_if_the_api_may_exist(
+    api, qoslint, tmp_path, discovery, is_unknown
+):
+    api[VPA_API] = discovery
+    for scope in ("", "/namespaces/shop"):
+        api[f"{VPA_API}{scope}/verticalpodautoscalers?limit=500"] = "Forbidden"
+    assert ("Nothing is lowered" in qoslint("snapshot").stderr) is is_unknown
+    incomplete = load_yaml((tmp_path / FILE).read_text()).get("incomplete")
+    assert incomplete == ({"verticalpodautoscalers": []} if is_unknown else None)
+
+
+def run_pod(name, millicores, node="", first_step=0):
+    """Return the usage of a pod with the given CPU samples, which are 11 minutes apart."""
+    seconds = 660 * len(millicores)
+    history = History(660 * first_step, 660 * first_step + seconds, seconds)
+    return name, "app", ContainerUsage(2**20, {node: millicores}, history)
+
+
+def build_owned_pod(name, kind, phase="Running"):
+    pod = {**live_pod("web"), "status": {"phase": phase}}
+    pod["metadata"]["name"] = name
+    pod["metadata"]["ownerReferences"][0].update(kind=kind, name="web")
+    return pod
+
+
+QUIET = [run_pod(f"web-{number}", [100] * 1000, f"node-{number}") for number in range(1, 40)]
+BUSY = run_pod("web-0", [900] * 1000, "node-0")
+SHORT = run_pod("web-0", [2000] * 8, "node-0")
+REPLACED = [run_pod(f"web-x{n}", [900] * 40, "node-0", first_step=40 * n) for n in range(25)]
+
+
+@pytest.mark.parametrize(
+    ("kind", "pods", "expected"),
+    [
+        ("Deployment", [QUIET[0], SHORT], "100m"),
+        ("StatefulSet", [QUIET[0], SHORT], "100m"),
+        ("DaemonSet", [QUIET[0], SHORT], "100m"),
+        ("Deployment", [*QUIET, BUSY], "100m"),
+        ("StatefulSet", [*QUIET, BUSY], "900m"),
+        ("DaemonSet", [*QUIET, *REPLACED], "900m"),
+        # Together, short-lived pods count as much as they ran.
+        ("Deployment", [QUIET[0], *(run_pod(f"x{n}", [900] * 3) for n in range(30))], "900m"),
+        ("Deployment", [run_pod("web-0", [2000] + [100] * 9)], "100m"),
+        ("Deployment", [run_pod("web-0", [300])], "300m"),
+    ],
+)
+def test_cpu_samples_are_pooled(kind, pods, expected):
+    usage = WorkloadUsage(datetime.date.today())
+    for name, _, _ in pods:
+        usage.add_pod(build_owned_pod(name, kind))
+    usage.add_measurements("shop", pods)
+    assert usage.build_entries({})[f"shop/{kind}/web/app"]["cpu"] == expected
+
+
+def test_only_running_pods_with_generated_names_identify_a_cluster():
+    usage = WorkloadUsage(datetime.date.today())
+    usage.add_pod(build_owned_pod("web-0", "StatefulSet"))
+    usage.add_pod(build_owned_pod("web-x2k9l", "DaemonSet"))
+    usage.add_pod(build_owned_pod("web-b7qzt", "DaemonSet", "Pending"))
+    usage.add_pod(build_owned_pod("web-m4wvn", "Job", "Succeeded"))
+    usage.add_pod(
+        build_object("Pod", "debug-xxxxx", spec={"containers": []}, status={"phase": "Running"})
+    )
+    assert usage.unique_pods == {"shop": {"web-x2k9l"}}
 
 
 def test_mixed_pool_is_described_by_its_largest_node():

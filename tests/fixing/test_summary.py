@@ -1,0 +1,90 @@
+"""The summary has one outcome for each request that does not fit its usage."""
+
+import re
+
+import pytest
+
+from tests.fixing.test_guards import autoscaler, env
+from tests.usage.snapshot.manifests import HISTORY, KILL, PEAK, deployment, memory
+
+LINKERD = "labels: {app: a}, annotations: {linkerd.io/inject: enabled}}"
+INIT = f"      initContainers: [{{name: app, image: a, resources: {memory(2000)}}}]\n"
+
+
+def list_held_back(output):
+    return re.findall(r"(?m)^Held back, because (.*):\n((?:  .*\n)+)", output)
+
+
+@pytest.mark.parametrize(
+    ("text", "usage", "reason"),
+    [
+        (deployment("web", memory(60)), {**PEAK, "memory": "10Mi"}, "the saving is small"),
+        (deployment("web", memory(2000, 2000)), {**PEAK, **KILL}, "it was OOM-killed"),
+        (deployment("web", f"{memory(100)} # qoslint: ignore[QOS412] ok"), PEAK, "is suppressed"),
+        (deployment().replace("name: app", "name: main") + INIT, PEAK, "an init container"),
+        (deployment("web", "{requests: {memory: '${MEMORY}'}}"), PEAK, "amounts are unknown"),
+    ],
+)
+def test_request_without_a_finding_is_listed(resize, text, usage, reason):
+    changed, output = resize({"web.yaml": text}, {"shop/web": usage}, "--downsize")
+    ((heading, lines),) = list_held_back(output)
+    assert not changed
+    assert reason in heading
+    assert lines.startswith("  Deployment shop/web")
+
+
+def test_usage_of_two_workloads_with_one_name_is_listed(resize):
+    files = {"a/web.yaml": deployment("web", memory(100)), "b/web.yaml": deployment()}
+    changed, output = resize(files, {"shop/web": PEAK})
+    assert not changed
+    assert "its usage matches several workloads" in output
+
+
+def test_fitting_request_is_not_listed(resize):
+    _, output = resize(
+        {"web.yaml": deployment("web", memory(500))}, {"shop/web": PEAK}, "--downsize"
+    )
+    assert output == "0 containers resized in 0 files.\n"
+
+
+def test_other_cluster_is_not_listed(resize):
+    files = {
+        "envs/prod/web.yaml": deployment("web", memory(500)),
+        "envs/dev/api.yaml": deployment("api", memory(2000)),
+    }
+    usage = {"shop/web": PEAK, "shop/api": {**PEAK, **KILL}}
+    assert "shop/api" in resize(files, usage, "--downsize")[1]
+    assert "shop/api" not in resize(files, usage, "--downsize", "--cluster=prod")[1]
+
+
+@pytest.mark.parametrize(
+    ("text", "usage", "note"),
+    [
+        (deployment("web", memory(1000, 1000)), {**PEAK, **KILL}, None),
+        (deployment("web", memory(2000)) + env("-Xmx512m"), PEAK, "its declared heap must fit"),
+        (deployment("web", memory(100, 420)) + autoscaler("memory"), PEAK, "autoscaler's"),
+    ],
+)
+def test_resized_request_is_not_also_held_back(resize, text, usage, note):
+    changed, output = resize({"web.yaml": text}, {"shop/web": usage}, "--downsize")
+    assert changed
+    assert not list_held_back(output)
+    notes = re.findall(r"(?m)^\(1\) Resized only in part, because .*", output)
+    assert [note in line for line in notes] == ([True] if note else [])
+
+
+def test_unknown_sidecar_does_not_hide_a_container(resize):
+    resources = "{requests: {cpu: 1, memory: %dMi}, limits: {cpu: 1, memory: %dMi}}"
+    text = deployment("web", resources % (420, 420)).replace("labels: {app: a}}", LINKERD)
+    changed, output = resize(
+        {"web.yaml": text}, {"shop/web": {**PEAK, "cpu": "100m"}}, "--downsize"
+    )
+    assert changed == {"web.yaml": text.replace("420Mi", "528Mi")}
+    assert "memory +108Mi" in output
+    assert "cpu in default (has 1000m/1000m, uses 100m p95)" in output
+
+
+@pytest.mark.parametrize(("usage", "label"), [(HISTORY, "p95"), ({"sample": True}, "sample")])
+def test_cpu_is_not_called_a_peak(resize, usage, label):
+    _, output = resize({"web.yaml": deployment()}, {"shop/web": {"cpu": "100m", **usage}})
+    assert f"100m {label}" in output

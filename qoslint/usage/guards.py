@@ -173,9 +173,7 @@ class Guards:
             self.evaluated.workload.object.route.destination,
         )
         if any(name.startswith(PLACEHOLDER_NAME) for name in names):
-            return (
-                "its cluster is a placeholder that may stand for several; list them in `clusters`"
-            )
+            return "its cluster is a placeholder that may stand for several (give `clusters` their `labels`)"
         if rival := self._find_unrendered_rival():
             return f"the snapshot names no cluster, and may be of {rival}, which did not render"
         return ""

@@ -4,6 +4,7 @@ QOSLINT_TEST_CONTROL_PLANE names a directory with both programs. `nox -s slow` s
 """
 
 import os
+from pathlib import Path
 
 import pytest
 
@@ -17,3 +18,15 @@ def server(tmp_path_factory):
         pytest.skip("set QOSLINT_TEST_CONTROL_PLANE to a directory with etcd and kube-apiserver")
     with run_control_plane(directory, tmp_path_factory.mktemp("control-plane")) as client:
         yield client
+
+
+@pytest.fixture
+def programs(tmp_path_factory, monkeypatch):
+    """Put kubectl and helm on the PATH."""
+    if not (renderers := os.environ.get("QOSLINT_TEST_RENDERERS")):
+        pytest.skip("set QOSLINT_TEST_RENDERERS to a directory with kubectl-1.34 and helm-4")
+    directory = tmp_path_factory.mktemp("bin")
+    for name in ("kubectl-1.34", "helm-4"):
+        (directory / name.partition("-")[0]).symlink_to(Path(renderers, name).resolve())
+    monkeypatch.setenv("PATH", str(directory), prepend=os.pathsep)
+    monkeypatch.setenv("no_proxy", "127.0.0.1")

@@ -9,6 +9,7 @@ import ssl
 import subprocess
 import time
 from contextlib import ExitStack, closing, contextmanager, suppress
+from itertools import accumulate
 from pathlib import Path
 from typing import NamedTuple
 
@@ -132,7 +133,8 @@ class History(NamedTuple):
 
     labels: dict[str, str]
     mebibytes: list[float]
-    cores: float
+    cores: float | list[float]
+    """A constant, or a value for each sample."""
     age: int = 0
     """Seconds since the last sample."""
     gauges: tuple[tuple[str, dict[str, str], list[float]], ...] = ()
@@ -142,7 +144,10 @@ class History(NamedTuple):
 def _format_open_metrics(histories):
     now, by_metric = int(time.time()), {}
     for history in histories:
-        counter = [history.cores * 120 * index for index in range(len(history.mebibytes))]
+        cores = history.cores
+        if not isinstance(cores, list):
+            cores = [cores] * len(history.mebibytes)
+        counter = list(accumulate(120 * value for value in cores))
         for metric, labels, values in (
             ("container_memory_working_set_bytes", {}, [n * 2**20 for n in history.mebibytes]),
             ("container_cpu_usage_seconds_total", {}, counter),

@@ -2,7 +2,6 @@
 
 import json
 import math
-import os
 import re
 import shutil
 import subprocess
@@ -136,16 +135,9 @@ def prometheus(tmp_path_factory):
 
 
 @pytest.fixture
-def take_snapshot(cluster, prometheus, qoslint, tmp_path_factory, monkeypatch):
-    if not (renderers := os.environ.get("QOSLINT_TEST_RENDERERS")):
-        pytest.skip("set QOSLINT_TEST_RENDERERS to a directory with kubectl-1.34 and helm-4")
-    programs = tmp_path_factory.mktemp("bin")
-    for name in ("kubectl-1.34", "helm-4"):
-        (programs / name.partition("-")[0]).symlink_to(Path(renderers, name).resolve())
-    monkeypatch.setenv("PATH", str(programs), prepend=os.pathsep)
+def take_snapshot(cluster, prometheus, qoslint, programs, monkeypatch):
     monkeypatch.setenv("KUBECONFIG", str(cluster.write_kubeconfig(cluster.token)))
     monkeypatch.setenv("QOSLINT_PROMETHEUS_TOKEN", CANARY)
-    monkeypatch.setenv("no_proxy", "127.0.0.1")
     options = ("--prometheus", prometheus, "--prometheus-selector", 'cluster="prod"')
     return lambda *more: qoslint("snapshot", *options, *more)
 
@@ -227,7 +219,7 @@ def test_fixed_pods_are_accepted(cluster, take_snapshot, chart_url, repository, 
 
 
 def test_evidence_decides_what_is_resized(take_snapshot, repository, qoslint):
-    resources = "{requests: {cpu: 1, memory: 1Gi}, limits: {memory: 1Gi}}"
+    resources = "{requests: {cpu: 1, memory: 1000Mi}, limits: {memory: 1Gi}}"
     names = ("killed", "young", "database", "scaled")
     repository.write({"overlays/prod/all.yaml": "".join(deployment(n, resources) for n in names)})
     assert "Next: qoslint check\n" in take_snapshot("--cluster=prod").stderr
@@ -243,19 +235,20 @@ def test_evidence_decides_what_is_resized(take_snapshot, repository, qoslint):
 
     output = qoslint("check", "--fix", "--unsafe-fixes", "--downsize").stderr
     resized = re.findall(r"(?m)^Deployment shop/(\w+) \[app]\s+(\w+) +\S+ +(\S+)", output)
-    assert resized == [("killed", "cpu", "120m/-"), ("scaled", "memory", "144Mi/144Mi")]
+    assert resized == [("killed", "cpu", "120m/-"), ("scaled", "memory", "128Mi/1Gi")]
     for reason, container in (
         ("it was OOM-killed", "killed [app]: memory"),
         ("page cache, which the kernel reclaims", "database [app]: memory"),
         ("depends on the request", "scaled [app]: cpu"),
     ):
         assert f"{reason}:\n  Deployment shop/{container} in prod" in output
-    assert re.search(r"7 days of history:\n.*\n.*young \[app]: cpu and memory", output)
+    assert re.search(r"7 days of history:\n.*\n.*young \[app]: cpu.*\n.*young \[app]: mem", output)
 
 
 def test_namespace_only_user_leaves_the_rest_unknown(cluster, take_snapshot, repository, qoslint):
     result = take_snapshot("--kubeconfig", log_in(cluster, "developer", "shop"))
     assert "Not in the snapshot: nodes, priorityclasses and runtimeclasses;" in result.stderr
+    assert "Cannot get the namespace kube-system" in result.stderr
     data = load_yaml((repository.root / FILE).read_text())
     assert [obj["kind"] for obj in data["objects"]] == ["Namespace", "LimitRange"]
     assert {key.partition("/")[0] for key in data["usage"]} == {"shop"}

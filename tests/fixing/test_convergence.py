@@ -1,7 +1,8 @@
 """Half a year of weekly snapshots and `--downsize`, for applications that do not change.
 
 Each application reacts to its amounts: page cache fills any limit, and a need above the limit is
-an OOM kill. Snapshots are summarized and rounded by the code of `qoslint snapshot`.
+an OOM kill. Some peaks fall between two samples, and show only if they cause a kill. Snapshots are
+summarized and rounded by the code of `qoslint snapshot`.
 """
 
 import datetime
@@ -15,9 +16,9 @@ from qoslint.config.amounts import parse_amount
 from qoslint.core.measurements import UsageResource
 from qoslint.source.document import load_yaml
 from qoslint.usage.snapshot.collection import format_snapshot
-from qoslint.usage.snapshot.usage import ContainerUsage, History, WorkloadUsage
+from qoslint.usage.snapshot.usage import ContainerUsage, History, OomKill, WorkloadUsage
 from tests.fixing.test_guards import autoscaler, env
-from tests.usage.snapshot.manifests import days_ago, deployment, live_pod
+from tests.usage.snapshot.manifests import days_ago, deployment, live_pod, memory
 
 MI = 2**20
 WEEK = 7 * 86400
@@ -32,6 +33,8 @@ class Application(NamedTuple):
     seconds: int = WEEK
     """How long it runs each week."""
     fills_cache: bool = False
+    spike: Callable[[int], int] = lambda _: 0
+    """Mebibytes by week that it needs for a moment between two samples."""
 
 
 def guaranteed(cpu, memory):
@@ -42,11 +45,20 @@ def guaranteed(cpu, memory):
 
 APPLICATIONS = {
     "steady": Application(
-        "{requests: {cpu: 2, memory: 4Gi}, limits: {memory: 4Gi}}", lambda _: 600, 200
+        "{requests: {cpu: 2, memory: 3Gi}, limits: {memory: 4Gi}}", lambda _: 600, 200
     ),
+    # Its first spike kills it. That kill has long left the window when the next one comes.
+    "killed": Application(
+        memory(1024, 1024), lambda _: 400, 50, spike=lambda week: 1200 if week % 8 == 0 else 0
+    ),
+    # It is restarted every ninth week, and needs far more to start than ever shows.
+    "loader": Application(
+        memory(4000, 4000), lambda _: 600, 50, spike=lambda week: 3000 if week % 9 == 8 else 0
+    ),
+    "importer": Application(memory(2000, 4000), lambda _: 300, 50, spike=lambda _: 3500),
     # Its heap fills up only every tenth week.
     "jvm": Application(
-        guaranteed(2, "16Gi"), lambda week: 3400 if week % 10 == 9 else 1200, 300, env("-Xmx3g")
+        memory(12000, 16000), lambda week: 3400 if week % 10 == 9 else 1200, 300, env("-Xmx3g")
     ),
     "database": Application(
         "{requests: {cpu: 100m, memory: 256Mi}, limits: {memory: 2Gi}}",
@@ -81,7 +93,7 @@ def run_week(name, week, limit, rng):
     seconds = application.seconds
     return ContainerUsage(
         memory=round(limit * 0.96) if application.fills_cache else resident,
-        cpu=round(application.millicores * rng.uniform(0.95, 1.05)),
+        cpu={"": [application.millicores * rng.uniform(0.95, 1.05) for _ in range(seconds // 660)]},
         history=History(week * WEEK, week * WEEK + seconds, seconds, seconds),
         resident=resident,
     )
@@ -94,27 +106,36 @@ def test_amounts_settle_without_incidents(repository, qoslint):
         for name, item in APPLICATIONS.items()
     }
     repository.write({**files, "hpa.yaml": autoscaler("cpu")})
-    rng, weeks, entries = random.Random(0), [], {}
+    rng, weeks, entries, kills = random.Random(0), [], {}, []
     amounts = [read_amounts(repository.root)]
     for week in range(26):
         limits = {name: amounts[-1][name, "limits", "memory"] for name in APPLICATIONS}
         weeks.append({name: run_week(name, week, limits[name], rng) for name in APPLICATIONS})
-        usage = WorkloadUsage(datetime.date.today())
+        today = datetime.date(2000, 1, 1) + datetime.timedelta(weeks=week)
+        usage = WorkloadUsage(today - datetime.timedelta(weeks=2))
         for name in APPLICATIONS:
             pod = live_pod(name)
             usage.add_pod(pod)
-            window = [(pod["metadata"]["name"], "app", item[name]) for item in weeks[-2:]]
-            usage.add_measurements("shop", window)
+            container = pod["metadata"]["name"], "app"
+            usage.add_measurements("shop", [(*container, item[name]) for item in weeks[-2:]])
+            if APPLICATIONS[name].spike(week) * MI > limits[name]:
+                kills.append((name, week))
+                usage.add_measurements(
+                    "shop", [], [(*container, OomKill(limits[name], str(today)))]
+                )
         entries = usage.build_entries(entries)
         data = {"snapshotVersion": 1, "date": days_ago(0), "kubernetes": "1.34", "usage": entries}
         repository.write({"qoslint-snapshot.yaml": format_snapshot(data)})
         assert qoslint("check", "--fix", "--unsafe-fixes", "--downsize").returncode == 0
         amounts.append(read_amounts(repository.root))
 
+    assert kills == [("killed", 0)]
+    assert entries["shop/Deployment/killed/app"]["oomKills"] == 0
     first, settled = amounts[0], amounts[4]
     assert all(later == settled for later in amounts[4:])
     assert {item["web", "requests", "cpu"] for item in amounts} == {200}
     assert settled["database", "limits", "memory"] == first["database", "limits", "memory"]
-    for name in ("steady", "jvm"):
-        assert settled[name, "limits", "memory"] < first[name, "limits", "memory"] / 2
+    for name in ("steady", "jvm", "importer"):
+        assert settled[name, "requests", "memory"] < first[name, "requests", "memory"] / 2
+        assert settled[name, "limits", "memory"] == first[name, "limits", "memory"]
     assert settled["web", "limits", "memory"] > first["web", "limits", "memory"]

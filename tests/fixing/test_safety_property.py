@@ -1,0 +1,173 @@
+"""Whatever the project and its snapshots, `--downsize` lowers no limit and stays in its scope.
+
+Each case generates a project with three environments, of which some have a snapshot. One copy gets
+`--fix`, and another `--fix --unsafe-fixes --downsize`. Compared with the first, the second has no
+lower admitted limit, and the same workloads in each environment without a snapshot.
+
+QOSLINT_TEST_SIZING_PROJECTS=N tries N projects of each layout.
+"""
+
+import json
+import math
+import os
+import random
+from collections import Counter
+
+import pytest
+
+import qoslint as api
+from qoslint.analysis.side_effects import ClusterSizes
+from tests.fixing.test_guards import autoscaler
+from tests.remote.download.manifests import chart_spec, flux_source, release
+from tests.usage.snapshot.manifests import HISTORY, KILL, deployment, limit_range, snapshot
+
+pytestmark = pytest.mark.slow
+
+PROJECTS = int(os.environ.get("QOSLINT_TEST_SIZING_PROJECTS", "6"))
+ENVIRONMENTS = ("dev", "staging", "prod")
+NAMES = ("web", "api")
+UNITS = {"cpu": "m", "memory": "Mi"}
+URL = "https://git.example/repo"
+VALUES = "{{ toJson .Values.resources }}"
+# The limit follows the request, so lowering one would lower the other.
+DERIVED = "{requests: {memory: {{ .Values.size }}}, limits: {memory: {{ .Values.size }}0}}"
+
+
+def draw_resources(rng):
+    resources = {}
+    for resource, unit in UNITS.items():
+        request = rng.choice([None, 100, 500, 2000])
+        limit = rng.choice([None, request, (request or 500) * 2, 4000])
+        for section, amount in (("requests", request), ("limits", limit)):
+            if amount:
+                resources.setdefault(section, {})[resource] = f"{amount}{unit}"
+    return resources
+
+
+def draw_workloads(rng):
+    texts = [deployment(name, json.dumps(draw_resources(rng))) for name in NAMES]
+    if rng.random() < 0.3:  # Another container reads the same lines.
+        texts[0] = texts[0].replace("resources: ", "resources: &same ")
+        texts[0] += "        - {name: log, image: log, resources: *same}\n"
+    if rng.random() < 0.2:
+        texts[1] = deployment("api", "{requests: &both {cpu: 2, memory: 2Gi}, limits: *both}")
+    if rng.random() < 0.3:
+        texts.append(f"---\n{json.dumps(limit_range(default={'memory': '2000Mi'}))}\n")
+    if rng.random() < 0.2:
+        texts.append(autoscaler(rng.choice(list(UNITS))))
+    return "".join(texts)
+
+
+def draw_chart(rng):
+    templates = [deployment(name, rng.choice([VALUES, VALUES, VALUES, DERIVED])) for name in NAMES]
+    return {
+        "web/Chart.yaml": "apiVersion: v2\nname: web\nversion: 1.0.0\n",
+        "web/values.yaml": json.dumps({"size": 2 * 10**9, "resources": draw_resources(rng)}),
+        "web/templates/all.yaml": "".join(templates).replace(".Values.size", "int .Values.size"),
+    }
+
+
+def draw_values(rng):
+    return rng.choice([{"tier": "a"}, {"resources": draw_resources(rng)}])
+
+
+def draw_plain(rng):
+    """Two clusters apply one directory."""
+    paths = dict(zip(ENVIRONMENTS, rng.sample(["own", "shared", "shared"], 3), strict=True))
+    clusters = [{"name": name, "paths": [path]} for name, path in paths.items()]
+    files = {f"{path}/all.yaml": draw_workloads(rng) for path in ("own", "shared")}
+    return {**files, ".qoslint.yaml": json.dumps({"clusters": clusters})}
+
+
+def draw_overlays(rng):
+    files = {
+        "base/all.yaml": draw_workloads(rng),
+        "base/kustomization.yaml": "resources: [all.yaml]",
+    }
+    for name in ENVIRONMENTS:
+        base = rng.choice(["../../base", "../staging"]) if name == "prod" else "../../base"
+        text = f"resources: [{base}]\n"
+        if rng.random() < 0.6:
+            patch = deployment(rng.choice(NAMES), json.dumps(draw_resources(rng)))
+            files[f"overlays/{name}/patch.yaml"] = patch
+            text += "patches: [{path: patch.yaml}]\n"
+        files[f"overlays/{name}/kustomization.yaml"] = text
+    return files
+
+
+def draw_values_files(rng):
+    files = {**draw_chart(rng), "common.yaml": json.dumps(draw_values(rng))}
+    environments = {}
+    for name in ENVIRONMENTS:
+        files[f"{name}.yaml"] = json.dumps(draw_values(rng))
+        layers = rng.choice([["common"], [name], ["common", name], [name, "common"]])
+        environments[name] = {"values": [f"/{layer}.yaml" for layer in layers]}
+    config = {"charts": [{"path": "web", "environments": environments}]}
+    return {**files, ".qoslint.yaml": json.dumps(config)}
+
+
+def draw_releases(rng):
+    def draw_release():
+        values = f"values: {json.dumps(draw_values(rng))}"
+        return release(*chart_spec("*", "GitRepository"), values, name="a")
+
+    files = {
+        **draw_chart(rng),
+        ".qoslint.yaml": json.dumps({"remotes": {URL: "."}}),
+        "base/all.yaml": f"{flux_source('GitRepository', URL)}\n---\n{draw_release()}",
+        "base/kustomization.yaml": "resources: [all.yaml]",
+    }
+    for name in ENVIRONMENTS:
+        text = "resources: [../../base]\n"
+        if rng.random() < 0.6:
+            files[f"overlays/{name}/patch.yaml"] = draw_release()
+            text += "patches: [{path: patch.yaml}]\n"
+        files[f"overlays/{name}/kustomization.yaml"] = text
+    return files
+
+
+def draw_snapshot(rng, cluster):
+    usage = {}
+    for name in rng.choice([NAMES, NAMES, NAMES[:1]]):
+        amounts = {key: f"{rng.choice([30, 150, 480, 1900])}{unit}" for key, unit in UNITS.items()}
+        usage[f"shop/{name}"] = {**amounts, **HISTORY, **rng.choice([{}, {}, {}, KILL])}
+    return snapshot(usage, cluster=cluster)
+
+
+def fix_copy(root, files, qoslint, *options):
+    for name, text in files.items():
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).write_text(text)
+    result = qoslint("check", "--fix", "--fail-on=never", *options, cwd=root)
+    assert result.returncode == 0, result.stderr
+    return ClusterSizes(api.load(root).state.clusters)
+
+
+@pytest.mark.parametrize("draw", [draw_plain, draw_overlays, draw_values_files, draw_releases])
+def test_no_limit_is_lowered_and_no_unmeasured_pod_changes(draw, qoslint, tmp_path):
+    seen = Counter()
+    for seed in range(PROJECTS):
+        rng = random.Random(seed)
+        files, measured = draw(rng), rng.sample(ENVIRONMENTS, rng.choice([1, 2, 2, 3]))
+        for name in measured:
+            files[f"qoslint-snapshot-{name}.yaml"] = draw_snapshot(rng, name)
+        safe = fix_copy(tmp_path / f"{seed}-safe", files, qoslint)
+        sized = fix_copy(tmp_path / f"{seed}-sized", files, qoslint, "--unsafe-fixes", "--downsize")
+
+        assert safe.workloads.keys() == sized.workloads.keys(), seed
+        for key, evaluated in safe.workloads.items():
+            if evaluated.cluster not in measured:
+                seen["unmeasured"] += 1
+                new = sized.workloads[key].workload.object.data
+                assert new == evaluated.workload.object.data, (seed, key)
+            for container, block in safe.get_resources(key).items():
+                old, new = block.to_nanos(), sized.get_resources(key)[container].to_nanos()
+                for resource in UNITS:
+                    limit, request = ("limits", resource), ("requests", resource)
+                    assert new.get(limit, math.inf) >= old.get(limit, math.inf), (seed, key)
+                    is_lowered = new.get(request, 0) < old.get(request, 0)
+                    assert not (is_lowered and old[request] == old.get(limit)), (seed, key)
+                    seen["lowered"] += is_lowered
+                    seen["raised"] += new.get(request, 0) > old.get(request, 0)
+    # A program that edits nothing would have the property too.
+    assert min(seen["unmeasured"], seen["lowered"], seen["raised"]) > 0, seen

@@ -42,7 +42,7 @@ jobs:
       - name: Right-size
         shell: bash
         run: |
-          # Add --downsize to lower amounts too. The indentation makes the summary a code block.
+          # Add --downsize to lower requests too. The indentation makes the summary a code block.
           exec 3>&1 # The remaining findings go only to the log.
           qoslint check --fetch --fix --unsafe-fixes --fail-on never 2>&1 >&3 |
             sed 's/^/    /' | tee "$RUNNER_TEMP/summary"

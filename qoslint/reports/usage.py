@@ -12,7 +12,7 @@ from qoslint.usage.sizing import format_rounded
 
 
 class ContainerUsageJson(TypedDict):
-    """The highest usage of any replica, as quantities. None if it was not measured."""
+    """The peak usage as quantities, or None. In a snapshot, `cpu` is the 95th percentile."""
 
     cpu: str | None
     memory: str | None

@@ -272,9 +272,11 @@ class FieldSources:
         return places
 
     def _is_set_in_file(self, chart: ChartSpec, key: FieldPath) -> bool:
-        """Return whether the value of a key comes from one of the release's values files."""
+        """Return whether a values file sets a key, or is the release's own and sets its block."""
         for layer in reversed(chart.layers):
-            if _get_nested(layer.text, (*layer.path, *key)) is not None:
+            is_own = self._layer_readers[layer] == 1 and self._is_values_file(layer)
+            path = (*layer.path, *(key[:-2] if is_own and key[2:] else key))
+            if _get_nested(layer.text, path) is not None:
                 return self._is_values_file(layer) and not is_mounted(layer.file)
         return False
 

@@ -264,6 +264,12 @@ class TestKustomize:
         assert "overlays/prod reads base/web.yaml too" in output
         assert "merge this into overlays/dev/kustomization.yaml" in output
 
+    def test_overlay_outside_the_configured_clusters_does_not_change(self, resize):
+        config = {".qoslint.yaml": "clusters: [{name: dev, paths: [overlays/dev]}]"}
+        changed, output = resize({**overlays(memory(100)), **config}, {"dev/web": PEAK})
+        assert not changed
+        assert "requests.memory of Deployment web of overlays/prod" in output
+
     def test_sharer_stays_guaranteed(self, resize):
         patch = deployment("web", "{requests: {memory: 420Mi}}")
         files = overlays("{requests: {memory: 400Mi}, limits: {cpu: 1, memory: 420Mi}}", patch)
@@ -522,6 +528,16 @@ class TestHelm:
         assert not changed
         assert read_snippet(output, "merge this into env/a.yaml") == ADDED
 
+    def test_inline_values_do_not_split_the_block_of_an_own_file(self, resize):
+        files = {**REMOTES, **chart()}
+        for name in "ab":
+            helm = ("path: web", "helm:", f"  valueFiles: [{name}.yaml]")
+            files[f"{name}.yaml"] = application(URL, "HEAD", *helm, name=name)
+            files[f"web/{name}.yaml"] = "# DO NOT EDIT\napp: {resources: {limits: {cpu: 1}}}\n"
+        changed, output = resize(files, {"shop/a": PEAK})
+        assert not changed
+        assert "merge this" in output
+
     @pytest.mark.parametrize("measured", ["a", "ab"])
     def test_inline_values_do_not_shadow_a_shared_file(self, resize, measured):
         files = {**REMOTES, **chart(), "web/common.yaml": ADDED.replace("464", "100")}
@@ -532,16 +548,18 @@ class TestHelm:
         assert changed == ({"web/common.yaml": ADDED} if measured == "ab" else {})
         assert ("merge this into the Helm values of" in output) is (measured == "a")
 
-    def test_release_in_a_shared_base_gets_a_patch_that_works(self, resize, repository):
+    @pytest.mark.parametrize("dev", ["", "components: [missing]\n"])
+    def test_release_in_a_shared_base_gets_a_patch_that_works(self, resize, repository, dev):
         files = {**REMOTES, **chart(), "base/source.yaml": flux_source("GitRepository", URL)}
         files["base/a.yaml"] = release(*chart_spec("*", "GitRepository"), name="a")
         files["base/kustomization.yaml"] = "resources: [source.yaml, a.yaml]\n"
         for name in ("dev", "prod"):
             files[f"overlays/{name}/kustomization.yaml"] = "resources: [../../base]\n"
-        changed, output = resize(files, {"shop/a": PEAK}, cluster="prod")
+        files["overlays/dev/kustomization.yaml"] += dev
+        changed, output = resize(files, {"shop/a": PEAK}, "--fail-on=never", cluster="prod")
         assert not changed
         repository.write({PROD: files[PROD] + read_snippet(output, PROD)})
-        _, output = resize({}, {"shop/a": PEAK}, cluster="prod")
+        _, output = resize({}, {"shop/a": PEAK}, "--fail-on=never", cluster="prod")
         assert output == "0 containers resized in 0 files.\n"
 
     def test_release_that_kustomize_builds(self, resize):

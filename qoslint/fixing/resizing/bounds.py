@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from functools import cached_property
 from typing import NamedTuple
 
 from qoslint.analysis.quotas import iter_vpa_targets
@@ -20,7 +19,7 @@ from qoslint.k8s.api.quantity import QuantityError, parse_quantity
 from qoslint.project.state import ProjectState
 from qoslint.render.parsing import get_kind, get_resource_id
 from qoslint.render.target import RenderTarget
-from qoslint.source.document import Document, InvalidDocument
+from qoslint.source.document import Document
 from qoslint.targets.field_sources import get_document_target
 from qoslint.usage.guards import Amounts, is_autoscaled
 from qoslint.usage.sizing import SIZED_RESOURCES, MeasuredRequest, get_amounts, iter_resources
@@ -36,19 +35,15 @@ class ProjectSizes(ClusterSizes):
         super().__init__(state.with_cluster("").clusters)
         self.documents = state.documents
         self.snapshots = state.config.snapshots
+        self._targets = state.discovery.plan.targets
 
     def is_shared(self, file: str, target: RenderTarget) -> bool:
-        """Return whether another target reads a file too."""
-        return not self._readers.get(file, set()) <= {target.id}
-
-    @cached_property
-    def _readers(self) -> dict[str, set[str]]:
-        readers: dict[str, set[str]] = {}
-        sources = {item.source: item for item in self.documents.values()}
-        for source, document in sources.items():
-            for file in source.rendered.inputs if source.rendered else ():
-                readers.setdefault(file, set()).add(_get_target_id(document))
-        return readers
+        """Return whether another target of the same kind reads a file, even one that failed."""
+        for other in self._targets:
+            reader = other.definition if file in other.inputs else None
+            if reader and reader.id != target.id and type(reader.spec) is type(target.spec):
+                return True
+        return False
 
 
 class OtherChange(NamedTuple):
@@ -215,7 +210,7 @@ class SizeBounds:
         return is_live or is_autoscaled(evaluated, name, resource)
 
 
-def _get_target_id(document: Document | InvalidDocument) -> str:
+def _get_target_id(document: Document) -> str:
     """Return an empty id for all plain manifests."""
     target = get_document_target(document)
     return target.id if target else ""

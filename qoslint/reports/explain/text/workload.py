@@ -215,7 +215,7 @@ def _tabulate_resources(
             Column("CONTAINER", shrink=1),
             "CPU REQ/LIMIT",
             "MEMORY REQ/LIMIT",
-            *(["CPU USAGE/MEMORY PEAK"] if pod["usage"] else []),
+            *(["USAGE CPU/MEMORY"] if pod["usage"] else []),
             "OOM_SCORE_ADJ" if nodes else "",
         ),
         rows,

@@ -38,6 +38,7 @@ _MIN_HEAP_SAVING_PERCENT = 25
 
 _AUTOSCALED = "an autoscaler's utilization target depends on the request"
 _CACHE = "the rest of the usage is page cache, which the kernel reclaims"
+_PLACEHOLDER = "its cluster is a placeholder that may stand for several (declare their `labels`)"
 _JVM = re.compile(r"(?<![a-z])(?:java|jvm|jdk|jre|openjdk)(?![a-z])|-Xm[sx]", re.IGNORECASE)
 _HEADER = re.compile(r"(?:[ \t]*+(?:#.*+|---.*+)?\r?\n){0,50}")
 _GENERATED = re.compile(
@@ -148,8 +149,9 @@ class Guards:
         return Amounts(current.request, limit), _AUTOSCALED
 
     def _require_evidence(self, wanted: Amounts) -> tuple[Amounts, str]:
-        reason = self._explain_missing_history() or self._explain_narrow_scope()
-        return Amounts(*map(max, wanted, self.current)) if reason else wanted, reason
+        if reason := self._explain_missing_history() or self._explain_narrow_scope():
+            return Amounts(*map(max, wanted, self.current)), reason
+        return wanted, ""
 
     def _explain_missing_history(self) -> str:
         evidence, is_memory = self.usage.evidence, self.resource is UsageResource.MEMORY
@@ -168,21 +170,14 @@ class Guards:
     def _explain_narrow_scope(self) -> str:
         """Say why the usage may not be that of all the clusters that run the workload."""
         # The configuration can rename the cluster, but not the destination.
-        names = (
-            self.cluster.name.rpartition("/")[2],
-            self.evaluated.workload.object.route.destination,
-        )
-        if any(name.startswith(PLACEHOLDER_NAME) for name in names):
-            return "its cluster is a placeholder that may stand for several (give `clusters` their `labels`)"
-        if rival := self._find_unrendered_rival():
+        name, route = self.cluster.name.rpartition("/")[2], self.evaluated.workload.object.route
+        if name.startswith(PLACEHOLDER_NAME) or route.destination.startswith(PLACEHOLDER_NAME):
+            return _PLACEHOLDER
+        # A target that failed may hide another workload that the measurement matches.
+        rivals = self.cluster.iter_unrendered_elsewhere()
+        if self.cluster.is_snapshot_unnamed and (rival := next(rivals, None)):
             return f"the snapshot names no cluster, and may be of {rival}, which did not render"
         return ""
-
-    def _find_unrendered_rival(self) -> str | None:
-        """Return a target that may hide another workload that the measurement matches."""
-        if not self.cluster.is_snapshot_unnamed:
-            return None
-        return next(self.cluster.iter_unrendered_elsewhere(), None)
 
     def _keep_limit(self, wanted: Amounts) -> tuple[Amounts, str]:
         """The formula lowers a limit only together with a request that equals it."""

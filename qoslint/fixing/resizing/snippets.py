@@ -120,14 +120,15 @@ def _build_values_snippet(
     if is_values_file and _is_own_file(source, target, files, project):
         return Snippet(source, tuple(_format_values(values)))
     file = target.declared_at.file
-    # If environments share a HelmRelease, the overlay that builds it needs a patch.
     release = project.documents.get(target.declared_by) if target.declared_by else None
-    overlay = get_document_target(release) if release and target.deployer == "HelmRelease" else None
-    is_in_base = overlay and isinstance(overlay.spec, Overlay) and project.is_shared(file, overlay)
-    if isinstance(release, Document) and overlay and is_in_base and len(values) == 1:
-        ((key, value),) = values.items()
-        query = LocationQuery(release, ("spec", "values", *key))
-        return _build_overlay_patch(query, value, overlay, files, project)
+    (key, value), *others = values.items()
+    # A patch sets one key, and cannot reach an item of a list in the chart's defaults.
+    is_patchable = not others and all(isinstance(step, str) for step in key)
+    if target.deployer == "HelmRelease" and isinstance(release, Document) and is_patchable:
+        overlay = get_document_target(release)
+        if overlay and isinstance(overlay.spec, Overlay) and project.is_shared(file, overlay):
+            query = LocationQuery(release, ("spec", "values", *key))
+            return _build_overlay_patch(query, value, overlay, files, project)
     place = f"the Helm values of {target.name} alone, which {file} declares"
     return Snippet(place, tuple(_format_values(values)))
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 from qoslint.analysis.side_effects import WorkloadKey
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
@@ -21,6 +21,8 @@ from qoslint.usage.sizing import SIZED_RESOURCES, MeasuredRequest, get_amounts, 
 _MIN_UTILIZATION = 50
 """The default of the rules for oversized requests, in percent."""
 _SHARED = "Changes only because it shares the edited line with another container"
+
+_Subject: TypeAlias = tuple[WorkloadKey, str | None, UsageResource]
 
 
 class ResizePass(NamedTuple):
@@ -71,22 +73,14 @@ class ResizeSummary:
 def summarize_resizes(
     passes: Sequence[ResizePass], after: ProjectSizes, *, downsize: bool
 ) -> ResizeSummary:
-    """Compare the resources of every container. A later pass replaces the reasons of an earlier."""
-    applied, last = set(), passes[-1]
-    reasons: dict[tuple[WorkloadKey, str | None, UsageResource], tuple[MeasuredRequest, str]] = {}
-    for current in passes:
-        planner = current.planner
-        for proposal in current.proposals:
-            item = proposal.measured
-            subject = planner.bounds.sizes.keys[item.evaluated], item.container, item.resource
-            reasons[subject] = item, planner.skipped.get(proposal, proposal.refusal)
-            if proposal not in planner.skipped:
-                applied.add(subject)
+    """Compare the resources of every container. Only `downsize` lists oversized ones."""
+    applied, reasons = _collect_outcomes(passes)
+    last = passes[-1]
     for item in last.planner.bounds.measured.values():
-        subject = last.planner.bounds.sizes.keys[item.evaluated], item.container, item.resource
         is_misfit = item.is_too_small or (downsize and item.is_oversized(_MIN_UTILIZATION, 1))
         if is_misfit and last.state.selector.has_cluster(item.cluster.name):
-            reasons.setdefault(subject, (item, _explain_unreported(item, last.silenced)))
+            reason = _explain_unreported(item, last.silenced)
+            reasons.setdefault(_get_subject(item, last), (item, reason))
 
     bounds = passes[0].planner.bounds
     before, changes = bounds.sizes, []
@@ -113,8 +107,27 @@ def summarize_resizes(
             for resource in SIZED_RESOURCES
         }
     others = tuple(bounds.iter_other_changes(after))
-    refusals, unmatched = dict(reasons.values()), dict(_iter_unmatched(last))
+    refusals = {item: reason for item, reason in reasons.values() if reason}
+    unmatched = dict(_iter_unmatched(last))
     return ResizeSummary(tuple(changes), others, refusals, unmatched, last.snippets, totals)
+
+
+def _collect_outcomes(
+    passes: Sequence[ResizePass],
+) -> tuple[set[_Subject], dict[_Subject, tuple[MeasuredRequest, str]]]:
+    """Return what any pass applied, and the last reason against each proposal, if any."""
+    applied, reasons = set(), {}
+    for current in passes:
+        for proposal in current.proposals:
+            subject, skipped = _get_subject(proposal.measured, current), current.planner.skipped
+            reasons[subject] = proposal.measured, skipped.get(proposal, proposal.refusal)
+            if proposal not in skipped:
+                applied.add(subject)
+    return applied, reasons
+
+
+def _get_subject(item: MeasuredRequest, current: ResizePass) -> _Subject:
+    return current.planner.bounds.sizes.keys[item.evaluated], item.container, item.resource
 
 
 def _explain_unreported(item: MeasuredRequest, silenced: Container[MeasuredRequest]) -> str:

@@ -8,7 +8,7 @@ Amounts are rounded up, and the previous amount stays while it is only a little 
 
 CPU is the 95th percentile of the samples of all pods together, so a pod that starts at two cores
 and is gone after an hour hardly counts. The replicas of a StatefulSet or DaemonSet do different
-work, so one of them sets the amount if it exceeds it for 5% of the workload's history.
+work, so one replica sets the amount if it uses more for 5% of the workload's history.
 """
 
 from __future__ import annotations
@@ -262,9 +262,8 @@ def _group_cpu_samples(
         for node, samples in usage.cpu.items():
             # The pod of a DaemonSet gets a new name at each rollout, but stays on its node.
             replica = node if kind == "DaemonSet" and node else pod
-            replicas.setdefault("" if kind in _INTERCHANGEABLE_KINDS else replica, []).extend(
-                samples
-            )
+            group = "" if kind in _INTERCHANGEABLE_KINDS else replica
+            replicas.setdefault(group, []).extend(samples)
     return list(replicas.values())
 
 

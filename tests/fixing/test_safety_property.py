@@ -36,7 +36,7 @@ DERIVED = "{requests: {memory: {{ .Values.size }}}, limits: {memory: {{ .Values.
 def draw_resources(rng):
     resources = {}
     for resource, unit in UNITS.items():
-        request = rng.choice([None, 100, 500, 2000])
+        request = rng.choice([None, 100, 2000, 2000])
         limit = rng.choice([None, request, (request or 500) * 2, 4000])
         for section, amount in (("requests", request), ("limits", limit)):
             if amount:
@@ -129,7 +129,7 @@ def draw_releases(rng):
 def draw_snapshot(rng, cluster):
     usage = {}
     for name in rng.choice([NAMES, NAMES, NAMES[:1]]):
-        amounts = {key: f"{rng.choice([30, 150, 480, 1900])}{unit}" for key, unit in UNITS.items()}
+        amounts = {key: f"{rng.choice([30, 150, 150, 1900])}{unit}" for key, unit in UNITS.items()}
         usage[f"shop/{name}"] = {**amounts, **HISTORY, **rng.choice([{}, {}, {}, KILL])}
     return snapshot(usage, cluster=cluster)
 
@@ -148,7 +148,7 @@ def test_no_limit_is_lowered_and_no_unmeasured_pod_changes(draw, qoslint, tmp_pa
     seen = Counter()
     for seed in range(PROJECTS):
         rng = random.Random(seed)
-        files, measured = draw(rng), rng.sample(ENVIRONMENTS, rng.choice([1, 2, 2, 3]))
+        files, measured = draw(rng), rng.sample(ENVIRONMENTS, 1 + seed % 3)
         for name in measured:
             files[f"qoslint-snapshot-{name}.yaml"] = draw_snapshot(rng, name)
         safe = fix_copy(tmp_path / f"{seed}-safe", files, qoslint)

@@ -13,7 +13,7 @@ from qoslint.core.errors import UsageError
 from qoslint.core.findings import Finding
 from qoslint.engine.fixes import apply_fixes
 from qoslint.fixing.resizing.bounds import ProjectSizes, SizeBounds
-from qoslint.fixing.resizing.planning import ResizePlanner, list_killed, merge_suggestions
+from qoslint.fixing.resizing.planning import ResizePlanner, merge_suggestions
 from qoslint.fixing.resizing.snippets import build_snippets
 from qoslint.fixing.resizing.summary import ResizePass, ResizeSummary, summarize_resizes
 from qoslint.fixing.resizing.verification import ResizeTrials
@@ -52,7 +52,7 @@ class FixResult:
 def fix(request: Request, *, resize: bool = False, downsize: bool = False) -> FixResult:
     """Apply all available fixes in memory, without writing files.
 
-    `resize` also raises requests and limits to fit measured usage, and `downsize` lowers them.
+    `resize` also raises requests and limits to fit measured usage, and `downsize` lowers requests.
 
     Raises:
         UsageError: There is no usage to resize by, or a file changed meanwhile.
@@ -153,7 +153,7 @@ def _resize_containers(draft: _Draft, *, downsize: bool) -> ResizeSummary:
         passes.append(_run_resize_pass(draft, downsize=downsize))
         if draft.state is state:
             break
-    return summarize_resizes(passes, ProjectSizes(draft.state))
+    return summarize_resizes(passes, ProjectSizes(draft.state), downsize=downsize)
 
 
 def _run_resize_pass(draft: _Draft, *, downsize: bool) -> ResizePass:
@@ -171,8 +171,6 @@ def _run_resize_pass(draft: _Draft, *, downsize: bool) -> ResizePass:
         return f"{file} is generated" if is_generated(files.read_text(file)) else ""
 
     proposals = merge_suggestions(chain.from_iterable(draft.run.baseline_match.new), requests)
-    if downsize:
-        proposals += list_killed(requests, proposals)
     suppressed = merge_suggestions((item for item, _ in draft.run.filtered.suppressed), requests)
     planner = ResizePlanner(
         SizeBounds(before, requests, (proposal.measured for proposal in suppressed)),
@@ -182,9 +180,12 @@ def _run_resize_pass(draft: _Draft, *, downsize: bool) -> ResizePass:
     trials = ResizeTrials(planner, files, lambda texts: ProjectSizes(draft.try_edits(texts)))
     texts = trials.verify(planner.plan(proposals, downsize=downsize))
     snippets = build_snippets(proposals, planner, files)
+    baselined = merge_suggestions(chain.from_iterable(draft.run.baseline_match.baselined), requests)
+    silenced = {proposal.measured for proposal in (*suppressed, *baselined)}
+    result = ResizePass(draft.state, proposals, silenced, planner, snippets)
     if texts:
         draft.apply_edits(texts)
-    return ResizePass(proposals, planner, snippets)
+    return result
 
 
 def _index_unseen_readers(state: ProjectState) -> dict[str, str]:
@@ -196,4 +197,10 @@ def _index_unseen_readers(state: ProjectState) -> dict[str, str]:
     for target in state.discovery.plan.unrendered:
         if target.definition and target.definition.id not in rendered:
             readers.update(dict.fromkeys(set(target.inputs) - set(target.files), target.name))
+    # A failed overlay that includes a release would deploy that release's directory too.
+    for target in state.discovery.plan.targets:
+        release = target.definition
+        if release and release.deployer and (reader := readers.get(release.declared_at.file)):
+            files = (file for file in target.inputs if file.startswith(f"{release.directory}/"))
+            readers.update(dict.fromkeys(files, reader))
     return readers

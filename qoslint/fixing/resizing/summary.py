@@ -2,24 +2,37 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 from qoslint.analysis.side_effects import WorkloadKey
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.pod_names import PodOwnerIndex, build_pod_owner
 from qoslint.core.measurements import MeasuredRange, UsageResource
 from qoslint.fixing.resizing.bounds import OtherChange, ProjectSizes
 from qoslint.fixing.resizing.planning import Proposal, ResizePlanner
 from qoslint.fixing.resizing.snippets import Snippet
+from qoslint.project.state import ProjectState
 from qoslint.usage.guards import Amounts
-from qoslint.usage.sizing import SIZED_RESOURCES, get_amounts
+from qoslint.usage.measurements import find_owners
+from qoslint.usage.sizing import SIZED_RESOURCES, MeasuredRequest, get_amounts, has_known_amounts
+
+_MIN_UTILIZATION = 50
+"""The default of the rules for oversized requests, in percent."""
+_SHARED = "Changes only because it shares the edited line with another container"
+
+_Subject: TypeAlias = tuple[WorkloadKey, str | None, UsageResource]
 
 
 class ResizePass(NamedTuple):
     """One round of planning and verifying edits."""
 
+    state: ProjectState
+    """The project before the edits."""
     proposals: Sequence[Proposal]
+    silenced: Container[MeasuredRequest]
+    """The requests whose findings are suppressed or in the baseline."""
     planner: ResizePlanner
     snippets: Mapping[Proposal, Snippet]
 
@@ -34,17 +47,19 @@ class ResizedAmounts:
     before: Amounts
     after: Amounts
     usage: MeasuredRange | None
-    is_shared: bool
-    """Whether it changed only because it reads a line that another container needs."""
+    note: str
+    """Why the amounts are not those of the formula, without a final period; or ""."""
 
 
 @dataclass(frozen=True)
 class ResizeSummary:
-    """The changes, and the reasons against the proposals that were not applied in full."""
+    """The outcome for each resource of a container: a change or a refusal, never both."""
 
     changes: tuple[ResizedAmounts, ...]
     others: tuple[OtherChange, ...]
-    refusals: Mapping[Proposal, str]
+    refusals: Mapping[MeasuredRequest, str]
+    unmatched: Mapping[EvaluatedWorkload, str]
+    """The reason for each workload whose usage in a snapshot is compared with no request."""
     snippets: Mapping[Proposal, Snippet]
     totals: Mapping[str, Mapping[UsageResource, int]]
     """By cluster, the change in the bytes and millicores that all replicas request."""
@@ -55,17 +70,18 @@ class ResizeSummary:
         return len({(item.evaluated, item.container) for item in self.changes})
 
 
-def summarize_resizes(passes: Sequence[ResizePass], after: ProjectSizes) -> ResizeSummary:
-    """Compare the resources of every container. A later pass replaces the reasons of an earlier."""
-    applied = set()
-    reasons: dict[tuple[WorkloadKey, str | None, UsageResource], tuple[Proposal, str]] = {}
-    for proposals, planner, _ in passes:
-        for proposal in proposals:
-            item = proposal.measured
-            subject = planner.bounds.sizes.keys[item.evaluated], item.container, item.resource
-            reasons[subject] = proposal, planner.skipped.get(proposal, proposal.refusal)
-            if proposal not in planner.skipped:
-                applied.add(subject)
+def summarize_resizes(
+    passes: Sequence[ResizePass], after: ProjectSizes, *, downsize: bool
+) -> ResizeSummary:
+    """Compare the resources of every container. Only `downsize` lists oversized ones."""
+    applied, reasons = _collect_outcomes(passes)
+    last = passes[-1]
+    for item in last.planner.bounds.measured.values():
+        is_misfit = item.is_too_small or (downsize and item.is_oversized(_MIN_UTILIZATION, 1))
+        if is_misfit and last.state.selector.has_cluster(item.cluster.name):
+            reason = _explain_unreported(item, last.silenced)
+            reasons.setdefault(_get_subject(item, last), (item, reason))
+
     bounds = passes[0].planner.bounds
     before, changes = bounds.sizes, []
     for key, evaluated in before.workloads.items():
@@ -78,16 +94,62 @@ def summarize_resizes(passes: Sequence[ResizePass], after: ProjectSizes) -> Resi
                     continue
                 measured = bounds.measured.get((evaluated, name, resource))
                 usage = measured.usage if measured else None
-                is_shared = (key, name, resource) not in applied
-                changes.append(
-                    ResizedAmounts(evaluated, name, resource, old, new, usage, is_shared)
-                )
+                subject = key, name, resource
+                _, reason = reasons.pop(subject, (None, ""))
+                note = _SHARED
+                if subject in applied:
+                    note = reason and f"Resized only in part, because {reason}"
+                changes.append(ResizedAmounts(evaluated, name, resource, old, new, usage, note))
     totals = {}
     for cluster in sorted({change.evaluated.cluster for change in changes}):
         totals[cluster] = {
             resource: after.sum_requests(cluster, resource) - before.sum_requests(cluster, resource)
             for resource in SIZED_RESOURCES
         }
-    refusals = {proposal: reason for proposal, reason in reasons.values() if reason}
     others = tuple(bounds.iter_other_changes(after))
-    return ResizeSummary(tuple(changes), others, refusals, passes[-1].snippets, totals)
+    refusals = {item: reason for item, reason in reasons.values() if reason}
+    unmatched = dict(_iter_unmatched(last))
+    return ResizeSummary(tuple(changes), others, refusals, unmatched, last.snippets, totals)
+
+
+def _collect_outcomes(
+    passes: Sequence[ResizePass],
+) -> tuple[set[_Subject], dict[_Subject, tuple[MeasuredRequest, str]]]:
+    """Return what any pass applied, and the last reason against each proposal, if any."""
+    applied, reasons = set(), {}
+    for current in passes:
+        for proposal in current.proposals:
+            subject, skipped = _get_subject(proposal.measured, current), current.planner.skipped
+            reasons[subject] = proposal.measured, skipped.get(proposal, proposal.refusal)
+            if proposal not in skipped:
+                applied.add(subject)
+    return applied, reasons
+
+
+def _get_subject(item: MeasuredRequest, current: ResizePass) -> _Subject:
+    return current.planner.bounds.sizes.keys[item.evaluated], item.container, item.resource
+
+
+def _explain_unreported(item: MeasuredRequest, silenced: Container[MeasuredRequest]) -> str:
+    if item in silenced:
+        return "its finding is suppressed, or in the baseline"
+    if item.is_init:
+        return "it is an init container, which runs too briefly to be measured"
+    size = item.fit_request()
+    if size.refusal and not size.is_change:
+        return size.refusal
+    return "no enabled rule reports it, as when the saving is small"
+
+
+def _iter_unmatched(last: ResizePass) -> Iterator[tuple[EvaluatedWorkload, str]]:
+    matched = {item.evaluated for item in last.planner.bounds.measured.values()}
+    for cluster in last.state.clusters:
+        snapshot = last.state.config.snapshots.get(cluster.cluster.snapshot)
+        others = {build_pod_owner(item): item for item in cluster.workloads if item not in matched}
+        index = PodOwnerIndex(others)
+        for usage in snapshot.usages if snapshot else ():
+            for owner in find_owners(index, usage):
+                if has_known_amounts(others[owner]):
+                    yield others[owner], "its usage matches several workloads, or no container"
+                else:
+                    yield others[owner], "its pods are rejected, or their amounts are unknown"

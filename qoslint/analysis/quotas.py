@@ -26,13 +26,7 @@ from qoslint.cluster.admission.effective_pod import (
 from qoslint.cluster.admission.partial_pods import remove_assumed_containers
 from qoslint.cluster.admission.pod_evaluation import PodEvaluation
 from qoslint.cluster.assembly.scopes import NamespaceScope
-from qoslint.cluster.manifests.autoscalers import (
-    VPA_GROUP,
-    VPA_KIND,
-    HorizontalAutoscaler,
-    ScaleTarget,
-    index_vertical_autoscalers,
-)
+from qoslint.cluster.manifests.autoscalers import HorizontalAutoscaler, ScaleTarget
 from qoslint.cluster.manifests.kinds import GapExtent
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.manifests.workloads import FINISHED, KUSTOMIZED, REMOVED_API, SUPERSEDED
@@ -186,7 +180,7 @@ def compute_quota_loads(cluster: EvaluatedCluster) -> Iterator[QuotaLoad]:
     if not with_quotas:
         return
     counted = set(_select_running(cluster.workloads, cluster))
-    resized = frozenset(iter_vpa_targets(cluster))
+    resized = cluster.cluster.vertical_scalers
     loads: dict[tuple[str, KubeObject], tuple[NamespaceScope, QuotaGroup, list[QuotaShare]]] = {}
     for evaluation, workloads, groups in with_quotas:
         scope = evaluation.effective.namespace_scope
@@ -319,14 +313,6 @@ def count_pods(evaluated: EvaluatedWorkload, pod: Pod, cluster: EvaluatedCluster
             counts.append(node.count or 0)
     # A pool of unknown size may be scaled to zero, but at least one node is assumed.
     return max(sum(counts), 1) if counts else 0
-
-
-def iter_vpa_targets(cluster: EvaluatedCluster) -> Iterable[ScaleTarget]:
-    """Return the workloads whose requests a VerticalPodAutoscaler sets."""
-    objects = (
-        obj for obj in cluster.cluster.objects if (obj.group, obj.kind) == (VPA_GROUP, VPA_KIND)
-    )
-    return index_vertical_autoscalers(objects, cluster.cluster.default_namespace)
 
 
 def _get_workload_key(evaluated: EvaluatedWorkload) -> ScaleTarget:

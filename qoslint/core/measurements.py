@@ -87,7 +87,7 @@ class MeasuredUsage(NamedTuple):
     """The name of the pod's node, if the measurement is part of a `NodeSample`."""
     evidence: Evidence = Evidence()
     may_be_peak: bool = False
-    """Whether it looks like one sample, but a query may have computed it from many."""
+    """Whether a query may have computed each sample from many, as `max_over_time` does."""
 
     @property
     def range(self) -> MeasuredRange:
@@ -131,3 +131,7 @@ class MeasuredRange(NamedTuple):
         """Return the measured minimum and maximum clamped to [lo, hi]."""
         minimum = min(max(lo, self.lo), hi)
         return minimum, max(minimum, hi if self.hi is None else min(hi, self.hi))
+
+    def is_percentile(self, resource: UsageResource) -> bool:
+        """Return whether `peak` is the 95th percentile, as for the CPU history of a snapshot."""
+        return resource is UsageResource.CPU and self.has_history and self.evidence.date is not None

@@ -35,7 +35,7 @@ class Rule:
     page: RulePage
     configured_severity: Severity | None
     options: RuleOptions
-    is_pedantic: bool = False
+    reports_pedantic: bool = False
     """Whether it would be selected as a pedantic rule, so that its pedantic problems count."""
 
     @property

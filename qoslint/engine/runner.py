@@ -184,7 +184,7 @@ def _call_checks(
                     on_failure(f"{rule.page.code} on {label}: {type(error).__name__}: {error}")
                     continue
                 for problem in problems:
-                    is_enabled = rule.is_pedantic or not problem.is_pedantic
+                    is_enabled = rule.reports_pedantic or not problem.is_pedantic
                     if is_enabled and _is_selected(subject, problem):
                         yield rule, subject, problem
 

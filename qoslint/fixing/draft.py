@@ -195,12 +195,12 @@ def _index_unseen_readers(state: ProjectState) -> dict[str, str]:
     }
     readers = {}
     for target in state.discovery.plan.unrendered:
-        if target.definition and target.definition.id not in rendered:
+        if target.definition is None or target.definition.id not in rendered:
             readers.update(dict.fromkeys(set(target.inputs) - set(target.files), target.name))
     # A failed overlay that includes a release would deploy that release's directory too.
     for target in state.discovery.plan.targets:
         release = target.definition
         if release and release.deployer and (reader := readers.get(release.declared_at.file)):
-            files = (file for file in target.inputs if file.startswith(f"{release.directory}/"))
+            files = filter(PathSet.from_paths([release.directory]).contains, target.inputs)
             readers.update(dict.fromkeys(files, reader))
     return readers

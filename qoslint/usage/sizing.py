@@ -106,6 +106,11 @@ class MeasuredRequest:
         """Format a rounded amount for a message; 0 is `none`."""
         return format_rounded(amount, self.resource) if amount else "none"
 
+    def format_need(self, amount: int) -> str:
+        """Format a measured or recommended amount, such as `100m (p95)` for a percentile."""
+        is_percentile = self.usage.is_percentile(self.resource) and amount == self.usage.peak
+        return self.format_amount(amount) + (" (p95)" if is_percentile else "")
+
     def fit_request(self) -> SuggestedSize:
         """Set the request, as far as the guards allow. The limit changes only if it must follow."""
         return self._apply_guards(self._compute_from_request)
@@ -175,7 +180,7 @@ class MeasuredRequest:
                 self.ref("requests"),
                 f"{self.subject} requests {self.format_amount(self.request)} of "
                 f"{format_resource_name(self.resource)} but needs only "
-                f"{self.format_amount(max(1, highest))}.",
+                f"{self.format_need(max(1, highest))}.",
                 help=advice,
                 size=size,
             )

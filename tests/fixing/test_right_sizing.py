@@ -445,6 +445,34 @@ class TestHelm:
         changed, _ = resize(files, {"shop/a": PEAK}, "--fail-on=never")
         assert changed == {"web/a.yaml": f"tier: a\n{ADDED}"}
 
+    def test_values_that_an_unfetched_chart_reads_do_not_change(self, resize):
+        files = {**REMOTES, **chart(), "common.yaml": ADDED.replace("464", "100")}
+        files["a.yaml"] = application(
+            URL, "HEAD", "path: web", "helm: {valueFiles: [/common.yaml]}"
+        )
+        remote = {"repoURL": "https://charts.example", "chart": "web", "targetRevision": "1.0.0"}
+        other = load_yaml(application(URL, "HEAD", "path: web", name="b"))
+        del other["spec"]["source"]
+        other["spec"]["sources"] = [
+            {**remote, "helm": {"valueFiles": ["$values/common.yaml"]}},
+            {"repoURL": URL, "ref": "values"},
+        ]
+        files["b.yaml"] = json.dumps(other)
+        changed, output = resize(files, {"shop/a": PEAK}, "--fail-on=never")
+        assert "common.yaml" not in changed
+        assert "merge this into common.yaml" not in output
+
+    @pytest.mark.parametrize("directory", ["web", "."])
+    def test_chart_that_a_failed_overlay_deploys_does_not_change(self, resize, directory):
+        files = {name.replace("web", directory): text for name, text in chart(memory(100)).items()}
+        files["base/a.yaml"] = application(URL, "HEAD", f"path: {directory}")
+        files["base/kustomization.yaml"] = "resources: [a.yaml]\n"
+        files["envs/prod/kustomization.yaml"] = "resources: [../../base]\n"
+        files["envs/dev/kustomization.yaml"] = "resources: [../../base]\npatches: [{patch: x}]\n"
+        changed, output = resize({**REMOTES, **files}, {"shop/a": PEAK}, "--fail-on=never")
+        assert not changed
+        assert "could not be rendered" in output
+
     @pytest.mark.parametrize("own", ["    values:\n      tier: x\n", ""])
     def test_values_that_an_app_of_apps_passes_on(self, resize, own):
         copy = "    {{- with .values }}{{ toYaml . | nindent 8 }}{{ end }}"

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from tests.fixing.test_guards import autoscaler, env
-from tests.usage.snapshot.manifests import HISTORY, KILL, PEAK, deployment, memory
+from tests.usage.snapshot.manifests import HISTORY, KILL, PEAK, deployment, memory, snapshot
 
 LINKERD = "labels: {app: a}, annotations: {linkerd.io/inject: enabled}}"
 INIT = f"      initContainers: [{{name: app, image: a, resources: {memory(2000)}}}]\n"
@@ -88,3 +88,25 @@ def test_unknown_sidecar_does_not_hide_a_container(resize):
 def test_cpu_is_not_called_a_peak(resize, usage, label):
     _, output = resize({"web.yaml": deployment()}, {"shop/web": {"cpu": "100m", **usage}})
     assert f"100m {label}" in output
+
+
+@pytest.mark.parametrize("amount", ["10m", "2"])
+@pytest.mark.parametrize(("usage", "is_labeled"), [(HISTORY, True), ({"sample": True}, False)])
+def test_findings_label_the_cpu_percentile(repository, qoslint, amount, usage, is_labeled):
+    files = {
+        "web.yaml": deployment("web", f"{{requests: {{cpu: {amount}}}}}"),
+        "qoslint-snapshot.yaml": snapshot({"shop/web": {"cpu": "100m", **usage}}),
+    }
+    repository.write(files)
+    output = qoslint("check", "--select=QOS414,QOS415", "-o", "json").stdout
+    assert "100m" in output
+    assert ("100m (p95)" in output) == is_labeled
+
+
+def test_request_within_the_configured_utilization_is_not_listed(resize):
+    files = {
+        ".qoslint.yaml": "rules: {options: {QOS413: {min-utilization: 10}}}",
+        "web.yaml": deployment("web", memory(2000)),
+    }
+    _, output = resize(files, {"shop/web": PEAK}, "--downsize")
+    assert output == "0 containers resized in 0 files.\n"

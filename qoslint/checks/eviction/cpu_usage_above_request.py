@@ -17,7 +17,7 @@ def check_usage(measured: MeasuredRequest) -> Iterator[Problem]:
         size = measured.fit_request()
         yield Problem(
             measured.ref("requests"),
-            f"{measured.subject} needs {measured.format_amount(needed)} of CPU but requests "
+            f"{measured.subject} needs {measured.format_need(needed)} of CPU but requests "
             f"{measured.format_amount(measured.request)}.",
             help=measured.describe_size(size),
             size=size,

@@ -5,7 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.cluster.manifests.heaps import ProgramInput, find_heap_limit, resolve_program_inputs
+from qoslint.config.amounts import AmountError, parse_amount
+from qoslint.core.fields import as_list, as_mapping, get_field, get_str
 from qoslint.core.heap_flags import HeapLimit
+from qoslint.core.measurements import UsageResource
 from qoslint.plugin import (
     MEMORY,
     OBJECT,
@@ -36,6 +39,8 @@ def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Pro
             continue
         if source.name and _is_copied(workload, container, pod.main_container, heap):
             continue
+        if _is_meant_for_another_image(workload, container, heap, source):
+            continue
         related = pod.find_defaults(*container.path, "resources", "limits", MEMORY)
         if source.config_map:
             ref = source.config_map.field_ref(source.path)
@@ -64,3 +69,28 @@ def _is_copied(
     """Return whether a helper only shares the environment of the main container, as charts do."""
     found = _find_heap(workload, main) if container.path != main.path else None
     return found is not None and found[0].setting == heap.setting
+
+
+def _is_meant_for_another_image(
+    workload: WorkloadView, container: ContainerView, heap: HeapLimit, source: ProgramInput
+) -> bool:
+    """Return whether a heap from `envFrom` fits the limit of another image that also gets it."""
+    own, evaluated = workload.get_container_fields(container), workload.evaluated
+    is_named = any(get_str(item, "name") == source.name for item in as_list(own.get("env")))
+    if source.config_map is None or is_named:
+        return False
+    home = evaluated.workload.object.target, evaluated.workload.object.namespace
+    for peer in evaluated.peers:
+        if peer is evaluated.workload or (peer.object.target, peer.object.namespace) != home:
+            continue
+        for other in map(as_mapping, as_list(peer.pod_spec.get("containers"))):
+            written = get_field(other, "resources", "limits", MEMORY)
+            try:
+                limit = parse_amount(written, UsageResource.MEMORY)
+            except AmountError:
+                continue
+            if other.get("image") == own.get("image") or not 0 < heap.resolve_bytes(limit) <= limit:
+                continue
+            if source in resolve_program_inputs(other, evaluated.find_config_maps):
+                return True
+    return False

@@ -53,7 +53,7 @@ def _build_problem(workload: WorkloadView, pod: PodView, missing: list[_MissingR
         requests.append(RelatedField(ref, f"{owner} has no {name} request", needs_same_fix=True))
         remedies.append(remedy)
         owners.setdefault(name, []).append(owner)
-    causes = (
+    causes = "; ".join(
         f"no {name} request for {join_truncated(dict.fromkeys(owners[name]))}" for name in owners
     )
     # With a fixed number of replicas, an autoscaler has nothing to decide.
@@ -62,10 +62,10 @@ def _build_problem(workload: WorkloadView, pod: PodView, missing: list[_MissingR
     return Problem(
         first.ref,
         f"The {missing[0].scaler.object.kind} of {OBJECT} cannot scale on {' or '.join(owners)} "
-        f"utilization: {'; '.join(causes)}.",
+        f"utilization: {causes}.",
         related=(*dict.fromkeys(targets), *others),
         severity=Severity.NOTE if is_fixed else None,
-        group_key=workload.evaluated.shared_label,
+        group_key=f"{workload.evaluated.shared_label}: {causes}",
         help=" ".join(dict.fromkeys(remedies)),
     )
 

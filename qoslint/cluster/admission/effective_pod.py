@@ -184,6 +184,8 @@ class EvaluatedWorkload:
     """The least that a VerticalPodAutoscaler sets. `effective` has the amounts before that."""
     find_config_maps: ConfigMapFinder = lambda _: ConfigMapMatch()
     """Looks up the ConfigMaps that its containers name."""
+    peers: tuple[Workload, ...] = ()
+    """The workloads that are checked in its cluster, including this one."""
 
     @property
     def admitted(self) -> bool | None:

@@ -112,9 +112,10 @@ class Cluster:
 
     The last one applies in a declared cluster, and none in an inferred cluster.
     """
+    vertical_scalers: Mapping[ScaleTarget, Sequence[VerticalAutoscaler]]
+    """The VerticalPodAutoscalers that set requests, by the workload that they name."""
     _index: ScopeIndex
     _scaling: Mapping[ScaleTarget, Sequence[HorizontalAutoscaler]]
-    _sizing: Mapping[ScaleTarget, Sequence[VerticalAutoscaler]]
     _target_webhooks: Mapping[TargetKey, Webhooks]
     _base: _BaseContext
     _kustomize_namespaces: Mapping[str, tuple[str, ...]]
@@ -203,8 +204,9 @@ class Cluster:
 
     def find_vertical_scalers(self, workload: KubeObject) -> list[VerticalAutoscaler]:
         """Return the VerticalPodAutoscalers that set the requests of a workload."""
-        named = self._sizing.get((self.resolve_namespace(workload), workload.kind, workload.name))
-        in_group = (item for item in named or () if item.target[0] in ("", workload.group))
+        key = self.resolve_namespace(workload), workload.kind, workload.name
+        named = self.vertical_scalers.get(key, ())
+        in_group = (item for item in named if item.target[0] in ("", workload.group))
         return [item for item in in_group if self._is_meant_for(item.object, workload)]
 
     def _is_meant_for(self, autoscaler: KubeObject, workload: KubeObject) -> bool:
@@ -468,7 +470,7 @@ def _build_cluster(
         conflicts=tuple(tuple(item.object for item in items) for items in members.conflicts),
         _index=ScopeIndex(members, policies.generated, spec.namespace),
         _scaling=index_horizontal_autoscalers(finder.list_present(*SCALER_KINDS), spec.namespace),
-        _sizing=index_vertical_autoscalers(
+        vertical_scalers=index_vertical_autoscalers(
             finder.list_present((VPA_GROUP, VPA_KIND)), spec.namespace
         ),
         _target_webhooks=_load_target_webhooks(spec, members, finder, loader),

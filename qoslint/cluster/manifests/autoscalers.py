@@ -251,7 +251,7 @@ def _parse_horizontal_autoscaler(obj: KubeObject) -> HorizontalAutoscaler:
         min_replicas=min(minimums),
         max_replicas=_parse_replicas(spec.get(fields.max_key, fields.default_max)),
         max_path=("spec", fields.max_key),
-        targets=tuple(_parse_triggers(spec) if is_keda else _parse_targets(spec)),
+        targets=tuple(_parse_triggers(spec) if is_keda else parse_metrics(spec)),
         tolerances=(_parse_tolerance(settings, "scaleUp"), _parse_tolerance(settings, "scaleDown")),
     )
 
@@ -262,12 +262,10 @@ def _parse_tolerance(spec: object, direction: str) -> float:
 
 
 def parse_metrics(spec: Fields) -> Iterator[UtilizationTarget]:
-    """Yield the utilization targets in the spec of a HorizontalPodAutoscaler."""
-    return (target for target in _parse_targets(spec) if not target.average_bytes)
+    """Yield the CPU and memory targets in the spec of a HorizontalPodAutoscaler.
 
-
-def _parse_targets(spec: Fields) -> Iterator[UtilizationTarget]:
-    """Follow `pkg/controller/podautoscaler/horizontal.go computeStatusForResourceMetricGeneric`."""
+    Follows `pkg/controller/podautoscaler/horizontal.go computeStatusForResourceMetricGeneric`.
+    """
     if not spec.get("metrics"):  # This is autoscaling/v1, or the default metric of v2.
         yield UtilizationTarget(CPU, path=("spec", "targetCPUUtilizationPercentage"))
     for index, metric in enumerate(map(as_mapping, as_list(spec.get("metrics")))):

@@ -7,7 +7,6 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import NamedTuple
 
-from qoslint.analysis.quotas import iter_vpa_targets
 from qoslint.analysis.side_effects import ClusterSizes, WorkloadKey
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.core.findings import OBJECT, FieldRef
@@ -18,6 +17,7 @@ from qoslint.k8s.api.pod import Resources
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
 from qoslint.project.state import ProjectState
 from qoslint.render.parsing import get_kind, get_resource_id
+from qoslint.render.records import ChartSpec
 from qoslint.render.target import RenderTarget
 from qoslint.source.document import Document
 from qoslint.targets.field_sources import get_document_target
@@ -40,8 +40,11 @@ class ProjectSizes(ClusterSizes):
     def is_shared(self, file: str, target: RenderTarget) -> bool:
         """Return whether another target of the same kind reads a file, even one that failed."""
         for other in self._targets:
-            reader = other.definition if file in other.inputs else None
-            if reader and reader.id != target.id and type(reader.spec) is type(target.spec):
+            reader = other.definition
+            if file not in other.inputs or (reader and reader.id == target.id):
+                continue
+            # The inputs of an unresolved target are the values of a chart.
+            if isinstance(target.spec, type(reader.spec) if reader else ChartSpec):
                 return True
         return False
 
@@ -94,7 +97,7 @@ class SizeBounds:
         for item in sizes.clusters:
             snapshot = sizes.snapshots.get(item.cluster.snapshot)
             live = snapshot.vertically_scaled if snapshot else ()
-            self._vpa_targets[item.cluster.name] = {*iter_vpa_targets(item.whole or item), *live}
+            self._vpa_targets[item.cluster.name] = {*item.cluster.vertical_scalers, *live}
         self._measured_targets: dict[str, set[str]] = {}
         """For each target with a measured workload, the clusters in which it has one."""
         for evaluated, _, _ in self.measured:

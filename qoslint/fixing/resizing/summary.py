@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple, TypeAlias, cast
 
 from qoslint.analysis.side_effects import WorkloadKey
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
@@ -18,6 +18,7 @@ from qoslint.usage.guards import Amounts
 from qoslint.usage.measurements import find_owners
 from qoslint.usage.sizing import SIZED_RESOURCES, MeasuredRequest, get_amounts, has_known_amounts
 
+_OVERSIZE_RULES = {UsageResource.MEMORY: "QOS413", UsageResource.CPU: "QOS415"}
 _MIN_UTILIZATION = 50
 """The default of the rules for oversized requests, in percent."""
 _SHARED = "Changes only because it shares the edited line with another container"
@@ -77,7 +78,9 @@ def summarize_resizes(
     applied, reasons = _collect_outcomes(passes)
     last = passes[-1]
     for item in last.planner.bounds.measured.values():
-        is_misfit = item.is_too_small or (downsize and item.is_oversized(_MIN_UTILIZATION, 1))
+        options = last.state.config.rules.options.get(_OVERSIZE_RULES[item.resource], {})
+        percent = cast("int", options.get("min-utilization", _MIN_UTILIZATION))
+        is_misfit = item.is_too_small or (downsize and item.is_oversized(percent, 1))
         if is_misfit and last.state.selector.has_cluster(item.cluster.name):
             reason = _explain_unreported(item, last.silenced)
             reasons.setdefault(_get_subject(item, last), (item, reason))

@@ -100,8 +100,7 @@ def _build_cells(item: ResizedAmounts, notes: list[str]) -> list[str]:
 def _format_usage(usage: MeasuredRange | None, resource: UsageResource) -> str:
     if usage is None or not usage.peak:
         return _UNKNOWN
-    is_percentile = resource is UsageResource.CPU and usage.evidence.date is not None
-    statistic = "p95" if is_percentile else "peak"
+    statistic = "p95" if usage.is_percentile(resource) else "peak"
     return f"{format_rounded(usage.peak, resource)} {statistic if usage.has_history else 'sample'}"
 
 

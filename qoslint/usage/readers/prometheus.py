@@ -65,7 +65,7 @@ def parse_response(file: ConfigFile) -> Iterator[MeasuredUsage | MeasurementNoti
             ref,
             has_history=len(entry.get("values", ())) > 1,
             # Functions such as `max_over_time` drop the name.
-            may_be_peak="__name__" not in labels and len(entry.get("values", ())) < 2,
+            may_be_peak="__name__" not in labels,
         )
     if without_pod:
         yield MeasurementNotice(

@@ -20,7 +20,7 @@ from qoslint.core.progress import stage
 from qoslint.core.schema import Json
 from qoslint.core.text import format_count, join_truncated
 from qoslint.k8s.api.features import KubernetesVersion
-from qoslint.usage.snapshot.kubectl import Kubectl, RequestError
+from qoslint.usage.snapshot.kubectl import UNREADABLE, Kubectl, RequestError
 from qoslint.usage.snapshot.objects import build_pool_profiles, reduce_object
 from qoslint.usage.snapshot.prometheus import Prometheus
 from qoslint.usage.snapshot.queries import read_kills, read_usages, require_own_cluster
@@ -29,7 +29,6 @@ from qoslint.usage.snapshot.usage import ContainerUsage, UsageEntries, WorkloadU
 _HEADER = "# Written by `qoslint snapshot`. Run it again instead of editing this file."
 _WINDOW = re.compile(r"([1-9][0-9]{0,3})([mhdw])")
 _WINDOW_UNITS = {"m": "minutes", "h": "hours", "d": "days", "w": "weeks"}
-_UNREADABLE = ("Forbidden", "NotFound")
 
 
 @dataclass(frozen=True)
@@ -60,10 +59,10 @@ _CONTROLLERS = (
 )
 """Workloads that may have no pods at the moment. All others are found through their pods."""
 _AUTOSCALERS = ApiResource(
-    "autoscaling/v2", "horizontalpodautoscalers", "HorizontalPodAutoscaler", tolerated=_UNREADABLE
+    "autoscaling/v2", "horizontalpodautoscalers", "HorizontalPodAutoscaler", tolerated=UNREADABLE
 )
 _VERTICAL_AUTOSCALERS = ApiResource(
-    f"{VPA_GROUP}/v1", "verticalpodautoscalers", VPA_KIND, tolerated=_UNREADABLE
+    f"{VPA_GROUP}/v1", "verticalpodautoscalers", VPA_KIND, tolerated=UNREADABLE
 )
 _NODES = ApiResource("v1", "nodes", "Node", is_namespaced=False)
 _PODS = ApiResource("v1", "pods", "Pod")
@@ -243,7 +242,7 @@ def _read_digest(kubectl: Kubectl) -> str:
     try:
         uid = get_str(kubectl.get("/api/v1/namespaces/kube-system"), "metadata", "uid")
     except RequestError as error:
-        if error.reason not in _UNREADABLE:
+        if error.reason not in UNREADABLE:
             raise
         return ""
     return uid and f"sha256:{hashlib.sha256(uid.encode()).hexdigest()[:16]}"
@@ -277,7 +276,8 @@ def _read_autoscalers(reader: _ClusterReader) -> dict[str, list[str]]:
     for live in reader.list_objects(_AUTOSCALERS):
         requests = by_workload.setdefault(_format_target(live, "scaleTargetRef"), set())
         for target in parse_metrics(live["spec"]):
-            requests.add(f"{target.container}/{target.resource}".removeprefix("/"))
+            if not target.average_bytes:
+                requests.add(f"{target.container}/{target.resource}".removeprefix("/"))
     return {key: sorted(by_workload[key]) for key in sorted(by_workload)}
 
 

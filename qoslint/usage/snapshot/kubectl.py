@@ -17,6 +17,7 @@ from qoslint.core.programs import find_on_path
 from qoslint.core.schema import Json
 from qoslint.core.text import truncate
 
+UNREADABLE = ("Forbidden", "NotFound")
 _PAGE_SIZE = 500
 _STATUS_REASON = re.compile(r"Error from server \((\w+)\)")
 _MAX_MESSAGE_LENGTH = 300
@@ -70,7 +71,7 @@ class Kubectl:
         try:
             served = self.get(f"/apis/{api_version}").get("resources") or ()
         except RequestError as error:
-            if error.reason not in ("Forbidden", "NotFound"):
+            if error.reason not in UNREADABLE:
                 raise
             return error.reason == "Forbidden"
         return any(item["name"] == resource for item in served)

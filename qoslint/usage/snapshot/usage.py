@@ -277,6 +277,7 @@ def _compute_cpu(replicas: Sequence[Sequence[float]], days: float) -> float:
 
 def _compute_percentile(samples: Sequence[float], min_count: int) -> float:
     """Return the percentile, as if the samples were padded with zeros to `min_count`."""
+    # Rounding up skips the peak at start even in a history of fewer than 20 samples.
     skipped = math.ceil(max(len(samples), min_count) * (100 - _CPU_PERCENTILE) / 100)
     return sorted(samples, reverse=True)[skipped] if skipped < len(samples) else 0
 

@@ -110,6 +110,7 @@ HIGH = top(900, 900, 900, 900)
         (horizontal(), prometheus(*[[900]] * 4), "average 90%"),
         (horizontal(), prometheus(*[[900]] * 4, name=None), None),
         (horizontal(), prometheus([900, 990], [850, 950]), "never use less than 85%"),
+        (horizontal(), prometheus([900, 990], [850, 950], name=None), None),
         (horizontal(), prometheus(*[[300, 990]] * 4), None),
         (horizontal(), "usage: {shop/Deployment/web: {memory: {min: 900Mi}}}", "less than 90%"),
         (horizontal(), "usage: {shop/Deployment/web: {memory: 900Mi}}", None),

@@ -81,6 +81,26 @@ def test_helper_that_shares_the_config_map_is_skipped(repository):
     assert locate_heaps(repository.write(files).check()) == []
 
 
+@pytest.mark.parametrize("paths", [(), ("app.yaml", "a.yaml")])
+@pytest.mark.parametrize(
+    ("own", "image", "other", "limit", "is_reported"),
+    [
+        (FROM_A, "image: jvm-", FROM_A, 4096, False),
+        (FROM_A, "image: ", FROM_A, 4096, True),
+        (FROM_A, "image: jvm-", FROM_A, 2500, True),
+        (FROM_A, "image: jvm-", FROM_A, None, True),
+        (FROM_A, "image: jvm-", "tty: true", 4096, True),
+        (f"env: [{KEY_OF_A % ('OPTS', 'OPTS')}]", "image: jvm-", FROM_A, 4096, True),
+    ],
+)
+def test_heap_of_another_image_is_skipped(history, paths, own, image, other, limit, is_reported):
+    jvm = deployment("jvm", memory(limit, limit)).replace("image: ", image) + f"{'':10}{other}\n"
+    history.repository.write(
+        {"a.yaml": config_map(OPTS=BIG), "app.yaml": app(own), "jvm.yaml": jvm}
+    )
+    assert ("QOS504" in history.run("check", *paths).stdout) == is_reported
+
+
 PLAIN = {"web/app.yaml": app(FROM_A), "web/a.yaml": config_map(OPTS=SMALL)}
 CHART = {
     "web/Chart.yaml": "apiVersion: v2\nname: web\nversion: 0.1.0\n",

@@ -5,6 +5,7 @@ import json
 import pytest
 
 from qoslint.core.findings import Severity
+from tests.fixing.test_guards import autoscaler
 from tests.scenarios.operators.helpers import EQUAL, make
 from tests.usage.snapshot.manifests import build_object, deployment, memory
 
@@ -100,6 +101,16 @@ def test_autoscaler_without_requests_is_one_finding(repository):
     (finding,) = list_findings(repository, files, "QOS810")
     assert "cannot scale on CPU or memory utilization" in finding.message
     assert finding.clusters == ("dev", "prod")
+
+
+def test_autoscalers_that_lack_different_requests_are_not_merged(repository):
+    files = {
+        f"envs/{name}/app.yaml": deployment() + autoscaler(resource)
+        for name, resource in (("dev", "cpu"), ("prod", "memory"))
+    }
+    dev, prod = list_findings(repository, files, "QOS810")
+    assert "no CPU request" in dev.message
+    assert "no memory request" in prod.message
 
 
 def test_best_effort_pod_is_described_by_its_request(repository):

@@ -16,6 +16,7 @@ from itertools import chain
 from typing import NamedTuple
 
 from qoslint.analysis.availability import needs_surge_pod
+from qoslint.analysis.smallest_pods import shrink_cluster
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, EvaluatedNamespace
 from qoslint.cluster.admission.effective_pod import (
     EffectivePod,
@@ -25,13 +26,7 @@ from qoslint.cluster.admission.effective_pod import (
 from qoslint.cluster.admission.partial_pods import remove_assumed_containers
 from qoslint.cluster.admission.pod_evaluation import PodEvaluation
 from qoslint.cluster.assembly.scopes import NamespaceScope
-from qoslint.cluster.manifests.autoscalers import (
-    VPA_GROUP,
-    VPA_KIND,
-    HorizontalAutoscaler,
-    ScaleTarget,
-    parse_vertical_autoscaler,
-)
+from qoslint.cluster.manifests.autoscalers import HorizontalAutoscaler, ScaleTarget
 from qoslint.cluster.manifests.kinds import GapExtent
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.manifests.workloads import FINISHED, KUSTOMIZED, REMOVED_API, SUPERSEDED
@@ -172,9 +167,11 @@ class QuotaLoad:
 def compute_quota_loads(cluster: EvaluatedCluster) -> Iterator[QuotaLoad]:
     """Yield the load of each quota that may be too small for its long-running workloads and Jobs.
 
-    Uncertain usage is ignored: CronJobs, hooks, bare pods that terminate, objects that a
-    kustomization may still change, and targets of a VerticalPodAutoscaler.
+    Uncertain usage is ignored: CronJobs, hooks, bare pods that terminate, and objects that a
+    kustomization may still change. The target of a VerticalPodAutoscaler counts with its smallest
+    pod, if that is known.
     """
+    cluster = shrink_cluster(cluster)
     # Fast path: most clusters have no quota.
     with_quotas = []
     for evaluation, workloads in cluster.evaluations:
@@ -183,14 +180,15 @@ def compute_quota_loads(cluster: EvaluatedCluster) -> Iterator[QuotaLoad]:
     if not with_quotas:
         return
     counted = set(_select_running(cluster.workloads, cluster))
-    resized = frozenset(iter_vpa_targets(cluster))
+    resized = cluster.cluster.vertical_scalers
     loads: dict[tuple[str, KubeObject], tuple[NamespaceScope, QuotaGroup, list[QuotaShare]]] = {}
     for evaluation, workloads, groups in with_quotas:
         scope = evaluation.effective.namespace_scope
         pod = remove_assumed_containers(evaluation.effective.pod, evaluation.effective.gaps)
         usage = compute_quota_usage(pod, evaluation.features)
         for evaluated in workloads:
-            if evaluated not in counted or _get_workload_key(evaluated) in resized:
+            is_unknown = not evaluated.scaled and _get_workload_key(evaluated) in resized
+            if evaluated not in counted or is_unknown:
                 continue
             pods = count_pods(evaluated, evaluation.effective.pod, cluster)
             share = _build_share(evaluated, usage, pods)
@@ -315,16 +313,6 @@ def count_pods(evaluated: EvaluatedWorkload, pod: Pod, cluster: EvaluatedCluster
             counts.append(node.count or 0)
     # A pool of unknown size may be scaled to zero, but at least one node is assumed.
     return max(sum(counts), 1) if counts else 0
-
-
-def iter_vpa_targets(cluster: EvaluatedCluster) -> Iterator[ScaleTarget]:
-    """Yield the workloads whose requests a VerticalPodAutoscaler sets."""
-    for obj in cluster.cluster.objects:
-        if (obj.group, obj.kind) == (VPA_GROUP, VPA_KIND):
-            autoscaler = parse_vertical_autoscaler(obj)
-            if autoscaler.updates_pods:
-                _, kind, name = autoscaler.target
-                yield cluster.cluster.resolve_namespace(obj), kind, name
 
 
 def _get_workload_key(evaluated: EvaluatedWorkload) -> ScaleTarget:

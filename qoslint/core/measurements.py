@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import datetime
 from enum import StrEnum
 from typing import NamedTuple
 
@@ -50,8 +51,12 @@ class Evidence(NamedTuple):
     """The peak of the bytes that the kernel cannot reclaim."""
     has_tmpfs: bool = False
     """Whether `resident` includes the files in memory-backed volumes."""
-    is_autoscaled: bool | None = None
+    is_autoscaled: bool = False
     """Whether the utilization target of a live autoscaler depends on the request."""
+    date: datetime.date | None = None
+    """The day of the snapshot."""
+    gap: str = ""
+    """A clause that says what the snapshot could not read or confirm, and lowering needs."""
 
 
 class MeasuredUsage(NamedTuple):
@@ -81,6 +86,8 @@ class MeasuredUsage(NamedTuple):
     node: str = ""
     """The name of the pod's node, if the measurement is part of a `NodeSample`."""
     evidence: Evidence = Evidence()
+    may_be_peak: bool = False
+    """Whether a query may have computed each sample from many, as `max_over_time` does."""
 
     @property
     def range(self) -> MeasuredRange:
@@ -124,3 +131,7 @@ class MeasuredRange(NamedTuple):
         """Return the measured minimum and maximum clamped to [lo, hi]."""
         minimum = min(max(lo, self.lo), hi)
         return minimum, max(minimum, hi if self.hi is None else min(hi, self.hi))
+
+    def is_percentile(self, resource: UsageResource) -> bool:
+        """Return whether `peak` is the 95th percentile, as for the CPU history of a snapshot."""
+        return resource is UsageResource.CPU and self.has_history and self.evidence.date is not None

@@ -13,17 +13,16 @@ decides how much of a size is safe.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.admission.pod_evaluation import PodEvaluation
+from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload
 from qoslint.cluster.admission.pod_names import PodOwner, build_pod_owner
 from qoslint.cluster.admission.wording import format_resource_name
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.core.findings import OBJECT, FieldRef, Problem, SuggestedSize
-from qoslint.core.measurements import MeasuredRange, UsageResource
+from qoslint.core.measurements import MeasuredRange, MeasuredUsage, UsageResource
 from qoslint.core.span import FieldPath
 from qoslint.core.text import join_with_and
 from qoslint.k8s.api.pod import MEMORY, Pod, ResourceList, Resources
@@ -60,6 +59,8 @@ class MeasuredRequest:
     """Whether the container ends before the others start."""
     risks_eviction: bool = False
     """Whether peak memory is above both this request and the pod's total request."""
+    usages: Sequence[MeasuredUsage] = ()
+    """All measurements of the workload, before they were merged."""
 
     @property
     def guards(self) -> Guards:
@@ -79,6 +80,23 @@ class MeasuredRequest:
         """Whether the container was OOM-killed with this memory limit or a higher one."""
         return 0 < self.limit <= (self.usage.oom_limit or 0)
 
+    @property
+    def is_too_small(self) -> bool:
+        """Whether the usage is above the request, or close to the memory limit."""
+        return self.usage.peak > self.request or self.guards.risks_oom_kill
+
+    def is_oversized(self, min_utilization: int, min_saving: int) -> bool:
+        """Return whether less than `min_utilization` percent of the request is used.
+
+        `min_saving` is the smallest reduction that counts, in bytes or millicores.
+        """
+        usage = self.usage
+        if usage.hi is None and not usage.recommended:
+            return False
+        is_underused = max(usage.hi or 0, usage.recommended) * 100 < self.request * min_utilization
+        saving = self.request - self._add_headroom(usage.peak, self.headroom)
+        return is_underused and saving >= max(1, min_saving)
+
     def ref(self, section: str) -> FieldRef:
         """Return the field that sets, or would set, the amount in `requests` or `limits`."""
         parent = ("containers", 0) if self.path is None else self.path
@@ -87,6 +105,11 @@ class MeasuredRequest:
     def format_amount(self, amount: int) -> str:
         """Format a rounded amount for a message; 0 is `none`."""
         return format_rounded(amount, self.resource) if amount else "none"
+
+    def format_need(self, amount: int) -> str:
+        """Format a measured or recommended amount, such as `100m (p95)` for a percentile."""
+        is_percentile = self.usage.is_percentile(self.resource) and amount == self.usage.peak
+        return self.format_amount(amount) + (" (p95)" if is_percentile else "")
 
     def fit_request(self) -> SuggestedSize:
         """Set the request, as far as the guards allow. The limit changes only if it must follow."""
@@ -139,18 +162,13 @@ class MeasuredRequest:
         return f"Set the {total}{resource} {join_with_and(changes)}{refusal}."
 
     def report_oversized(self, min_utilization: int, min_saving: int) -> Iterator[Problem]:
-        """Report a request of which less than `min_utilization` percent is used.
-
-        `min_saving` is the smallest reduction to report, in bytes or millicores.
-        """
+        """Report a request for which `is_oversized` holds, unless the container was OOM-killed."""
         usage = self.usage
-        is_bounded = usage.hi is not None or usage.recommended
-        if self.is_init or not is_bounded or usage.oom_limit is not None:
+        if self.is_init or usage.oom_limit is not None:
             return
-        highest = max(usage.hi or 0, usage.recommended)
-        fitting = self._compute_from_request(usage.peak).request
-        is_underused = highest * 100 < self.request * min_utilization
-        if is_underused and self.request - fitting >= max(1, min_saving):
+        if self.is_oversized(min_utilization, min_saving):
+            highest = max(usage.hi or 0, usage.recommended)
+            fitting = self._compute_from_request(usage.peak).request
             size = self.fit_request()
             advice = f"A request of {self.format_amount(fitting)} would fit, but {size.refusal}."
             if size.is_change:
@@ -162,7 +180,7 @@ class MeasuredRequest:
                 self.ref("requests"),
                 f"{self.subject} requests {self.format_amount(self.request)} of "
                 f"{format_resource_name(self.resource)} but needs only "
-                f"{self.format_amount(max(1, highest))}.",
+                f"{self.format_need(max(1, highest))}.",
                 help=advice,
                 size=size,
             )
@@ -209,15 +227,22 @@ def iter_measured_requests(
     """Yield the known requests that have a measurement."""
     if not measurements.pods:
         return
-    for evaluation, workloads in cluster.evaluations:
-        for evaluated in workloads:
-            if not evaluated.workload.operator_changes:
-                owner = build_pod_owner(evaluated)
-                pod = _MeasuredPod(
-                    cluster.cluster, evaluated, owner, evaluation, measurements, headroom
-                )
-                for resource in SIZED_RESOURCES:
-                    yield from pod.pair_requests(resource)
+    for evaluated in cluster.workloads:
+        if (effective := evaluated.effective) and has_known_amounts(evaluated):
+            owner = build_pod_owner(evaluated)
+            pod = _MeasuredPod(cluster.cluster, evaluated, owner, effective, measurements, headroom)
+            for resource in SIZED_RESOURCES:
+                yield from pod.pair_requests(resource)
+
+
+def has_known_amounts(evaluated: EvaluatedWorkload) -> bool:
+    """Return whether the pods may be admitted, with known requests and limits."""
+    effective = evaluated.effective
+    if effective is None or effective.admitted is False or evaluated.workload.operator_changes:
+        return False
+    # An unknown sidecar can hide the class of the pod, but changes no other container.
+    is_only_extended = len(effective.outcomes) == 1 and not effective.unknown_mutators
+    return effective.qos is not None or (bool(effective.injection.unknown) and is_only_extended)
 
 
 @dataclass(frozen=True)
@@ -225,13 +250,13 @@ class _MeasuredPod:
     cluster: Cluster
     evaluated: EvaluatedWorkload
     owner: PodOwner
-    evaluation: PodEvaluation
+    effective: EffectivePod
     measurements: ClusterMeasurements
     headroom: int
 
     def pair_requests(self, resource: UsageResource) -> list[MeasuredRequest]:
         """Pair each measured container, or else the whole pod, with its usage."""
-        pod = self.evaluation.effective.pod
+        pod = self.effective.pod
         pod_usage = self.measurements.pods.get((self.owner, resource))
         if pod_usage is None:
             return []
@@ -242,12 +267,12 @@ class _MeasuredPod:
             if usage := self.measurements.containers.get((self.owner, container.name, resource)):
                 pairs.append(self._pair(container.name, path, container.resources, resource, usage))
         # An unknown sidecar adds to both the usage and the request of the pod.
-        if pairs or self.evaluation.effective.injection.unknown:
+        if pairs or self.effective.injection.unknown:
             return pairs
         if len(self.owner.running) == 1 and not pod.overhead:
             only = pod.containers[0]
             return [self._pair(only.name, ("containers", 0), only.resources, resource, pod_usage)]
-        total = Resources(requests=pod_requests(pod, self.evaluation.features))
+        total = Resources(requests=pod_requests(pod, self.effective.features))
         return [self._pair(None, None, total, resource, pod_usage)]
 
     def _pair(
@@ -272,10 +297,11 @@ class _MeasuredPod:
             self.headroom,
             is_init=container in self.owner.completed,
             risks_eviction=is_above_request and self._is_pod_above_request(),
+            usages=self.measurements.usages[self.owner],
         )
 
     def _is_pod_above_request(self) -> bool:
-        effective = self.evaluation.effective
-        total = compute_eviction_requests(effective.pod, self.evaluation.features)[MEMORY]
+        effective = self.effective
+        total = compute_eviction_requests(effective.pod, effective.features)[MEMORY]
         usage = self.measurements.pods[self.owner, UsageResource.MEMORY]
         return not effective.injection.unknown and usage.peak > total.value()

@@ -193,3 +193,19 @@ def test_neighbors_under_a_quota_are_loaded_at_both_revisions(repository, is_add
     subprocess.run(["git", "add", "-A"], cwd=repository.root, check=True)
     counts, report = run_counted(repository, "--staged", "--require-complete")
     assert (counts["status"], report["findings"]) == (0, [])
+
+
+@pytest.mark.parametrize("extra", [{}, {"kustomization.yaml": "resources: [web.yaml, env.yaml]"}])
+def test_edit_to_a_config_map_selects_only_the_workload_that_reads_it(repository, extra):
+    def format_heap(size):
+        return sources.manifest("v1", "ConfigMap", "env", "shop", data={"JAVA_OPTS": f"-Xmx{size}"})
+
+    web = json.loads(sources.deployment("web"))
+    web["spec"]["template"]["spec"]["containers"][0]["envFrom"] = [
+        {"configMapRef": {"name": "env"}}
+    ]
+    files = {"web.yaml": json.dumps(web), "env.yaml": format_heap("64m"), **extra}
+    files["other/other.yaml"] = sources.deployment("other")
+    _, report = check_edit(repository, files, {"env.yaml": format_heap("1g")})
+    assert [pod["name"] for pod in report["pods"]] == ["web"]
+    assert [finding["rule"] for finding in report["findings"]] == ["QOS504"]

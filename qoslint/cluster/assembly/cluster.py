@@ -36,10 +36,15 @@ from qoslint.cluster.assembly.scopes import (
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.manifests.autoscalers import (
     SCALER_KINDS,
+    VPA_GROUP,
+    VPA_KIND,
     HorizontalAutoscaler,
     ScaleTarget,
+    VerticalAutoscaler,
     index_horizontal_autoscalers,
+    index_vertical_autoscalers,
 )
+from qoslint.cluster.manifests.heaps import ConfigMapMatch
 from qoslint.cluster.manifests.kinds import WorkloadKind
 from qoslint.cluster.manifests.objects import KubeObject, TargetKey
 from qoslint.cluster.manifests.workloads import Workload, build_operator_workloads
@@ -107,6 +112,8 @@ class Cluster:
 
     The last one applies in a declared cluster, and none in an inferred cluster.
     """
+    vertical_scalers: Mapping[ScaleTarget, Sequence[VerticalAutoscaler]]
+    """The VerticalPodAutoscalers that set requests, by the workload that they name."""
     _index: ScopeIndex
     _scaling: Mapping[ScaleTarget, Sequence[HorizontalAutoscaler]]
     _target_webhooks: Mapping[TargetKey, Webhooks]
@@ -190,15 +197,35 @@ class Cluster:
 
     def find_scalers(self, workload: KubeObject) -> tuple[HorizontalAutoscaler, ...]:
         """Return the horizontal autoscalers of a workload."""
-        found = []
-        name = workload.kind, workload.name
-        for scaler in self._scaling.get((self.resolve_namespace(workload), *name), ()):
-            home = scaler.object.target
-            # An autoscaler beside another workload of this name is meant for that one.
-            has_rival = home != workload.target and (home, *name) in self._finder.workload_names
-            if self.is_applied_with(scaler.object, workload) and not has_rival:
-                found.append(scaler)
-        return tuple(found)
+        named = self._scaling.get((self.resolve_namespace(workload), workload.kind, workload.name))
+        return tuple(item for item in named or () if self._is_meant_for(item.object, workload))
+
+    def find_vertical_scalers(self, workload: KubeObject) -> list[VerticalAutoscaler]:
+        """Return the VerticalPodAutoscalers that set the requests of a workload."""
+        key = self.resolve_namespace(workload), workload.kind, workload.name
+        named = self.vertical_scalers.get(key, ())
+        in_group = (item for item in named if item.target[0] in ("", workload.group))
+        return [item for item in in_group if self._is_meant_for(item.object, workload)]
+
+    def _is_meant_for(self, autoscaler: KubeObject, workload: KubeObject) -> bool:
+        home, names = autoscaler.target, self._finder.workload_names
+        # An autoscaler beside another workload of this name is meant for that one.
+        has_rival = home != workload.target and (home, workload.kind, workload.name) in names
+        return self.is_applied_with(autoscaler, workload) and not has_rival
+
+    def find_config_maps(self, workload: KubeObject, name: str) -> ConfigMapMatch:
+        """Return the ConfigMaps with a name in a workload's target, or else in its namespace."""
+        by_target = self._finder.inventory.config_maps.get(name, {})
+        namespace = self.resolve_namespace(workload)
+
+        def select(objects: Iterable[KubeObject]) -> list[KubeObject]:
+            in_namespace = (obj for obj in objects if self.resolve_namespace(obj) == namespace)
+            return list(filter(self._finder.is_present, in_namespace))
+
+        own = select(by_target.get(workload.target, ()))
+        # Collections of examples reuse names in every file.
+        own = [obj for obj in own if obj.id.source == workload.id.source] or own
+        return ConfigMapMatch(own or select(chain(*by_target.values())), len(own) == 1)
 
     def get_webhooks(self, obj: KubeObject) -> Webhooks:
         """Return the mutators of an object, including those that stay within its target."""
@@ -441,6 +468,9 @@ def _build_cluster(
         conflicts=tuple(tuple(item.object for item in items) for items in members.conflicts),
         _index=ScopeIndex(members, policies.generated, spec.namespace),
         _scaling=index_horizontal_autoscalers(finder.list_present(*SCALER_KINDS), spec.namespace),
+        vertical_scalers=index_vertical_autoscalers(
+            finder.list_present((VPA_GROUP, VPA_KIND)), spec.namespace
+        ),
         _target_webhooks=_load_target_webhooks(spec, members, finder, loader),
         _base=base,
         _loader=loader,

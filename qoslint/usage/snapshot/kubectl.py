@@ -17,6 +17,7 @@ from qoslint.core.schema import Json
 from qoslint.core.text import truncate
 from qoslint.source.git_metadata import find_git_root
 
+UNREADABLE = ("Forbidden", "NotFound")
 _PAGE_SIZE = 500
 _STATUS_REASON = re.compile(r"Error from server \((\w+)\)")
 _MAX_MESSAGE_LENGTH = 300
@@ -64,6 +65,16 @@ class Kubectl:
             if not (token := page.get("metadata", {}).get("continue")):
                 return
             query["continue"] = token
+
+    def may_serve(self, api_version: str, resource: str) -> bool:
+        """Return False if API discovery shows that the cluster lacks a resource of a group."""
+        try:
+            served = self.get(f"/apis/{api_version}").get("resources") or ()
+        except RequestError as error:
+            if error.reason not in UNREADABLE:
+                raise
+            return error.reason == "Forbidden"
+        return any(item["name"] == resource for item in served)
 
     def find_default_namespace(self) -> str:
         """Return the namespace of the kubeconfig context."""

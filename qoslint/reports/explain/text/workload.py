@@ -20,6 +20,7 @@ from qoslint.reports.explain.text.admission import (
     describe_admission,
     describe_manifest,
     describe_rejections,
+    describe_scaling,
     describe_unknowns,
 )
 from qoslint.reports.explain.text.guaranteed import describe_guaranteed_edits
@@ -125,6 +126,7 @@ def _describe_pod(pod: PodExplanation, verbose: bool) -> Iterator[Block]:
         if warnings := abridge(dict.fromkeys(_list_warnings(pod, evaluation, verbose)), verbose):
             yield styled("Warning:", "warning")
             yield from warnings
+    yield from describe_scaling(pod["scaled"], verbose)
     if pod["guaranteed"]:
         yield from describe_guaranteed_edits(pod, pod["guaranteed"], verbose)
     if protection := pod["eviction"]:
@@ -215,7 +217,7 @@ def _tabulate_resources(
             Column("CONTAINER", shrink=1),
             "CPU REQ/LIMIT",
             "MEMORY REQ/LIMIT",
-            *(["PEAK CPU/MEMORY"] if pod["usage"] else []),
+            *(["USAGE CPU/MEMORY"] if pod["usage"] else []),
             "OOM_SCORE_ADJ" if nodes else "",
         ),
         rows,

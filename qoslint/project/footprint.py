@@ -127,6 +127,9 @@ class FootprintReader:
             return frozenset([ANY])
         namespaces: set[str] = set()
         for document in self._discovery.documents:
+            # By its kind, any Kyverno policy may generate a quota. Few of them do.
+            if "quota" not in document.text.lower():
+                continue
             if request.reads(Extent.NAMESPACE, [_summarize(document, self._kind_filter)]):
                 footprint = self._build_for_document(document)
                 namespaces |= {ANY} if footprint.is_cluster_wide else footprint.namespaces

@@ -209,3 +209,11 @@ def test_edit_to_a_config_map_selects_only_the_workload_that_reads_it(repository
     _, report = check_edit(repository, files, {"env.yaml": format_heap("1g")})
     assert [pod["name"] for pod in report["pods"]] == ["web"]
     assert [finding["rule"] for finding in report["findings"]] == ["QOS504"]
+
+
+def test_policy_that_generates_no_quota_selects_no_neighbors(repository):
+    spec = {"rules": [{"name": "signed", "verifyImages": [{"imageReferences": ["*"]}]}]}
+    files = {name: sources.deployment(name[0]) for name in ("a.yaml", "b.yaml")}
+    files["policy.yaml"] = sources.manifest("kyverno.io/v1", "ClusterPolicy", "p", "", spec=spec)
+    _, report = check_edit(repository, files, {"a.yaml": sources.deployment("a", "1Gi")})
+    assert [pod["name"] for pod in report["pods"]] == ["a"]

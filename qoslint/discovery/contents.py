@@ -16,6 +16,7 @@ from qoslint.core.fields import (
     get_str,
     iter_mappings,
 )
+from qoslint.core.heap_flags import read_heap_settings
 from qoslint.core.serialization import register_types
 from qoslint.core.span import walk_fields
 from qoslint.gitops.handles import ObjectOutline, list_objects, outline_object
@@ -126,7 +127,12 @@ def summarize_document(
     elif kind == "MutatingWebhookConfiguration" and not _may_mutate_pods(data):
         return TargetSummary()  # Most operators have one, for their own kinds.
     is_cluster_scoped = not namespace and kind.endswith(("Class", "WebhookConfiguration"))
-    provided = list(_iter_provided_links(data, kind, name))
+    config_maps = list(_iter_config_map_names(data, text))
+    provided = [
+        *_iter_provided_links(data, kind, name),
+        *(f"user of {item}" for item in config_maps),
+    ]
+    read = [*_iter_read_links(data, kind, name), *(f"ConfigMap/{item}" for item in config_maps)]
     if kind in kind_filter.relevant:
         provided += _iter_label_links(data, _MAX_LABEL_DEPTH)
     return TargetSummary(
@@ -134,7 +140,7 @@ def summarize_document(
         _share_set(frozenset(() if is_cluster_scoped else [namespace])),
         _share_set(find_keywords(text, kind_filter.keywords)),
         hash_links(provided),
-        hash_links(_iter_read_links(data, kind, name, text)),
+        hash_links(read),
     )
 
 
@@ -156,15 +162,21 @@ def _iter_provided_links(data: object, kind: str, name: str) -> Iterator[str]:
     yield from (f"controller of {other}" for other in _iter_controlled_names(data))
 
 
-def _iter_read_links(data: object, kind: str, name: str, text: str) -> Iterator[str]:
+def _iter_config_map_names(data: object, text: str) -> Iterator[object]:
+    """Yield the names of the ConfigMaps that containers take variables from."""
+    if any(field in text for field in _CONFIG_MAP_FIELDS):
+        for path, value in walk_fields(data):
+            if path[-1:] == ("name",) and path[-2:-1] and path[-2] in _CONFIG_MAP_FIELDS:
+                yield value
+
+
+def _iter_read_links(data: object, kind: str, name: str) -> Iterator[str]:
     yield f"{kind}/{name}"  # Another definition of the same object.
     yield f"controller of {name}"
     yield from (f"name {other}" for other in _iter_controlled_names(data))
     yield from map("/".join, iter_data_references(data))
-    if any(field in text for field in _CONFIG_MAP_FIELDS):
-        for path, value in walk_fields(data):
-            if path[-1:] == ("name",) and path[-2:-1] and path[-2] in _CONFIG_MAP_FIELDS:
-                yield f"ConfigMap/{value}"
+    if kind == "ConfigMap" and any(read_heap_settings(as_mapping(data)).values()):
+        yield f"user of {name}"  # QOS504 asks which of them the heap is meant for.
     if kind == "PodDisruptionBudget":
         labels = as_string_map(get_field(data, "spec", "selector", "matchLabels"))
         # A pod needs all of the labels, so any one will do. One in the name is the rarest.

@@ -28,6 +28,8 @@ from qoslint.project.loader import RevisionLoader
 from qoslint.project.request import Request
 from qoslint.project.selection import Selector
 from qoslint.project.selection_types import Footprint
+from qoslint.render.parsing import get_kind
+from qoslint.render.summary import ANY_LINK
 from qoslint.source.paths import PathSet
 
 _LOGGER = logging.getLogger(__name__)
@@ -54,7 +56,7 @@ def _find_needed(request: Request, discovery: Discovery) -> list[Part]:
     selector = Selector(request, discovery)
     if _needs_all_clusters(selector, discovery):
         return skipped
-    demand = _build_demand(selector, request)
+    demand = _build_demand(selector, request, discovery)
     needed = []
     for part in skipped:
         # A path selects all that the GitOps objects under it deploy.
@@ -118,7 +120,7 @@ class _Demand:
         )
 
 
-def _build_demand(selector: Selector, request: Request) -> _Demand:
+def _build_demand(selector: Selector, request: Request, discovery: Discovery) -> _Demand:
     reader, selected = selector.reader, selector.restrict_discovery()
     clusters: set[str] = set()
     namespaces: set[str] = set()
@@ -130,6 +132,11 @@ def _build_demand(selector: Selector, request: Request) -> _Demand:
         namespaces |= footprint.namespaces
         has_only_charts &= footprint.is_independent_chart
         reads |= footprint.reads
+    for document in discovery.documents:  # A ConfigMap can link its users to each other.
+        if get_kind(document.data) == "ConfigMap":
+            footprint = reader.read_document(document)
+            if not reads.isdisjoint(footprint.provides):
+                reads |= footprint.reads - {ANY_LINK}
     # Values that are not rendered create no pods, but may name a PriorityClass of their cluster.
     for document in selected.values:
         clusters |= selector.router.find_names(document.source.route)

@@ -81,7 +81,7 @@ def test_helper_that_shares_the_config_map_is_skipped(repository):
     assert locate_heaps(repository.write(files).check()) == []
 
 
-@pytest.mark.parametrize("paths", [(), ("app.yaml", "a.yaml")])
+@pytest.mark.parametrize("paths", [(), ("app.yaml", "a.yaml"), ("app.yaml",)])
 @pytest.mark.parametrize(
     ("own", "image", "other", "limit", "is_reported"),
     [

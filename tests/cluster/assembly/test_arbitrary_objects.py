@@ -12,7 +12,7 @@ from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.cluster.assembly.spec import ClusterSpec, build_kind_filter
 from qoslint.cluster.manifests.kinds import build_kind_registry, load_builtin_kinds
 from qoslint.discovery.layout import read_layout
-from qoslint.discovery.result import RenderBatch, build_discovery
+from qoslint.discovery.result import build_discovery
 from qoslint.render.parsing import parse_file_text
 from qoslint.source.recorder import Recorder, RecordingTree
 from qoslint.source.worktree import WorkTree
@@ -54,7 +54,6 @@ def test_arbitrary_objects_assemble_into_clusters(objects):
     text = "".join(f"---\n{json.dumps(obj)}\n" for obj in objects)
     discovery = build_discovery(
         [("a.yaml", parse_file_text("a.yaml", text, build_kind_filter(KINDS, ())))],
-        RenderBatch(),
         read_layout(RecordingTree(WorkTree(Path()), Recorder()), ()),
     )
     inventory = Inventory(discovery, KINDS)

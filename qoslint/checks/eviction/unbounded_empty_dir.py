@@ -39,5 +39,5 @@ def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Pro
                 f"{EPHEMERAL_STORAGE} limit of {limit}.",
                 related=pod.find_defaults(*disk.writer, "resources", "limits", EPHEMERAL_STORAGE),
                 help=f"Raise limits.{EPHEMERAL_STORAGE} above {size}, leaving room for logs, or "
-                f"lower sizeLimit below {limit}.",
+                f"lower sizeLimit below {limit}. Set a request too: it defaults to the limit.",
             )

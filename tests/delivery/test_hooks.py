@@ -111,7 +111,9 @@ class HookedRepository:
     def commit(self, *arguments):
         """Run `git commit` and return (whether it committed, output)."""
         before = self.clone.git("rev-parse", "HEAD", check=False).stdout
-        result = run("git", "commit", "-m", "A change.", *arguments, directory=self.clone.directory)
+        # With the same message, a commit that is amended within a second would keep its hash.
+        message = f"A change after {before}"
+        result = run("git", "commit", "-m", message, *arguments, directory=self.clone.directory)
         committed = self.clone.git("rev-parse", "HEAD", check=False).stdout != before
         assert committed is (result.returncode == 0), result.stdout
         return committed, result.stdout

@@ -68,7 +68,8 @@ def outline_object(obj: GitOpsObject) -> ObjectOutline:
     rendered = document.source.rendered
     origin: object = document.line
     if rendered:
-        origin = rendered.origins[document.number :][:1], rendered.has_unknown_variables
+        flags = rendered.has_unknown_variables, rendered.is_fleet
+        origin = rendered.origins[document.number :][:1], flags
     owners = None
     if rendered is None and get_str(metadata, "uid"):
         references = iter_mappings(get_field(metadata, "ownerReferences"))

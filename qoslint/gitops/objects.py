@@ -89,6 +89,8 @@ class GitOpsObject(NamedTuple):
     root: FieldPath
     assumption: str = ""
     """An assumption under which the object is resolved, without a final period."""
+    is_fleet: bool = False
+    """Whether it generates Applications for clusters that may not all be in Git."""
 
     @property
     def kind(self) -> str:
@@ -158,9 +160,10 @@ class GitOpsObject(NamedTuple):
         caveat = self.caveat or (
             "Some Helm values are encrypted or not in Git" if is_partial else ""
         )
-        return RenderTarget(
-            self.title, self.file, spec, line, caveat=caveat, declaration=declaration
-        )
+        rendered = self.document.source.rendered
+        is_fleet = self.is_fleet or bool(rendered and rendered.is_fleet)
+        target = RenderTarget(self.title, self.file, spec, line, declaration=declaration)
+        return target._replace(caveat=caveat, is_fleet=is_fleet)
 
     def build_unresolved(
         self, message: str, *path: str | int, remote: RemoteDependency | None = None

@@ -91,6 +91,8 @@ class RenderInfo(NamedTuple):
     """The name of the Helm release, if nothing states it."""
     is_partial: bool = False
     """Whether a remote dependency was left out."""
+    is_fleet: bool = False
+    """Whether a generator may send the same objects to clusters that are not in Git."""
 
 
 class Route(NamedTuple):

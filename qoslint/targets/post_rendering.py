@@ -110,6 +110,7 @@ def _describe_render(
         is_standalone_chart=target.is_standalone_chart,
         assumed_release=target.assumed_release,
         is_partial=bool(output.omitted),
+        is_fleet=target.is_fleet,
     )
 
 

@@ -27,7 +27,6 @@ from qoslint.config.snapshot import MAX_AGE_DAYS
 from qoslint.core.fields import Fields, as_list, get_str
 from qoslint.core.heap_flags import JVM_HINT, HeapLimit
 from qoslint.core.measurements import MeasuredRange, UsageResource
-from qoslint.gitops.argocd.clusters import PLACEHOLDER_NAME
 from qoslint.k8s.api.qos import QOSClass
 from qoslint.k8s.api.utilization import UtilizationTarget
 
@@ -41,7 +40,10 @@ _MIN_HEAP_SAVING_PERCENT = 25
 _AUTOSCALED = "an autoscaler's utilization target depends on the request"
 MEMORY_TARGET_FIXES = "by hand, you can raise the request, raise the target, or drop the metric"
 _CACHE = "the rest of the usage is page cache, which the kernel reclaims"
-_PLACEHOLDER = "its cluster is a placeholder that may stand for several (declare their `labels`)"
+_FLEET = (
+    "its ApplicationSet may select clusters that are not in Git (list all of them, with `labels`, "
+    "under `clusters` in the configuration)"
+)
 _HEADER = re.compile(r"(?:[ \t]*+(?:#.*+|---.*+)?\r?\n){0,50}")
 _GENERATED = re.compile(
     r"do not (?:edit|modify)|@generated|auto-?generated|automatically generated"
@@ -188,10 +190,9 @@ class Guards:
 
     def _explain_narrow_scope(self) -> str:
         """Say why the usage may not be that of all the clusters that run the workload."""
-        # The configuration can rename the cluster, but not the destination.
-        name, route = self.cluster.name.rpartition("/")[2], self.evaluated.workload.object.route
-        if name.startswith(PLACEHOLDER_NAME) or route.destination.startswith(PLACEHOLDER_NAME):
-            return _PLACEHOLDER
+        rendered = self.evaluated.workload.object.document.source.rendered
+        if rendered and rendered.is_fleet:
+            return _FLEET
         # A target that failed may hide another workload that the measurement matches.
         rivals = self.cluster.iter_unrendered_elsewhere()
         if self.cluster.is_snapshot_unnamed and (rival := next(rivals, None)):

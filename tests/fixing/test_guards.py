@@ -202,7 +202,42 @@ def test_one_cluster_does_not_lower_a_fleet(resize, clusters, name, is_lowered):
     sections = {"cluster": name} if name else {}
     changed, output = resize(files, {"shop/web": PEAK}, "--downsize", **sections)
     assert bool(changed) is is_lowered
-    assert ("placeholder that may stand for several" in output) is not is_lowered
+    assert ("may select clusters that are not in Git" in output) is not is_lowered
+
+
+HUB = """\
+apiVersion: v1
+kind: Secret
+metadata: {name: hub, labels: {argocd.argoproj.io/secret-type: cluster, env: prod}}
+stringData: {name: hub, server: "https://kubernetes.default.svc"}
+"""
+CHILD = """\
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata: {name: child, namespace: argocd}
+spec:
+  destination: {server: "https://kubernetes.default.svc", namespace: shop}
+  source: {repoURL: "https://git.example/repo", path: deploy}
+"""
+
+
+@pytest.mark.parametrize(
+    "deployers",
+    [
+        {"apps/web.yaml": FLEET},
+        {"apps/web.yaml": FLEET.replace("path: deploy", "path: child"), "child/web.yaml": CHILD},
+    ],
+    ids=["direct", "nested"],
+)
+def test_hub_does_not_lower_a_fleet_until_the_clusters_are_declared(resize, deployers):
+    files = {"deploy/web.yaml": deployment("web", LARGE.resources), "apps/hub.yaml": HUB}
+    changed, output = resize({**files, **deployers}, {"shop/web": PEAK}, "--downsize")
+    assert not changed
+    assert "may select clusters that are not in Git (list all of them, with `labels`" in output
+    hub = {"name": "hub", "labels": {"env": "prod"}}
+    files[".qoslint.yaml"] = json.dumps({"clusters": [hub]})
+    changed, _ = resize(files, {"shop/web": PEAK}, "--downsize", cluster="hub")
+    assert list(changed) == ["deploy/web.yaml"]
 
 
 def test_shared_line_does_not_change_a_workload_that_a_vertical_autoscaler_sizes(resize):

@@ -210,6 +210,8 @@ class Expander:
             output = self._generate(generator, context)
             if "git" not in iter_scalars(generator):
                 self._outputs[key] = output
+        kinds = (get_generator_kind(item) for _, item in walk_generators([generator]))
+        obj = obj._replace(is_fleet="clusters" in kinds and not argo.has_all_clusters)
         assumed_owner = obj._replace(assumption=_ASSUMED_CLUSTER)
         return [
             Application(assumed_owner if item.is_assumed else obj, item.data, _TEMPLATE_PATH)

@@ -17,6 +17,7 @@ from qoslint.core.measurements import MeasuredUsage
 from qoslint.k8s.api.pod import ContainerType, Pod
 from qoslint.k8s.api.utilization import UtilizationTarget
 from qoslint.plugin import MEMORY, OBJECT, Problem, RelatedField
+from qoslint.usage.guards import OOM_RISK_PERCENT
 from qoslint.usage.measurements import SANDBOX_CONTAINER
 from qoslint.usage.sizing import MeasuredRequest, get_amount
 
@@ -67,12 +68,17 @@ def _check_target(
 
     # The ratio at which the controller removes a pod.
     ratio = max(min(1 - 1 / maximum, 0.99 - down), 0.01)
+    needed = used / ratio if request else measured.resource.round_up(math.ceil(used / ratio))
+    limits = [get_amount(block.resources.limits, measured.resource) for block in blocks]
+    # The autoscaler must be able to add a pod before the others risk an OOM kill.
+    least_limit = math.ceil(needed * (1 + up) * 100 / OOM_RISK_PERCENT)
+    shortage = least_limit - sum(limits) if all(limits) else 0
     yield Problem(
         measured.ref("requests") if request else measured.evaluated.workload.field_ref(),
         f"Memory holds the {scaler.object.kind} of {OBJECT} at its maximum of {maximum} pods: "
         f"{evidence} {level}, above the target of {goal}.",
         (RelatedField(scaler.object.field_ref(target.path), "memory target"),),
-        help=_suggest_fixes(measured, target, request, used / ratio),
+        help=_suggest_fixes(measured, target, request, needed, shortage),
     )
 
 
@@ -111,17 +117,37 @@ def _sum_minimums(usages: Iterable[MeasuredUsage], target: UtilizationTarget, po
 
 
 def _suggest_fixes(
-    measured: MeasuredRequest, target: UtilizationTarget, request: int, needed: float
+    measured: MeasuredRequest, target: UtilizationTarget, request: int, needed: float, shortage: int
 ) -> str:
-    """`needed` is the bytes per pod that the target must stand for."""
+    """`needed` is the bytes per pod that the target must stand for.
+
+    `shortage` is by how many bytes the limits must then grow, if it is positive.
+    """
+
+    def format_amount(amount: float) -> str:
+        return measured.format_amount(measured.resource.round_up(math.ceil(amount)))
+
+    owner = f"of {measured.container!r}" if measured.container else "of the pod"
+    limit = measured.limit + max(shortage, 0)
     if not request:
-        amount = measured.format_amount(measured.resource.round_up(math.ceil(needed)))
-        return f"To let it scale down, raise the target to {amount}, or drop the memory metric."
-    total = measured.resource.round_up(math.ceil(needed * 100 / target.percent))
+        fixes = f"the target to {format_amount(needed)}"
+        if shortage > 0:
+            fields = "request and limit" if measured.request == measured.limit else "limit"
+            fixes += f" and the memory {fields} {owner} to {format_amount(limit)}"
+        return f"To let it scale down, raise {fixes}, or drop the memory metric."
+    total = needed * 100 / target.percent
     own = total - request + measured.request if measured.container else total
-    fields = "request and limit" if 0 < measured.limit < own else "request"
-    fields += f" of {measured.container!r}" if measured.container else " of the pod"
+    fixes = f"request {owner} to {format_amount(own)}"
+    if 0 < measured.limit < own and (own >= limit or measured.request == measured.limit):
+        fixes = f"request and limit {owner} to {format_amount(own)}"
+    elif shortage > 0 and measured.request != measured.limit:
+        fixes += f" and its limit to {format_amount(limit)}"
+    if shortage > 0:
+        return (
+            f"To let it scale down, raise the memory {fixes}, or drop the memory metric. Do not "
+            "just raise the target: the pods could reach their limit before it scales up."
+        )
     return (
-        f"To let it scale down, raise the memory {fields} to {measured.format_amount(own)}, raise "
-        f"the target to {math.ceil(needed * 100 / request)}%, or drop the memory metric."
+        f"To let it scale down, raise the memory {fixes}, raise the target to "
+        f"{math.ceil(needed * 100 / request)}%, or drop the memory metric."
     )

@@ -1,6 +1,7 @@
 """Horizontal autoscalers that memory holds, and the smallest pods of vertical ones."""
 
 import json
+import re
 
 import pytest
 
@@ -120,6 +121,36 @@ def test_memory_holds_an_autoscaler(check, suffix, usage, expected):
     files = {"app.yaml": deployment(resources=memory(1000)) + suffix, "usage.txt": usage}
     findings = check(files, "--usage=usage.txt", "--select=QOS812")
     assert [expected in item["message"] for item in findings] == ([True] if expected else [])
+
+
+@pytest.mark.parametrize(
+    ("limit", "target", "advice", "edits"),
+    [
+        (4000, {"averageUtilization": 75}, "raise the target to 120%", [(": 75", ": 120")]),
+        (
+            1000,
+            {"averageUtilization": 75},
+            "request and limit of 'app' to 1664Mi, or drop the memory metric. Do not just raise",
+            [("1000Mi", "1664Mi")],
+        ),
+        (
+            1100,
+            {"averageValue": "500Mi"},
+            "target to 1280Mi and the memory limit of 'app' to 1664Mi",
+            [("500Mi", "1280Mi"), ("1100Mi", "1664Mi")],
+        ),
+    ],
+)
+def test_advice_leaves_room_to_scale_up_within_the_limit(check, limit, target, advice, edits):
+    manifest = deployment(resources=memory(1000, limit)) + horizontal(target)
+    options = "--usage=usage.txt", "--select=QOS812"
+    (finding,) = check({"app.yaml": manifest, "usage.txt": HIGH}, *options)
+    assert advice in finding["help"]
+    for old, new in edits:
+        manifest = manifest.replace(old, new)
+    assert not check({"app.yaml": manifest}, *options)
+    at_limit = int(re.search(r"limits\W+memory\W+(\d+)", manifest)[1])
+    assert check({"usage.txt": top(*[at_limit] * 4)}, *options)
 
 
 @pytest.mark.parametrize("entry", [{"days": 14}, {"sample": True}])

@@ -40,7 +40,7 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
                 f"{OBJECT} tolerates {key}, but the kubelet still evicts and rejects "
                 "its pods under pressure.",
                 help="Remove the toleration. Use system-node-critical if the pods must keep "
-                "running.",
+                "running; outside kube-system, that can need a ResourceQuota (QOS306).",
             )
             return
 

@@ -32,6 +32,7 @@ def list_findings(repository, files, rule):
         (agent("      hostNetwork: false\n"), []),
         (agent(HOST_PATH + "      priorityClassName: elsewhere\n"), []),
         (agent(namespace="kube-system"), [Severity.WARNING]),
+        (agent(namespace="kube-prometheus-stack"), [Severity.NOTE]),
         (deployment(resources=memory(64)) + HOST_PATH, []),
     ],
 )
@@ -49,12 +50,14 @@ def test_node_agent_is_one_finding_for_all_environments(repository):
     assert [finding.clusters for finding in findings] == [("dev", "prod")] * 2
 
 
-def test_advice_gives_a_node_agent_its_priority(repository):
-    (finding,) = list_findings(repository, {"app.yaml": agent()}, "QOS305")
+@pytest.mark.parametrize("namespace", ["logs", "kube-prometheus-stack"])
+def test_advice_gives_a_node_agent_its_priority(repository, namespace):
+    manifest = agent(namespace=namespace)
+    (finding,) = list_findings(repository, {"app.yaml": manifest}, "QOS305")
     assert "a PriorityClass of their own" in finding.help
     own = build_object("PriorityClass", "agents", None, "scheduling.k8s.io/v1", value=1000)
     repository.write(
-        {"app.yaml": agent() + "      priorityClassName: agents\n", "class.yaml": json.dumps(own)}
+        {"app.yaml": manifest + "      priorityClassName: agents\n", "class.yaml": json.dumps(own)}
     )
     assert repository.check().findings == ()
     assert [pod.priority for pod in repository.check().pods] == [1000]

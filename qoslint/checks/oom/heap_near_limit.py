@@ -4,9 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.cluster.manifests.heaps import ProgramInput, find_heap_limit, resolve_program_inputs
+from qoslint.cluster.manifests.heaps import (
+    ProgramInput,
+    find_heap_limit,
+    iter_used_inputs,
+    resolve_program_inputs,
+)
 from qoslint.config.amounts import AmountError, parse_amount
-from qoslint.core.fields import as_list, as_mapping, get_field, get_str
+from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str
 from qoslint.core.heap_flags import HeapLimit
 from qoslint.core.measurements import UsageResource
 from qoslint.plugin import (
@@ -18,6 +23,8 @@ from qoslint.plugin import (
     RuleOptions,
     WorkloadView,
 )
+
+_PROGRAM_FIELDS = ("image", "command", "args")
 
 
 def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Problem]:
@@ -39,20 +46,26 @@ def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Pro
             continue
         if source.name and _is_copied(workload, container, pod.main_container, heap):
             continue
-        if _is_meant_for_another_image(workload, container, heap, source):
+        if _is_meant_for_another_program(workload, container, heap, source):
             continue
         related = pod.find_defaults(*container.path, "resources", "limits", MEMORY)
+        ref, advice = container.ref(*source.path), ""
         if source.config_map:
             ref = source.config_map.field_ref(source.path)
             limit_ref = container.ref("resources", "limits", MEMORY)
             related = related or (RelatedField(limit_ref, "memory limit"),)
-        else:
-            ref = container.ref(*source.path)
+            # The ConfigMap can have users in other targets, and outside Git.
+            advice = (
+                "Lower the heap to at most 75% of the limit, and any -Xms with it, or raise the "
+                "memory request and limit. If other containers use the ConfigMap, leave it as it "
+                f"is: copy {source.name} to this container's `env`, and lower the heap there."
+            )
         yield Problem(
             ref,
             f"The heap of {container.label} of {OBJECT} can grow to {percent}% of its memory "
             f"limit {limit} ({heap.setting}).",
             related=related,
+            help=advice,
         )
 
 
@@ -60,7 +73,8 @@ def _find_heap(
     workload: WorkloadView, container: ContainerView
 ) -> tuple[HeapLimit, ProgramInput] | None:
     fields = workload.get_container_fields(container)
-    return find_heap_limit(resolve_program_inputs(fields, workload.evaluated.find_config_maps))
+    inputs = resolve_program_inputs(fields, workload.evaluated.find_config_maps)
+    return find_heap_limit(iter_used_inputs(inputs, get_str(fields, "image")))
 
 
 def _is_copied(
@@ -71,26 +85,34 @@ def _is_copied(
     return found is not None and found[0].setting == heap.setting
 
 
-def _is_meant_for_another_image(
+def _is_meant_for_another_program(
     workload: WorkloadView, container: ContainerView, heap: HeapLimit, source: ProgramInput
 ) -> bool:
-    """Return whether a heap from `envFrom` fits the limit of another image that also gets it."""
+    """Return whether another program gets the same heap from `envFrom`, and has more room for it.
+
+    A program without a limit counts only against a container that cannot hold half of the heap.
+    """
     own, evaluated = workload.get_container_fields(container), workload.evaluated
     is_named = any(get_str(item, "name") == source.name for item in as_list(own.get("env")))
     if source.config_map is None or is_named:
         return False
+    limit = container.limit(MEMORY).value()
     home = evaluated.workload.object.target, evaluated.workload.object.namespace
     for peer in evaluated.peers:
-        if peer is evaluated.workload or (peer.object.target, peer.object.namespace) != home:
+        if (peer.object.target, peer.object.namespace) != home or "test" in peer.tags:
             continue
         for other in map(as_mapping, as_list(peer.pod_spec.get("containers"))):
-            written = get_field(other, "resources", "limits", MEMORY)
-            try:
-                limit = parse_amount(written, UsageResource.MEMORY)
-            except AmountError:
+            if all(other.get(field) == own.get(field) for field in _PROGRAM_FIELDS):
                 continue
-            if other.get("image") == own.get("image") or not 0 < heap.resolve_bytes(limit) <= limit:
-                continue
-            if source in resolve_program_inputs(other, evaluated.find_config_maps):
+            room = _read_limit(other) or heap.resolve_bytes(limit) // 2
+            if room > limit and source in resolve_program_inputs(other, evaluated.find_config_maps):
                 return True
     return False
+
+
+def _read_limit(container: Fields) -> int:
+    try:
+        written = get_field(container, "resources", "limits", MEMORY)
+        return parse_amount(written, UsageResource.MEMORY)
+    except AmountError:
+        return 0

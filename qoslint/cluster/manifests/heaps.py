@@ -12,13 +12,25 @@ Secrets are never read. One in `envFrom` is assumed to override nothing.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+import re
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import NamedTuple, TypeAlias
 
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.fields import Fields, as_list, as_mapping, as_str, get_field, get_str
 from qoslint.core.heap_flags import MILLION, HeapLimit, parse_heap_limits, read_heap_settings
 from qoslint.core.span import FieldPath
+
+_JAVA_COMMAND = re.compile(r"(?<![^\s/])java\s+[-$@]")
+_JAVA_VARIABLES = ("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS")
+"""The only variables whose flags the `java` launcher reads by itself."""
+_BUILD_TOOLS = {
+    "MAVEN_OPTS": {"maven", "mvn", "mvnw"},
+    "GRADLE_OPTS": {"gradle", "gradlew"},
+    "SBT_OPTS": {"sbt"},
+    "ANT_OPTS": {"ant"},
+}
+"""The names of the programs that read each variable."""
 
 
 class ConfigMapMatch(NamedTuple):
@@ -66,6 +78,22 @@ def find_heap_limit(inputs: Iterable[ProgramInput]) -> tuple[HeapLimit, ProgramI
         sizes or found, key=lambda item: item[0].bytes or item[0].millionths, default=None
     )
     return smallest if smallest and smallest[1].is_certain else None
+
+
+def iter_used_inputs(inputs: Sequence[ProgramInput], image: str) -> Iterator[ProgramInput]:
+    """Omit the variables that the container's program evidently does not read."""
+    command = " ".join(item.value for item in inputs if not item.name)
+    words = set(re.findall(r"[a-z]+", f"{image} {command}"))
+    expanded = set(re.findall(r"\$[({]?(\w+)", " ".join(item.value for item in inputs)))
+    is_java = bool(_JAVA_COMMAND.search(command))
+    for item in inputs:
+        if not item.name or item.name in expanded:
+            yield item
+        elif item.name in _BUILD_TOOLS:
+            if words & _BUILD_TOOLS[item.name]:
+                yield item
+        elif item.name in _JAVA_VARIABLES or not is_java:  # A start script can read any of them.
+            yield item
 
 
 def resolve_program_inputs(container: Fields, find: ConfigMapFinder) -> list[ProgramInput]:

@@ -19,6 +19,7 @@ from qoslint.core.text import format_count
 from qoslint.output.formats.findings import (
     LineLookup,
     format_message,
+    has_private_field,
     make_line_lookup,
     prepare_findings_by_severity,
 )
@@ -108,7 +109,7 @@ def _describe_group(group: FindingGroup) -> Iterator[str]:
 def _format_excerpt(finding: Finding, lines: LineLookup) -> str:
     location = finding.location
     line = lines(location.file).line(location.span.start.line)
-    if finding.severity is not Severity.ERROR or not line:
+    if finding.severity is not Severity.ERROR or not line or has_private_field(finding):
         return ""
     excerpt = build_excerpt(line, location.span, _MAX_EXCERPT_WIDTH)
     return f"<br><code>{_escape(excerpt.text.strip())}</code>"

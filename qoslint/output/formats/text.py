@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
 from typing import NamedTuple
@@ -18,6 +19,7 @@ from qoslint.output.console import Block, Column, Role, Table, join, styled
 from qoslint.output.formats.findings import (
     LineLookup,
     format_location,
+    has_private_field,
     make_line_lookup,
     prepare_findings_by_severity,
 )
@@ -31,6 +33,11 @@ from qoslint.output.formats.summary import (
 
 _TAB = "    "
 _ELLIPSIS = "…"
+_MAX_PRIVATE_SEARCH = 2000
+"""Longer lines are assumed to have a private field, to avoid a search for every finding."""
+_PRIVATE_KEY = re.compile(
+    r"""(?:\b(?:env|args|command|data|stringData)|password|secret|token)["']?:""", re.IGNORECASE
+)
 
 
 class SourceExcerpt(NamedTuple):
@@ -44,13 +51,19 @@ class SourceExcerpt(NamedTuple):
 def build_excerpt(line: str, span: Span, max_width: int) -> SourceExcerpt:
     """Clip `line` to `max_width` columns around `span`.
 
-    A multi-line span is underlined to the end of its first line.
+    A multi-line span is underlined to the end of its first line. If other fields on the line can
+    hold a password, as in compact JSON, only the span is shown, up to the first such field.
     """
     line_end = len(line.rstrip())
     first = min(span.start.column - 1, line_end)
     last = span.end.column - 1 if span.end.line == span.start.line else line_end
-    begin = _find_excerpt_start(line, first, last, max_width)
-    end = _find_excerpt_end(line, begin, max_width)
+    if len(line) > _MAX_PRIVATE_SEARCH or _PRIVATE_KEY.search(line):
+        begin, end = first, min(last, _find_excerpt_end(line, first, max_width))
+        if key := _PRIVATE_KEY.search(line, begin, end):
+            end = key.end()
+    else:
+        begin = _find_excerpt_start(line, first, last, max_width)
+        end = _find_excerpt_end(line, begin, max_width)
     last = max(first, min(last, end))
     before = (_ELLIPSIS if begin else "") + _escape_source(line[begin:first])
     marked = _escape_source(line[first:last])
@@ -163,7 +176,8 @@ def _format_finding(finding: Finding, lines: LineLookup, style: Style) -> Iterat
     yield from _format_pointer("  --> ", location, affected, style)
     # A missing field is underlined at its nearest existing parent.
     remark = "" if location.exact else f" nearest source of {_shorten_field(finding.field)}"
-    yield from _format_source(location, lines, style, role, remark)
+    if not has_private_field(finding):
+        yield from _format_source(location, lines, style, role, remark)
     related = finding.related if style.verbosity > 0 else finding.related[:_MAX_RELATED]
     for note in related:
         text = f" {format_location(note.location)}: {sanitize_text(note.message)}"

@@ -16,6 +16,7 @@ from qoslint.output.formats.findings import (
     LineLookup,
     describe_affected,
     format_location,
+    has_private_field,
     join_sentences,
     make_line_lookup,
     prepare_findings_by_severity,
@@ -39,7 +40,6 @@ _PUBLIC_PREFIX = re.compile(
     )*""",
     re.VERBOSE,
 )
-_PRIVATE_FIELD = re.compile(r"\b(env|args|command|data|stringData)\b")
 
 
 def render_html(
@@ -84,7 +84,7 @@ def _serialize_findings(report: Report, lines: LineLookup) -> Iterator[dict[str,
     rules = {rule.code: rule for rule in report.rules}
     for finding in prepare_findings_by_severity(report):
         rule = rules[finding.rule]
-        if rule.quotes_input or _PRIVATE_FIELD.search(finding.field):
+        if rule.quotes_input or has_private_field(finding):
             message, advice, excerpt = rule.summary, "Run qoslint check for the details.", ""
         else:
             message, advice = finding.message, finding.help or rule.help

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from qoslint.source.document import load_yaml
 from tests.render.cache_helpers import CANARY, assert_second_run_is_cached, make_cached_runner
 from tests.usage.snapshot.manifests import build_object, deployment, memory
 
@@ -83,22 +84,85 @@ def test_helper_that_shares_the_config_map_is_skipped(repository):
 
 @pytest.mark.parametrize("paths", [(), ("app.yaml", "a.yaml"), ("app.yaml",)])
 @pytest.mark.parametrize(
-    ("own", "image", "other", "limit", "is_reported"),
+    ("own", "heap", "image", "other", "limit", "is_reported"),
     [
-        (FROM_A, "image: jvm-", FROM_A, 4096, False),
-        (FROM_A, "image: ", FROM_A, 4096, True),
-        (FROM_A, "image: jvm-", FROM_A, 2500, True),
-        (FROM_A, "image: jvm-", FROM_A, None, True),
-        (FROM_A, "image: jvm-", "tty: true", 4096, True),
-        (f"env: [{KEY_OF_A % ('OPTS', 'OPTS')}]", "image: jvm-", FROM_A, 4096, True),
+        (FROM_A, BIG, "image: jvm-", FROM_A, 4096, False),
+        (FROM_A, BIG, "image: ", FROM_A, 4096, True),
+        (f"{FROM_A}\n{'':10}command: [sleep]", BIG, "image: ", FROM_A, 4096, False),
+        (FROM_A, BIG, "image: jvm-", FROM_A, 2500, False),
+        (FROM_A, BIG, "image: jvm-", FROM_A, 64, True),
+        (FROM_A, BIG, "image: jvm-", FROM_A, None, True),
+        (FROM_A, "-Xmx8g", "image: jvm-", FROM_A, None, False),
+        (FROM_A, BIG, "image: jvm-", "tty: true", 4096, True),
+        (f"env: [{KEY_OF_A % ('OPTS', 'OPTS')}]", BIG, "image: jvm-", FROM_A, 4096, True),
     ],
 )
-def test_heap_of_another_image_is_skipped(history, paths, own, image, other, limit, is_reported):
+def test_heap_of_another_program_is_skipped(
+    history, paths, own, heap, image, other, limit, is_reported
+):
     jvm = deployment("jvm", memory(limit, limit)).replace("image: ", image) + f"{'':10}{other}\n"
     history.repository.write(
-        {"a.yaml": config_map(OPTS=BIG), "app.yaml": app(own), "jvm.yaml": jvm}
+        {"a.yaml": config_map(OPTS=heap), "app.yaml": app(own), "jvm.yaml": jvm}
     )
-    assert ("QOS504" in history.run("check", *paths).stdout) == is_reported
+    findings = json.loads(history.run("check", "-o", "json", *paths).stdout)["findings"]
+    heaps = [item for item in findings if item["rule"] == "QOS504"]
+    assert ("Deployment shop/web" in str(heaps)) == is_reported
+
+
+def test_advice_leaves_a_shared_config_map_alone(repository):
+    large = deployment("large", memory(4096, 4096)) + f"{'':10}{FROM_A}\n"
+    files = {"a.yaml": config_map(OPTS=BIG), "app.yaml": app(FROM_A), "large.yaml": large}
+    (finding,) = repository.write(files).check().findings
+    assert "leave it as it is: copy OPTS to this container's `env`" in finding.help
+    repository.write({"app.yaml": app(FROM_A, "env: [{name: OPTS, value: -Xmx1536m}]")})
+    assert not repository.check().findings
+
+
+@pytest.mark.parametrize(
+    ("name", "command", "is_reported"),
+    [
+        ("JAVA_OPTS", "[start.sh]", True),
+        ("JAVA_OPTS", "[/usr/bin/java, -jar, a.jar]", False),
+        ("JAVA_OPTS", "[java, $(JAVA_OPTS), -jar, a.jar]", True),
+        ("JAVA_OPTS", "[sh, -c, 'exec java ${JAVA_OPTS} -jar a.jar']", True),
+        ("JAVA_OPTS", "[sh, -c, 'exec java $OTHER -jar a.jar']", False),
+        ("JAVA_TOOL_OPTIONS", "[java, -jar, a.jar]", True),
+        ("MAVEN_OPTS", "[]", False),
+        ("MAVEN_OPTS", "[./mvnw, verify]", True),
+        ("GRADLE_OPTS", "[mvn, verify]", False),
+    ],
+)
+def test_variable_counts_only_if_the_program_may_read_it(repository, name, command, is_reported):
+    files = {"a.yaml": config_map(**{name: BIG}), "app.yaml": app(FROM_A, f"command: {command}")}
+    assert bool(locate_heaps(repository.write(files).check())) == is_reported
+
+
+WITH_PASSWORD = f"{BIG} -Dpw={CANARY}"
+ONE_LINE = [
+    build_object("Secret", "a", "shop", stringData={"key": CANARY}),
+    build_object("ConfigMap", "a", "shop", data={"key": CANARY, "OPTS": WITH_PASSWORD}),
+    load_yaml(app(FROM_A, f"env: [{{name: KEY, value: {CANARY}}}]")),
+    load_yaml(deployment("empty", "{}") + f"{'':10}args: [{CANARY}]"),
+    load_yaml(deployment("invalid", memory(2, 1)) + f"{'':10}args: [{CANARY}]"),
+]
+
+
+@pytest.mark.parametrize("output", ["text", "markdown", "json", "sarif", "rdjson", "github"])
+@pytest.mark.parametrize(
+    "manifest",
+    [
+        app(FROM_A) + "---\n" + json.dumps(ONE_LINE[1], indent=1),
+        app(f"args:\n{'':12}- {WITH_PASSWORD}"),
+        json.dumps({"apiVersion": "v1", "kind": "List", "items": ONE_LINE[:3]}),
+        "\n---\n".join(map(json.dumps, ONE_LINE)),
+    ],
+    ids=["config map", "argument", "list", "compact"],
+)
+def test_output_shows_no_password_from_the_line(history, manifest, output):
+    history.repository.write({"app.yaml": manifest})
+    text = history.run("check", "-v", "-o", output).stdout
+    assert BIG in text
+    assert CANARY not in text
 
 
 PLAIN = {"web/app.yaml": app(FROM_A), "web/a.yaml": config_map(OPTS=SMALL)}

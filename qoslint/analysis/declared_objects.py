@@ -10,8 +10,18 @@ from typing import NamedTuple
 
 from qoslint.cluster.admission.wording import format_resource_name
 from qoslint.cluster.assembly.cluster import Cluster, list_priority_class_names
+from qoslint.cluster.assembly.inventory import Inventory
+from qoslint.cluster.assembly.scopes import is_scope_object
 from qoslint.cluster.assembly.spec import ClusterSpec
-from qoslint.cluster.manifests.kinds import WorkloadKind
+from qoslint.cluster.manifests.api_types import (
+    ApiType,
+    describe_unserved_type,
+    find_intended_type,
+    has_unserved_type,
+    is_prerelease,
+    locate_unserved_type,
+)
+from qoslint.cluster.manifests.kinds import CONTEXT_KINDS, WorkloadKind
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS, KubeObject
 from qoslint.cluster.manifests.placeholders import find_placeholders
 from qoslint.cluster.manifests.quantities import (
@@ -29,6 +39,7 @@ from qoslint.core.fields import as_mapping, get_field
 from qoslint.core.findings import OBJECT, FieldPart, FieldRef, ObjectId, Problem, RelatedField
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.k8s.admission.scope import ScopeObjectError
+from qoslint.k8s.api.admission_outcome import AdmissionStage
 from qoslint.k8s.api.pod import CPU, MEMORY
 from qoslint.k8s.api.quantity import QuantityError, quantity_from_json
 from qoslint.source.document import Document
@@ -113,6 +124,33 @@ def build_declared_object(
     return DeclaredObject(
         obj, *_classify_quantities(quantities), errors, sizes, workloads=workloads, kind=kind
     )
+
+
+def iter_unserved_objects(inventory: Inventory) -> Iterator[DeclaredObject]:
+    """Yield the objects without pods whose kind or version the API server does not have.
+
+    A file that nothing is known to apply may be a patch, or meant for another tool. It counts only
+    if its kind would affect pods. The clusters validate their own scope objects.
+    """
+    for obj in inventory.non_workloads:
+        if not has_unserved_type(obj) or is_scope_object(obj) or _may_depend_on_helm(obj):
+            continue
+        intended = find_intended_type(ApiType(obj.api_version, obj.kind))
+        affects_pods = intended is not None and intended.kind in CONTEXT_KINDS
+        is_applied = obj.is_rendered or inventory.graph.is_deployed(obj.route)
+        if is_applied or (affects_pods and not obj.is_unused):
+            message, path = describe_unserved_type(obj), locate_unserved_type(obj)
+            error = ScopeObjectError(obj.kind, 0, AdmissionStage.DECODE, message, path)
+            yield DeclaredObject(obj, errors=(error,))
+
+
+def _may_depend_on_helm(obj: KubeObject) -> bool:
+    """Without a cluster, Helm's `.Capabilities` claim the removed versions too."""
+    rendered = obj.document.source.rendered
+    if rendered is None or not is_prerelease(obj):
+        return False
+    has_chart = any(file.endswith(("Chart.yaml", ".tgz")) for file in rendered.inputs)
+    return has_chart or "templates/" in obj.origin_file
 
 
 def _build_declared_values(

@@ -29,7 +29,7 @@ from qoslint.cluster.assembly.scopes import NamespaceScope
 from qoslint.cluster.manifests.autoscalers import HorizontalAutoscaler, ScaleTarget
 from qoslint.cluster.manifests.kinds import GapExtent
 from qoslint.cluster.manifests.objects import KubeObject
-from qoslint.cluster.manifests.workloads import FINISHED, KUSTOMIZED, REMOVED_API, SUPERSEDED
+from qoslint.cluster.manifests.workloads import FINISHED, KUSTOMIZED, SUPERSEDED, UNSERVED_TYPE
 from qoslint.cluster.nodes.fit import format_resource_nanos
 from qoslint.cluster.nodes.placement import DAEMON_SET, explain_node_mismatch, is_match_assumed
 from qoslint.core.fields import as_mapping
@@ -57,7 +57,7 @@ _LONG_RUNNING_KINDS = frozenset(
 """Kinds that run indefinitely."""
 
 _EXCLUDED_TAGS = frozenset(
-    {KUSTOMIZED, REMOVED_API, FINISHED, SUPERSEDED, "hook", "test", "mirror", "static"}
+    {KUSTOMIZED, UNSERVED_TYPE, FINISHED, SUPERSEDED, "hook", "test", "mirror", "static"}
 )
 
 

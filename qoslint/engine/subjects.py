@@ -12,6 +12,7 @@ from qoslint.analysis.declared_objects import (
     DeclaredObject,
     build_declared_object,
     iter_declared_values,
+    iter_unserved_objects,
 )
 from qoslint.analysis.expectations.unmatched import find_unmatched_expectations
 from qoslint.analysis.misplaced_fields import VALUES_FIELDS
@@ -142,10 +143,10 @@ def collect_declared_objects(run: CheckInput) -> Iterator[CheckSubject]:
     for declared, cluster in iter_declared_values(run.values, run.config.clusters, clusters):
         affected = AffectedObject(_label_object(declared.object), cluster)
         yield CheckSubject(declared, (affected,), may_be_unused=declared.is_unread_values)
-    for kind in VALUES_FIELDS:
-        for obj in run.inventory.by_kind.get(kind, ()):
-            if run.is_selected(obj.id):
-                yield CheckSubject(DeclaredObject(obj), (AffectedObject(_label_object(obj), ""),))
+    releases = chain(*(run.inventory.by_kind.get(kind, ()) for kind in VALUES_FIELDS))
+    for declared in chain(map(DeclaredObject, releases), iter_unserved_objects(run.inventory)):
+        if run.is_selected(declared.object.id):
+            yield CheckSubject(declared, (AffectedObject(_label_object(declared.object), ""),))
 
 
 def _collect_cluster_objects(clusters: Iterable[EvaluatedCluster]) -> Iterator[CheckSubject]:

@@ -1,11 +1,14 @@
-"""QOS214: a LimitRange, PriorityClass, RuntimeClass or ResourceQuota is invalid."""
+"""QOS214: an object that affects admission is invalid, or an object's type is not served."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
 from qoslint.analysis.declared_objects import DeclaredObject
+from qoslint.cluster.manifests.api_types import suggest_served_type
 from qoslint.plugin import OBJECT, Problem, RejectionReason
+
+_TYPE_FIELDS = (("apiVersion",), ("kind",))
 
 
 def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
@@ -24,4 +27,5 @@ def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
     by_field = {error.path: error for error in explicit or errors}
     for error in by_field.values():
         message = f"The API server rejects {OBJECT}: {error.message.rstrip('.')}."
-        yield Problem(declared.ref(*error.path), message)
+        advice = suggest_served_type(declared.object) if error.path in _TYPE_FIELDS else ""
+        yield Problem(declared.ref(*error.path), message, help=advice)

@@ -33,6 +33,7 @@ from qoslint.cluster.assembly.expectations import (
     read_annotated_expectations,
 )
 from qoslint.cluster.assembly.scopes import NamespaceScope
+from qoslint.cluster.manifests.api_types import describe_unserved_type, locate_unserved_type
 from qoslint.cluster.manifests.kinds import ModelGap
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.manifests.placeholders import (
@@ -46,7 +47,7 @@ from qoslint.cluster.manifests.workloads import (
     KUSTOMIZED,
     PARTIAL_APPLY,
     PATCHED,
-    REMOVED_API,
+    UNSERVED_TYPE,
     Workload,
 )
 from qoslint.cluster.mutation.webhooks import NO_INJECTION, InjectionPlan
@@ -97,9 +98,9 @@ def _decode_authored_pod(
     after the mutating plugins, so those rejections are returned together with the pod.
     """
     obj = workload.object
-    if REMOVED_API in workload.tags:
-        message = f'no matches for kind "{obj.kind}" in version "{obj.api_version}"'
-        return None, (AdmissionRejection(AdmissionStage.DECODE, message, ("apiVersion",)),)
+    if UNSERVED_TYPE in workload.tags:
+        message, path = describe_unserved_type(obj), locate_unserved_type(obj)
+        return None, (AdmissionRejection(AdmissionStage.DECODE, message, path),)
     decoded, all_rejections = _decode_and_validate(
         _ManifestKey(id(obj.data), obj.data), features, is_exported=EXPORTED in workload.tags
     )

@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 from functools import lru_cache
 from typing import NamedTuple
 
+from qoslint.cluster.manifests.api_types import describe_unserved_type
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.manifests.placeholders import find_placeholders, has_placeholder
 from qoslint.k8s.admission.limit_ranges import LimitRange
@@ -136,9 +137,8 @@ class ScopeLoader:
 
 
 def _decode_records(obj: KubeObject, features: Features) -> _ScopeRecords | InvalidScopeObject:
-    # Older API versions are no longer served. The message is kubectl's.
     if obj.api_version != _API_VERSIONS[obj.kind]:
-        message = f'no matches for kind "{obj.kind}" in version "{obj.api_version}"'
+        message = describe_unserved_type(obj)
         error = ScopeObjectError(obj.kind, 0, AdmissionStage.DECODE, message, ("apiVersion",))
         return InvalidScopeObject(obj, (error,))
     unresolved = tuple(_find_placeholder_errors(obj))

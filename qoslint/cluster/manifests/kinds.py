@@ -20,6 +20,7 @@ from enum import StrEnum
 from types import MappingProxyType
 from typing import Any, NamedTuple, TypeAlias
 
+from qoslint.cluster.manifests.api_types import is_builtin_kind
 from qoslint.cluster.manifests.autoscalers import SCALER_KINDS
 from qoslint.core.fields import as_list
 from qoslint.core.package_data import find_data_dir
@@ -47,8 +48,8 @@ _LOOKUP_PATTERNS = (
 """Match the texts by which an operator model finds an object in any namespace."""
 _LOCAL_LOOKUP = r"(?:lookup\('|search\('(?![^']*', '))(\w+)"
 """Matches the kind of any other object that a model looks for."""
-_OTHER_KINDS = frozenset({"Namespace", "PodDisruptionBudget", *(kind for _, kind in SCALER_KINDS)})
-"""Further kinds that rules inspect."""
+CONTEXT_KINDS = SCOPE_KINDS | {"Namespace", "PodDisruptionBudget", *(k for _, k in SCALER_KINDS)}
+"""The kinds without pods that rules inspect."""
 
 
 class GapExtent(StrEnum):
@@ -116,8 +117,6 @@ class WorkloadKind(NamedTuple):
     """The controller that builds the pods of a kind without templates."""
     is_external: bool = False
     """Whether its pods are defined outside the object, as in an operator catalog."""
-    served_versions: tuple[str, ...] | None = None
-    """The versions that a supported API server serves; None for a custom resource."""
     resources: tuple[PathPattern, ...] = ()
     priority_class: tuple[PathPattern, ...] = ()
     targets: tuple[PathPattern, ...] = ()
@@ -142,7 +141,7 @@ class WorkloadKind(NamedTuple):
     @property
     def is_builtin(self) -> bool:
         """Whether the kind is built into Kubernetes, so that its pod template is required."""
-        return self.served_versions is not None
+        return is_builtin_kind(self.group, self.kind)
 
 
 @dataclass(frozen=True)
@@ -163,7 +162,7 @@ class KindRegistry:
         kubelet configurations.
         """
         workloads = frozenset(kind for _, kind in self.table)
-        return workloads | SCOPE_KINDS | _OTHER_KINDS
+        return workloads | CONTEXT_KINDS
 
     @functools.cached_property
     def looked_up_kinds(self) -> Mapping[str, set[str]]:
@@ -261,7 +260,6 @@ def _parse_kind(group: str, kind: str, entry: Mapping[str, Any]) -> WorkloadKind
         embedded_objects=_parse_patterns(entry.get("objects", ())),
         built_by=entry.get("builtBy", ""),
         is_external=entry.get("external", False),
-        served_versions=tuple(entry["served"]) if "served" in entry else None,
         resources=_parse_patterns(entry.get("resources", ())),
         priority_class=_parse_patterns(entry.get("priorityClass", ())),
         targets=_parse_patterns(entry.get("targets", ())),

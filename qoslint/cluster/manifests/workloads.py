@@ -16,6 +16,7 @@ from dataclasses import dataclass, replace
 from itertools import islice
 from typing import NamedTuple
 
+from qoslint.cluster.manifests.api_types import ApiType, find_intended_type, has_unserved_type
 from qoslint.cluster.manifests.expressions import ModelError, ObjectFinder
 from qoslint.cluster.manifests.kinds import (
     KindRegistry,
@@ -35,8 +36,8 @@ from qoslint.core.findings import FieldPart, FieldRef
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.source.encoding import is_sops_encrypted
 
-REMOVED_API = "removed API"
-"""Tag: the API version is of a built-in group and no longer served."""
+UNSERVED_TYPE = "unserved type"
+"""Tag: the API server does not have the kind or version, which is removed or misspelled."""
 
 KUSTOMIZED = "kustomize resource"
 """Tag: a kustomization names the file, and may change the object before it is applied."""
@@ -212,6 +213,9 @@ def extract_workloads(obj: KubeObject, kinds: KindRegistry) -> Iterator[Workload
         yield from build_operator_workloads(obj, kind, tags, lambda *_: [])
         return
     workloads = list(_extract_at(obj, (), kinds, tags))
+    if (kind is None or kind.is_builtin) and has_unserved_type(obj, has_pod_template=True):
+        yield from _extract_unserved(obj, kinds, tags, workloads)
+        return
     if not workloads and _may_create_pods(obj, kind):
         reason = f"no pod model for {obj.kind}.{obj.group}".rstrip(".")
         is_known = kind is not None and not kind.is_opaque
@@ -224,6 +228,26 @@ def extract_workloads(obj: KubeObject, kinds: KindRegistry) -> Iterator[Workload
             yield workload
         elif workload.pod_spec:  # A patch that leaves the pods alone is no workload.
             yield replace(workload, tags=(*workload.tags, PARTIAL_APPLY))
+
+
+def _extract_unserved(
+    obj: KubeObject, kinds: KindRegistry, tags: tuple[str, ...], found: list[Workload]
+) -> Iterator[Workload]:
+    """Yield the workload that an object of an unserved type is meant to be, if it is one."""
+    intended = find_intended_type(ApiType(obj.api_version, obj.kind))
+    kind = kinds.find(intended.group, intended.kind) if intended else None
+    if kind is not None:
+        found = [
+            _build_workload(obj, (), paths.spec, paths, tags, custom=False)
+            for paths in kind.templates
+        ]
+    for workload in found:
+        containers = as_list(workload.pod_spec.get("containers"))
+        is_complete = bool(containers) and all("image" in as_mapping(item) for item in containers)
+        if is_complete or (obj.is_rendered and has_unserved_type(obj)):
+            yield replace(workload, tags=(*tags, UNSERVED_TYPE), is_custom=False, unresolved=())
+        elif containers:  # Kustomize does not compare the type of a patch that has a target.
+            yield replace(workload, tags=(*tags, PARTIAL_APPLY))
 
 
 def build_operator_workloads(
@@ -329,8 +353,7 @@ def _extract_at(
     # An item of a typed list inherits its kind from the list.
     api_version = as_str(data.get("apiVersion")) if root else obj.api_version
     name = as_str(data.get("kind")) if root else obj.kind
-    group, _, version = api_version.rpartition("/")
-    kind = kinds.find(group, name)
+    kind = kinds.find(api_version.rpartition("/")[0], name)
     if kind is None:
         for template_paths in _CONVENTIONAL_TEMPLATES:
             for path, spec in match_path_pattern(data, template_paths.spec):
@@ -339,8 +362,6 @@ def _extract_at(
                         obj, root, path, template_paths, (*tags, UNKNOWN_KIND), custom=True
                     )
         return
-    if kind.served_versions is not None and version not in kind.served_versions:
-        tags = (*tags, REMOVED_API)
     for template_paths in kind.templates:
         for path in _find_templates(data, kind, template_paths):
             yield _build_workload(obj, root, path, template_paths, tags, custom=not kind.is_builtin)

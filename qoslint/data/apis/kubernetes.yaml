@@ -1,6 +1,6 @@
 # The generally available kinds that kube-apiserver serves by default, under the first version
-# that serves them. Helm charts see them in .Capabilities.APIVersions. Kinds that were already
-# served by Kubernetes 1.25 are listed under "1.0".
+# that serves them. Helm charts see them in .Capabilities.APIVersions, and objects of other types in
+# these groups are rejected. Kinds that were already served by Kubernetes 1.25 are listed under "1.0".
 # Source: kubernetes/typed in kubernetes/client-go, v0.25.0 to v0.36.0. For 1.37,
 # APILifecycleIntroduced in kubernetes/api.
 "1.0":

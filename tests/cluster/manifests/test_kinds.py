@@ -152,9 +152,9 @@ def test_replica_path_shares_root_with_pod_spec(template: PodTemplatePaths):
         assert replicas[0] == template.spec[0]
 
 
-def test_only_builtin_kinds_list_served_versions():
+def test_only_kinds_of_the_api_server_are_builtin():
     built_in = {kind.group for kind in KINDS.table.values() if kind.is_builtin}
-    assert built_in == {"", "apps", "extensions", "batch"}
+    assert built_in == {"", "apps", "batch"}
 
 
 def test_names_include_workload_and_scope_kinds():

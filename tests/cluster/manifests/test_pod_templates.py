@@ -2,7 +2,7 @@
 
 import pytest
 
-from qoslint.cluster.manifests.workloads import REMOVED_API, UNKNOWN_KIND
+from qoslint.cluster.manifests.workloads import UNKNOWN_KIND, UNSERVED_TYPE
 
 
 @pytest.fixture
@@ -233,8 +233,9 @@ def test_unknown_kind_without_conventional_template_is_ignored(make_workloads, s
     ],
 )
 def test_removed_api_version_is_tagged(make_workloads, api_version, kind):
-    (workload,) = make_workloads(api_version, kind, "{template: <T>}")
-    assert workload.tags == (REMOVED_API,)
+    spec = "{template: <T>, jobTemplate: {spec: {template: <T>}}}"
+    (workload,) = make_workloads(api_version, kind, spec)
+    assert workload.tags == (UNSERVED_TYPE,)
 
 
 def test_served_api_version_is_not_tagged(make_workloads):

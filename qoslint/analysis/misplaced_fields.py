@@ -19,9 +19,11 @@ from qoslint.analysis.declared_objects import DeclaredObject
 from qoslint.cluster.manifests.kinds import match_path_pattern, parse_path_pattern
 from qoslint.cluster.manifests.objects import CONTAINER_LISTS, RESOURCE_LISTS, KubeObject
 from qoslint.cluster.manifests.resource_blocks import find_resource_blocks
-from qoslint.cluster.manifests.workloads import Workload
+from qoslint.cluster.manifests.stray_settings import StraySetting, find_stray_settings
+from qoslint.cluster.manifests.workloads import UNKNOWN_KIND, Workload
 from qoslint.core.fields import as_list, as_mapping
-from qoslint.core.span import FieldPath, get_at_path
+from qoslint.core.span import FieldPath, format_field_path, get_at_path
+from qoslint.core.text import join_truncated
 from qoslint.source.locations import find_overridden_keys
 
 _RESOURCES = "resources"
@@ -58,11 +60,19 @@ class MisplacedField:
 def find_misplaced_fields(declared: DeclaredObject) -> Iterator[MisplacedField]:
     """Yield the misplaced fields of an object's pods, resources blocks and Helm values."""
     obj = declared.object
+    found: list[MisplacedField] = []
     for workload in declared.workloads:
-        if workload.built is None and workload.unknown_pods is None:
-            yield from _check_pod_template(workload)
+        if workload.built:
+            found += _check_built_template(workload)
+        elif workload.unknown_pods is None:
+            found += _check_pod_template(workload)
     for block in _find_operator_blocks(declared):
-        yield from _check_block(get_at_path(obj.data, block), block)
+        found += _check_block(get_at_path(obj.data, block), block)
+    for stray in find_stray_settings(obj, declared.kind, declared.workloads):
+        if stray.destinations:
+            found.append(_describe_stray(stray))
+    # One field can size several containers.
+    yield from {field.path: field for field in found}.values()
     if (obj.group, obj.kind) in VALUES_FIELDS:
         yield from _check_release(obj)
 
@@ -86,16 +96,30 @@ def _find_operator_blocks(declared: DeclaredObject) -> Iterator[FieldPath]:
 
 
 def _check_pod_template(workload: Workload) -> Iterator[MisplacedField]:
-    spec, data = workload.spec_path, workload.object.data
-    # A custom resource may define any field around its containers.
-    roots = [(*spec, name) for name in CONTAINER_LISTS] if workload.is_custom else [()]
-    for root in roots:
-        for path, name in _find_similar_keys(get_at_path(data, root), root):
-            # Pod-level resources are valid, but are rarely what a stray field was meant to be.
-            if path == (*spec, _RESOURCES) or path == _find_home(workload, path, name):
-                yield from _check_block(get_at_path(data, path), path, spec)
-            else:
-                yield _describe_move(path, name, _find_home(workload, path, name))
+    spec, data = workload.spec_path, workload.data
+    root: FieldPath = ()
+    if workload.is_custom:  # A custom resource may define any field around its PodSpec.
+        root = spec[:-1] if workload.built else spec
+    for path, name in _find_similar_keys(get_at_path(data, root), root):
+        # Pod-level resources are valid, but are rarely what a stray field was meant to be.
+        if path == (*spec, _RESOURCES) or path == _find_home(workload, path, name):
+            yield from _check_block(get_at_path(data, path), path, spec)
+        elif UNKNOWN_KIND not in workload.tags or path[len(spec)] in CONTAINER_LISTS:
+            yield _describe_move(path, name, _find_home(workload, path, name))
+
+
+def _check_built_template(workload: Workload) -> Iterator[MisplacedField]:
+    """Find the stray fields in the parts of a pod that its operator copies from the object."""
+    for field in _check_pod_template(workload):
+        if not workload.is_declared(field.path):
+            continue
+        origin, destination = workload.data_ref(field.path).path, field.destination or ()
+        if destination[:-1] == field.path[:-1]:
+            yield MisplacedField(origin, field.remedy, (*origin[:-1], destination[-1]))
+        elif destination[-1:] == (_PRIORITY,) and workload.is_settable((_PRIORITY,)):
+            yield _describe_stray(StraySetting(origin, (workload.data_ref(destination).path,)))
+        else:
+            yield MisplacedField(origin, field.remedy)
 
 
 def _find_home(workload: Workload, path: FieldPath, name: str) -> FieldPath | None:
@@ -160,6 +184,13 @@ def _describe_move(path: FieldPath, name: str, destination: FieldPath | None) ->
     else:
         remedy = f"Set `{name}` under `resources.requests` or `resources.limits`."
     return MisplacedField(path, remedy, destination)
+
+
+def _describe_stray(stray: StraySetting) -> MisplacedField:
+    first, *others = stray.destinations
+    places = join_truncated(f"`{format_field_path(path)}`" for path in stray.destinations)
+    remedy = f"Move it to one of {places}." if others else f"Move it to {places}."
+    return MisplacedField(stray.path, remedy, None if others else first)
 
 
 def _find_similar_keys(value: object, path: FieldPath) -> Iterator[tuple[FieldPath, str]]:

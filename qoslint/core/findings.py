@@ -305,7 +305,7 @@ class UncheckedGroup:
     """The targets, files, objects or pods that were not checked for one cause."""
 
     kind: str
-    """`target`, `file`, `object` or `pod`."""
+    """`target`, `file`, `object`, `setting` or `pod`."""
     cause: str
     names: tuple[str, ...]
     """One name per item; a name repeats if the item is in several clusters."""
@@ -355,6 +355,9 @@ class Coverage:
             "workload in no cluster": len(self.unassigned_files),
             "object without an operator model": sum(
                 len(group.names) for group in self.unchecked if group.kind == "object"
+            ),
+            "setting without a known pod": sum(
+                len(group.names) for group in self.unchecked if group.kind == "setting"
             ),
             "pod unknown": self.pods.get("unknown", 0),
             "pod of unknown admission": self.admission_unknown,

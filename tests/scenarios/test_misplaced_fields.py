@@ -105,3 +105,86 @@ def test_skipped_values_get_only_warnings(repository):
         ("QOS217", "warning", "web.yaml"),
         ("QOS702", "warning", "web.yaml"),
     ]
+
+
+def custom(api_version, kind, spec):
+    return f"apiVersion: {api_version}\nkind: {kind}\nmetadata: {{name: web}}\nspec: {spec}\n"
+
+
+BLOCK = "{limits: {memory: 9Gi}}"
+CONTAINERS = f"containers: [{{name: elasticsearch, image: a, resources: {BLOCK}}}]"
+ELASTIC = ("elasticsearch.k8s.elastic.co/v1", "Elasticsearch")
+POSTGRES = ("postgresql.cnpg.io/v1", "Cluster")
+
+
+@pytest.mark.parametrize(
+    ("text", "advice"),
+    [
+        (
+            custom(*ELASTIC, f"{{nodeSets: [{{name: a, podTemplate: {{{CONTAINERS}}}}}]}}"),
+            "Move it to `spec.nodeSets[0].podTemplate.spec.containers`.",
+        ),
+        (
+            custom("argoproj.io/v1alpha1", "Rollout", f"{{template: {{{CONTAINERS}}}}}"),
+            "Move it to `spec.template.spec.containers`.",
+        ),
+        (custom(*POSTGRES, f"{{storage: {{resources: {BLOCK}}}}}"), "Move it to `spec.resources`."),
+        (custom(*POSTGRES, BLOCK), "Move it to `spec.resources.limits`."),
+        (custom(*POSTGRES, f"{{resource: {BLOCK}}}"), "Move it to `spec.resources`."),
+        (
+            custom(*POSTGRES, "{resources: {priorityClassName: high}}"),
+            "Move it to `spec.priorityClassName`.",
+        ),
+    ],
+)
+def test_setting_of_custom_resource_names_its_place(repository, text, advice):
+    [finding] = find(repository, text)
+    assert finding.help == advice
+    assert not any(group.kind == "setting" for group in repository.check().coverage.unchecked)
+
+
+def test_setting_that_may_have_a_reader_is_unchecked(repository):
+    spec = f"{{resources: {BLOCK}, exporter: {{resources: {BLOCK}}}}}"
+    assert find(repository, custom(*POSTGRES, spec)) == []
+    coverage = repository.check().coverage
+    assert [group.names for group in coverage.unchecked] == [
+        ("spec.exporter.resources of Cluster default/web",)
+    ]
+    assert coverage.gaps == {"setting without a known pod": 1}
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        # A component that is switched off, and one that another replaces.
+        custom(
+            "argoproj.io/v1beta1",
+            "ArgoCD",
+            f"{{ha: {{resources: {BLOCK}}}, notifications: {{resources: {BLOCK}}}}}",
+        ),
+        custom(
+            "opentelemetry.io/v1beta1",
+            "OpenTelemetryCollector",
+            f"{{mode: sidecar, resources: {BLOCK}}}",
+        ),
+        # Overridden, as the operator documents.
+        custom(
+            "monitoring.coreos.com/v1",
+            "Prometheus",
+            f"{{resources: {BLOCK}, {CONTAINERS.replace('elasticsearch', 'prometheus')}}}",
+        ),
+        custom("ceph.rook.io/v1", "CephCluster", f"{{resources: {{prepareosd: {BLOCK}}}}}"),
+    ],
+)
+def test_setting_that_the_operator_knows_is_accounted_for(repository, text):
+    assert find(repository, text) == []
+    assert not any(group.kind == "setting" for group in repository.check().coverage.unchecked)
+
+
+def test_unknown_workflow_templates_are_one_group(repository):
+    templates = "{templates: [{name: a, container: {image: a}}, {name: b, script: {image: b}}]}"
+    repository.write(
+        {"a.yaml": custom("argoproj.io/v1alpha1", "ClusterWorkflowTemplate", templates)}
+    )
+    [group] = repository.check().coverage.unchecked
+    assert (group.cause, len(group.names)) == ("template that each run completes", 2)

@@ -13,8 +13,10 @@ from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.pod_evaluation import PodEvaluation
 from qoslint.cluster.admission.unchecked import (
+    group_run_templates,
     group_unassigned_files,
     group_unknown_pods,
+    group_unknown_settings,
     group_unmodeled_objects,
     group_unread_inputs,
 )
@@ -62,6 +64,7 @@ def compute_coverage(
             *group_unread_inputs(discovery),
             *group_unassigned_files(unassigned),
             *group_unmodeled_objects(workloads),
+            *group_unknown_settings(item.cluster for item in clusters),
             *_group_uncertain_pods(workloads),
         ),
     )
@@ -95,17 +98,21 @@ def _find_unassigned_files(
 
 
 def _group_uncertain_pods(workloads: Sequence[EvaluatedWorkload]) -> Iterator[UncheckedGroup]:
-    unknown, uncertain = [], []
+    unknown, uncertain, templates = [], [], []
     for item in workloads:
         if item.workload.is_unmodeled:
             continue
-        if get_pod_status(item) == UNKNOWN:
+        is_unknown = get_pod_status(item) == UNKNOWN
+        if item.workload.is_run_template and (is_unknown or item.admitted is None):
+            templates.append(item)
+        elif is_unknown:
             unknown.append(item)
         elif item.admitted is None:
             uncertain.append(item)
     has_several = len({item.cluster for item in workloads}) > 1
     yield from group_unknown_pods("QoS class unknown", unknown, has_several_clusters=has_several)
     yield from group_unknown_pods("admission unknown", uncertain, has_several_clusters=has_several)
+    yield from group_run_templates(templates)
 
 
 def get_pod_status(evaluated: EvaluatedWorkload) -> str:

@@ -8,10 +8,14 @@ from __future__ import annotations
 import posixpath
 import shlex
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.cluster.manifests.objects import KubeObject, truncate_label
+from qoslint.cluster.manifests.stray_settings import find_stray_settings
 from qoslint.core.findings import UncheckedGroup
+from qoslint.core.span import FieldPath, format_field_path
 from qoslint.core.text import join_with_and
 from qoslint.discovery.plan import TargetStatus
 from qoslint.discovery.result import TARGET_INPUT_REASONS, Discovery
@@ -160,6 +164,28 @@ def group_unmodeled_objects(workloads: Sequence[EvaluatedWorkload]) -> Iterator[
         yield _group_objects("no operator model", unmodeled, remedy)
 
 
+def group_unknown_settings(clusters: Iterable[Cluster]) -> Iterator[UncheckedGroup]:
+    """Yield the settings of custom resources that no model reads, and that have no other place."""
+    found: dict[str, tuple[KubeObject, FieldPath]] = {}
+    for cluster in clusters:
+        workloads = defaultdict(list)
+        for workload in cluster.workloads:
+            workloads[workload.object].append(workload)
+        for obj in cluster.objects:
+            for stray in find_stray_settings(obj, cluster.kinds.get(obj), workloads[obj]):
+                if not stray.destinations:
+                    label = f"{obj.kind} {cluster.qualified_name(obj)}"
+                    name = truncate_label(f"{format_field_path(stray.path)} of {label}")
+                    found.setdefault(name, (obj, stray.path))
+    if found:
+        obj, path = next(iter(found.values()))
+        field = ".".join([obj.kind.lower(), *(step for step in path if isinstance(step, str))])
+        command = shlex.join(("kubectl", "explain", field, f"--api-version={obj.api_version}"))
+        advice = f"Move it unless `{command}` knows the field"
+        remedy = f"{advice}." if obj.is_rendered else _offer_exclusion(advice, obj.file)
+        yield UncheckedGroup("setting", "reaches no known pod", tuple(found), remedy)
+
+
 def _group_objects(cause: str, items: Sequence[EvaluatedWorkload], remedy: str) -> UncheckedGroup:
     return UncheckedGroup("object", cause, tuple(item.label for item in items), remedy)
 
@@ -175,6 +201,14 @@ def group_unknown_pods(
     cluster = ("--cluster", first.cluster) if has_several_clusters else ()
     remedy = f"Run `{shlex.join(('qoslint', 'explain', name, *cluster))}`."
     yield UncheckedGroup("pod", cause, tuple(item.label for item in pods), remedy)
+
+
+def group_run_templates(pods: Sequence[EvaluatedWorkload]) -> Iterator[UncheckedGroup]:
+    """Yield the unknown pods of workflow and pipeline templates as one group, if there are any."""
+    if pods:
+        remedy = "Add a Workflow or run that uses the template; its pods are checked."
+        names = tuple(item.label for item in pods)
+        yield UncheckedGroup("pod", "template that each run completes", names, remedy)
 
 
 def _offer_exclusion(advice: str, path: str) -> str:

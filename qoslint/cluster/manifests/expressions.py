@@ -19,6 +19,7 @@ import inspect
 import operator
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Set
+from contextlib import suppress
 from itertools import pairwise
 from typing import Any, NamedTuple, TypeAlias
 
@@ -442,6 +443,41 @@ class Interpreter:
         if found and all(other == found[0] for other in found[1:]):
             return found[0]
         return Value()
+
+
+class FieldRecorder(Interpreter):
+    """Takes every branch of a template, to find the fields that it can read."""
+
+    def __init__(self) -> None:
+        """Create a recorder that finds no other objects."""
+        super().__init__(lambda *_: [])
+        self.fields: set[FieldPath] = set()
+
+    def render(self, template: Json, scope: Scope) -> Value:
+        """Evaluate a template as if its `$if` held."""
+        if isinstance(template, dict) and "$if" in template:
+            with suppress(ModelError):
+                self.render(template["$if"], scope)
+            template = {key: item for key, item in template.items() if key != "$if"}
+        return super().render(template, scope)
+
+    def _evaluate(self, node: ast.expr, scope: Scope) -> Value:
+        if isinstance(node, ast.IfExp | ast.BoolOp):
+            for branch in node.values if isinstance(node, ast.BoolOp) else (node.body, node.orelse):
+                with suppress(ModelError):
+                    self._evaluate(branch, scope)
+        return self._record(super()._evaluate(node, scope))
+
+    def _merge_pair(self, base: Value, patch: Value) -> Value:
+        if base.data is not None and patch.data is not None:  # One overrides the other.
+            self._record(base)
+            self._record(patch)
+        return super()._merge_pair(base, patch)
+
+    def _record(self, value: Value) -> Value:
+        if value.path:
+            self.fields.add(value.path)
+        return value
 
 
 _FUNCTIONS: Mapping[str, Any] = {

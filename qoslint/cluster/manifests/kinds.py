@@ -131,7 +131,8 @@ class WorkloadKind(NamedTuple):
     @property
     def is_relevant(self) -> bool:
         """Whether its objects are checked even without a pod template."""
-        return bool(self.targets or self.jvm_sizes or self.resources or self.roles)
+        has_pods = self.roles or (self.templates and not self.is_builtin)
+        return bool(self.targets or self.jvm_sizes or self.resources or has_pods)
 
     @property
     def is_opaque(self) -> bool:

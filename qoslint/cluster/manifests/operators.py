@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from typing import NamedTuple
 
 from qoslint.cluster.manifests.expressions import (
+    FieldRecorder,
     Interpreter,
     ModelError,
     ObjectFinder,
@@ -58,22 +60,45 @@ def build_pods(obj: KubeObject, kind: WorkloadKind, find_objects: ObjectFinder) 
     Raises:
         ModelError: A field that the model reads is missing or has the wrong type.
     """
-    interpreter, root = Interpreter(find_objects), Value(obj.data, ())
-    fields = {name: root.get(name) for name in _OBJECT_FIELDS}
+    interpreter = Interpreter(find_objects)
     pods = []
     try:
         for role in kind.roles:
-            variables = {**fields, **kind.variables, **role.get("let", {})}
-            source = interpreter.render(role.get("for", "=spec"), Scope(variables))
-            is_list = "for" in role and isinstance(source.data, list)
-            for item in interpreter.list_items(source) if is_list else [source]:
-                scope = Scope({**variables, "item": item})
-                if item.data is not None and interpreter.render(role.get("if", True), scope).data:
+            for scope in _iter_item_scopes(interpreter, obj, kind, role):
+                is_declared = interpreter.look_up("item", scope).data is not None
+                if is_declared and interpreter.render(role.get("if", True), scope).data:
                     pods.append(_build_pod(interpreter, role, scope))
-        interpreter.call_required(fields["spec"])
+        interpreter.call_required(Value(obj.data, ()).get("spec"))
     except RecursionError as error:
         raise ModelError("is circular or nested too deeply", Value()) from error
     return pods
+
+
+def list_read_fields(obj: KubeObject, kind: WorkloadKind) -> set[FieldPath]:
+    """Return the paths that the roles read in any branch, including those of unset fields."""
+    recorder = FieldRecorder()
+    for role in kind.roles:
+        # A branch that the object does not take may need a field that it lacks.
+        with suppress(ModelError, RecursionError):
+            for scope in _iter_item_scopes(recorder, obj, kind, role):
+                origins: dict[FieldPath, FieldPath] = {}
+                recorder.to_json(recorder.render(role["spec"], scope), (), origins)
+                recorder.fields.update(origins.values())
+                recorder.render(role.get("partial"), scope)
+    return recorder.fields
+
+
+def _iter_item_scopes(
+    interpreter: Interpreter, obj: KubeObject, kind: WorkloadKind, role: Json
+) -> Iterator[Scope]:
+    """Yield the variables of a role for each `item` that may declare it."""
+    root = Value(obj.data, ())
+    fields = {name: root.get(name) for name in _OBJECT_FIELDS}
+    variables = {**fields, **kind.variables, **role.get("let", {})}
+    source = interpreter.render(role.get("for", "=spec"), Scope(variables))
+    is_list = "for" in role and isinstance(source.data, list)
+    for item in interpreter.list_items(source) if is_list else [source]:
+        yield Scope({**variables, "item": item})
 
 
 def _build_pod(interpreter: Interpreter, role: Json, scope: Scope) -> BuiltPod:

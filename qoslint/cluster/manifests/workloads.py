@@ -19,6 +19,7 @@ from typing import NamedTuple
 from qoslint.cluster.manifests.api_types import ApiType, find_intended_type, has_unserved_type
 from qoslint.cluster.manifests.expressions import ModelError, ObjectFinder
 from qoslint.cluster.manifests.kinds import (
+    GapExtent,
     KindRegistry,
     ModelGap,
     PodTemplatePaths,
@@ -136,6 +137,11 @@ class Workload:
     def operator_changes(self) -> str:
         """A clause that describes the unknown changes by an operator, or empty."""
         return "; ".join(gap.reason for gap in self.gaps)
+
+    @property
+    def is_run_template(self) -> bool:
+        """Whether the pods belong to a reusable template, which each run can change."""
+        return any(gap.extent is GapExtent.OVERRIDES for gap in self.gaps)
 
     @property
     def assumed_gaps(self) -> tuple[ModelGap, ...]:

@@ -53,7 +53,7 @@ kinds:
             unknown: resources
             assumeDefaults: true
             reason: default resources come from workflow-controller-configmap, which was not found
-          - $if: =kind == 'WorkflowTemplate'
+          - $if: =kind in ['WorkflowTemplate', 'ClusterWorkflowTemplate']
             unknown: overrides
             reason: each Workflow can patch the template's pods
           - $if: =kind == 'ClusterWorkflowTemplate'

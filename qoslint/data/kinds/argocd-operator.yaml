@@ -5,6 +5,8 @@ version: commit cf5d1c02
 kinds:
   - groups: [argoproj.io]
     kinds: [ArgoCD]
+    # The add-ons are unknown, and current versions no longer create Grafana.
+    resources: [spec.sso.resources, spec.sso.keycloak.resources, spec.imageUpdater.resources, spec.grafana.resources]
     let:
       sharding: =spec.controller.sharding
       hasRedis: =spec.redis.enabled != False and not spec.redis.remote

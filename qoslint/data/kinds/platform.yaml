@@ -65,10 +65,10 @@ kinds:
     resources: ["spec.containers[].resources", "spec.initContainers[].resources"]
   - groups: [actions.github.com]
     kinds: [AutoscalingRunnerSet, EphemeralRunnerSet]
-    pods:
-      - spec: spec.template.spec
-        partial:
-          - {unknown: sidecars, reason: the runner controller adds containers in some container modes}
+    # The Helm chart adds the containers of a container mode; the controller adds none.
+    pods: [{spec: spec.template.spec}]
+    resources: ["spec.listenerTemplate.spec.containers[].resources"]
+    priorityClass: [spec.listenerTemplate.spec.priorityClassName]
   - groups: [kyverno.io]
     kinds: [ClusterPolicy, Policy]
     # Their patterns and patches only resemble pods.

@@ -6,6 +6,8 @@ version: commit d0c3b9ce6
 kinds:
   - groups: [ceph.rook.io]
     kinds: [CephCluster]
+    # These size one-time jobs, or OSDs by their node and device class.
+    resources: [spec.resources.*, "spec.storage.nodes[].resources"]
     let: &shared
       cluster: =spec
       container: =daemon
@@ -81,6 +83,7 @@ kinds:
           - {$if: =logCollector, unknown: sidecars, reason: some Rook versions add a log collector}
   - groups: [ceph.rook.io]
     kinds: [CephFilesystem, CephObjectStore]
+    resources: [spec.gateway.opsLogSidecar.resources]
     let:
       <<: *shared
       cluster: =objects('CephCluster.ceph.rook.io')[0].spec

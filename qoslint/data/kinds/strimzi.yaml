@@ -6,6 +6,8 @@ version: 1.3.0-SNAPSHOT
 kinds:
   - groups: [kafka.strimzi.io]
     kinds: [Kafka]
+    # Current versions no longer create these containers.
+    resources: [spec.*.tlsSidecar.resources, spec.jmxTrans.resources]
     let: &shared
       cluster: =metadata.name
       kafka: =spec.kafka

@@ -104,7 +104,7 @@ kinds:
           - $if: =not task.steps
             unknown: resources
             reason: the referenced Task or Pipeline was not found
-          - $if: =kind in ['Task', 'Pipeline'] and task.steps
+          - $if: =kind in ['Task', 'ClusterTask', 'Pipeline'] and task.steps
             unknown: overrides
             reason: each run can set its own resources
           - $if: =kind == 'ClusterTask'

@@ -4,6 +4,8 @@ version: commit d0d258c8
 kinds:
   - groups: [operator.victoriametrics.com]
     kinds: [VMSingle, VMCluster, VMAgent, VMAlert, VMAlertmanager, VMAuth, VLSingle]
+    # The pods with these containers are partly unknown.
+    resources: [spec.vmBackup.resources, spec.vmstorage.vmBackup.resources, spec.requestsLoadBalancer.spec.resources]
     let:
       # The default [request, limit] of each container.
       sizes:

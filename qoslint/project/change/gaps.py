@@ -197,7 +197,7 @@ def _iter_gaps(state: ProjectState) -> Iterator[tuple[Hashable, str]]:
         for path in dict.fromkeys(paths):
             yield (cause, state.read_text(path) or path), f"{path} ({cause})"
     for group in coverage.unchecked:
-        if group.kind in ("object", "pod"):
+        if group.kind in ("object", "setting", "pod"):
             for name in group.names:
                 yield (group.cause, name), f"{name} ({group.cause})"
     tool_files = set(discovery.tool_files)

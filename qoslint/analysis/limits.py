@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.cluster.admission.effective_pod import explain_unknown_rank
+from qoslint.cluster.admission.effective_pod import EffectivePod, explain_unknown_rank
 from qoslint.cluster.admission.pod_evaluation import PodEvaluation
 from qoslint.cluster.admission.wording import describe_container, format_resource_name
 from qoslint.cluster.nodes.fit import select_fitting
@@ -49,16 +49,16 @@ class ResourceBounds(NamedTuple):
         return format_resource_name(self.resource)
 
 
-def iter_resource_bounds(evaluation: PodEvaluation, resource: str) -> Iterator[ResourceBounds]:
+def iter_resource_bounds(effective: EffectivePod, resource: str) -> Iterator[ResourceBounds]:
     """Yield the pod-level bounds if they limit `resource`, else those of each container.
 
     Injected containers and init containers other than sidecars are skipped.
     """
-    pod = evaluation.effective.pod
+    pod = effective.pod
     if pod.resources is not None and resource in pod.resources.limits:
         yield _build_bounds(("resources",), None, resource, pod.resources)
         return
-    injected = {path for path, _ in evaluation.effective.injected_containers}
+    injected = {path for path, _ in effective.injected_containers}
     for path, container in pod.containers_with_paths():
         if container.type is not ContainerType.INIT and path not in injected:
             yield _build_bounds((*path, "resources"), container, resource, container.resources)
@@ -71,7 +71,7 @@ def find_loosest_bounds(evaluation: PodEvaluation, resource: str) -> ResourceBou
         limit, request = bound.limit or ZERO, bound.request or ZERO
         return limit.nanos == 0, limit.nanos - request.nanos
 
-    return max(iter_resource_bounds(evaluation, resource), key=excess, default=None)
+    return max(iter_resource_bounds(evaluation.effective, resource), key=excess, default=None)
 
 
 def _build_bounds(
@@ -112,7 +112,7 @@ class Overcommit(NamedTuple):
         limited = (
             (member, bound)
             for member in self.members
-            for bound in iter_resource_bounds(member.evaluation, MEMORY)
+            for bound in iter_resource_bounds(member.evaluation.effective, MEMORY)
             if bound.limit is not None
         )
         return max(limited, key=lambda pair: _compute_gap(pair[1]), default=None)
@@ -230,7 +230,7 @@ def _compute_largest_limit(evaluation: PodEvaluation) -> int:
             total,
             *(
                 bound.limit.value()
-                for bound in iter_resource_bounds(evaluation, MEMORY)
+                for bound in iter_resource_bounds(evaluation.effective, MEMORY)
                 if bound.limit
             ),
         ]
@@ -242,7 +242,9 @@ def _check_against_hosts(
 ) -> Iterator[UnreachableLimit]:
     usable = max(usable_by_node)
     kubelet = hosts[usable_by_node.index(usable)]
-    limited = [bound for bound in iter_resource_bounds(member.evaluation, MEMORY) if bound.limit]
+    limited = [
+        bound for bound in iter_resource_bounds(member.evaluation.effective, MEMORY) if bound.limit
+    ]
     oversized = [bound for bound in limited if bound.limit and bound.limit.value() > usable]
     total = compute_max_memory(member.evaluation.effective.pod, kubelet.features)
     if oversized:

@@ -51,8 +51,10 @@ class UnreadValue:
     suggestions: tuple[FieldPath, ...]
     """The most similar keys that have an effect."""
     location: Location
-    is_own_default: bool
-    """Whether it is in the values.yaml of a chart whose templates the repository maintains."""
+    has_own_templates: bool
+    """Whether the repository maintains the chart's templates."""
+    template: str
+    """The template that should read the key, or "" if nothing shows that one should."""
     alternatives: tuple[FieldPath, ...]
     """The keys that are set for the same component, which apply instead."""
     is_null: bool

@@ -111,10 +111,10 @@ class UnreadValueSearch:
         for (_, setting, _), origin in zip(unread, origins, strict=True):
             values_by_file[origin.location.file].add(setting.value)
         used = {origin.identity for origin in self._trace([*self._iter_used(values_by_file)])}
-        for (release, setting, item), origin in zip(unread, origins, strict=True):
+        for (release, _, item), origin in zip(unread, origins, strict=True):
             is_editable = not (origin.location.remote_file or is_mounted(origin.location.file))
             if is_editable and origin.identity not in used:
-                results.append(self._build_value(release, setting, item, origin))
+                results.append(self._build_value(release, item, origin))
         return results
 
     def _list_releases(self, statuses: Iterable[TargetStatus]) -> list[_Release]:
@@ -312,22 +312,20 @@ class UnreadValueSearch:
     def _resolve(self, file: str) -> str:
         return self._checkout.resolve(file) or file
 
-    def _build_value(
-        self, release: _Release, setting: Setting, unread: UnreadKey, origin: _Origin
-    ) -> UnreadValue:
+    def _build_value(self, release: _Release, unread: UnreadKey, origin: _Origin) -> UnreadValue:
         location, field, _ = origin
         inner = unread.key[len(unread.name) :]
         if inner and field and field.path and field.path[-len(inner) :] == inner:
             block = replace(field, path=field.path[: -len(inner)])
             location = Location(block.file, self._files.locate(block))
-        is_default = setting.source not in (*release.chart.layers, *release.chart.parameters)
         return UnreadValue(
             release.status,
             release.chart.release,
             unread.name,
             unread.suggestions,
             location,
-            is_own_default=is_default and unread.has_own_templates,
+            has_own_templates=unread.has_own_templates,
+            template=unread.template,
             alternatives=unread.alternatives,
             is_null=unread.is_null,
         )

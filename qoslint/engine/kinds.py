@@ -7,10 +7,11 @@ rules read according to this table, whether they are built in or come from a plu
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from enum import Enum, IntEnum, auto
 
+from qoslint.cluster.admission.effective_pod import Fact
 from qoslint.cluster.assembly.spec import EXPECTATION_KEYWORD, PRIORITY_KEYWORD
 from qoslint.cluster.mutation.generation import GENERATOR_KINDS
 from qoslint.config.loader import Config
@@ -60,6 +61,16 @@ class CheckKind:
     requires: Input | None = None
     filter: Filter = Filter.CLUSTER
     is_suppressible: bool = True
+    needs: Fact | None = None
+    """What must be known about the pods of a workload. The check is not called for the others."""
+
+    def iter_subjects(self, run: CheckInput) -> Iterator[CheckSubject]:
+        """Yield the subjects of a run that have what the kind needs."""
+        for subject in self.collect(run):
+            # The workloads of one subject have the same pod.
+            evaluated = subject.affected_objects[0].evaluated if self.needs else None
+            if self.needs is None or (evaluated and evaluated.is_known(self.needs)):
+                yield subject
 
 
 def _has_quota(_: Config, summary: TargetSummary) -> bool:
@@ -105,10 +116,12 @@ NEW_SUPPRESSION_CHECK = CheckKind(
 
 CHECK_KINDS = (
     # The plugin API publishes these four.
-    CheckKind("check_pod", "PodView", subjects.collect_pods),
+    CheckKind("check_pod", "PodView", subjects.collect_pods, needs=Fact.CLASS),
     CheckKind("check_workload", "WorkloadView", subjects.collect_workloads),
     CheckKind("check_object", "ObjectView", subjects.collect_objects),
     CheckKind("check_namespace", "NamespaceView", subjects.collect_namespaces, Extent.NAMESPACE),
+    CheckKind("check_amounts", "AdmittedWorkload", subjects.collect_admitted, needs=Fact.AMOUNTS),
+    CheckKind("check_class", "AdmittedWorkload", subjects.collect_admitted, needs=Fact.CLASS),
     CheckKind("check_declared", "DeclaredObject", subjects.collect_declared_objects),
     CheckKind("check_context", "EvaluatedCluster", subjects.collect_clusters),
     CheckKind(
@@ -133,7 +146,13 @@ CHECK_KINDS = (
         Extent.PROJECT,
         _has_expect_section,
     ),
-    CheckKind("check_usage", "MeasuredRequest", subjects.collect_usage, requires=Input.USAGE),
+    CheckKind(
+        "check_usage",
+        "MeasuredRequest",
+        subjects.collect_usage,
+        requires=Input.USAGE,
+        needs=Fact.AMOUNTS,
+    ),
     CheckKind(
         "check_change",
         "WorkloadChange",

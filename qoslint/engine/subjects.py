@@ -31,7 +31,7 @@ from qoslint.core.findings import FieldRef, Location, ObjectId
 from qoslint.discovery.result import UnreadValue
 from qoslint.k8s.admission.scope import ScopeObjectError
 from qoslint.plugin.pods import PodView
-from qoslint.plugin.workloads import NamespaceView, ObjectView, WorkloadView
+from qoslint.plugin.workloads import AdmittedWorkload, NamespaceView, ObjectView, WorkloadView
 from qoslint.source.document import Document, DocumentKey, InvalidDocument
 from qoslint.usage.sizing import MeasuredRequest
 
@@ -106,21 +106,26 @@ def collect_pods(run: CheckInput) -> Iterator[CheckSubject]:
         for evaluation, workloads in cluster.evaluations:
             by_main: dict[int, list[EvaluatedWorkload]] = {}
             for member in workloads:
-                # Skip templates that an operator completes: their final pod is unknown.
-                if not member.workload.operator_changes:
-                    by_main.setdefault(find_main_container(member.workload), []).append(member)
+                by_main.setdefault(find_main_container(member.workload), []).append(member)
             for index, members in by_main.items():
                 view = PodView(evaluation.effective, evaluation.kubelets, None, evaluation, index)
                 yield CheckSubject(view, tuple(map(_build_affected_object, members)))
 
 
-def collect_workloads(run: CheckInput) -> Iterator[CheckSubject]:
+def collect_workloads(
+    run: CheckInput, view: type[WorkloadView] = WorkloadView
+) -> Iterator[CheckSubject]:
     """Yield each workload, even if its pods are rejected or unknown."""
     for cluster in run.clusters:
-        build_view = partial(WorkloadView, kubelets=cluster.kubelets)
+        build_view = partial(view, kubelets=cluster.kubelets)
         for evaluated in cluster.workloads:
             affected = (_build_affected_object(evaluated),)
             yield CheckSubject(evaluated, affected, build_view=build_view)
+
+
+def collect_admitted(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield each workload for a kind of check that needs a fact about its pods."""
+    return collect_workloads(run, AdmittedWorkload)
 
 
 def collect_objects(run: CheckInput) -> Iterator[CheckSubject]:

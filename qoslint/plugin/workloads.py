@@ -219,6 +219,17 @@ class WorkloadView(ObjectView):
         return report_rejection(self.evaluated, rejection)
 
 
+class AdmittedWorkload(WorkloadView):
+    """Internal: a workload whose pod is known as far as the kind of check declares."""
+
+    @cached_property
+    def pod(self) -> PodView:
+        """The pod after admission."""
+        pod = super().pod
+        assert pod is not None
+        return pod
+
+
 class NamespaceView:
     """A namespace of one cluster, with all its workloads, whether they are selected or not."""
 

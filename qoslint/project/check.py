@@ -84,7 +84,7 @@ def run_rules(
     scanned = _scan_for_suppressions(checked)
     run = run_checks(
         rules,
-        lambda kind: kind.collect(check_input),
+        lambda kind: kind.iter_subjects(check_input),
         partial(locate_refs, documents=documents),
         [item.workload for cluster in checked.clusters for item in cluster.workloads],
         partial(_needs_lines, state, scanned.commented_sources),

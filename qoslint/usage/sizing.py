@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload
+from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload, Fact
 from qoslint.cluster.admission.pod_names import PodOwner, build_pod_owner
 from qoslint.cluster.admission.wording import format_resource_name
 from qoslint.cluster.assembly.cluster import Cluster
@@ -228,21 +228,11 @@ def iter_measured_requests(
     if not measurements.pods:
         return
     for evaluated in cluster.workloads:
-        if (effective := evaluated.effective) and has_known_amounts(evaluated):
+        if (effective := evaluated.effective) and evaluated.is_known(Fact.AMOUNTS):
             owner = build_pod_owner(evaluated)
             pod = _MeasuredPod(cluster.cluster, evaluated, owner, effective, measurements, headroom)
             for resource in SIZED_RESOURCES:
                 yield from pod.pair_requests(resource)
-
-
-def has_known_amounts(evaluated: EvaluatedWorkload) -> bool:
-    """Return whether the pods may be admitted, with known requests and limits."""
-    effective = evaluated.effective
-    if effective is None or effective.admitted is False or evaluated.workload.operator_changes:
-        return False
-    # An unknown sidecar can hide the class of the pod, but changes no other container.
-    is_only_extended = len(effective.outcomes) == 1 and not effective.unknown_mutators
-    return effective.qos is not None or (bool(effective.injection.unknown) and is_only_extended)
 
 
 @dataclass(frozen=True)
@@ -267,7 +257,7 @@ class _MeasuredPod:
             if usage := self.measurements.containers.get((self.owner, container.name, resource)):
                 pairs.append(self._pair(container.name, path, container.resources, resource, usage))
         # An unknown sidecar adds to both the usage and the request of the pod.
-        if pairs or self.effective.injection.unknown:
+        if pairs or self.effective.has_unknown_containers:
             return pairs
         if len(self.owner.running) == 1 and not pod.overhead:
             only = pod.containers[0]
@@ -304,4 +294,4 @@ class _MeasuredPod:
         effective = self.effective
         total = compute_eviction_requests(effective.pod, effective.features)[MEMORY]
         usage = self.measurements.pods[self.owner, UsageResource.MEMORY]
-        return not effective.injection.unknown and usage.peak > total.value()
+        return not effective.has_unknown_containers and usage.peak > total.value()

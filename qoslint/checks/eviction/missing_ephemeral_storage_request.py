@@ -14,17 +14,15 @@ from qoslint.plugin import (
     RelatedField,
     RuleOptions,
     Severity,
-    WorkloadView,
     join_truncated,
 )
+from qoslint.plugin.workloads import AdmittedWorkload
 
 
-def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Problem]:
+def check_class(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[Problem]:
     """Report an evictable pod that writes to a disk emptyDir without a storage request."""
     pod = workload.evictable_pod
     if pod is None or not (disks := find_scratch_disks(workload.evaluated)):
-        return
-    if pod.qos is None or workload.is_changed_by_operator:
         return
     importance = infer_importance(workload.evaluated)
     if importance is None and options["pods"] != "all":

@@ -5,19 +5,21 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.analysis.limits import iter_resource_bounds
-from qoslint.plugin import MEMORY, OBJECT, PodView, Problem, RelatedField
+from qoslint.plugin import MEMORY, OBJECT, Problem, RelatedField
+from qoslint.plugin.workloads import AdmittedWorkload
 
 
-def check_pod(pod: PodView) -> Iterator[Problem]:
+def check_amounts(workload: AdmittedWorkload) -> Iterator[Problem]:
     """Report the first container without a memory limit in a pod of critical priority.
 
     Static pods are exempt: they run node components, which are risky to limit.
     """
+    pod = workload.pod
     if pod.is_static or not pod.is_critical:
         return
     unlimited = [
         (pod.ref(*bounds.path, "limits", MEMORY), bounds.owner)
-        for bounds in iter_resource_bounds(pod.evaluation, MEMORY)
+        for bounds in iter_resource_bounds(pod.effective, MEMORY)
         if bounds.limit is None or bounds.limit.nanos == 0
     ]
     if not unlimited:

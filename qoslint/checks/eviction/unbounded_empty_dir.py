@@ -6,15 +6,14 @@ from collections.abc import Iterator
 
 from qoslint.analysis.priorities import infer_importance
 from qoslint.analysis.volumes import find_scratch_disks
-from qoslint.plugin import EPHEMERAL_STORAGE, OBJECT, Problem, RuleOptions, Severity, WorkloadView
+from qoslint.plugin import EPHEMERAL_STORAGE, OBJECT, Problem, RuleOptions, Severity
+from qoslint.plugin.workloads import AdmittedWorkload
 
 
-def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Problem]:
+def check_class(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[Problem]:
     """Report each writable disk emptyDir that has no limit or an unreachable sizeLimit."""
     pod = workload.evictable_pod
     if pod is None or not (disks := find_scratch_disks(workload.evaluated)):
-        return
-    if pod.qos is None or workload.is_changed_by_operator:
         return
     limit = pod.limit(EPHEMERAL_STORAGE)
     is_selected = options["pods"] == "all" or infer_importance(workload.evaluated) is not None

@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.plugin import MEMORY, OBJECT, PodView, Problem, RuleOptions, matches_any_wildcard
+from qoslint.plugin.workloads import AdmittedWorkload
 
 
-def check_pod(pod: PodView, options: RuleOptions) -> Iterator[Problem]:
+def check_amounts(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[Problem]:
     """Report each long-running container that matches `images` and has a memory limit."""
+    pod = workload.pod
     nodes = _describe_affected_nodes(pod)
     if pod.is_windows or not nodes:
         return

@@ -23,15 +23,16 @@ from qoslint.plugin import (
     RuleOptions,
     WorkloadView,
 )
+from qoslint.plugin.workloads import AdmittedWorkload
 
 _PROGRAM_FIELDS = ("image", "command", "args")
 
 
-def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Problem]:
+def check_amounts(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[Problem]:
     """Report each heap that can exceed its memory limit, or reach `percent` of it."""
     pod = workload.pod
     # A Helm test runs for just a moment, and shares ConfigMaps for their other entries.
-    if pod is None or workload.is_changed_by_operator or "test" in workload.evaluated.workload.tags:
+    if "test" in workload.evaluated.workload.tags:
         return
     for container in pod.containers:
         limit = container.limit(MEMORY)

@@ -9,18 +9,19 @@ from qoslint.plugin import (
     OBJECT,
     FieldPart,
     FieldPath,
-    PodView,
     Problem,
     RuleOptions,
     parse_quantity,
 )
+from qoslint.plugin.workloads import AdmittedWorkload
 
 _KIB = parse_quantity("1Ki")
 """QOS701 reports smaller limits, which have the wrong suffix."""
 
 
-def check_pod(pod: PodView, options: RuleOptions) -> Iterator[Problem]:
+def check_amounts(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[Problem]:
     """Report each container or pod memory limit from 1Ki up to, but excluding, `floor`."""
+    pod = workload.pod
     if pod.is_windows:
         return
     floor = options["floor"]

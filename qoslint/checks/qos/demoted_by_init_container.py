@@ -7,17 +7,17 @@ from itertools import groupby
 from operator import attrgetter
 
 from qoslint.cluster.admission.wording import describe_block
-from qoslint.plugin import OBJECT, FieldPart, Problem, WorkloadView
+from qoslint.plugin import OBJECT, FieldPart, Problem
+from qoslint.plugin.workloads import AdmittedWorkload
 
 
-def check_workload(workload: WorkloadView) -> Iterator[Problem]:
+def check_class(workload: AdmittedWorkload) -> Iterator[Problem]:
     """Report each init container or sidecar, if only these prevent Guaranteed.
 
     QOS151 and QOS153 cover injected containers, which the manifest cannot edit.
     """
-    effective = workload.evaluated.effective
-    pod = workload.pod if effective and effective.pod.init_containers else None
-    if pod is None or pod.qos is None or workload.is_changed_by_operator:
+    pod = workload.pod
+    if not pod.effective.pod.init_containers:
         return
     evaluation = pod.evaluation
     if not evaluation.is_demoted_by_init:

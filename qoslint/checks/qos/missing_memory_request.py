@@ -16,28 +16,44 @@ from qoslint.plugin import (
     Severity,
     WorkloadView,
 )
+from qoslint.plugin.workloads import AdmittedWorkload
 
+_FIELD = ("resources", "requests", MEMORY)
 _LIKE_BEST_EFFORT = "so it is evicted like a BestEffort pod"
 
 
-def check_workload(workload: WorkloadView) -> Iterator[Problem]:
+def check_amounts(workload: AdmittedWorkload) -> Iterator[Problem]:
     """Warn about the main container, and note other ones. QOS106 covers zeros that matter."""
     pod = workload.pod
-    if pod is None or pod.qos is not QOSClass.BURSTABLE or pod.is_critical:
+    if QOSClass.BURSTABLE not in workload.possible_classes or pod.is_critical:
         return
     unsized = [item for item in pod.list_unsized_containers() if _is_editable(workload, pod, item)]
-    if workload.is_changed_by_operator or not _lacks_request(pod, unsized):
+    if not _lacks_request(pod, unsized):
         return
-    zeros, _ = find_significant_zeros(pod.evaluation)
-    if not zeros:
+    if pod.qos is None or pod.effective.gaps:
+        yield from _report_main_container(pod, unsized)
+    elif not find_significant_zeros(pod.evaluation)[0]:
         yield from _report_unsized(pod, unsized)
+
+
+def _report_main_container(pod: PodView, unsized: list[ContainerView]) -> Iterator[Problem]:
+    """Say only what holds whatever an unknown sidecar requests."""
+    if unsized and unsized[0].path == pod.main_container.path:
+        first, *others = unsized
+        yield Problem(
+            first.ref(*_FIELD),
+            f"{OBJECT} has no memory request for its main {first.label}.",
+            related=tuple(item.report_unsized(*_FIELD) for item in others),
+        )
 
 
 def _lacks_request(pod: PodView, unsized: list[ContainerView]) -> bool:
     pod_level = pod.effective.pod.resources
     if pod_level is None:
         return bool(unsized)
-    return pod.evaluation.requests_no_memory or (bool(unsized) and MEMORY not in pod_level.requests)
+    return not pod.eviction_request(MEMORY).nanos or (
+        bool(unsized) and MEMORY not in pod_level.requests
+    )
 
 
 def _is_editable(workload: WorkloadView, pod: PodView, container: ContainerView) -> bool:
@@ -47,11 +63,10 @@ def _is_editable(workload: WorkloadView, pod: PodView, container: ContainerView)
 
 def _report_unsized(pod: PodView, unsized: list[ContainerView]) -> Iterator[Problem]:
     evaluation = pod.evaluation
-    field = ("resources", "requests", MEMORY)
     is_main_unsized = bool(unsized) and unsized[0].path == pod.main_container.path
     if evaluation.requests_no_memory and evaluation.uses_pod_level_resources:
         yield Problem(
-            pod.ref(*field),
+            pod.ref(*_FIELD),
             f"{OBJECT} has pod-level resources without a memory request, {_LIKE_BEST_EFFORT}.",
             severity=None if is_main_unsized else Severity.NOTE,
             help="Add a memory request to the pod-level resources.",
@@ -69,8 +84,8 @@ def _report_unsized(pod: PodView, unsized: list[ContainerView]) -> Iterator[Prob
     else:
         message = f"{capitalize_first(first.label)} of {OBJECT} has no memory request."
     yield Problem(
-        first.ref(*field),
+        first.ref(*_FIELD),
         message,
-        related=tuple(item.report_unsized(*field) for item in others),
+        related=tuple(item.report_unsized(*_FIELD) for item in others),
         severity=None if is_main_unsized else Severity.NOTE,
     )

@@ -10,17 +10,23 @@ from qoslint.plugin import OBJECT, FieldPart, PodView, Problem, Severity, join_w
 
 
 def check_pod(pod: PodView) -> Iterator[Problem]:
-    """Report the pod-level resources, as a note if only distant versions differ."""
-    others = list(find_qos_on_other_versions(pod.evaluation))
+    """Report the pod-level resources, as a note if they apply and only distant versions differ."""
     block, features = pod.effective.authored.resources, pod.effective.features
-    if not others or block is None:
+    if block is None:
+        return
+    others = list(find_qos_on_other_versions(pod.evaluation))
+    is_dropped = bool(block.requests or block.limits) and pod.effective.pod.resources is None
+    if not (others or is_dropped):
         return
     version, handling = features.version, describe_pod_level_handling(block, features)
     gates = "" if features == resolve_features(version) else " with this cluster's feature gates"
+    difference = f" but {join_with_and(map(str, others))}" if others else ""
     is_near = any(other.is_near(version) for other in others)
     yield Problem(
         pod.ref("resources", part=FieldPart.KEY),
-        f"{OBJECT} is {pod.qos} on Kubernetes {version}{gates} ({handling}) but "
-        f"{join_with_and(map(str, others))}.",
-        severity=None if is_near else Severity.NOTE,
+        f"{OBJECT} is {pod.qos} on Kubernetes {version}{gates} ({handling}){difference}.",
+        severity=None if is_near or is_dropped else Severity.NOTE,
+        help=f"Move `resources` into {pod.main_container.label}, beside `image`."
+        if is_dropped
+        else "",
     )

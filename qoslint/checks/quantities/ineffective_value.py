@@ -27,12 +27,23 @@ def check_unread_value(value: UnreadValue) -> Iterator[Problem]:
     if value.suggestions:
         yield Problem(value.ref, f"{message}; did you mean {_join_keys(value.suggestions)}?")
         return
-    advice = "Read it in a template, or remove it." if value.is_own_default else "Remove it."
-    if value.alternatives:
-        advice = (
-            f"Remove it, and check the amounts in {_join_keys(value.alternatives)}, which is set."
+    yield Problem(value.ref, f"{message}, because no template reads it.", help=_advise(value))
+
+
+def _advise(value: UnreadValue) -> str:
+    """Removing a setting that was meant to work ends the finding, and keeps the fault."""
+    if value.template and not value.has_own_templates:
+        return (
+            f"The chart documents it, but its template {value.template} does not read it. Upgrade "
+            "the chart or patch its output. Remove it only if you do not need it."
         )
-    yield Problem(value.ref, f"{message}, because no template reads it.", help=advice)
+    if value.alternatives:
+        keys = _join_keys(value.alternatives)
+        return f"Remove it, and check the amounts in {keys}, which is set."
+    if value.has_own_templates:
+        template = f"the template {value.template}" if value.template else "a template"
+        return f"Read it in {template}. Remove it only if you do not need it."
+    return "Remove it."
 
 
 def _join_keys(keys: Iterable[FieldPath]) -> str:

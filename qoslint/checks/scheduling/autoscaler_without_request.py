@@ -19,6 +19,7 @@ from qoslint.plugin import (
     WorkloadView,
     join_truncated,
 )
+from qoslint.plugin.workloads import AdmittedWorkload
 
 
 class _MissingRequest(NamedTuple):
@@ -27,11 +28,9 @@ class _MissingRequest(NamedTuple):
     block: ResourceBlock
 
 
-def check_workload(workload: WorkloadView) -> Iterator[Problem]:
+def check_amounts(workload: AdmittedWorkload) -> Iterator[Problem]:
     """Report, in one problem, the utilization targets that the controller cannot compute."""
-    pod = workload.pod if workload.evaluated.scalers else None
-    if pod is None or workload.is_changed_by_operator or pod.effective.unknown_mutators:
-        return
+    pod = workload.pod
     missing = []
     for scaler in workload.evaluated.scalers:
         for target in scaler.utilization:

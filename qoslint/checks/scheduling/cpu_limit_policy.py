@@ -8,22 +8,23 @@ from qoslint.analysis.limits import iter_resource_bounds
 from qoslint.plugin import (
     CPU,
     OBJECT,
-    PodView,
     Problem,
     QOSClass,
     RuleOptions,
     matches_any_wildcard,
 )
+from qoslint.plugin.workloads import AdmittedWorkload
 
 
-def check_pod(pod: PodView, options: RuleOptions) -> Iterator[Problem]:
+def check_amounts(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[Problem]:
     """Report each long-running container that violates the `cpu-limits` option."""
+    pod = workload.pod
     policy = options["cpu-limits"]
     if policy == "ignore" or not matches_any_wildcard(pod.namespace, options["namespaces"]):
         return
-    is_guaranteed = pod.qos is QOSClass.GUARANTEED
-    is_forbidden = policy == "forbidden" or (policy == "guaranteed-only" and not is_guaranteed)
-    for bounds in iter_resource_bounds(pod.evaluation, CPU):
+    may_be_guaranteed = QOSClass.GUARANTEED in workload.possible_classes
+    is_forbidden = policy == "forbidden" or (policy == "guaranteed-only" and not may_be_guaranteed)
+    for bounds in iter_resource_bounds(pod.effective, CPU):
         path = (*bounds.path, "limits", CPU)
         has_limit = bounds.limit is not None and bounds.limit.nanos != 0
         if is_forbidden and has_limit:

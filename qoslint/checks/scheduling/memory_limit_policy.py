@@ -8,23 +8,24 @@ from qoslint.analysis.limits import iter_resource_bounds
 from qoslint.plugin import (
     MEMORY,
     OBJECT,
-    PodView,
     Problem,
     Quantity,
     RuleOptions,
     matches_any_wildcard,
     parse_quantity,
 )
+from qoslint.plugin.workloads import AdmittedWorkload
 
 _ZERO = parse_quantity("0")
 
 
-def check_pod(pod: PodView, options: RuleOptions) -> Iterator[Problem]:
+def check_amounts(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[Problem]:
     """Report each long-running container that violates the `memory-limits` option."""
+    pod = workload.pod
     if not matches_any_wildcard(pod.namespace, options["namespaces"]):
         return
     policy = options["memory-limits"]
-    for bounds in iter_resource_bounds(pod.evaluation, MEMORY):
+    for bounds in iter_resource_bounds(pod.effective, MEMORY):
         if violation := _describe_violation(bounds.request or _ZERO, bounds.limit, options):
             path = (*bounds.path, "limits", MEMORY)
             yield Problem(

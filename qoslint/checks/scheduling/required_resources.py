@@ -10,15 +10,16 @@ from qoslint.k8s.api.quantity import ZERO
 from qoslint.plugin import (
     OBJECT,
     ContainerView,
-    PodView,
     Problem,
     RuleOptions,
     matches_any_wildcard,
 )
+from qoslint.plugin.workloads import AdmittedWorkload
 
 
-def check_pod(pod: PodView, options: RuleOptions) -> Iterator[Problem]:
+def check_amounts(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[Problem]:
     """Report each field of each container that violates the policy."""
+    pod = workload.pod
     if not matches_any_wildcard(pod.namespace, options["namespaces"]):
         return
     pod_level = pod.effective.pod.resources or Resources()

@@ -14,6 +14,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
+from enum import Enum, auto
 
 from qoslint.cluster.admission.partial_pods import OPERATOR_CHANGES, find_possible_classes
 from qoslint.cluster.admission.rejections import WorkloadRejection
@@ -22,7 +23,7 @@ from qoslint.cluster.assembly.expectations import Expectation
 from qoslint.cluster.assembly.scopes import NamespaceScope
 from qoslint.cluster.manifests.autoscalers import HorizontalAutoscaler, ScaledAmounts
 from qoslint.cluster.manifests.heaps import ConfigMapFinder, ConfigMapMatch
-from qoslint.cluster.manifests.kinds import ModelGap
+from qoslint.cluster.manifests.kinds import GapExtent, ModelGap
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.cluster.manifests.workloads import UNKNOWN_KIND, Workload
 from qoslint.cluster.mutation.webhooks import NO_INJECTION, InjectionPlan, InjectionTrigger
@@ -36,6 +37,15 @@ from qoslint.k8s.api.pod import Pod, is_critical_pod
 from qoslint.k8s.api.qos import QOSClass
 
 _WORD_SEPARATOR = re.compile(r"[-_./]")
+
+
+class Fact(Enum):
+    """Something about a pod that can be known or unknown on its own."""
+
+    AMOUNTS = auto()
+    """The requests and limits of each declared container. An unknown sidecar changes none."""
+    CLASS = auto()
+    """The QoS class, of a pod that no operator completes in unknown ways."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -114,6 +124,11 @@ class EffectivePod:
         if self.injection.unknown and self._is_admission_uncertain(result):
             return None
         return result
+
+    @property
+    def has_unknown_containers(self) -> bool:
+        """Whether an injector or operator may add to the pod, so that its totals are unknown."""
+        return bool(self.gaps or self.injection.unknown)
 
     @property
     def _is_exact(self) -> bool:
@@ -198,6 +213,21 @@ class EvaluatedWorkload:
     def qos(self) -> QOSClass | None:
         """The QoS class. None if the pods are rejected or their class is unknown."""
         return None if self.effective is None else self.effective.qos
+
+    def is_known(self, fact: Fact) -> bool:
+        """Return whether the pods may be admitted, and a fact about them is known."""
+        effective = self.effective
+        if effective is None or effective.admitted is False:
+            return False
+        if not effective.gaps and effective.qos is not None:
+            return True
+        if fact is Fact.CLASS or not effective.has_unknown_containers:
+            return False
+        names = {container.name for _, container in effective.pod.containers_with_paths()}
+        for gap in effective.gaps:
+            if gap.extent is not GapExtent.SIDECARS or not names.isdisjoint(gap.containers):
+                return False
+        return len(effective.outcomes) == 1 and not effective.unknown_mutators
 
     @property
     def steps(self) -> tuple[AdmissionStep, ...]:

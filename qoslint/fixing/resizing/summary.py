@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import NamedTuple, TypeAlias, cast
 
 from qoslint.analysis.side_effects import WorkloadKey
-from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload, Fact
 from qoslint.cluster.admission.pod_names import PodOwnerIndex, build_pod_owner
 from qoslint.core.measurements import MeasuredRange, UsageResource
 from qoslint.fixing.resizing.bounds import OtherChange, ProjectSizes
@@ -16,7 +16,7 @@ from qoslint.fixing.resizing.snippets import Snippet
 from qoslint.project.state import ProjectState
 from qoslint.usage.guards import Amounts
 from qoslint.usage.measurements import find_owners
-from qoslint.usage.sizing import SIZED_RESOURCES, MeasuredRequest, get_amounts, has_known_amounts
+from qoslint.usage.sizing import SIZED_RESOURCES, MeasuredRequest, get_amounts
 
 _OVERSIZE_RULES = {UsageResource.MEMORY: "QOS413", UsageResource.CPU: "QOS415"}
 _MIN_UTILIZATION = 50
@@ -152,7 +152,7 @@ def _iter_unmatched(last: ResizePass) -> Iterator[tuple[EvaluatedWorkload, str]]
         index = PodOwnerIndex(others)
         for usage in snapshot.usages if snapshot else ():
             for owner in find_owners(index, usage):
-                if has_known_amounts(others[owner]):
+                if others[owner].is_known(Fact.AMOUNTS):
                     yield others[owner], "its usage matches several workloads, or no container"
                 else:
                     yield others[owner], "its pods are rejected, or their amounts are unknown"

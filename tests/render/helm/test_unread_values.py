@@ -395,13 +395,24 @@ def test_sections_that_belong_beside_the_key_are_not_named_by_their_parent(repos
 
 SET = "server:\n  resources: {limits: {memory: 3Gi}}\n"
 SIDECAR = SET + textwrap.indent(nest("proxy:", MISPLACED), "  ")
+READ_IT = "Read it in the template web/templates/pod.yaml. Remove it only if you do not need it."
 
 
 @pytest.mark.parametrize(
     ("files", "advice"),
     [
-        (chart() | {"web/values-prod.yaml": SIDECAR}, "Remove it."),
-        (chart(values=SIDECAR), "Read it in a template, or remove it."),
+        (chart() | {"web/values-prod.yaml": SIDECAR}, READ_IT),
+        (chart(values=SIDECAR), READ_IT),
+        (
+            chart(values=SIDECAR)
+            | {
+                "web/templates/a.yaml": POD.replace(".server.", ".other.").replace(
+                    "{{ .Chart.Name }}", "a"
+                )
+            }
+            | {"web/values.yaml": "other: {}\n" + SIDECAR},
+            READ_IT,
+        ),
         (wrapper(nest("db:", SIDECAR)), "Remove it."),
         (
             chart(
@@ -409,7 +420,7 @@ SIDECAR = SET + textwrap.indent(nest("proxy:", MISPLACED), "  ")
                 values="{server: {}, metrics: {}}",
             )
             | {"web/values-prod.yaml": SET.replace("server", "metrics") + MISPLACED},
-            "Remove it.",
+            READ_IT,
         ),
         (
             wrapper(nest("db:", SET + MISPLACED)),

@@ -47,6 +47,8 @@ _SWITCHES = {"enabled": False, "enable": False, "create": False, "deploy": False
 MAX_CANDIDATES = 1000
 _MAX_NULLS = 20
 _MAX_SUGGESTED_KEYS = 100
+_POD_FIELD = re.compile(rb"\b(?:containers|resources):")
+_SERVING_KIND = re.compile(r"kind: (?:Deployment|StatefulSet|DaemonSet)")
 _CHECKSUM = re.compile(r"\b[0-9a-f]{64}\b")
 
 
@@ -62,6 +64,8 @@ class UnreadKey(NamedTuple):
     """The keys that the user has set for the same component, which apply instead."""
     has_own_templates: bool
     """Whether the repository maintains the templates that could read the key."""
+    template: str = ""
+    """The template that should read the key, if it is the repository's or documents the key."""
     is_null: bool = False
     """Whether it is a null that Helm ignores, so that a dependency's default stays in force."""
 
@@ -280,7 +284,12 @@ class _Suggester:
             elif is_meant_for(name[len(scope) :], other[len(scope) :], chart_names):
                 alternatives.append(occupant)
         has_own_templates = scope in self._own_charts and has_manifests(chart)
-        return UnreadKey(key, name, tuple(suggestions), tuple(alternatives), has_own_templates)
+        inner = name[len(scope) :]
+        is_meant = has_own_templates or _has_key(load_chart_defaults(chart), inner)
+        template = _find_pod_template(chart, inner) if is_meant else ""
+        return UnreadKey(
+            key, name, tuple(suggestions), tuple(alternatives), has_own_templates, template
+        )
 
     def _find_occupant(self, name: FieldPath, destination: FieldPath) -> FieldPath | None:
         """Return the user's key that moving `name` would overwrite or be overridden by, if any."""
@@ -295,6 +304,33 @@ class _Suggester:
             if is_moved and (*destination, *key[len(name) :]) in self._declared:
                 return destination
         return None
+
+
+def _has_key(values: HelmValues, key: FieldPath) -> bool:
+    """Return whether the values list a key, even with an empty value."""
+    return bool(key) and key[-1] in as_mapping(get_at_path(values, key[:-1]))
+
+
+def _find_pod_template(chart: ChartTree, key: FieldPath) -> str:
+    """Return the template that is most likely meant to read a key of a chart, or "" if none is.
+
+    For `worker.resources`, that is the one with containers that reads the most of `.Values.worker`.
+    """
+    prefixes = [".".join(map(str, ("Values", *key[:end]))) for end in range(len(key), 0, -1)]
+
+    def rank(name: str) -> tuple[object, ...]:
+        text = chart.files[name].decode(errors="replace")
+        mentions = [text.count(prefix) for prefix in prefixes]
+        is_serving = bool(_SERVING_KIND.search(text))
+        return mentions, any(str(step) in name for step in key[:-1]), is_serving, -len(name)
+
+    names = [
+        name
+        for name, content in chart.files.items()
+        if name.startswith("templates/") and _POD_FIELD.search(content)
+    ]
+    best = max(sorted(names), key=rank, default="")
+    return f"{chart.name}/{best}" if best else ""
 
 
 def _iter_declared_settings(

@@ -48,7 +48,7 @@ def test_same_error_of_many_objects_is_one_list(qoslint, repository):
     assert repeats.startswith(
         "error QOS213 The API server rejects each of these workloads: no matches"
     )
-    assert "and 6 more (list: -v)\n  help: Migrate it to an API version" in repeats
+    assert "and 6 more (list: -v)\n  help: Set `apiVersion: apps/v1`, and migrate" in repeats
     assert other.startswith("error QOS201")
     assert "10 errors" in summary
 

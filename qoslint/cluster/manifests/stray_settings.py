@@ -90,11 +90,10 @@ def _list_pod_fields(workload: Workload) -> list[FieldPath]:
 
 def _iter_settings(obj: KubeObject) -> Iterator[FieldPath]:
     for path, value in walk_fields({**obj.data, "status": None}):
-        if path[-1] == _PRIORITY and value and isinstance(value, str):
+        is_amount = path[-1] in (CPU, MEMORY) and len(path) > 1 and path[-2] in RESOURCE_LISTS
+        is_class = path[-1] == _PRIORITY and isinstance(value, str) and value
+        if is_class or (is_amount and is_numeric(value)):
             yield path
-        elif path[-1] in (CPU, MEMORY) and len(path) > 1 and path[-2] in RESOURCE_LISTS:
-            if is_numeric(value):
-                yield path
 
 
 def _is_within(path: FieldPath, parent: FieldPath) -> bool:

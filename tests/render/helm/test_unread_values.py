@@ -415,6 +415,13 @@ READ_IT = "Read it in the template web/templates/pod.yaml. Remove it only if you
         ),
         (wrapper(nest("db:", SIDECAR)), "Remove it."),
         (
+            wrapper(
+                nest("db:", SIDECAR), defaults="server: {resources: {}, proxy: {resources: {}}}"
+            ),
+            "The chart documents it, but its template db/templates/pod.yaml does not read it. "
+            "Upgrade the chart or patch its output. Remove it only if you do not need it.",
+        ),
+        (
             chart(
                 template=POD.replace("server.resources", "metrics.resources"),
                 values="{server: {}, metrics: {}}",

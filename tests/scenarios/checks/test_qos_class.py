@@ -230,11 +230,13 @@ def test_reported_classes_match_each_version(repository, block, version):
         classes[f"1.{minor}"] = cluster["pods"][0]["qosClass"]
     results = collect_messages(repository, POD_LEVEL % block, f'kubernetes: "{version}"', "QOS107")
     others = [other for other in classes if classes[other] not in (None, classes[version])]
-    assert len(results) == bool(others)
+    is_dropped = version < "1.34" and block != "{}"
+    assert len(results) == (bool(others) or is_dropped)
     for severity, message in results:
         minor = int(version[2:])
         near = {f"1.{minor - 1}", f"1.{minor + 1}"} & {*others}
-        assert severity == ("warning" if near else "note")
+        assert severity == ("warning" if near or is_dropped else "note")
+        assert ("Move `resources` into container 'app'" in message) == is_dropped
         assert f"is {classes[version]} on Kubernetes {version} (" in message
         assert {classes[other] for other in others} <= {*message.split()}
 
@@ -246,5 +248,6 @@ def test_message_mentions_feature_gates(repository):
     assert message == (
         "Pod default/p is Burstable on Kubernetes 1.36 with this cluster's feature gates "
         "(pod-level resources are dropped) but Guaranteed on 1.34 to 1.36 (pod-level resources "
-        "apply) and Guaranteed on 1.37 (pod-level resources are defaulted after LimitRanges)."
+        "apply) and Guaranteed on 1.37 (pod-level resources are defaulted after LimitRanges). "
+        "help: Move `resources` into container 'app', beside `image`."
     )
